@@ -26,8 +26,6 @@ type counter struct {
 
 	mu     sync.Mutex
 	counts map[string]int
-	// lastDelete is when a message was last deleted.
-	lastDelete time.Time
 }
 
 func newCounter(lease time.Duration) *counter {
@@ -60,9 +58,6 @@ func (c *counter) Do(r *http.Request) (*http.Response, error) {
 	}
 	c.mu.Lock()
 	c.counts[kind]++
-	if kind == kindDelete {
-		c.lastDelete = time.Now()
-	}
 	c.mu.Unlock()
 	return c.client.Do(r)
 }

@@ -147,8 +147,10 @@ func publish(ctx context.Context, ch *amqp.Channel) error {
 		if err != nil {
 			return err
 		}
-		if ok, err := confirmation.WaitContext(ctx); err != nil || !ok {
+		if ok, err := confirmation.WaitContext(ctx); err != nil {
 			return fmt.Errorf("the broker did not confirm message %s: %w", s.id, err)
+		} else if !ok {
+			return fmt.Errorf("the broker nacked message %s", s.id)
 		}
 	}
 	fmt.Println()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -165,7 +166,7 @@ func TestInspectRefuses(t *testing.T) {
 	b.run("dlq", "replay", "orders.json", "--dry-run").exits(2).says("may lose messages").lacks("found", "left")
 	b.run("dlq", "inspect", "orders.json", "--accept-loss").exits(0).says("one")
 	b.request("PUT", "policies", "keep", map[string]any{"pattern": `^orders\.dlq$`, "apply-to": "queues", "definition": map[string]any{"delivery-limit": 1000000}})
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("dlq", "inspect", "orders.json")
 		return r.code == 0, r.err
 	})
@@ -179,7 +180,7 @@ func TestInspectUnasked(t *testing.T) {
 	b.provision(b.spec()) // allows a million
 	b.request("PUT", "policies", "strict", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"delivery-limit": 0}})
 	b.publish("orders-dlq", "one")
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("dlq", "inspect", "orders.json")
 		return r.code == 2 && contains(r.err, "after 0 deliveries"), r.out + r.err
 	})
@@ -344,7 +345,7 @@ func TestHandedOut(t *testing.T) {
 			if _, err := ch.Consume("orders-dlq", "busy", false, false, false, false, nil); err != nil {
 				t.Fatal(err)
 			}
-			rmqtest.WaitFor(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				_, queue := rmqtest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/orders-dlq", nil)
 				return contains(string(queue), `"messages_unacknowledged":2`), string(queue)
 			})

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 )
 
 const filterHelp = `A message must match every filter that you set:
@@ -76,6 +77,6 @@ func (a *app) warnUnmatched(f *ops.Filters) {
 func (a *app) warnEvalErrors(v ops.EvalErrorsView) {
 	if v.Failed > 0 && !a.json() {
 		a.logf("--where could not be evaluated on %s, which %s as not matching; first error: %s",
-			ops.MessageCount(v.Failed), ops.Plural(v.Failed, "counts", "count"), sanitize(v.Error))
+			ops.MessageCount(v.Failed), plural.Of(v.Failed, "counts", "count"), sanitize(v.Error))
 	}
 }

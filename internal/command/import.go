@@ -95,7 +95,8 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 	}
 	if a.json() {
 		f.Place["topics"], f.Place["config"], f.Place["notes"] = append([]string{}, f.Topics...), f.String(), append([]string{}, f.Notes...)
-		f.Place["queues"], f.Place["skipped"] = append([]string{}, f.Adopted...), append([]importconfig.SkippedQueue{}, f.Skipped...)
+		f.Place["queues"], f.Place["skipped"] = append([]string{}, f.Adopted...),
+			append([]importconfig.SkippedQueue{}, f.Skipped...)
 		if err := a.printJSON(f.Place); err != nil {
 			return err
 		}

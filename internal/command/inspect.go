@@ -70,7 +70,8 @@ any loss, and the exit code is 1.
 				}
 				return err
 			}
-			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors(), full), peek, full); err != nil {
+			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors(), full), peek,
+				full); err != nil {
 				return err
 			}
 			if f.filters.EvalErrors().Failed+peek.Lost > 0 {
@@ -80,7 +81,8 @@ any loss, and the exit code is 1.
 		},
 	}
 	cmd.Flags().IntVar(&f.o.Limit, "limit", defaultInspectLimit, "maximum number of messages to show; 0 shows all")
-	cmd.Flags().BoolVar(&full, "full", false, fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyPreviewBytes))
+	cmd.Flags().BoolVar(&full, "full", false,
+		fmt.Sprintf("show whole bodies instead of the first %d bytes", ops.BodyPreviewBytes))
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
 	addFilterFlags(cmd, &f.filters)

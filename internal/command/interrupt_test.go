@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
@@ -108,7 +109,7 @@ func TestInterruptedReplay(t *testing.T) {
 	b.waitDepth("orders-dlq", n-back)
 	_, _ = replay(back+1000, syscall.SIGKILL)
 	// The broker requeues the unacked messages when it notices the kill.
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		q, err := ch.QueueDeclarePassive("orders-dlq", true, false, false, false, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -84,7 +85,7 @@ func TestAdvisedPolicyWorks(t *testing.T) {
 	b.request("PUT", "policies", url.PathEscape(args[7]), map[string]any{
 		"apply-to": args[4], "priority": must(strconv.Atoi(args[6]))(t), "pattern": args[8], "definition": json.RawMessage(args[9]),
 	})
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		status, answer := rmqtest.Request(t, b.broker, "GET", "/api/queues/"+url.PathEscape(b.vhost)+"/jobs.dlq", nil)
 		return status == 200 && strings.Contains(string(answer), args[7]), string(answer)
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
@@ -26,7 +27,8 @@ func unackedClause(p ops.PurgeResult) string {
 	if p.Kept == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; %s that another client has not acked %s", ops.MessageCount(p.Kept), ops.Plural(p.Kept, "stays", "stay"))
+	return fmt.Sprintf("; %s that another client has not acked %s", ops.MessageCount(p.Kept),
+		plural.Of(p.Kept, "stays", "stay"))
 }
 
 // purgeWording holds the phrases for a purge's prompt and result. They vary because Kafka cannot delete single records,
@@ -193,7 +195,7 @@ func emptyFilters(cmd *cobra.Command) (names []string) {
 // warnLoss reports the messages that were lost by a command that prints no result.
 func (a *app) warnLoss(lost int) {
 	if lost > 0 {
-		a.logf("%s %s lost.", ops.MessageCount(lost), ops.Plural(lost, "was", "were"))
+		a.logf("%s %s lost.", ops.MessageCount(lost), plural.Of(lost, "was", "were"))
 	}
 }
 
@@ -202,9 +204,9 @@ func (a *app) confirmPurge(
 ) error {
 	amount := purgeCountText(p)
 	if isFiltered {
-		amount = ops.Count(p.Messages) + " matching " + ops.Plural(p.Messages, "message", "messages")
+		amount = ops.Count(p.Messages) + " matching " + plural.Of(p.Messages, "message", "messages")
 	}
-	action := fmt.Sprintf(words.action, ops.Plural(p.Messages, "it", "them"))
+	action := fmt.Sprintf(words.action, plural.Of(p.Messages, "it", "them"))
 	ok, err := a.confirm(ctx, fmt.Sprintf(words.question, amount, queue, location, unackedClause(p)),
 		fmt.Sprintf("queue %q has %s; pass --yes to %s%s", queue, amount, action, unackedClause(p)))
 	if err == nil && !ok {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -210,7 +211,7 @@ func (a *app) printMove(v ops.MoveView, r ops.MoveResult, pastVerb string, accep
 		}
 		a.printf("queue %s: %s\n", sanitize(v.Queue), moveSummary(r, pastVerb))
 		for _, f := range r.Failures {
-			kind, stay := "not moved:", ops.Plural(f.Count, "stays", "stay")
+			kind, stay := "not moved:", plural.Of(f.Count, "stays", "stay")
 			if f.Unknown {
 				kind, stay = "unconfirmed:", stay+" and may also have been copied"
 			}
@@ -247,7 +248,7 @@ func moveSummary(r ops.MoveResult, pastVerb string) string {
 	}{
 		{r.Skipped - r.Others, "skipped by the filter"},
 		{r.Others, "from other topics"},
-		{r.Failed, "failed and " + ops.Plural(r.Failed, "stays", "stay")},
+		{r.Failed, "failed and " + plural.Of(r.Failed, "stays", "stay")},
 		{r.Doubtful, "unconfirmed (possibly duplicated)"},
 		{r.Lost, "lost"},
 	} {
@@ -259,7 +260,8 @@ func moveSummary(r ops.MoveResult, pastVerb string) string {
 		text += fmt.Sprintf(", %s left", ops.Count(r.Left))
 	}
 	if r.Unacked != nil && *r.Unacked > 0 {
-		text += fmt.Sprintf("; %s more %s unacked by another client and not scanned", ops.Count(*r.Unacked), ops.Plural(*r.Unacked, "was", "were"))
+		text += fmt.Sprintf("; %s more %s unacked by another client and not scanned", ops.Count(*r.Unacked),
+			plural.Of(*r.Unacked, "was", "were"))
 	}
 	return text
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -81,7 +81,9 @@ func (b *onSQS) reach(endpoint string) {
 
 func (b *onSQS) makeQueue(name string, attributes sqstopology.Attributes) {
 	b.t.Helper()
-	must(b.client.CreateQueue(b.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes.NonEmpty()}))(b.t)
+	must(b.client.CreateQueue(b.t.Context(), &sqs.CreateQueueInput{
+		QueueName: &name, Attributes: attributes.NonEmpty(),
+	}))(b.t)
 }
 
 // set changes attributes of a queue.
@@ -278,7 +280,7 @@ func TestSQSReplayByTask(t *testing.T) {
 	redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, b.m.DeadLetter.ARN)
 	b.set(b.m.WorkQueue.URL, sqstopology.Attributes{sqstopology.AttrVisibilityTimeout: "1", sqstopology.AttrRedrivePolicy: redrive})
 	b.put(b.m.WorkQueue.URL, numbered("d", 20)...)
-	rmqtest.WaitFor(t, func() (bool, string) { // SQS moves them here
+	testkit.WaitFor(t, func() (bool, string) { // SQS moves them here
 		must(b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &b.m.WorkQueue.URL, MaxNumberOfMessages: 10}))(t)
 		n := b.visible(b.m.DeadLetter.URL)
 		return n == 20, fmt.Sprint(n)
@@ -340,7 +342,7 @@ func TestSQSInterrupted(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		rmqtest.WaitFor(t, func() (bool, string) { return so(), strings.Join(args, " ") })
+		testkit.WaitFor(t, func() (bool, string) { return so(), strings.Join(args, " ") })
 		if err := cmd.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)
 		}

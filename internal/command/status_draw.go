@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -206,7 +207,7 @@ func fitToTerminal(drawing string, width, height int) string {
 	if hiddenLines := len(lines) - max(1, height-1); hiddenLines > 0 {
 		hiddenLines++ // the notice itself replaces another line
 		lines = append(lines[:len(lines)-hiddenLines],
-			fmt.Sprintf("… %d more %s: enlarge the terminal", hiddenLines, ops.Plural(hiddenLines, "line", "lines")))
+			fmt.Sprintf("… %d more %s: enlarge the terminal", hiddenLines, plural.Of(hiddenLines, "line", "lines")))
 	}
 	for i := range lines {
 		lines[i] = truncateLine(lines[i], width)

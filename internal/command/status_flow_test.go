@@ -9,6 +9,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -95,7 +96,7 @@ func TestStatusOfAllVHosts(t *testing.T) {
 	b.request("PUT", "permissions", user, map[string]any{"configure": "^$", "write": "^$", "read": "^$"})
 	b.as(user, password)
 	b.setenv("vhost", first)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "--all-vhosts").says("2 topics in 2 vhosts", "orders@"+first, "orders@"+b.vhost)
 		return r.code == 1 && contains(r.out, "dlq summary orders-dlq --vhost "+ops.ShellQuote(first)), r.out
 	})

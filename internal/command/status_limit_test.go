@@ -6,7 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestStatusOfQueueWithoutCapacity(t *testing.T) {
@@ -26,7 +26,7 @@ func TestStatusOfPolicyWithoutCapacity(t *testing.T) {
 	b.request("PUT", "policies", "none", map[string]any{
 		"pattern": "^jobs$", "definition": map[string]any{"max-length": 0},
 	})
-	rmqtest.WaitFor(t, func() (bool, string) { // the statistics lag
+	testkit.WaitFor(t, func() (bool, string) { // the statistics lag
 		r := b.run("status", "jobs", "--vhost", b.vhost)
 		return r.code == 1 && strings.Contains(r.out, "length limit of 0"), r.out
 	})

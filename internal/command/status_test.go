@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -38,7 +39,7 @@ func TestStatusOfDelayedRetries(t *testing.T) {
 	if err := (<-deliveries).Reject(true); err != nil {
 		t.Fatal(err)
 	}
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "orders.json", "-o", "json").lacks("to be dead-lettered")
 		return r.code == 0 && contains(r.out, `"messages": 1`), r.out
 	})
@@ -52,7 +53,7 @@ func TestStatusRates(t *testing.T) {
 		t.Fatal(err)
 	}
 	positive := regexp.MustCompile(`"(in|out|acked)_per_second": [0.]*[1-9]`)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		b.publish("orders", "one")
 		if err := (<-deliveries).Ack(false); err != nil {
 			t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -91,7 +91,9 @@ func TestSecondInterrupt(t *testing.T) {
 		}
 	}
 	interrupt()
-	rmqtest.WaitFor(t, func() (bool, string) { return contains(out.String(), "Ctrl-C again to exit immediately"), out.String() })
+	testkit.WaitFor(t, func() (bool, string) {
+		return contains(out.String(), "Ctrl-C again to exit immediately"), out.String()
+	})
 	interrupt()
 	_ = cmd.Wait() // its exit code says it
 	if code := cmd.ProcessState.ExitCode(); code != 2 || contains(out.String(), "found") || contains(out.String(), "interrupted") {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 )
 
 // defaultGroups is how many groups a summary prints as text.
@@ -75,7 +76,8 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 				_ = a.printJSON(v) // Run reports a failed write
 			} else {
 				a.printf("%s: %s, %s scanned, %s %s\n", a.queueTitle(m, q.Name),
-					ops.MessageCount(v.Found), ops.Count(v.Scanned), ops.Count(len(v.Groups)), ops.Plural(len(v.Groups), "group", "groups"))
+					ops.MessageCount(v.Found), ops.Count(v.Scanned), ops.Count(len(v.Groups)),
+					plural.Of(len(v.Groups), "group", "groups"))
 				a.printGroups(v.Summary, top, len(by) > 0, f.o.Filter != nil || f.o.Limit > 0)
 			}
 			if err == nil && v.Missed+v.Lost+v.Failed > 0 {
@@ -134,7 +136,7 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 			n += g.Count
 		}
 		a.printf("\n%s more %s with %s; --top 0 prints all.\n",
-			ops.Count(len(omittedGroups)), ops.Plural(len(omittedGroups), "group", "groups"), ops.MessageCount(n))
+			ops.Count(len(omittedGroups)), plural.Of(len(omittedGroups), "group", "groups"), ops.MessageCount(n))
 	}
 	if len(groups) > 0 {
 		a.printf("\nTo inspect, replay, move, export or purge a group, pass its id: --group %s\n", groups[0].ID)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/creack/pty"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // terminal is a run of the command on a terminal of its own.
@@ -60,7 +60,7 @@ func (term *terminal) text() string {
 // waitFor waits until the terminal shows a text so many times.
 func (term *terminal) waitFor(text string, times int) {
 	term.t.Helper()
-	rmqtest.WaitFor(term.t, func() (bool, string) {
+	testkit.WaitFor(term.t, func() (bool, string) {
 		out := term.text()
 		return strings.Count(out, text) >= times, out
 	})

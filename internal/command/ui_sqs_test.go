@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
@@ -39,7 +39,7 @@ func uiClient(t *testing.T, link string) (queue string, run func(path, body stri
 		return answer
 	}
 	await := func(path string) (answer uiAnswer) {
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			answer = ask(http.MethodGet, path, "")
 			return answer.State == "done" || answer.State == "failed" || len(answer.Topics) > 0, fmt.Sprint(path, answer)
 		})

@@ -21,6 +21,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -161,7 +162,7 @@ func TestUIInBrowser(t *testing.T) {
 	page.shows("The file was not saved")
 	page.click("dialog .actions button")
 	page.shows("Exported 7 messages", "Saved as")
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		files, _ := filepath.Glob(filepath.Join(b.dir, "orders-dlq-*.jsonl"))
 		content, _ := os.ReadFile(strings.Join(files, ""))
 		return bytes.Count(content, []byte("\n")) == 7, fmt.Sprintf("the download %v has %q", files, content)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -41,13 +42,13 @@ func TestVerify(t *testing.T) {
 	if _, err := ch.Consume("orders-hold-30s", "curious", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
-	rmqtest.WaitFor(t, func() (bool, string) { // the statistics are late
+	testkit.WaitFor(t, func() (bool, string) { // the statistics are late
 		r := b.run("verify", "orders.json").exits(1)
 		return contains(r.out, "consumers: want 0, live 1"), r.out
 	})
 	b.golden("verify_findings", b.run("verify", "orders.json").exits(1))
 	b.request("PUT", "operator-policies", "bounds", map[string]any{"pattern": "^orders$", "apply-to": "queues", "definition": map[string]any{"max-length": 5}})
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("verify", "-o", "json", "orders.json").exits(1)
 		return contains(r.out, `"operator": true`), r.out
 	})
@@ -91,7 +92,7 @@ func TestOperator(t *testing.T) {
 	b.as(user, password)
 	b.deadOrders()
 	b.run("verify", "orders.json").exits(0)
-	rmqtest.WaitFor(t, func() (bool, string) { // counts are late
+	testkit.WaitFor(t, func() (bool, string) { // counts are late
 		r := b.run("status", "orders.json")
 		return r.code == 1 && contains(r.out, `dead-letter queue "orders-dlq" has 4 messages`) && !contains(r.out, "not checked"), r.out
 	})
@@ -123,11 +124,11 @@ func TestMessagesThatWaitForATarget(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	rmqtest.WaitFor(t, func() (bool, string) { // the statistics are late
+	testkit.WaitFor(t, func() (bool, string) { // the statistics are late
 		r := b.run("verify", "orders.json")
 		return r.code == 1 && contains(r.out, "messages_waiting: want 0, live 2"), r.out
 	})
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "orders.json")
 		return contains(r.out, "2 messages of queue \"orders\" wait to be dead-lettered"), r.out
 	})
@@ -136,7 +137,7 @@ func TestMessagesThatWaitForATarget(t *testing.T) {
 // settled waits until the broker's statistics, which are late, know of all queues, and of these many messages.
 func (b *bundle) settled(depths map[string]int64) {
 	b.t.Helper()
-	rmqtest.WaitFor(b.t, func() (bool, string) {
+	testkit.WaitFor(b.t, func() (bool, string) {
 		r := b.run("status", "-o", "json", "orders.json")
 		var views []struct {
 			Queues []struct {
@@ -177,7 +178,7 @@ func TestOldest(t *testing.T) {
 		s.Convention, s.DeadLetterQueue, s.ParkedQueue, s.Retry.Strategy = topology.Shove, "orders-dlq", "", topology.Republish
 	}))
 	b.send("orders-dlq", amqp091.Publishing{MessageId: "old", Timestamp: time.Now().Add(-2 * time.Hour)})
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("dlq", "list", "orders.json").exits(0)
 		return contains(r.out, "2h"), r.out
 	})

@@ -49,8 +49,8 @@ type Action struct {
 	RetryCount int
 	// Target is where VerbPublish publishes to: a hold queue, the dead-letter queue or the parked queue.
 	Target *topology.ManifestTarget
-	// RequestedDelay is the part of the handler's requested delay that remained when this action was chosen. It is 0 if the
-	// policy chose the delay.
+	// RequestedDelay is the part of the handler's requested delay that remained when this action was chosen. It is 0 if
+	// the policy chose the delay.
 	RequestedDelay time.Duration
 	// DueAt is when the requested delay ends. The engine sets it at the first attempt to publish the copy.
 	DueAt time.Time

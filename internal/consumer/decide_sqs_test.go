@@ -54,13 +54,24 @@ func TestDecideOnSQS(t *testing.T) {
 			standard,
 			Facts{UnackedFor: sqstopology.HoldBound - 90*time.Second, RetryCount: 2, Random: 0.5},
 			redeliver.Retry(errBoom),
-			Action{Fate: FateRetried, Verb: VerbRequeue, Delay: 90 * time.Second, After: 90 * time.Second, RetryCount: 3, IsEarly: true, RemainingDelay: 510 * time.Second},
+			Action{
+				Fate: FateRetried, Verb: VerbRequeue, Delay: 90 * time.Second, After: 90 * time.Second, RetryCount: 3,
+				IsEarly: true, RemainingDelay: 510 * time.Second,
+			},
 		},
-		"within retention":    {standard, aged(94 * time.Hour), redeliver.DeferFor(time.Hour), Action{Fate: FateDeferred, Verb: VerbRequeue, Delay: time.Hour, After: time.Hour}},
-		"beyond retention":    {standard, aged(95 * time.Hour), redeliver.DeferFor(time.Hour), expiring},
-		"aged in a backlog":   {standard, aged(96*time.Hour - time.Minute), redeliver.Retry(errBoom), expiring},
-		"fifo, aged":          {fifo, aged(90 * time.Hour), redeliver.RetryAfter(7*time.Hour, errBoom), expiring},
-		"no time left":        {standard, Facts{UnackedFor: sqstopology.MaxVisibility}, redeliver.Retry(errBoom), Action{Fate: FateRetried, Verb: VerbRequeue, RetryCount: 1, IsEarly: true, RemainingDelay: 800 * time.Millisecond}},
+		"within retention": {
+			standard, aged(94 * time.Hour), redeliver.DeferFor(time.Hour), Action{
+				Fate: FateDeferred, Verb: VerbRequeue, Delay: time.Hour, After: time.Hour,
+			},
+		},
+		"beyond retention":  {standard, aged(95 * time.Hour), redeliver.DeferFor(time.Hour), expiring},
+		"aged in a backlog": {standard, aged(96*time.Hour - time.Minute), redeliver.Retry(errBoom), expiring},
+		"fifo, aged":        {fifo, aged(90 * time.Hour), redeliver.RetryAfter(7*time.Hour, errBoom), expiring},
+		"no time left": {
+			standard, Facts{UnackedFor: sqstopology.MaxVisibility}, redeliver.Retry(errBoom), Action{
+				Fate: FateRetried, Verb: VerbRequeue, RetryCount: 1, IsEarly: true, RemainingDelay: 800 * time.Millisecond,
+			},
+		},
 		"defer":               {standard, Facts{RetryCount: 2, Random: 0.5}, redeliver.Defer(), Action{Fate: FateDeferred, Verb: VerbRequeue, Delay: time.Second, After: time.Second, RetryCount: 2}},
 		"defer counts":        {standard, Facts{RetryCount: 3}, redeliver.Defer(), Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseExhausted}},
 		"spent":               {standard, Facts{RetryCount: 3}, redeliver.Retry(errBoom), Action{Fate: FateDeadLettered, Verb: VerbDeadLetter, Cause: CauseExhausted}},
@@ -75,7 +86,10 @@ func TestDecideOnSQS(t *testing.T) {
 			fifo,
 			Facts{UnackedFor: sqstopology.HoldBound - time.Second, RetryCount: 1, Random: 0.5},
 			redeliver.Retry(errBoom),
-			Action{Fate: FateRetried, Verb: VerbRenew, Hold: time.Second, Delay: time.Second, IsEarly: true, RemainingDelay: 59 * time.Second, RetryCount: 2},
+			Action{
+				Fate: FateRetried, Verb: VerbRenew, Hold: time.Second, Delay: time.Second, IsEarly: true,
+				RemainingDelay: 59 * time.Second, RetryCount: 2,
+			},
 		},
 		"dead, again": {dead, Facts{RetryCount: 1, Random: 0.5}, redeliver.Retry(errBoom), Action{Fate: FateRetried, Verb: VerbRequeue, Delay: time.Minute, After: time.Minute, RetryCount: 2}},
 	}

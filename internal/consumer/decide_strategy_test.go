@@ -46,11 +46,13 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 	}
 	tests := map[topology.Strategy]map[string]row{
 		topology.Republish: {
-			"ack":              {redeliver.Ack(), Facts{}, inPlace, VerbAck, 0, false, 0},
-			"first retry":      {redeliver.Retry(errBoom), Facts{}, "orders-hold-1s", 0, time.Second, false, 1},
-			"second retry":     {redeliver.Retry(errBoom), Facts{RetryCount: 1}, "orders-hold-60s", 0, time.Minute, false, 2},
-			"last tier again":  {redeliver.Retry(errBoom), Facts{RetryCount: 4}, "orders-hold-3600s", 0, time.Hour, false, 5},
-			"held long":        {redeliver.Retry(errBoom), Facts{UnackedFor: 25 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1},
+			"ack":             {redeliver.Ack(), Facts{}, inPlace, VerbAck, 0, false, 0},
+			"first retry":     {redeliver.Retry(errBoom), Facts{}, "orders-hold-1s", 0, time.Second, false, 1},
+			"second retry":    {redeliver.Retry(errBoom), Facts{RetryCount: 1}, "orders-hold-60s", 0, time.Minute, false, 2},
+			"last tier again": {redeliver.Retry(errBoom), Facts{RetryCount: 4}, "orders-hold-3600s", 0, time.Hour, false, 5},
+			"held long": {
+				redeliver.Retry(errBoom), Facts{UnackedFor: 25 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1,
+			},
 			"exhausted":        {redeliver.Retry(errBoom), Facts{RetryCount: 5}, dead, 0, 0, false, 0},
 			"too old":          {redeliver.Retry(errBoom), Facts{Age: 24 * time.Hour, AgeKnown: true}, dead, 0, 0, false, 0},
 			"permanent":        {redeliver.Retry(errPermanent), Facts{}, dead, 0, 0, false, 0},
@@ -64,9 +66,11 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 			"deferred, short":  {redeliver.DeferFor(time.Millisecond), Facts{RetryCount: 2}, "orders-hold-1s", 0, time.Second, false, 2},
 		},
 		topology.Hybrid: { // hold_from is 30s
-			"short retry":         {redeliver.Retry(errBoom), Facts{Random: 0.5}, inPlace, VerbRequeue, time.Second, false, 1},
-			"long retry":          {redeliver.Retry(errBoom), Facts{RetryCount: 1}, "orders-hold-60s", 0, time.Minute, false, 2},
-			"no room in place":    {redeliver.Retry(errBoom), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1},
+			"short retry": {redeliver.Retry(errBoom), Facts{Random: 0.5}, inPlace, VerbRequeue, time.Second, false, 1},
+			"long retry":  {redeliver.Retry(errBoom), Facts{RetryCount: 1}, "orders-hold-60s", 0, time.Minute, false, 2},
+			"no room in place": {
+				redeliver.Retry(errBoom), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-1s", 0, time.Second, false, 1,
+			},
 			"exhausted":           {redeliver.Retry(errBoom), Facts{RetryCount: 5}, inPlace, VerbDeadLetter, 0, false, 0},
 			"reject":              {redeliver.Reject(errBoom), Facts{}, inPlace, VerbDeadLetter, 0, false, 0},
 			"park":                {redeliver.Park(errBoom), Facts{}, inPlace, VerbDeadLetter, 0, false, 0},
@@ -74,7 +78,10 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 			"asked, short":        {redeliver.RetryAfter(10*time.Second, nil), Facts{}, inPlace, VerbRequeue, 10 * time.Second, false, 1},
 			"asked, at hold_from": {redeliver.RetryAfter(30*time.Second, nil), Facts{}, "orders-hold-60s", 0, time.Minute, false, 1},
 			"asked, hops":         {redeliver.DeferFor(3 * time.Hour), Facts{}, "orders-hold-3600s", 0, time.Hour, true, 0},
-			"asked, no room":      {redeliver.RetryAfter(10*time.Second, nil), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-60s", 0, time.Minute, false, 1},
+			"asked, no room": {
+				redeliver.RetryAfter(10*time.Second, nil), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-60s", 0,
+				time.Minute, false, 1,
+			},
 		},
 	}
 	for strategy, rows := range tests {
@@ -147,7 +154,8 @@ func TestDecideUnpublishedCopies(t *testing.T) {
 		"republish, no dead-letter queue":      {republish.DecideUnpublished(f, republish.Decide(f, redeliver.Reject(nil)), ErrNoQueue), VerbDeadLetter, 0, false, 0},
 		"republish, dead-letter queue refuses": {republish.DecideUnpublished(f, republish.Decide(f, redeliver.Reject(nil)), errBoom), VerbDeadLetter, 0, false, 0},
 	} {
-		if tt.got.Verb != tt.verb || tt.got.Hold != tt.hold || tt.got.IsEarly != tt.early || tt.got.RetryCount != tt.retryCount {
+		if tt.got.Verb != tt.verb || tt.got.Hold != tt.hold || tt.got.IsEarly != tt.early ||
+			tt.got.RetryCount != tt.retryCount {
 			t.Errorf("%s: %+v, want %s after %s, early %t", name, tt.got, tt.verb, tt.hold, tt.early)
 		}
 	}

@@ -12,7 +12,9 @@ func TestDeferModes(t *testing.T) {
 	t.Parallel()
 	for mode, want := range map[topology.DeferMode]Action{
 		topology.DefersInConsumer: {Fate: FateDeferred, Verb: VerbAgain, Hold: time.Second, Delay: time.Second, RetryCount: 3},
-		topology.DefersByRequeue:  {Fate: FateDeferred, Verb: VerbHandBack, After: time.Second, Delay: time.Second, RetryCount: 3},
+		topology.DefersByRequeue: {
+			Fate: FateDeferred, Verb: VerbHandBack, After: time.Second, Delay: time.Second, RetryCount: 3,
+		},
 	} {
 		p := Policy{MaxRetries: 3, Delays: []time.Duration{time.Second}}
 		p.Capabilities = topology.Capabilities{Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: mode, MaxUnacked: time.Hour}

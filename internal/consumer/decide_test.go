@@ -139,7 +139,10 @@ func TestDecideExhaustively(t *testing.T) {
 
 // checkAction compares an action with a verdict under a policy.
 func checkAction(p Policy, retryCount int, want verdict, got Action) error {
-	expected := Action{Hold: want.hold, Delay: want.hold, RequestedDelay: got.RequestedDelay, IsEarly: want.rest > 0, RemainingDelay: want.rest, Cause: want.cause, Reason: got.Reason}
+	expected := Action{
+		Hold: want.hold, Delay: want.hold, RequestedDelay: got.RequestedDelay, IsEarly: want.rest > 0,
+		RemainingDelay: want.rest, Cause: want.cause, Reason: got.Reason,
+	}
 	switch want.kind {
 	case "ack":
 		expected.Fate, expected.Verb = FateAcked, VerbAck

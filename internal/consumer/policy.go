@@ -34,8 +34,8 @@ type Policy struct {
 	DelayMin, DelayMax time.Duration
 	// HoldTiers are the hold queues of each tier. It is empty unless the strategy republishes.
 	HoldTiers []holdTier
-	// RejectTarget is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a dead
-	// letter that the broker could drop. It is nil if rejects need no copy.
+	// RejectTarget is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a
+	// dead letter that the broker could drop. It is nil if rejects need no copy.
 	RejectTarget *topology.ManifestTarget
 	// HoldFrom is the shortest delay that uses a hold queue, if there are hold queues. With 0, every delay does.
 	HoldFrom time.Duration

@@ -43,8 +43,8 @@ func MayBeStarting(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// SortGuessedLast moves the objects whose settings are guessed to the end, because another manifest may specify the real
-// settings of the same objects.
+// SortGuessedLast moves the objects whose settings are guessed to the end, because another manifest may specify the
+// real settings of the same objects.
 func SortGuessedLast[T any](objects []T, isGuessed func(T) bool) []T {
 	return slices.Concat(slices.DeleteFunc(slices.Clone(objects), isGuessed),
 		slices.DeleteFunc(slices.Clone(objects), func(o T) bool { return !isGuessed(o) }))

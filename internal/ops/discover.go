@@ -49,7 +49,8 @@ func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
 	for _, m := range d.Manifests {
 		switch {
 		case name.Account != "" && !strings.Contains(m.WorkQueue.ARN, ":"+name.Account+":"):
-			return nil, fmt.Errorf("queue %q is in account %s, but the credentials are for %s: use a profile for that account", name.Text, name.Account, d.Location)
+			return nil, fmt.Errorf("queue %q is in account %s, but the credentials are for %s: "+
+				"use a profile for that account", name.Text, name.Account, d.Location)
 		case slices.Contains(m.QueueNames(), name.Text):
 			byQueue = append(byQueue, m)
 		case m.Topic == name.Text && name.Account == "":
@@ -119,7 +120,8 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 		return m, Invalidf("%q matches %d topics, such as %q and %q: name the %s itself, or a work queue", name, len(topics), m.WorkQueue.Name, topics[1].WorkQueue.Name, RoleName(role))
 	}
 	if _, err := FailedQueue(m, role); err != nil {
-		return m, fmt.Errorf("%q is not a %s, and none was found for topic %q in %s: name that queue itself, or pass a manifest", name, RoleName(role), m.Topic, d.Location)
+		return m, fmt.Errorf("%q is not a %s, and none was found for topic %q in %s: "+
+			"name that queue itself, or pass a manifest", name, RoleName(role), m.Topic, d.Location)
 	}
 	return m, nil
 }

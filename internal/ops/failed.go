@@ -9,7 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// FailedMessages implements Peek, Move and Purge of a [Topic] for any broker. M is the broker's type for a stored message.
+// FailedMessages implements Peek, Move and Purge of a [Topic] for any broker. M is the broker's type for a stored
+// message.
 type FailedMessages[M any] struct {
 	Manifest topology.Manifest
 	// Open opens the topic's dead-letter or parked queue.

@@ -222,15 +222,15 @@ func (f *Filters) compileWhere(ctx context.Context, abort context.CancelCauseFun
 	}, nil
 }
 
-// EvalErrorsView is the JSON for evaluation errors: the number of messages on which the expression failed, and the first
-// error.
+// EvalErrorsView is the JSON for evaluation errors: the number of messages on which the expression failed, and the
+// first error.
 type EvalErrorsView struct {
 	Failed int    `json:"where_failed,omitempty"`
 	Error  string `json:"where_error,omitempty"`
 }
 
-// EvalErrors summarizes the evaluation errors of Where. The result is empty if the expression could be evaluated on every
-// message.
+// EvalErrors summarizes the evaluation errors of Where. The result is empty if the expression could be evaluated on
+// every message.
 func (f *Filters) EvalErrors() EvalErrorsView {
 	if f.evalErrorCount == 0 {
 		return EvalErrorsView{}

@@ -193,8 +193,8 @@ func Embeddable(body []byte) bool {
 	return false
 }
 
-// TruncateText truncates text to [BodyPreviewBytes] bytes at a character boundary, unless full is set. It reports whether it
-// truncated.
+// TruncateText truncates text to [BodyPreviewBytes] bytes at a character boundary, unless full is set. It reports
+// whether it truncated.
 func TruncateText(text string, full bool) (string, bool) {
 	if full || len(text) <= BodyPreviewBytes {
 		return text, false

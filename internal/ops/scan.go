@@ -69,7 +69,9 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 // purgeResult converts a scan's result. A purge without a filter covers only ready messages, so unacked messages do not
 // count as missed.
 func (o PurgeOptions) purgeResult(p PeekResult) PurgeResult {
-	out := PurgeResult{Messages: p.Matched, Unacked: p.Unacked, Others: p.Others, Missed: p.Missed, Lost: p.Lost, Notes: p.Notes}
+	out := PurgeResult{
+		Messages: p.Matched, Unacked: p.Unacked, Others: p.Others, Missed: p.Missed, Lost: p.Lost, Notes: p.Notes,
+	}
 	if o.Filter == nil && p.Unacked != nil {
 		out.Kept, out.Missed = *p.Unacked, max(0, p.Missed-int(*p.Unacked))
 	}

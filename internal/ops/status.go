@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -185,7 +186,7 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 		if n := pendingDeadLetters(q); n > 0 && !q.DelaysRetries && q.Role != topology.RoleDeadLetter &&
 			q.Role != topology.RoleParked {
 			addProblem("%s of queue %q %s to be dead-lettered: run redeliver verify to check for a missing target, "+
-				"or see the troubleshooting guide", MessageCount(n), q.Name, Plural(n, "waits", "wait"))
+				"or see the troubleshooting guide", MessageCount(n), q.Name, plural.Of(n, "waits", "wait"))
 		}
 	}
 	return out

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -20,15 +21,7 @@ func Count[T int | int64](n T) string {
 
 // MessageCount formats a count such as "1 message" or "1,200 messages".
 func MessageCount[T int | int64](n T) string {
-	return Count(n) + " " + Plural(n, "message", "messages")
-}
-
-// Plural returns one if n is 1, and many otherwise.
-func Plural[T int | int64](n T, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
+	return Count(n) + " " + plural.Of(n, "message", "messages")
 }
 
 // RoleName returns the display name of a queue role.
@@ -58,7 +51,8 @@ func PolicyText(m topology.Manifest) string {
 	if m.Retry.MaxRetries == 0 {
 		return "no retries"
 	}
-	return fmt.Sprintf("%s, at most %d %s", m.Retry.Strategy, m.Retry.MaxRetries, Plural(m.Retry.MaxRetries, "retry", "retries"))
+	return fmt.Sprintf("%s, at most %d %s", m.Retry.Strategy, m.Retry.MaxRetries,
+		plural.Of(m.Retry.MaxRetries, "retry", "retries"))
 }
 
 // Await runs read in a goroutine and waits for its result, or until ctx is done. In that case, read keeps running until

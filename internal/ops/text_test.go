@@ -3,6 +3,7 @@ package ops
 import (
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -18,7 +19,7 @@ func TestCount(t *testing.T) {
 func TestMessages(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int]string{0: "0 messages stay", 1: "1 message stays", 1000: "1,000 messages stay"} {
-		if got := MessageCount(n) + " " + Plural(n, "stays", "stay"); got != want {
+		if got := MessageCount(n) + " " + plural.Of(n, "stays", "stay"); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -160,5 +161,8 @@ func OthersNote(n int) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s from other topics or of unknown origin %s skipped; --other-topics includes %s.", MessageCount(n), Plural(n, "was", "were"), Plural(n, "it", "them"))}
+	return []string{
+		fmt.Sprintf("%s from other topics or of unknown origin %s skipped; --other-topics includes %s.", MessageCount(n),
+			plural.Of(n, "was", "were"), plural.Of(n, "it", "them")),
+	}
 }

@@ -55,11 +55,14 @@ type MoveView struct {
 }
 
 // NewMoveView returns the JSON form of a move's result. err is the error that ended the move early, if any.
-func NewMoveView(m topology.Manifest, queue string, o MoveOptions, r MoveResult, evalErrors EvalErrorsView, err error) MoveView {
+func NewMoveView(
+	m topology.Manifest, queue string, o MoveOptions, r MoveResult, evalErrors EvalErrorsView, err error,
+) MoveView {
 	v := MoveView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, DryRun: o.DryRun,
-		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Unconfirmed: r.Doubtful, Unacked: r.Unacked, Failures: []failureView{},
-		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), EvalErrorsView: evalErrors,
+		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Unconfirmed: r.Doubtful, Unacked: r.Unacked,
+		Failures: []failureView{},
+		Missed:   r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), EvalErrorsView: evalErrors,
 	}
 	if r.Left >= 0 {
 		v.Left = &r.Left
@@ -146,7 +149,10 @@ type policyEffectView struct {
 
 // NewVerifyView returns the JSON form of a report.
 func NewVerifyView(r verify.Report) VerifyView {
-	view := VerifyView{VHost: r.VHost, Topic: r.Topic, InOrder: r.AllPresent(), Objects: make([]objectView, len(r.Objects)), Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...)}
+	view := VerifyView{
+		VHost: r.VHost, Topic: r.Topic, InOrder: r.AllPresent(), Objects: make([]objectView, len(r.Objects)),
+		Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...),
+	}
 	view.Warnings = r.Warnings
 	for i, o := range r.Objects {
 		v := objectView{

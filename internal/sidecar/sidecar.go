@@ -55,7 +55,8 @@ type Config struct {
 	AllowRemote                   bool
 	AllowMissingID, RequireID     bool
 	KeepEncoding, KeepUnderscores bool
-	// AdaptsConcurrency makes the number of concurrent requests adapt to the application. It is true unless --workers is set.
+	// AdaptsConcurrency makes the number of concurrent requests adapt to the application. It is true unless --workers
+	// is set.
 	AdaptsConcurrency bool
 	Headers           []Header
 	// Secret signs the requests, unless it is nil.

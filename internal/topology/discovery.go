@@ -61,7 +61,8 @@ func (m Manifest) QueueNames() []string {
 	return names
 }
 
-// Standalone returns a standalone manifest for a single queue. It keeps m's location and headers, and has no work queue.
+// Standalone returns a standalone manifest for a single queue. It keeps m's location and headers, and has no work
+// queue.
 func (m Manifest) Standalone(role Role, q ManifestQueue) Manifest {
 	standalone := Manifest{
 		Version: ManifestVersion, Broker: m.Broker, VHost: m.VHost, Topic: q.Name, Convention: m.Convention, Headers: m.Headers,

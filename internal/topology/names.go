@@ -55,8 +55,8 @@ func (n Names) HoldQueueOf(base string, tier int, delay time.Duration) string {
 // MigratingQueue is the queue that holds the work queue's messages while its arguments change.
 func (n Names) MigratingQueue() string { return n.Topic + MigratingSuffix }
 
-// OtherTopicOf returns the other topic from which a dead-letter or parked queue's name appears to be derived. It returns ""
-// if the name derives from this topic or from no topic.
+// OtherTopicOf returns the other topic from which a dead-letter or parked queue's name appears to be derived. It
+// returns "" if the name derives from this topic or from no topic.
 func (n Names) OtherTopicOf(name string) string {
 	base, _ := n.Convention.SplitDerived(name)
 	if base == n.Base() || base == n.Topic {
@@ -79,8 +79,8 @@ func (n Names) ValidateGroup() error {
 	return nil
 }
 
-// ValidateFailureQueueName rejects a dead-letter or parked queue name that the topic reserves for another queue. An empty name
-// means no queue, and is valid.
+// ValidateFailureQueueName rejects a dead-letter or parked queue name that the topic reserves for another queue. An
+// empty name means no queue, and is valid.
 func (n Names) ValidateFailureQueueName(role Role, name string) error {
 	if name == "" {
 		return nil

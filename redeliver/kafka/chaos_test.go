@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/chaos"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -48,7 +49,8 @@ func runChaos(t *testing.T, cluster *kafkatest.Cluster, strategy topology.Strate
 	o := provision(t, cluster, spec)
 	cfg := o.config(topology.AccessConsumer)
 	chaos.Run(t, chaos.Setup{
-		ConsumerTest: "TestChaosConsumer", URL: strings.Join(append([]string{protocol, cfg.SASL.Username}, cfg.Brokers...), " "),
+		ConsumerTest: "TestChaosConsumer", URL: strings.Join(append([]string{protocol, cfg.SASL.Username},
+			cfg.Brokers...), " "),
 		Manifest: cfg.Manifest, Publisher: o.publisher(), Rounds: rounds, Faults: faults(o), WorkQueueDepth: o.left,
 		FailedMessages: func() []redeliver.Message { return append(o.stored(o.dlq), o.stored(spec.ParkedQueue)...) },
 	})
@@ -71,17 +73,17 @@ func TestChaos(t *testing.T) {
 	faults := func(o *topic) []func() {
 		changeLeader := func() {
 			_, err := cluster.ChangeLeader(o.t.Context(), o.work, 1)
-			must(o.t, err)
+			testkit.Must(o.t, err)
 		}
 		killLeader := func() {
 			id, err := cluster.Leader(o.t.Context(), o.work, 0)
-			must(o.t, err)
+			testkit.Must(o.t, err)
 			cluster.Kill(id)
-			until(o.t, func() (bool, string) {
+			testkit.WaitFor(o.t, func() (bool, string) {
 				next, err := cluster.Leader(o.t.Context(), o.work, 0)
 				return err == nil && next != id, fmt.Sprint("the leader is ", next, err)
 			})
-			must(o.t, cluster.Restart(o.t.Context(), id))
+			testkit.Must(o.t, cluster.Restart(o.t.Context(), id))
 		}
 		return []func(){changeLeader, killLeader}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -30,12 +31,12 @@ func (c conforming) Exact() bool    { return false }
 func (c conforming) Disconnect()    { c.t.Fatal("a lost connection ends no session on Kafka") }
 
 func (c conforming) Restore(queue string)                      { c.cluster.CreateTopic(c.t, queue, 1, nil) }
-func (c conforming) Until(condition func() (bool, string))     { until(c.t, condition) }
+func (c conforming) Until(condition func() (bool, string))     { testkit.WaitFor(c.t, condition) }
 func (c conforming) Messages(queue string) []redeliver.Message { return c.stored(queue) }
 
 func (c conforming) Remove(queue string) {
 	_, err := c.admin.DeleteTopic(c.t.Context(), queue)
-	must(c.t, err)
+	testkit.Must(c.t, err)
 	c.cluster.Sync(c.t)
 }
 
@@ -49,12 +50,12 @@ func (c conforming) Publish(msgs ...redeliver.Message) {
 			Key:   topology.HeaderMessageID,
 			Value: []byte(m.ID),
 		}}, m.Headers)
-		must(c.t, err)
+		testkit.Must(c.t, err)
 		r := &kgo.Record{Topic: c.work, Value: m.Body, Headers: headers, Partition: int32(len(m.ID) % 2)}
 		if m.RoutingKey != "" {
 			r.Key, r.Partition = []byte(m.RoutingKey), int32(m.RoutingKey[0]%2)
 		}
-		must(c.t, c.client.ProduceSync(c.t.Context(), r).FirstErr())
+		testkit.Must(c.t, c.client.ProduceSync(c.t.Context(), r).FirstErr())
 	}
 }
 
@@ -63,6 +64,6 @@ func (c conforming) Depth(queue string) int {
 		return c.size(queue)
 	}
 	n, err := c.left()
-	must(c.t, err)
+	testkit.Must(c.t, err)
 	return n
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -23,7 +25,7 @@ import (
 // untilEven waits until a group has a protocol, and its members have even shares of the work partitions.
 func (o *topic) untilEven(protocol string, members int) {
 	o.t.Helper()
-	until(o.t, func() (bool, string) {
+	testkit.WaitFor(o.t, func() (bool, string) {
 		groups, err := o.admin.DescribeGroups(o.t.Context(), o.group)
 		g := groups[o.group]
 		shares := make([]int, len(g.Members))
@@ -104,11 +106,11 @@ func TestMemberWithOneBalancerTakesNoRunningRecord(t *testing.T) {
 				})
 			}}))
 			o.untilEven(b.ProtocolName(), 2)
-			must(t, ours.Close())
+			testkit.Must(t, ours.Close())
 			o.untilEven(b.ProtocolName(), 1)
 			o.consume(redeliver.Config{}, seen.acking()) // the other one leads now
 			o.untilEven(b.ProtocolName(), 2)
-			must(t, other.Close())
+			testkit.Must(t, other.Close())
 			o.untilEven("cooperative-sticky", 1)
 			o.produce(0, "c")
 			o.produce(1, "d")
@@ -136,10 +138,12 @@ func TestFailedKeyPausesOnlyItsPartition(t *testing.T) {
 				}
 				return seen.acking()(ctx, m)
 			})
-			untilHealth(t, old, redeliver.HealthDegraded, "is paused")
+			conformance.WaitForHealth(t, old, redeliver.HealthDegraded, "is paused")
 			o.produce(1, "other")
-			until(t, func() (bool, string) { return slices.Contains(seen.all(), "other@0"), "the other partition waits" })
-			must(t, old.Close())
+			testkit.WaitFor(t, func() (bool, string) {
+				return slices.Contains(seen.all(), "other@0"), "the other partition waits"
+			})
+			testkit.Must(t, old.Close())
 			o.consume(redeliver.Config{}, seen.acking())
 			o.untilEmpty()
 			if n := len(seen.all()); n != c.records+1 {
@@ -156,7 +160,7 @@ func TestBurstOfAFailedKeyPausesNothing(t *testing.T) {
 	var seen calls
 	c := o.consume(redeliver.Config{}, seen.acking(first("a/", redeliver.RetryAfter(time.Hour, errBoom))))
 	seen.are(t, "a/0@0", "b@0")
-	untilHealth(t, c, redeliver.HealthOK, "")
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
 }
 
 func TestBacklogWithARetryIsHealthy(t *testing.T) {
@@ -169,8 +173,8 @@ func TestBacklogWithARetryIsHealthy(t *testing.T) {
 			<-t.Context().Done()
 			return redeliver.Ack()
 		}))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Held == 1 && s.Waiting > 990 })
-	untilHealth(t, c, redeliver.HealthOK, "")
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Held == 1 && s.Waiting > 990 })
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
 }
 
 // offsetWarnings counts the log lines about a missing offset.
@@ -222,7 +226,7 @@ func TestBackfilledRecordBehindAFreshOneIsRetried(t *testing.T) {
 	o := newTopic(t)
 	o.produce(0, "fresh")
 	old := &kgo.Record{Topic: o.work, Value: []byte("old"), Timestamp: time.Now().Add(-30 * topology.Day)}
-	must(t, o.client.ProduceSync(t.Context(), old).FirstErr())
+	testkit.Must(t, o.client.ProduceSync(t.Context(), old).FirstErr())
 	var seen calls
 	o.consume(redeliver.Config{}, seen.acking(first("old", redeliver.Retry(errBoom)),
 		first("fresh", redeliver.RetryAfter(8*topology.Day, errBoom)))) // Kafka would delete this one

@@ -16,6 +16,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -73,9 +75,11 @@ func TestOnlyTheFailedKeyWaitsAcrossARebalance(t *testing.T) {
 			return redeliver.Ack()
 		})
 		old := o.consume(redeliver.Config{}, handler)
-		untilStats(t, old, func(s redeliver.Stats) bool { return s.Acked == 2 && s.Held == 2 && s.Waiting == 2*successors })
+		conformance.WaitForStats(t, old, func(s redeliver.Stats) bool {
+			return s.Acked == 2 && s.Held == 2 && s.Waiting == 2*successors
+		})
 		o.consume(redeliver.Config{}, handler)
-		untilStats(t, old, func(s redeliver.Stats) bool { return s.HandedBack >= successors })
+		conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return s.HandedBack >= successors })
 		healed.Store(true)
 		o.untilEmpty()
 		for _, key := range []string{"a/", "b/"} {
@@ -104,18 +108,18 @@ func TestNoCommitForALostPartition(t *testing.T) {
 		}
 		return redeliver.Retry(errBoom)
 	}, wire.option(), shortSession())
-	untilStats(t, old, func(s redeliver.Stats) bool { return s.Handled == 2 })
+	conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return s.Handled == 2 })
 	wire.cut(true)
 	var seen calls
 	o.consume(redeliver.Config{}, seen.acking())
 	o.untilEmpty()
-	untilHealth(t, old, redeliver.HealthDown, "rejoining")
+	conformance.WaitForHealth(t, old, redeliver.HealthDown, "rejoining")
 	if err := <-cause; !errors.Is(err, redeliver.ErrLeaseLost) {
 		t.Errorf("the handler was cancelled with %v", err)
 	}
 	wire.cut(false)
-	untilHealth(t, old, redeliver.HealthOK, "")
-	must(t, old.Close())
+	conformance.WaitForHealth(t, old, redeliver.HealthOK, "")
+	testkit.Must(t, old.Close())
 	if s := o.committed(0); s.Offset() != 2 || old.Stats().Handled != 2 {
 		t.Errorf("the commit is %+v after %d calls", s, old.Stats().Handled)
 	}
@@ -145,7 +149,7 @@ func TestCrashLoopEndsWithoutNeighbours(t *testing.T) {
 					time.Sleep(10 * time.Millisecond)
 					return redeliver.Ack()
 				}, wire.option(), kgo.InstanceID("only"))
-				until(t, func() (bool, string) {
+				testkit.WaitFor(t, func() (bool, string) {
 					left, err := o.left()
 					done = left == 0 && err == nil
 					return done || crashed.Load(), fmt.Sprint(left, " are left after ", crashes, " crashes")
@@ -178,9 +182,9 @@ func TestMoreWaitThanACommitCanList(t *testing.T) {
 	o.produce(0, bodies...)
 	var before, after calls
 	old := o.consume(redeliver.Config{}, before.acking(first("waits", redeliver.DeferFor(3*time.Second))))
-	untilStats(t, old, func(s redeliver.Stats) bool { return s.Acked == waiting })
-	untilHealth(t, old, redeliver.HealthDegraded, "than a commit can list")
-	must(t, old.Close())
+	conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return s.Acked == waiting })
+	conformance.WaitForHealth(t, old, redeliver.HealthDegraded, "than a commit can list")
+	testkit.Must(t, old.Close())
 	o.consume(redeliver.Config{}, after.acking())
 	o.untilEmpty()
 	got := slices.DeleteFunc(after.all(), func(call string) bool { return !strings.HasPrefix(call, "waits") })
@@ -199,9 +203,9 @@ func TestBrokerWithASmallMetadataLimit(t *testing.T) {
 	}
 	var seen calls
 	c := o.consume(redeliver.Config{}, seen.acking(first("waits", redeliver.DeferFor(time.Hour))))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 100 && s.Held == 100 })
-	untilHealth(t, c, redeliver.HealthDegraded, "than a commit can list")
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 100 && s.Held == 100 })
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "than a commit can list")
+	testkit.Must(t, c.Close())
 	if s := o.committed(0); s.Offset() != 1 || len(s.Unsettled) < 2 || s.Mark > 100 {
 		t.Errorf("the commit is %+v", s)
 	}
@@ -218,10 +222,10 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 			var offsets kadm.Offsets
 			offsets.AddOffset(o.work, 0, before, -1)
 			deleted, err := o.admin.DeleteRecords(t.Context(), offsets)
-			must(t, errors.Join(err, deleted.Error()))
+			testkit.Must(t, errors.Join(err, deleted.Error()))
 			var seen calls
 			c := o.consume(redeliver.Config{}, seen.acking())
-			untilHealth(t, c, redeliver.HealthDegraded, fmt.Sprintf("up to %d messages are lost", before-1))
+			conformance.WaitForHealth(t, c, redeliver.HealthDegraded, fmt.Sprintf("up to %d messages are lost", before-1))
 			o.untilEmpty()
 			seen.are(t, firstAttempts(numbered("m", 5))[before:]...)
 		})
@@ -252,7 +256,7 @@ func TestMemoryIsBoundedBehindAWaitingRecord(t *testing.T) {
 		}
 		return redeliver.Ack()
 	})
-	untilStats(t, c, func(s redeliver.Stats) bool { return int(s.Acked)+s.Held == total })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return int(s.Acked)+s.Held == total })
 	o.untilCommitted(0, func(s progress.State) bool { return s.Mark == int64(total) && len(s.Unsettled) == total/batch })
 	grown := heap() - before
 	if t.Logf("the heap grew by %d MiB while %d records passed", grown, total); grown > 10 {

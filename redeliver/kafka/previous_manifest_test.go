@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -24,7 +26,7 @@ func (o *topic) removeHold(hold *topology.KafkaQueue, withACLs bool) {
 			acls.Groups(hold.Group)
 		}
 		_, err := o.admin.DeleteACLs(o.t.Context(), acls)
-		must(o.t, err)
+		testkit.Must(o.t, err)
 	}
 	conforming{o}.Remove(hold.Topic)
 }
@@ -64,17 +66,19 @@ func TestPreviousManifestWithoutItsHoldTopic(t *testing.T) {
 
 			o.removeHold(hold, test.withACLs)
 			if test.restarts {
-				must(t, c.Close())
+				testkit.Must(t, c.Close())
 				c = o.consume(settings, handler)
 			}
 			o.produce(0, "fails after", "healthy")
-			until(t, func() (bool, string) { return slices.Contains(seen.all(), "healthy@0"), fmt.Sprint(c.Health()) })
-			until(t, func() (bool, string) { return len(failures) > 0, "no copy has failed" })
+			testkit.WaitFor(t, func() (bool, string) { return slices.Contains(seen.all(), "healthy@0"), fmt.Sprint(c.Health()) })
+			testkit.WaitFor(t, func() (bool, string) { return len(failures) > 0, "no copy has failed" })
 			if err := <-failures; !errors.Is(err, consumer.ErrNoQueue) {
 				t.Fatalf("the copy failed with %v", err)
 			}
-			untilHealth(t, c, redeliver.HealthDegraded, "current manifest")
-			until(t, func() (bool, string) { return slices.Contains(seen.all(), "fails after@1"), fmt.Sprint(seen.all()) })
+			conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "current manifest")
+			testkit.WaitFor(t, func() (bool, string) {
+				return slices.Contains(seen.all(), "fails after@1"), fmt.Sprint(seen.all())
+			})
 		})
 	}
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -45,9 +47,9 @@ func TestDeadLetterKeepsKeyOriginAndError(t *testing.T) {
 				Topic: o.work, Partition: 1, Key: []byte{0, 1}, Headers: own,
 				Timestamp: begun.Add(-time.Hour),
 			}
-			must(t, o.client.ProduceSync(t.Context(), tombstone).FirstErr())
+			testkit.Must(t, o.client.ProduceSync(t.Context(), tombstone).FirstErr())
 			c := o.consume(redeliver.Config{}, failing)
-			untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.Handled == 4 })
+			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.Handled == 4 })
 			o.untilEmpty()
 			r := o.records(o.dlq)[0]
 			if !bytes.Equal(r.Key, tombstone.Key) || r.Value != nil || !reflect.DeepEqual(r.Headers[:3], own) ||
@@ -82,7 +84,7 @@ func TestLargestRecordIsDeadLettered(t *testing.T) {
 	body := make([]byte, kafkatopology.DefaultMaxMessageBytes-200)
 	_, _ = rand.Read(body)
 	p := o.publisher()
-	must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: body}))
+	testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: body}))
 	err := p.Publish(t.Context(), redeliver.Outgoing{Body: slices.Concat(body, []byte(strings.Repeat(rand.Text(),
 		9000)), body[:500])})
 	if !errors.Is(err, redeliver.ErrInvalidMessage) {
@@ -102,7 +104,7 @@ func TestPublisherKeepsTheOrderOfAKey(t *testing.T) {
 	for _, id := range numbered("m", 50) {
 		out = append(out, redeliver.Outgoing{ID: id, OrderingKey: "k", Body: []byte(id), Headers: map[string]any{"n": 7}})
 	}
-	must(t, o.publisher().Publish(t.Context(), out...))
+	testkit.Must(t, o.publisher().Publish(t.Context(), out...))
 	stored := o.stored(o.work)
 	for i, m := range stored {
 		if len(stored) != len(out) || m.ID != out[i].ID || m.RoutingKey != "k" || m.Headers["n"] != "7" {
@@ -115,7 +117,7 @@ func TestReplayTopicIsRead(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t)
 	r := &kgo.Record{Topic: kafkatopology.ReplayTarget(o.doc), Value: []byte("replayed")}
-	must(t, o.client.ProduceSync(t.Context(), r).FirstErr())
+	testkit.Must(t, o.client.ProduceSync(t.Context(), r).FirstErr())
 	var seen calls
 	o.consume(redeliver.Config{}, seen.acking(first("", redeliver.Retry(errBoom))))
 	o.untilEmpty()
@@ -148,8 +150,8 @@ func TestHandleDeadSharesTheCursor(t *testing.T) {
 			seen.acking()(ctx, &m.Message)
 			return nil
 		}))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 && s.Retried > 0 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 && s.Retried > 0 })
+	testkit.Must(t, c.Close())
 	seen.are(t, "m0@0", "m3@0")
 	if s := cursor.committed(0); s.Offset() != 2 || s.Count(0, 4) != 1 {
 		t.Errorf("the cursor is %+v", s)
@@ -194,9 +196,9 @@ func TestConsumerFollowsARecreatedTopic(t *testing.T) {
 	o.produce(0, "old0", "old1")
 	o.untilEmpty()
 	conforming{o}.Remove(o.work)
-	until(t, func() (bool, string) { return c.Health().Status != redeliver.HealthOK, "health is ok" })
+	testkit.WaitFor(t, func() (bool, string) { return c.Health().Status != redeliver.HealthOK, "health is ok" })
 	o.cluster.CreateTopic(t, o.work, 1, nil)
-	must(t, o.publisher().Publish(t.Context(), redeliver.Outgoing{Body: []byte("new")}))
+	testkit.Must(t, o.publisher().Publish(t.Context(), redeliver.Outgoing{Body: []byte("new")}))
 	seen.are(t, "old0@0", "old1@0", "new@0")
 }
 
@@ -213,21 +215,21 @@ func TestRemovedHoldTopicStopsNoConsumer(t *testing.T) {
 		o.produce(0, "before")
 		o.untilEmpty()
 		conforming{o}.Remove(hold)
-		untilHealth(t, c, redeliver.HealthDegraded, hold)
+		conformance.WaitForHealth(t, c, redeliver.HealthDegraded, hold)
 		o.produce(0, "without")
 		seen.are(t, "before@0", "without@0")
 
 		conforming{o}.Remove(o.work)
 		o.cluster.CreateTopic(t, o.work, 1, nil)
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Reconnects > 0 })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Reconnects > 0 })
 		p := o.publisher()
-		must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: []byte("reconnected")}))
+		testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: []byte("reconnected")}))
 		seen.are(t, "before@0", "without@0", "reconnected@0")
 		o.untilCommitted(0, func(s progress.State) bool { return s.Offset() == 1 })
 
 		o.cluster.CreateTopic(t, hold, 1, nil)
-		must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: []byte("fails")}))
-		until(t, func() (bool, string) {
+		testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: []byte("fails")}))
+		testkit.WaitFor(t, func() (bool, string) {
 			return slices.Contains(seen.all(), "fails@1"), fmt.Sprint(seen.all(), c.Health())
 		})
 	})

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
@@ -46,7 +47,7 @@ func TestReplayReachesOnlyItsGroup(t *testing.T) {
 	if _, err := kafka.Replay(t.Context(), cfg, only); err == nil || !strings.Contains(err.Error(), "HandleDead") {
 		t.Errorf("beside HandleDead: %v", err)
 	}
-	must(t, c.Close())
+	testkit.Must(t, c.Close())
 	if r, err := kafka.Replay(t.Context(), cfg, redeliver.ReplayOptions{}); err != nil || r.Found != 0 {
 		t.Errorf("after HandleDead: %v, error %v", r, err)
 	}

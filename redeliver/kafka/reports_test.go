@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -36,9 +38,9 @@ func TestRevocationPassesNoRecordThatNeverRan(t *testing.T) {
 				<-release
 				return redeliver.Ack()
 			}))
-		untilStats(t, old, func(s redeliver.Stats) bool { return s.Running == 2 && s.Delivered == 100 })
+		conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return s.Running == 2 && s.Delivered == 100 })
 		o.consume(redeliver.Config{}, seen.acking())
-		untilStats(t, old, func(s redeliver.Stats) bool { return s.HandedBack > 0 })
+		conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return s.HandedBack > 0 })
 		close(release)
 		o.untilEmpty()
 		seen.are(t, firstAttempts(slices.Concat(bodies...))...) // a clean handover repeats nothing either
@@ -115,20 +117,20 @@ func TestCompactionRemovesAWaitingRecord(t *testing.T) {
 		}
 		return redeliver.DeferFor(wait.Delay())
 	})
-	untilStats(t, old, func(s redeliver.Stats) bool { return s.Acked == 1 && s.Held == 2 })
-	must(t, old.Close())
+	conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return s.Acked == 1 && s.Held == 2 })
+	testkit.Must(t, old.Close())
 
 	_, err := o.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
 		set("cleanup.policy", "compact"), set("segment.ms", "100"), set("min.cleanable.dirty.ratio", "0"),
 	}, o.work)
-	must(t, err)
+	testkit.Must(t, err)
 	o.produce(0, "k/new")
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		o.produce(0, "filler")
 		time.Sleep(200 * time.Millisecond) // a segment is compacted once it is closed
 		client, err := o.cluster.Dial(t.Context(),
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.work: {0: kgo.NewOffset().At(1)}}))
-		must(t, err)
+		testkit.Must(t, err)
 		defer client.Close()
 		return client.PollRecords(t.Context(), 1).Records()[0].Offset > 1, "the record is not compacted"
 	})
@@ -138,7 +140,7 @@ func TestCompactionRemovesAWaitingRecord(t *testing.T) {
 	if !slices.Equal(slices.Sorted(slices.Values(got)), []string{"k/new@0", "kept/0@0"}) {
 		t.Errorf("the calls are %q", got)
 	}
-	untilHealth(t, c, redeliver.HealthDegraded, "up to 1 messages are lost")
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "up to 1 messages are lost")
 }
 
 // spring-kafka#4258: out-of-order acks waited forever for the offsets of transaction markers.
@@ -147,15 +149,15 @@ func TestTransactionsLeaveGaps(t *testing.T) {
 	o := newTopic(t)
 	client, _ := o.cluster.Admin(t, kgo.TransactionalID(o.work))
 	for _, body := range []string{"waits", "aborted 1", "second", "third", "aborted 2"} {
-		must(t, client.BeginTransaction())
-		must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: []byte(body)}).FirstErr())
-		must(t, client.EndTransaction(t.Context(), kgo.TransactionEndTry(!strings.HasPrefix(body, "aborted"))))
+		testkit.Must(t, client.BeginTransaction())
+		testkit.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: []byte(body)}).FirstErr())
+		testkit.Must(t, client.EndTransaction(t.Context(), kgo.TransactionEndTry(!strings.HasPrefix(body, "aborted"))))
 	}
 	var seen calls
 	c := o.consume(redeliver.Config{}, seen.acking(first("waits", redeliver.Retry(errBoom))))
 	o.untilCommitted(0, func(s progress.State) bool { return s.Offset() == 10 })
 	seen.are(t, "waits@0", "waits@1", "second@0", "third@0")
-	untilHealth(t, c, redeliver.HealthOK, "")
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
 }
 
 // franz-go#1272: a partition stayed paused after a rebalance.
@@ -177,15 +179,15 @@ func TestPausedPartitionFlowsAfterARebalance(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= 40 })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= 40 })
 		visitor := o.consume(redeliver.Config{Workers: 1}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 			return redeliver.DeferFor(time.Second)
 		})
-		untilStats(t, visitor, func(s redeliver.Stats) bool { return s.Deferred > 0 })
-		must(t, visitor.Close())
+		conformance.WaitForStats(t, visitor, func(s redeliver.Stats) bool { return s.Deferred > 0 })
+		testkit.Must(t, visitor.Close())
 		blocked.Store(false)
 		o.untilEmpty()
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= 2*each })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= 2*each })
 	})
 }
 
@@ -199,15 +201,15 @@ func TestRetryWithoutItsHoldQueueIsKept(t *testing.T) {
 			Name:  kafkatopology.CleanupPolicy,
 			Value: &policy,
 		}}, hold)
-		must(t, err)
+		testkit.Must(t, err)
 		o.cluster.Sync(t)
 	}
 	cleanup("compact") // it refuses a record without a key
-	must(t, o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: []byte("fails")}).FirstErr())
+	testkit.Must(t, o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: []byte("fails")}).FirstErr())
 	o.produce(0, "healthy")
 	var seen calls
 	c := o.consume(redeliver.Config{}, seen.acking(first("fails", redeliver.Retry(errBoom))))
-	untilHealth(t, c, redeliver.HealthDegraded, "INVALID_RECORD")
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "INVALID_RECORD")
 	o.untilEmpty()
 	seen.are(t, "fails@0", "fails@1", "healthy@0")
 }
@@ -222,7 +224,7 @@ func TestLongDelayBlocksNoShortOne(t *testing.T) {
 	c := o.consume(redeliver.Config{},
 		seen.acking(first("long", redeliver.RetryAfter(time.Hour, errBoom)), first("short", redeliver.Retry(errBoom))))
 	o.produce(0, "long")
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Republished == 1 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Republished == 1 })
 	o.produce(0, "short", "healthy")
 	seen.are(t, "long@0", "short@0", "short@1", "healthy@0")
 	o.untilCommitted(0, func(s progress.State) bool { return s.Offset() == 3 })

@@ -23,29 +23,31 @@ func TestSearch(t *testing.T) {
 	if cluster.Nodes() > 1 { // an instance has one proxy
 		cluster = kafkatest.New(t, kafkatest.Options{})
 	}
-	consumersearch.RunOnRealBroker(t, kafkatopology.Name, func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
-		t.Helper()
-		o := provision(t, cluster, orders(t, partitions(4), func(spec *kafkatopology.Spec) { spec.Retry = s.Retry() }))
-		consuming, operating := o.config(topology.AccessConsumer), o.config(topology.AccessOperator)
-		return consumersearch.Topic{
-			Address: consuming.Brokers[0], Publisher: o.publisher(),
-			Open: func(ctx context.Context, proxy string, settings redeliver.Config,
-				h redeliver.Handler,
-			) (consumersearch.Consumer, error) {
-				cfg := consuming
-				cfg.Consumer, cfg.Handler = settings, h
-				cfg.Consumer.DrainTimeout = 3 * time.Second // a killed instance tries to commit for this long
-				cfg.Options = append(slices.Clone(cfg.Options), shortSession(), kgo.Dialer(func(ctx context.Context, network,
-					_ string,
-				) (net.Conn, error) {
-					return new(net.Dialer).DialContext(ctx, network, proxy)
-				}))
-				return kafka.Open(ctx, cfg)
-			},
-			HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer, error) {
-				operating.Consumer = cfg
-				return kafka.HandleDead(ctx, operating, h)
-			},
-		}
-	})
+	consumersearch.RunOnRealBroker(t, kafkatopology.Name,
+		func(t *testing.T, s consumersearch.Scenario) consumersearch.Topic {
+			t.Helper()
+			o := provision(t, cluster, orders(t, partitions(4), func(spec *kafkatopology.Spec) { spec.Retry = s.Retry() }))
+			consuming, operating := o.config(topology.AccessConsumer), o.config(topology.AccessOperator)
+			return consumersearch.Topic{
+				Address: consuming.Brokers[0], Publisher: o.publisher(),
+				Open: func(ctx context.Context, proxy string, settings redeliver.Config,
+					h redeliver.Handler,
+				) (consumersearch.Consumer, error) {
+					cfg := consuming
+					cfg.Consumer, cfg.Handler = settings, h
+					cfg.Consumer.DrainTimeout = 3 * time.Second // a killed instance tries to commit for this long
+					cfg.Options = append(slices.Clone(cfg.Options), shortSession(), kgo.Dialer(func(ctx context.Context, network,
+						_ string,
+					) (net.Conn, error) {
+						return new(net.Dialer).DialContext(ctx, network, proxy)
+					}))
+					return kafka.Open(ctx, cfg)
+				},
+				HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer,
+					error) {
+					operating.Consumer = cfg
+					return kafka.HandleDead(ctx, operating, h)
+				},
+			}
+		})
 }

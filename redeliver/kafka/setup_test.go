@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -26,40 +27,6 @@ import (
 )
 
 var errBoom = errors.New("boom")
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// until waits for a condition. Only a failure uses its time up.
-func until(t *testing.T, condition func() (holds bool, state string)) {
-	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(25 * time.Millisecond) {
-		holds, state := condition()
-		if holds {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("waited in vain: ", state)
-		}
-	}
-}
-
-func untilStats(t *testing.T, c *kafka.Consumer, holds func(redeliver.Stats) bool) {
-	t.Helper()
-	until(t, func() (bool, string) { s := c.Stats(); return holds(s), fmt.Sprintf("%+v %v", s, c.Health()) })
-}
-
-func untilHealth(t *testing.T, c *kafka.Consumer, status redeliver.HealthStatus, reason string) {
-	t.Helper()
-	until(t, func() (bool, string) {
-		h := c.Health()
-		return h.Status == status && strings.Contains(strings.Join(h.Reasons, "\n"), reason), fmt.Sprint(h)
-	})
-}
 
 // protocols runs a test under both group protocols.
 func protocols(t *testing.T, test func(t *testing.T, protocol []kgo.Opt)) {
@@ -143,7 +110,7 @@ func (o *topic) config(role topology.AccessRole) kafka.Config {
 		o.users[role] = user
 	}
 	m, err := redeliver.ParseManifest(o.doc.Encode())
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return kafka.Config{
 		Brokers: user.Brokers, Manifest: m, Options: append(quickGroups(), o.options...),
 		SASL: kafka.SASL{Mechanism: user.Mechanism, Username: user.Username, Password: user.Password},
@@ -162,7 +129,7 @@ func (o *topic) consume(settings redeliver.Config, handle redeliver.HandlerFunc,
 
 func (o *topic) run(c *kafka.Consumer, err error) *kafka.Consumer {
 	o.t.Helper()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	go func() { _ = c.Run(context.Background()) }()
 	o.t.Cleanup(func() { _ = c.Close() })
 	return c
@@ -173,7 +140,7 @@ func (o *topic) publisher() redeliver.Publisher {
 	cfg := o.config(topology.AccessPublisher)
 	cfg.Publisher.RetryTimeout = 3 * time.Minute
 	p, err := kafka.OpenPublisher(o.t.Context(), cfg)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	o.t.Cleanup(func() { _ = p.Close() })
 	return p
 }
@@ -186,7 +153,7 @@ func (o *topic) produce(partition int32, bodies ...string) {
 		key, _, _ := strings.Cut(body, "/")
 		records[i] = &kgo.Record{Topic: o.work, Partition: partition, Key: []byte(key), Value: []byte(body)}
 	}
-	must(o.t, o.client.ProduceSync(o.t.Context(), records...).FirstErr())
+	testkit.Must(o.t, o.client.ProduceSync(o.t.Context(), records...).FirstErr())
 }
 
 func numbered(prefix string, n int) []string {
@@ -200,7 +167,7 @@ func numbered(prefix string, n int) []string {
 // size is the sum of a Kafka topic's end offsets.
 func (o *topic) size(name string) (n int) {
 	o.t.Helper()
-	until(o.t, func() (bool, string) {
+	testkit.WaitFor(o.t, func() (bool, string) {
 		ends, err := o.admin.ListEndOffsets(o.t.Context(), name)
 		n = 0
 		ends.Each(func(end kadm.ListedOffset) { n += int(end.Offset) })
@@ -220,11 +187,11 @@ func (o *topic) records(name string) (all []*kgo.Record) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), time.Minute)
 	defer cancel()
 	client, err := o.cluster.Dial(ctx, kgo.ConsumeTopics(name), kgo.FetchMaxWait(100*time.Millisecond))
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	defer client.Close()
 	for len(all) < n {
 		fetches := client.PollFetches(ctx)
-		must(o.t, fetches.Err())
+		testkit.Must(o.t, fetches.Err())
 		all = append(all, fetches.Records()...)
 	}
 	return all
@@ -247,14 +214,14 @@ func (o *topic) committed(partition int32) progress.State {
 
 func (o *topic) untilCommitted(partition int32, holds func(progress.State) bool) {
 	o.t.Helper()
-	until(o.t, func() (bool, string) { s := o.committed(partition); return holds(s), fmt.Sprintf("%+v", s) })
+	testkit.WaitFor(o.t, func() (bool, string) { s := o.committed(partition); return holds(s), fmt.Sprintf("%+v", s) })
 }
 
 func (o *topic) commit(offset int64, metadata string) {
 	o.t.Helper()
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: o.work, At: offset, LeaderEpoch: -1, Metadata: metadata})
-	must(o.t, o.admin.CommitAllOffsets(o.t.Context(), o.group, offsets))
+	testkit.Must(o.t, o.admin.CommitAllOffsets(o.t.Context(), o.group, offsets))
 }
 
 // left counts the unsettled offsets of all that the consumers read. It reads the commits first, so it misses no copy.
@@ -282,7 +249,10 @@ func (o *topic) left() (n int, err error) {
 
 func (o *topic) untilEmpty() {
 	o.t.Helper()
-	until(o.t, func() (bool, string) { n, err := o.left(); return n == 0 && err == nil, fmt.Sprint(n, " left, ", err) })
+	testkit.WaitFor(o.t, func() (bool, string) {
+		n, err := o.left()
+		return n == 0 && err == nil, fmt.Sprint(n, " left, ", err)
+	})
 }
 
 // calls records handler calls as BODY@RETRIES.
@@ -325,7 +295,7 @@ func (c *calls) all() []string {
 // are waits for as many calls as are wanted, and compares them in any order.
 func (c *calls) are(t *testing.T, want ...string) {
 	t.Helper()
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		got := c.all()
 		return len(got) >= len(want), fmt.Sprintf("the calls are %.20q", got)
 	})

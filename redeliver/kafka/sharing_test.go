@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -14,7 +15,7 @@ func TestKeysKeepTheirUsualPartitions(t *testing.T) {
 	o := newTopic(t, partitions(4), sequenced)
 	p := o.publisher()
 	for _, key := range numbered("key", 16) {
-		must(t, p.Publish(t.Context(), redeliver.Outgoing{OrderingKey: key}))
+		testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{OrderingKey: key}))
 	}
 	usual := kgo.UniformBytesPartitioner(1, false, true, nil).ForTopic(o.work).(kgo.TopicBackupPartitioner)
 	for _, r := range o.records(o.work) {
@@ -27,7 +28,7 @@ func TestKeysKeepTheirUsualPartitions(t *testing.T) {
 func TestMessagesWithoutAKeyAreSpread(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, partitions(4))
-	must(t, o.publisher().Publish(t.Context(), slices.Repeat([]redeliver.Outgoing{{Body: []byte("job")}}, 64)...))
+	testkit.Must(t, o.publisher().Publish(t.Context(), slices.Repeat([]redeliver.Outgoing{{Body: []byte("job")}}, 64)...))
 	var shares [4]int
 	for _, r := range o.records(o.work) {
 		shares[r.Partition]++

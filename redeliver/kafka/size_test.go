@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -23,7 +24,7 @@ func TestRecordThatOnlyZstdFitsIsDeadLettered(t *testing.T) {
 	_, _ = rand.Read(noise)
 	body := bytes.Repeat(noise, 10)
 	client, _ := o.cluster.Admin(t, kgo.ProducerBatchMaxBytes(8<<20), kafkaapi.BestZstd())
-	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: body}).FirstErr())
+	testkit.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: body}).FirstErr())
 	o.consume(redeliver.Config{}, rejecting)
 	o.untilEmpty()
 	if dead := o.records(o.dlq); len(dead) != 1 || !bytes.Equal(dead[0].Value, body) {
@@ -36,10 +37,10 @@ func TestQueuesWithoutSpaceForHeaders(t *testing.T) {
 	o := newTopic(t, republish)
 	limit := []kadm.AlterConfig{{Name: kafkatopology.MaxMessageBytes, Value: new("10100")}}
 	_, err := o.admin.AlterTopicConfigs(t.Context(), limit, o.dlq, o.doc.HoldQueues[0].Name)
-	must(t, err)
+	testkit.Must(t, err)
 	body := make([]byte, 10_000)
 	_, _ = rand.Read(body)
-	must(t, o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: body}).FirstErr())
+	testkit.Must(t, o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Value: body}).FirstErr())
 	c := o.consume(redeliver.Config{MaxRetries: 1}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 		return redeliver.Retry(errBoom)
 	})
@@ -59,8 +60,8 @@ func TestAddedPartitionIsReadSoon(t *testing.T) {
 	o.produce(0, "old")
 	seen.are(t, "old@0")
 	_, err := o.admin.CreatePartitions(t.Context(), 1, o.work)
-	must(t, err)
-	until(t, func() (bool, string) {
+	testkit.Must(t, err)
+	testkit.WaitFor(t, func() (bool, string) {
 		o.client.ForceMetadataRefresh()
 		err := o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Partition: 1, Value: []byte("new")}).FirstErr()
 		return err == nil, fmt.Sprint(err)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -13,7 +15,9 @@ func TestTombstoneReachesItsHandler(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t)
 	for key, value := range map[string][]byte{"deleted": nil, "empty": {}, "saved": []byte("{}")} {
-		must(t, o.client.ProduceSync(t.Context(), &kgo.Record{Topic: o.work, Key: []byte(key), Value: value}).FirstErr())
+		testkit.Must(t, o.client.ProduceSync(t.Context(), &kgo.Record{
+			Topic: o.work, Key: []byte(key), Value: value,
+		}).FirstErr())
 	}
 	deleted := func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if m.RoutingKey != "deleted" {
@@ -23,5 +27,5 @@ func TestTombstoneReachesItsHandler(t *testing.T) {
 	}
 	saved := func(context.Context, struct{}, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }
 	c := o.consume(redeliver.Config{}, redeliver.OnTombstone(deleted)(redeliver.JSON(saved)).Handle)
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 && s.DeadLettered+s.Parked == 1 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 && s.DeadLettered+s.Parked == 1 })
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -23,7 +24,7 @@ func TestLargeBatchesLeaveFewPullRequests(t *testing.T) {
 		for i := range size {
 			o.publish(strconv.Itoa(batch*size+i), []byte("1"), nil)
 		}
-		until(t, func() (bool, string) { return o.left() == 0, "the batch was not acked" })
+		testkit.WaitFor(t, func() (bool, string) { return o.left() == 0, "the batch was not acked" })
 		if open, refused := o.durable().NumWaiting, c.Stats().RequestsFailed; open > 32 || refused > 0 {
 			t.Fatalf("%d pull requests are open, and %d were refused", open, refused)
 		}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -39,16 +41,16 @@ func TestOpenNamesWhatIsMissing(t *testing.T) {
 	wrong := cfg
 	wrong.URL = strings.Replace(cfg.URL, "@", "x@", 1)
 	o.refuses(wrong, redeliver.ErrCredentials, "check the user")
-	must(t, o.js.DeleteConsumer(t.Context(), "orders", "orders-consumer"))
+	testkit.Must(t, o.js.DeleteConsumer(t.Context(), "orders", "orders-consumer"))
 	o.refuses(cfg, redeliver.ErrQueueNotFound, `consumer "orders-consumer"`)
-	must(t, o.js.DeleteStream(t.Context(), "orders"))
+	testkit.Must(t, o.js.DeleteStream(t.Context(), "orders"))
 	o.refuses(cfg, redeliver.ErrQueueNotFound, `stream "orders"`)
 	o.changeStream("orders-dlq", func(c *jetstream.StreamConfig) { c.Subjects = []string{"other"} })
 	o.refuses(cfg, redeliver.ErrRefused, "does not store subject")
-	must(t, o.js.DeleteStream(t.Context(), "orders-dlq"))
+	testkit.Must(t, o.js.DeleteStream(t.Context(), "orders-dlq"))
 	o.refuses(cfg, redeliver.ErrQueueNotFound, `stream "orders-dlq"`)
 	_, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders-dlq", Retention: jetstream.InterestPolicy})
-	must(t, err)
+	testkit.Must(t, err)
 	o.refuses(cfg, redeliver.ErrRefused, "drops every message")
 }
 
@@ -60,9 +62,9 @@ func TestOpenNeedsEveryPermission(t *testing.T) {
 	o := newTopic(t, spec)
 	o.publish("a", nil, nil)
 	grant, err := natstopology.Broker.Grant(o.doc, topology.AccessConsumer)
-	must(t, err)
+	testkit.Must(t, err)
 	var all map[string]map[string][]string
-	must(t, json.Unmarshal([]byte(grant.Policy), &all))
+	testkit.Must(t, json.Unmarshal([]byte(grant.Policy), &all))
 	cfg := o.config(topology.AccessConsumer)
 	for verb, rule := range all {
 		allowed := rule["allow"]
@@ -72,9 +74,9 @@ func TestOpenNeedsEveryPermission(t *testing.T) {
 			}
 			rule["allow"] = append(slices.DeleteFunc(slices.Clone(allowed), func(s string) bool { return s == subject }), "nothing")
 			text, err := json.Marshal(all)
-			must(t, err)
+			testkit.Must(t, err)
 			cfg.URL, err = o.server.SetUser(t.Context(), "limited", strings.ReplaceAll(string(text), `\u003e`, ">"))
-			must(t, err)
+			testkit.Must(t, err)
 			o.refuses(cfg, redeliver.ErrPermission, verb+` to "`+strings.TrimSuffix(subject, ">"))
 		}
 		rule["allow"] = allowed
@@ -97,14 +99,14 @@ func TestOpenRefusesHarmfulSettings(t *testing.T) {
 		natstopology.DeliverSubject: {DeliverSubject: "pushed"},
 	} {
 		config.Durable = "orders-consumer"
-		must(t, o.js.DeleteConsumer(t.Context(), "events", config.Durable))
+		testkit.Must(t, o.js.DeleteConsumer(t.Context(), "events", config.Durable))
 		var err error
 		if config.DeliverSubject == "" {
 			_, err = o.js.CreateConsumer(t.Context(), "events", config)
 		} else {
 			_, err = o.js.CreatePushConsumer(t.Context(), "events", config)
 		}
-		must(t, err)
+		testkit.Must(t, err)
 		o.refuses(o.config(topology.AccessConsumer), redeliver.ErrRefused, name+" = ")
 	}
 }
@@ -117,15 +119,15 @@ func TestRunningConsumerFollowsItsDurable(t *testing.T) {
 	config := o.durable().Config
 	config.MaxDeliver = 2
 	_, err := o.js.UpdateConsumer(t.Context(), "orders", config)
-	must(t, err)
-	untilHealth(t, c, redeliver.HealthDown, natstopology.MaxDeliver)
+	testkit.Must(t, err)
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, natstopology.MaxDeliver)
 	o.server.Provision(t, orders())
-	untilHealth(t, c, redeliver.HealthOK, "")
-	must(t, o.js.DeleteConsumer(t.Context(), "orders", config.Durable))
-	untilHealth(t, c, redeliver.HealthDown, "does not exist")
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
+	testkit.Must(t, o.js.DeleteConsumer(t.Context(), "orders", config.Durable))
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, "does not exist")
 	o.server.Provision(t, orders())
 	o.publish("a", nil, nil)
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 })
 }
 
 func TestOpenRefusesConfigurations(t *testing.T) {

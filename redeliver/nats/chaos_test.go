@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/chaos"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -39,8 +40,10 @@ func TestChaos(t *testing.T) {
 			}
 			cfg := o.config(topology.AccessConsumer)
 			chaos.Run(t, chaos.Setup{
-				ConsumerTest: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: o.publisher(5 * time.Minute), Faults: faults,
-				WorkQueueDepth: func() (int, error) { // the stream's count includes messages that the durable consumer has forgotten
+				ConsumerTest: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest,
+				Publisher: o.publisher(5 * time.Minute), Faults: faults,
+				// The stream's count includes messages that the durable consumer has forgotten.
+				WorkQueueDepth: func() (int, error) {
 					s, err := admin.Stream(t.Context(), "orders")
 					return int(s.State.Msgs), err
 				},
@@ -54,7 +57,7 @@ func TestChaos(t *testing.T) {
 func (o *topic) crashLeader(admin *natsapi.Conn, nodes int) func() {
 	return func() {
 		leader := 0
-		until(o.t, func() (bool, string) {
+		testkit.WaitFor(o.t, func() (bool, string) {
 			c, err := admin.Consumer(o.t.Context(), "orders", "orders-consumer")
 			for node := range nodes {
 				if c.Cluster != nil && c.Cluster.Leader == natstest.NodeName(node) {
@@ -64,13 +67,13 @@ func (o *topic) crashLeader(admin *natsapi.Conn, nodes int) func() {
 			return err == nil, fmt.Sprint(err)
 		})
 		o.server.Kill(leader)
-		must(o.t, o.server.Restart(o.t.Context(), leader))
+		testkit.Must(o.t, o.server.Restart(o.t.Context(), leader))
 	}
 }
 
 func (o *topic) stepDown(admin *natsapi.Conn, operation string) func() {
 	return func() {
-		until(o.t, func() (bool, string) {
+		testkit.WaitFor(o.t, func() (bool, string) {
 			_, err := natsapi.Call[struct{}](o.t.Context(), admin, operation, nil)
 			return err == nil, fmt.Sprint(err)
 		})

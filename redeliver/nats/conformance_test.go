@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -26,7 +27,7 @@ func (c conforming) Disconnect()    { c.disconnect() }
 func (c conforming) Remove(string)  { c.t.Fatal("no scene on NATS removes a queue") }
 
 func (c conforming) Restore(string)                            { c.t.Fatal("no scene on NATS restores a queue") }
-func (c conforming) Until(condition func() (bool, string))     { until(c.t, condition) }
+func (c conforming) Until(condition func() (bool, string))     { testkit.WaitFor(c.t, condition) }
 func (c conforming) Messages(queue string) []redeliver.Message { return c.stored(queue) }
 
 func (c conforming) Consume(cfg redeliver.Config, handler redeliver.Handler) conformance.Consumer {
@@ -36,7 +37,7 @@ func (c conforming) Consume(cfg redeliver.Config, handler redeliver.Handler) con
 func (c conforming) Publish(msgs ...redeliver.Message) {
 	for _, m := range msgs {
 		header, err := natstopology.EncodeHeaders("", m.Headers)
-		must(c.t, err)
+		testkit.Must(c.t, err)
 		c.publish(m.ID, m.Body, header)
 	}
 }

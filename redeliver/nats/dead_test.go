@@ -14,6 +14,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -33,8 +35,8 @@ func (o *topic) dead() []redeliver.DeadMessage {
 func (o *topic) reject(n uint64, why error) {
 	o.t.Helper()
 	c := o.consume(redeliver.Config{}, always(redeliver.Reject(why)))
-	untilStats(o.t, c, func(s redeliver.Stats) bool { return s.DeadLettered == n })
-	must(o.t, c.Close())
+	conformance.WaitForStats(o.t, c, func(s redeliver.Stats) bool { return s.DeadLettered == n })
+	testkit.Must(o.t, c.Close())
 }
 
 func TestHandleDead(t *testing.T) {
@@ -57,21 +59,25 @@ func TestHandleDead(t *testing.T) {
 		}
 		return nil
 	}))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried == 1 && s.Acked == 1 && len(o.dead()) == 0 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool {
+		return s.Retried == 1 && s.Acked == 1 && len(o.dead()) == 0
+	})
 }
 
 func TestOriginalStaysUntilItsCopyIsConfirmed(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, orders())
 	c := o.consume(redeliver.Config{}, always(redeliver.Reject(errBoom)))
-	must(t, o.js.DeleteStream(t.Context(), "orders-dlq"))
+	testkit.Must(t, o.js.DeleteStream(t.Context(), "orders-dlq"))
 	o.publish("a", nil, nil)
-	untilHealth(t, c, redeliver.HealthDegraded, `published to queue "orders-dlq"`)
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, `published to queue "orders-dlq"`)
 	if n := o.left(); n != 1 {
 		t.Fatalf("%d messages are left", n)
 	}
 	o.server.Provision(t, orders())
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.Handled == 1 && o.left() == 0 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool {
+		return s.DeadLettered == 1 && s.Handled == 1 && o.left() == 0
+	})
 	if n := len(o.dead()); n != 1 {
 		t.Errorf("%d dead letters", n)
 	}
@@ -86,14 +92,14 @@ func TestCopiesAreDeduplicatedByOrigin(t *testing.T) {
 	o.wires.drop(func(body string) bool { return body == "+ACK" })
 	o.publish("a", nil, nil)
 	c := o.consume(redeliver.Config{}, always(redeliver.Reject(errBoom)))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered >= 2 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered >= 2 })
 	o.wires.drop(nil)
-	untilStats(t, c, func(redeliver.Stats) bool { return o.left() == 0 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(redeliver.Stats) bool { return o.left() == 0 })
+	testkit.Must(t, c.Close())
 	if n := len(o.dead()); n != 1 {
 		t.Fatalf("%d dead letters, want 1", n)
 	}
-	must(t, o.js.DeleteStream(t.Context(), "orders"))
+	testkit.Must(t, o.js.DeleteStream(t.Context(), "orders"))
 	o.server.Provision(t, orders())
 	o.publish("a", nil, nil)
 	o.reject(1, errBoom)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -26,8 +27,8 @@ func TestDomainThroughALeafNode(t *testing.T) {
 			return nil
 		}))
 	publisher, err := nats.OpenPublisher(t.Context(), o.config(topology.AccessPublisher))
-	must(t, err)
+	testkit.Must(t, err)
 	defer publisher.Close()
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{Body: []byte("a")}))
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{Body: []byte("a")}))
 	<-dead
 }

@@ -14,6 +14,7 @@ import (
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -25,7 +26,7 @@ func (o *topic) publisher(retry time.Duration) redeliver.Publisher {
 	cfg := o.config(topology.AccessPublisher)
 	cfg.Publisher.RetryTimeout = retry
 	p, err := nats.OpenPublisher(o.t.Context(), cfg)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	o.t.Cleanup(func() { _ = p.Close() })
 	return p
 }
@@ -37,9 +38,9 @@ func TestPublisher(t *testing.T) {
 	o := newTopic(t, spec)
 	p := o.publisher(time.Minute)
 	out := redeliver.Outgoing{ID: "a", RoutingKey: "orders.eu", Body: []byte("body"), Headers: map[string]any{"n": 7, "Nats-Expected-Stream": "other"}}
-	must(t, p.Publish(t.Context(), out))
+	testkit.Must(t, p.Publish(t.Context(), out))
 	o.wires.cut()
-	must(t, p.Publish(t.Context(), out)) // a duplicate
+	testkit.Must(t, p.Publish(t.Context(), out)) // a duplicate
 	got := o.stored("orders")
 	if len(got) != 1 || fmt.Sprintf("%s %s %s %v", got[0].ID, got[0].RoutingKey, got[0].Body, got[0].Headers) != "a orders.eu body map[n:7]" {
 		t.Errorf("stored %+v", got)
@@ -48,7 +49,7 @@ func TestPublisher(t *testing.T) {
 	for i := range many {
 		many[i] = redeliver.Outgoing{RoutingKey: "orders." + strconv.Itoa(i)}
 	}
-	must(t, p.Publish(t.Context(), many...))
+	testkit.Must(t, p.Publish(t.Context(), many...))
 	if n := o.left(); n != len(many)+1 {
 		t.Errorf("%d messages are stored", n)
 	}
@@ -74,19 +75,19 @@ func TestPublisherFailures(t *testing.T) {
 	fails(p, redeliver.Outgoing{Headers: map[string]any{"a b": "c"}}, redeliver.ErrInvalidMessage, `"a b"`)
 	fails(p, redeliver.Outgoing{Headers: map[string]any{"table": map[string]any{}}}, redeliver.ErrInvalidMessage, `"table"`)
 	fails(p, redeliver.Outgoing{ID: "a\n"}, redeliver.ErrInvalidMessage, "line breaks")
-	must(t, p.Publish(t.Context(), redeliver.Outgoing{}))
+	testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{}))
 	fails(p, redeliver.Outgoing{}, redeliver.ErrRefused, "maximum messages")
 
 	cfg := o.config(topology.AccessPublisher)
 	var err error
 	cfg.URL, err = o.server.SetUser(t.Context(), "reader", `{publish: ["$JS.API.STREAM.INFO.orders"]}`)
-	must(t, err)
+	testkit.Must(t, err)
 	denied, err := nats.OpenPublisher(t.Context(), cfg)
-	must(t, err)
+	testkit.Must(t, err)
 	fails(denied, redeliver.Outgoing{}, redeliver.ErrPermission, `publish to "orders"`)
-	must(t, denied.Close())
+	testkit.Must(t, denied.Close())
 
-	must(t, o.js.DeleteStream(t.Context(), "orders"))
+	testkit.Must(t, o.js.DeleteStream(t.Context(), "orders"))
 	fails(p, redeliver.Outgoing{}, redeliver.ErrUnroutable, "no stream")
 	if _, err := nats.OpenPublisher(t.Context(), cfg); !errors.Is(err, redeliver.ErrQueueNotFound) {
 		t.Errorf("opening without a stream: %v", err)
@@ -101,7 +102,7 @@ func TestOversizedMessageFailsAlone(t *testing.T) {
 	o := newTopic(t, spec)
 	o.changeStream("orders", func(c *jetstream.StreamConfig) { c.MaxMsgSize = 500_000 })
 	p := o.publisher(-1)
-	must(t, p.Publish(t.Context(), redeliver.Outgoing{RoutingKey: "orders." + strings.Repeat("x", 3990)}))
+	testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{RoutingKey: "orders." + strings.Repeat("x", 3990)}))
 	for name, large := range map[string]redeliver.Outgoing{
 		"max_payload":      {RoutingKey: "orders.a", Body: make([]byte, 17<<20)},
 		"max_msg_size":     {RoutingKey: "orders.a", Body: make([]byte, 600_000)},
@@ -134,7 +135,7 @@ func TestNodeThatDropsTheHandshakeIsSkipped(t *testing.T) {
 	o := newTopic(t, orders())
 	for _, greeting := range []string{"", `INFO {"auth_required":true,"max_payload":1024}` + "\r\n"} {
 		listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-		must(t, err)
+		testkit.Must(t, err)
 		t.Cleanup(func() { _ = listener.Close() })
 		go func() {
 			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
@@ -147,8 +148,8 @@ func TestNodeThatDropsTheHandshakeIsSkipped(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		p, err := nats.OpenPublisher(t.Context(), o.inOrder(topology.AccessPublisher, listener.Addr().String(), ""))
-		must(t, err)
-		must(t, errors.Join(p.Publish(t.Context(), redeliver.Outgoing{}), p.Close()))
+		testkit.Must(t, err)
+		testkit.Must(t, errors.Join(p.Publish(t.Context(), redeliver.Outgoing{}), p.Close()))
 	}
 }
 
@@ -157,7 +158,7 @@ func TestErrorOfACredentialsCallbackIsReported(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, orders())
 	closed, err := testproc.Ports(1)
-	must(t, err)
+	testkit.Must(t, err)
 	sign := func([]byte) ([]byte, error) { return nil, errBoom }
 	for _, credentials := range []natsgo.Option{
 		func(o *natsgo.Options) error { o.UserJWT = func() (string, error) { return "", errBoom }; return nil },

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -39,7 +41,7 @@ func (o *topic) consumeGated(messages int) (*nats.Consumer, gate) {
 		}
 		return redeliver.Ack()
 	})
-	untilStats(o.t, c, func(s redeliver.Stats) bool { return s.Running == 1 && s.InFlight == messages })
+	conformance.WaitForStats(o.t, c, func(s redeliver.Stats) bool { return s.Running == 1 && s.InFlight == messages })
 	return c, g
 }
 
@@ -60,7 +62,7 @@ func TestSessionOutlastsItsConnection(t *testing.T) {
 	for name, fault := range map[string]func(*topic) (repair func()){
 		"restart": func(o *topic) func() {
 			o.server.Stop(0)
-			return func() { must(o.t, o.server.Restart(o.t.Context(), 0)) }
+			return func() { testkit.Must(o.t, o.server.Restart(o.t.Context(), 0)) }
 		},
 		"network": func(o *topic) func() { return o.wires.refuse(errBoom) },
 	} {
@@ -71,14 +73,14 @@ func TestSessionOutlastsItsConnection(t *testing.T) {
 			g.finish(t, redeliver.DeferFor(time.Hour))
 			for range 2 {
 				repair := fault(o)
-				untilHealth(t, c, redeliver.HealthDown, "")
+				conformance.WaitForHealth(t, c, redeliver.HealthDown, "")
 				g.finish(t, redeliver.Ack(), redeliver.RetryAfter(time.Hour, errBoom), redeliver.Reject(errBoom))
 				repair()
-				untilHealth(t, c, redeliver.HealthOK, "")
+				conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
 			}
 			o.publish("new", nil, nil)
 			g.finish(t, redeliver.Ack(), redeliver.Ack())
-			until(t, func() (bool, string) { return o.left() == 3, fmt.Sprintf("%+v", c.Stats()) })
+			testkit.WaitFor(t, func() (bool, string) { return o.left() == 3, fmt.Sprintf("%+v", c.Stats()) })
 			s, n := c.Stats(), o.durable().Delivered.Consumer
 			if n != 9 || s.Dropped > 0 || len(o.stored("orders-dlq")) != 2 {
 				t.Errorf("%d deliveries of 9 messages: %+v", n, s)
@@ -97,11 +99,11 @@ func TestSessionOutlastsARollingRestart(t *testing.T) {
 	for node := range 3 {
 		o.server.Stop(node)
 		g.finish(t, redeliver.Ack())
-		must(t, o.server.Restart(t.Context(), node))
+		testkit.Must(t, o.server.Restart(t.Context(), node))
 	}
 	g.finish(t, redeliver.Ack())
-	untilHealth(t, c, redeliver.HealthOK, "")
-	must(t, c.Close())
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
+	testkit.Must(t, c.Close())
 	if s := c.Stats(); s.Delivered != 4 || s.Dropped > 0 {
 		t.Errorf("%+v", s)
 	}
@@ -117,10 +119,10 @@ func TestOutageBeyondTheLeaseEndsTheSession(t *testing.T) {
 	if err := <-g.cancelled; !errors.Is(err, redeliver.ErrLeaseLost) {
 		t.Errorf("the handler was cancelled with %v", err)
 	}
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost == 1 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost == 1 })
 	repair()
 	g.finish(t, redeliver.Ack())
-	until(t, func() (bool, string) { return o.left() == 0, "the message is not acked" })
+	testkit.WaitFor(t, func() (bool, string) { return o.left() == 0, "the message is not acked" })
 }
 
 func TestShutdownDoesNotWaitForAConnection(t *testing.T) {
@@ -128,10 +130,10 @@ func TestShutdownDoesNotWaitForAConnection(t *testing.T) {
 	o := newTopic(t, orders())
 	c, g := o.consumeGated(1)
 	o.wires.refuse(errBoom)
-	untilHealth(t, c, redeliver.HealthDown, "boom")
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, "boom")
 	g.finish(t, redeliver.Ack())
 	begun := time.Now()
-	must(t, c.Close())
+	testkit.Must(t, c.Close())
 	if s := c.Stats(); time.Since(begun) > 30*time.Second || s.Dropped != 1 {
 		t.Errorf("closing took %s: %+v", time.Since(begun), s)
 	}
@@ -147,29 +149,29 @@ func TestNoAckReachesAnotherMessage(t *testing.T) {
 			restart := func(change func()) {
 				o.server.Stop(0)
 				change()
-				must(t, o.server.Restart(t.Context(), 0))
+				testkit.Must(t, o.server.Restart(t.Context(), 0))
 				_, o.js = o.server.Connect(t)
 			}
 			backup, store := t.TempDir(), o.server.StoreDir(0)
-			restart(func() { must(t, os.CopyFS(backup, os.DirFS(store))) })
+			restart(func() { testkit.Must(t, os.CopyFS(backup, os.DirFS(store))) })
 			c, g := o.consumeGated(1)
 			repair := o.wires.refuse(errBoom)
-			untilHealth(t, c, redeliver.HealthDown, "boom")
+			conformance.WaitForHealth(t, c, redeliver.HealthDown, "boom")
 			g.finish(t, redeliver.Ack())
 			if fault == "recreated" {
-				must(t, o.js.DeleteStream(t.Context(), "orders"))
+				testkit.Must(t, o.js.DeleteStream(t.Context(), "orders"))
 				o.server.Provision(t, orders())
 			} else {
-				restart(func() { must(t, errors.Join(os.RemoveAll(store), os.CopyFS(store, os.DirFS(backup)))) })
+				restart(func() { testkit.Must(t, errors.Join(os.RemoveAll(store), os.CopyFS(store, os.DirFS(backup)))) })
 			}
 			o.publish("other", nil, nil)
 			durable, err := o.js.Consumer(t.Context(), "orders", "orders-consumer")
-			must(t, err)
+			testkit.Must(t, err)
 			_, err = durable.Next()
-			must(t, err)
+			testkit.Must(t, err)
 			repair()
-			untilHealth(t, c, redeliver.HealthOK, "")
-			must(t, c.Close())
+			conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
+			testkit.Must(t, c.Close())
 			if len(o.stored("orders")) != 1 {
 				t.Errorf("the ack has removed the other message: %+v", c.Stats())
 			}
@@ -186,10 +188,10 @@ func TestHeartbeatsContinueAfterARestart(t *testing.T) {
 	c, g := o.consumeGated(2)
 	o.server.Stop(0)
 	time.Sleep(spec.AckWait / 3)
-	must(t, o.server.Restart(t.Context(), 0))
+	testkit.Must(t, o.server.Restart(t.Context(), 0))
 	time.Sleep(spec.AckWait)
 	g.finish(t, redeliver.Ack(), redeliver.Ack())
-	must(t, c.Close())
+	testkit.Must(t, c.Close())
 	if n := o.durable().Delivered.Consumer; n != 2 || o.left() > 0 {
 		t.Errorf("%d deliveries of 2 messages: %+v", n, c.Stats())
 	}

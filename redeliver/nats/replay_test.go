@@ -8,6 +8,8 @@ import (
 
 	natsgo "github.com/nats-io/nats.go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -23,7 +25,7 @@ func TestReplay(t *testing.T) {
 	o.publish("b", nil, nil)
 	o.reject(2, errBoom)
 	_, err := o.js.PublishMsg(t.Context(), &natsgo.Msg{Subject: "orders-dlq", Header: natsgo.Header{topology.HeaderFailedIn: {"invoices"}}})
-	must(t, err)
+	testkit.Must(t, err)
 	cfg := o.config(topology.AccessOperator)
 	cfg.Consumer.Logger = slog.New(slog.DiscardHandler)
 	for name, options := range map[string]redeliver.ReplayOptions{"KeepCount": {KeepCount: true}, "Exchange": {Exchange: "x"}, "parked": {From: redeliver.ReplayParked}} {
@@ -48,5 +50,5 @@ func TestReplay(t *testing.T) {
 		}
 		return redeliver.Reject(errBoom)
 	})
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 2 && len(o.dead()) == 3 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 2 && len(o.dead()) == 3 })
 }

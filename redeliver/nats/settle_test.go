@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -22,7 +24,7 @@ func TestPullsOnlyThePrefetch(t *testing.T) {
 	config := o.durable().Config
 	config.MaxRequestBatch, config.MaxRequestExpires = 3, time.Second
 	_, err := o.js.UpdateConsumer(t.Context(), "orders", config)
-	must(t, err)
+	testkit.Must(t, err)
 	for i := range 30 {
 		o.publish(strconv.Itoa(i), nil, nil)
 	}
@@ -31,13 +33,13 @@ func TestPullsOnlyThePrefetch(t *testing.T) {
 		<-release
 		return redeliver.Ack()
 	})
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Running == 2 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Running == 2 })
 	if n := o.durable().NumAckPending; n > 4 { // and the first message, which comes alone
 		t.Errorf("%d messages are delivered", n)
 	}
 	close(release)
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 30 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 30 })
+	testkit.Must(t, c.Close())
 	if n := o.left(); n > 0 {
 		t.Errorf("%d messages are left", n)
 	}
@@ -59,7 +61,7 @@ func TestPullsWithinTheServersLimits(t *testing.T) {
 				o.publish(strconv.Itoa(i), make([]byte, size), nil)
 			}
 			c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
-			untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= messages })
+			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked >= messages })
 			if n := o.durable().Delivered.Consumer; n != messages {
 				t.Errorf("%d deliveries of %d messages: %+v", n, messages, c.Stats())
 			}
@@ -82,22 +84,23 @@ func TestLostPullDoesNotShrinkTheWindow(t *testing.T) {
 	})
 	sent := 0
 	publish := func() { sent++; o.publish(strconv.Itoa(sent), nil, nil) }
-	until(t, func() (bool, string) { publish(); return c.Stats().Acked > workers, "the window has not opened" })
+	testkit.WaitFor(t, func() (bool, string) { publish(); return c.Stats().Acked > workers, "the window has not opened" })
 	o.wires.dropOn("$JS.API.CONSUMER.MSG.NEXT.", func(string) bool { return !dropped.Swap(true) })
-	until(t, func() (bool, string) { publish(); return dropped.Load(), "nothing was pulled" })
+	testkit.WaitFor(t, func() (bool, string) { publish(); return dropped.Load(), "nothing was pulled" })
 	blocking.Store(true)
 	for range 2 * workers {
 		publish()
 	}
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Running == workers })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Running == workers })
 }
 
 func TestHealthReportsAPausedConsumer(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, orders())
 	_, err := o.js.PauseConsumer(t.Context(), "orders", "orders-consumer", time.Now().Add(time.Hour))
-	must(t, err)
-	untilHealth(t, o.consume(redeliver.Config{}, always(redeliver.Ack())), redeliver.HealthDegraded, "is paused")
+	testkit.Must(t, err)
+	conformance.WaitForHealth(t, o.consume(redeliver.Config{}, always(redeliver.Ack())), redeliver.HealthDegraded,
+		"is paused")
 }
 
 func TestLostSettlementsAreSentAgain(t *testing.T) {
@@ -120,8 +123,8 @@ func TestLostSettlementsAreSentAgain(t *testing.T) {
 		}
 		return redeliver.Ack()
 	})
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 && s.Retried == 1 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 && s.Retried == 1 })
+	testkit.Must(t, c.Close())
 	if s := c.Stats(); o.left() != 1 || naks.Load() < 2 || s.Dropped > 0 {
 		t.Errorf("%d messages are left after %d naks: %+v", o.left(), naks.Load(), s)
 	}
@@ -148,7 +151,7 @@ func TestHeartbeats(t *testing.T) {
 		}
 		return redeliver.Ack()
 	})
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
 	if n := o.durable().Delivered.Consumer; n != 4 {
 		t.Errorf("%d deliveries of 4 messages: %+v", n, c.Stats())
 	}
@@ -175,7 +178,9 @@ func TestLostLeaseCancelsTheHandler(t *testing.T) {
 	if err := <-causes; !errors.Is(err, redeliver.ErrLeaseLost) {
 		t.Errorf("the handler was cancelled with %v", err)
 	}
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.LeasesLost > 0 && s.Dropped > 0 && o.left() == 0 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool {
+		return s.LeasesLost > 0 && s.Dropped > 0 && o.left() == 0
+	})
 	if dead := o.stored("orders-dlq"); len(dead) > 0 {
 		t.Errorf("the late outcome was carried out: %+v", dead)
 	}
@@ -187,22 +192,22 @@ func TestRetrySurvivesARestart(t *testing.T) {
 	o := newTopic(t, orders())
 	o.publish("later", nil, nil)
 	c := o.consume(redeliver.Config{}, always(redeliver.RetryAfter(time.Hour, errBoom)))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
+	testkit.Must(t, c.Close())
 	o.publish("soon", nil, nil)
 	c = o.consume(redeliver.Config{}, always(redeliver.RetryAfter(3*time.Second, errBoom)))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
+	testkit.Must(t, c.Close())
 	o.server.Stop(0)
-	must(t, o.server.Restart(t.Context(), 0))
+	testkit.Must(t, o.server.Restart(t.Context(), 0))
 	c = o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if m.ID != "soon" || m.RetryCount == 0 {
 			t.Errorf("the delay or the count was lost: %q came with %d retries", m.ID, m.RetryCount)
 		}
 		return redeliver.Ack()
 	})
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
+	testkit.Must(t, c.Close())
 }
 
 func TestHealthReportsFullMaxAckPending(t *testing.T) {
@@ -215,11 +220,11 @@ func TestHealthReportsFullMaxAckPending(t *testing.T) {
 	}
 	later := always(redeliver.RetryAfter(time.Hour, errBoom))
 	c := o.consume(redeliver.Config{}, later)
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried == 2 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Retried == 2 })
 	if !testtier.IsFull() { // a new consumer knows at once
 		c = o.consume(redeliver.Config{}, later)
 	}
-	untilHealth(t, c, redeliver.HealthDegraded, "max_ack_pending")
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "max_ack_pending")
 }
 
 // The manifest does not state the max_age of an existing stream.
@@ -231,8 +236,8 @@ func TestRetryBeyondLiveMaxAgeIsDeadLettered(t *testing.T) {
 	o.changeStream("events", func(c *jetstream.StreamConfig) { c.MaxAge = time.Hour })
 	o.publish("a", nil, nil)
 	c := o.consume(redeliver.Config{}, always(redeliver.Retry(errBoom)))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.TooOld == 1 })
-	untilHealth(t, c, redeliver.HealthDegraded, "max_age")
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.TooOld == 1 })
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "max_age")
 	if cause := o.dead()[0].Cause; !strings.Contains(cause, "retention") {
 		t.Errorf("the cause is %q", cause)
 	}

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +14,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -56,24 +56,17 @@ func newTopicOn(t *testing.T, server *natstest.Server, spec natstopology.Spec) *
 	_, o.js = server.Connect(t)
 	if spec.ExistingStream != "" {
 		_, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: spec.ExistingStream, Subjects: []string{spec.ExistingStream + ".>"}})
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	o.doc = server.Provision(t, spec)
 	return o
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // config connects as a user with exactly the computed permissions of a role.
 func (o *topic) config(role topology.AccessRole) nats.Config {
 	o.t.Helper()
 	m, err := redeliver.ParseManifest(o.doc.Encode())
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	if o.urls[role] == "" {
 		o.urls[role] = o.server.URLForRole(o.t, o.doc, role)
 	}
@@ -96,7 +89,7 @@ func (o *topic) consume(settings redeliver.Config, handler redeliver.HandlerFunc
 
 func (o *topic) run(c *nats.Consumer, err error) *nats.Consumer {
 	o.t.Helper()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	go func() { _ = c.Run(context.Background()) }() // Close returns the same
 	o.t.Cleanup(func() { _ = c.Close() })
 	o.last = c
@@ -107,19 +100,19 @@ func (o *topic) run(c *nats.Consumer, err error) *nats.Consumer {
 func (o *topic) disconnect() {
 	before := o.last.Stats().SessionsLost
 	defer o.wires.refuse(natsgo.ErrAuthorization)()
-	untilStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
+	conformance.WaitForStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
 }
 
 func (o *topic) publish(id string, body []byte, header natsgo.Header) {
 	o.t.Helper()
 	_, err := o.js.PublishMsg(o.t.Context(), &natsgo.Msg{Subject: o.doc.WorkQueue.JetStream.Subjects[0], Data: body, Header: header}, jetstream.WithMsgID(id))
-	must(o.t, err)
+	testkit.Must(o.t, err)
 }
 
 func (o *topic) stream(name string) jetstream.Stream {
 	o.t.Helper()
 	s, err := o.js.Stream(o.t.Context(), name)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return s
 }
 
@@ -128,13 +121,13 @@ func (o *topic) changeStream(name string, change func(*jetstream.StreamConfig)) 
 	config := o.stream(name).CachedInfo().Config
 	change(&config)
 	_, err := o.js.UpdateStream(o.t.Context(), config)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 }
 
 func (o *topic) durable() *jetstream.ConsumerInfo {
 	o.t.Helper()
 	c, err := o.js.Consumer(o.t.Context(), o.doc.WorkQueue.JetStream.Stream, o.doc.WorkQueue.JetStream.Consumer)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return c.CachedInfo()
 }
 
@@ -152,35 +145,11 @@ func (o *topic) stored(name string) []redeliver.Message {
 	for seq := max(1, s.CachedInfo().State.FirstSeq); seq <= s.CachedInfo().State.LastSeq; seq++ {
 		m, err := s.GetMsg(o.t.Context(), seq)
 		if !errors.Is(err, jetstream.ErrMsgNotFound) {
-			must(o.t, err)
+			testkit.Must(o.t, err)
 			all = append(all, natstransport.MessageOf(m.Subject, m.Header, m.Data, m.Time))
 		}
 	}
 	return all
-}
-
-func until(t *testing.T, condition func() (bool, string)) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if ok, state := condition(); ok {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(state)
-		}
-	}
-}
-
-func untilStats(t *testing.T, c *nats.Consumer, holds func(redeliver.Stats) bool) {
-	t.Helper()
-	until(t, func() (bool, string) { s := c.Stats(); return holds(s), fmt.Sprintf("%+v", s) })
-}
-
-func untilHealth(t *testing.T, c *nats.Consumer, status redeliver.HealthStatus, reason string) {
-	t.Helper()
-	until(t, func() (bool, string) {
-		h := c.Health()
-		return h.Status == status && strings.Contains(strings.Join(h.Reasons, "; "), reason), fmt.Sprintf("health is %+v, want %s: %s", h, status, reason)
-	})
 }
 
 func always(o redeliver.Outcome) redeliver.HandlerFunc {

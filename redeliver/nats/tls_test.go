@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -25,16 +27,16 @@ func TestTLS(t *testing.T) {
 		return cfg
 	}
 	publisher, err := nats.OpenPublisher(t.Context(), secure(topology.AccessPublisher))
-	must(t, err)
-	must(t, errors.Join(publisher.Publish(t.Context(), redeliver.Outgoing{ID: "a"}), publisher.Close()))
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(publisher.Publish(t.Context(), redeliver.Outgoing{ID: "a"}), publisher.Close()))
 	cfg := secure(topology.AccessConsumer)
 	c := o.run(nats.Open(t.Context(), cfg))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
+	testkit.Must(t, c.Close())
 	if r, err := nats.Replay(t.Context(), secure(topology.AccessOperator), redeliver.ReplayOptions{}); err != nil || r.Replayed != 1 {
 		t.Errorf("%v, error %v", r, err)
 	}
-	until(t, func() (bool, string) { return o.left() == 1, "the replayed message is not pending" })
+	testkit.WaitFor(t, func() (bool, string) { return o.left() == 1, "the replayed message is not pending" })
 	cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
 	o.refuses(cfg, redeliver.ErrUnreachable, "certificate")
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sharedtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -31,7 +33,7 @@ func newService(t *testing.T, topics int, ackWait time.Duration) service {
 		spec := orders()
 		spec.Topic, spec.AckWait = sharedtest.Name(i), ackWait
 		m, err := redeliver.ParseManifest(s.server.Provision(t, spec).Encode())
-		must(t, err)
+		testkit.Must(t, err)
 		s.configs = append(s.configs, nats.Config{Manifest: m})
 	}
 	s.Service = sharedtest.New(t, s.grant(t, "", ""))
@@ -53,7 +55,7 @@ func (s service) grant(t *testing.T, exceptTopic, exceptVerb string) (url string
 		for _, role := range []topology.AccessRole{topology.AccessConsumer, topology.AccessPublisher} {
 			grant, err := natstopology.Broker.Grant(cfg.Manifest.Contract(), role)
 			var own map[string]map[string][]string
-			must(t, errors.Join(err, json.Unmarshal([]byte(grant.Policy), &own)))
+			testkit.Must(t, errors.Join(err, json.Unmarshal([]byte(grant.Policy), &own)))
 			for verb := range own {
 				if cfg.Manifest.Contract().Topic != exceptTopic || verb != exceptVerb {
 					all[verb]["allow"] = append(all[verb]["allow"], own[verb]["allow"]...)
@@ -64,9 +66,9 @@ func (s service) grant(t *testing.T, exceptTopic, exceptVerb string) (url string
 	var policy strings.Builder
 	encoder := json.NewEncoder(&policy)
 	encoder.SetEscapeHTML(false)
-	must(t, encoder.Encode(all))
+	testkit.Must(t, encoder.Encode(all))
 	url, err := s.server.SetUser(t.Context(), "service", policy.String())
-	must(t, err)
+	testkit.Must(t, err)
 	return url
 }
 
@@ -80,11 +82,11 @@ func TestTopicsShareConnections(t *testing.T) {
 				want := redeliver.ErrPermission
 				if harm == "delete" {
 					_, js := s.server.Connect(t)
-					must(t, js.DeleteStream(t.Context(), topic))
+					testkit.Must(t, js.DeleteStream(t.Context(), topic))
 					want = redeliver.ErrQueueNotFound
 				} else {
 					s.grant(t, topic, harm)
-					untilHealth(t, s.Topics[2].Consumer.(*nats.Consumer), redeliver.HealthDown, "may not "+harm)
+					conformance.WaitForHealth(t, s.Topics[2].Consumer.(*nats.Consumer), redeliver.HealthDown, "may not "+harm)
 				}
 				if _, err := nats.Open(t.Context(), s.configs[2]); !errors.Is(err, want) {
 					t.Errorf("got %v, want %v", err, want)
@@ -101,9 +103,9 @@ func TestTopicsWithLargeBacklogs(t *testing.T) {
 	const messages = 16
 	s := newService(t, sharedtest.Topics, time.Minute)
 	for _, topic := range s.Topics {
-		must(t, topic.Close())
+		testkit.Must(t, topic.Close())
 		for range messages {
-			must(t, topic.Publisher.Publish(t.Context(), redeliver.Outgoing{Body: make([]byte, 1000_000)}))
+			testkit.Must(t, topic.Publisher.Publish(t.Context(), redeliver.Outgoing{Body: make([]byte, 1000_000)}))
 		}
 	}
 	consumers, errs := make([]*nats.Consumer, len(s.configs)), make([]error, len(s.configs))
@@ -116,7 +118,7 @@ func TestTopicsWithLargeBacklogs(t *testing.T) {
 		s.Add(c, s.Topics[i].Publisher, errs[i])
 	}
 	for _, c := range consumers {
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == messages })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == messages })
 		if stats := c.Stats(); stats.RequestsFailed+stats.SessionsLost > 0 {
 			t.Errorf("%+v", stats)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -111,7 +112,7 @@ func (c *conforming) Restore(string) { c.declare() }
 
 func (c *conforming) Until(condition func() (bool, string)) {
 	c.t.Helper()
-	rmqtest.WaitFor(c.t, condition)
+	testkit.WaitFor(c.t, condition)
 }
 
 func (c *conforming) Messages(queue string) []redeliver.Message {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -177,7 +178,7 @@ func TestDeferredCopiesComeFirst(t *testing.T) {
 	}
 	w.send(msgs...)
 	first := g.next(t)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		s := l.Stats()
 		return s.Republished == 2 && s.Delivered == 4, fmt.Sprintf("%d copies were taken, and %d messages delivered", s.Republished, s.Delivered)
 	})

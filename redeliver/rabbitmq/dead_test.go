@@ -15,6 +15,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -161,7 +162,7 @@ func TestHandleDeadKnowsWhy(t *testing.T) {
 func (w *world) exhaust(queue string) {
 	w.t.Helper()
 	ch := rmqtest.Channel(w.t, w.broker, w.vhost)
-	rmqtest.WaitFor(w.t, func() (bool, string) {
+	testkit.WaitFor(w.t, func() (bool, string) {
 		for {
 			d, ok, err := ch.Get(queue, false)
 			if err != nil {
@@ -308,7 +309,7 @@ func TestHandleDeadLostConnection(t *testing.T) {
 	close(hold)
 	l.await(redeliver.EventConnected, 2)
 	l.await(redeliver.EventAcked, len(all))
-	rmqtest.WaitFor(t, func() (bool, string) { // among those are acknowledgements that were lost with the connection
+	testkit.WaitFor(t, func() (bool, string) { // among those are acknowledgements that were lost with the connection
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, id := range all {
@@ -354,7 +355,7 @@ func TestHandleDeadBrokerKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.await(redeliver.EventConnected, 2)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		done := len(handled.ids())
 		depth := rmqtest.Depth(t, w.broker, w.vhost, w.spec.DeadLetterQueue)
 		s := l.Stats()

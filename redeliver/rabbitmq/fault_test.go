@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -182,7 +183,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 	l := w.consume(cfg, g.handle)
 	w.publish(ids(20)...)
 	first, second := g.next(t), g.next(t)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		got := l.Stats().Delivered
 		return got == 20, fmt.Sprintf("%d messages received", got)
 	})

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -101,7 +102,7 @@ func TestFailedRenewalIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		return strings.Contains(log.String(), "the vault is sealed"), log.String()
 	})
 	if strings.Contains(log.String(), w.pass) {

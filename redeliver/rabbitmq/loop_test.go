@@ -9,6 +9,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -102,7 +103,7 @@ func TestLoopLosesItsBinding(t *testing.T) {
 			w.bind(loopHold, "#", loopExchange)
 			w.publish("after")
 			l.await(redeliver.EventAcked, 7)
-			rmqtest.WaitFor(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				return l.Health().Status == redeliver.HealthOK, fmt.Sprint(l.Health())
 			})
 		})

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -152,7 +152,7 @@ func (o *keyOrder) handler(by string, choices *rand.Rand) redeliver.HandlerFunc 
 // awaitEnded waits until n messages have ended.
 func (o *keyOrder) awaitEnded(t *testing.T, n int) {
 	t.Helper()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		return o.ended >= n, fmt.Sprintf("%d messages have ended, want %d", o.ended, n)

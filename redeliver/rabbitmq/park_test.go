@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -73,7 +74,7 @@ func TestParkPermissionRevoked(t *testing.T) {
 		t.Errorf("the failure reads %q", text)
 	}
 	permit("^orders-retry$")
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		parked := l.of(redeliver.EventParked)
 		done := slices.ContainsFunc(parked, func(e redeliver.Event) bool { return e.Message.ID == "without" })
 		return done, fmt.Sprintf("%d messages are parked", len(parked))

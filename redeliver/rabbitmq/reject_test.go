@@ -10,7 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -43,7 +43,7 @@ func TestDeadLetterRouteLosesItsBinding(t *testing.T) {
 			l := w.consume(redeliver.Config{}, rejects)
 			w.unbind("failed", "#", "amq.topic")
 			w.publish(ids(5)...)
-			rmqtest.WaitFor(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				s := l.Stats()
 				return s.SetAsideFailed+s.DeadLettered >= 5, fmt.Sprint(s)
 			})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -250,7 +251,7 @@ func TestQueueDeleted(t *testing.T) {
 		}
 		late.answer <- redeliver.Ack()
 		l.await(redeliver.EventDropped, 1)
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			return strings.Contains(l.log.String(), "the queue does not exist"), "the log does not say that the queue is missing"
 		})
 		w.declare()
@@ -280,7 +281,7 @@ func TestQueueMadeAgainAtOnce(t *testing.T) {
 			l := w.consume(redeliver.Config{Workers: 1, Prefetch: 2, AckEach: each}, acking)
 			for sent := 10; sent <= 20; sent += 10 { // more than it has at once
 				w.publish(ids(sent)[sent-10:]...)
-				rmqtest.WaitFor(t, func() (bool, string) {
+				testkit.WaitFor(t, func() (bool, string) {
 					acked := map[string]bool{}
 					for _, e := range l.of(redeliver.EventAcked) {
 						acked[e.Message.ID] = true
@@ -389,7 +390,7 @@ func TestDrainLosesNoAcks(t *testing.T) {
 			return redeliver.Ack()
 		})
 		w.publish(ids(n)...)
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			running := l.Stats().Running
 			return running == n, fmt.Sprintf("%d handlers run", running)
 		})

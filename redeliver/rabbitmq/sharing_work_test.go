@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -48,7 +48,7 @@ func TestSlowJobsAreShared(t *testing.T) {
 				replicas = append(replicas, w.consume(redeliver.Config{}, slowJobs(t, finish)))
 			}
 			for _, l := range replicas {
-				rmqtest.WaitFor(t, func() (bool, string) {
+				testkit.WaitFor(t, func() (bool, string) {
 					return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprintf("%+v", l.Stats())
 				})
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sharedtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -116,7 +117,7 @@ func TestTopicsShareConnectionsForWaitingMessages(t *testing.T) {
 		})
 		topic := s.add(cfg)
 		s.must(topic.Publisher.Publish(t.Context(), make([]redeliver.Outgoing, waiting)...))
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			return topic.Stats().Retried == waiting, fmt.Sprint(topic.Stats())
 		})
 	}
@@ -180,7 +181,7 @@ func TestTopicsOutlastADeletionUnderLoad(t *testing.T) {
 		topic.Pause()
 		s.must(topic.Publisher.Publish(t.Context(), make([]redeliver.Outgoing, 2000)...))
 		topic.Consumer.(*rabbitmq.Consumer).Resume()
-		rmqtest.WaitFor(t, func() (bool, string) { return topic.Stats().Acked > 100, fmt.Sprint(topic.Stats()) })
+		testkit.WaitFor(t, func() (bool, string) { return topic.Stats().Acked > 100, fmt.Sprint(topic.Stats()) })
 		s.remove(sharedtest.Name(i))
 		s.WantUndisturbed(s.Topics[:1])
 	}
@@ -201,9 +202,9 @@ func TestTopicsOutlastARenewal(t *testing.T) {
 	topic := s.add(cfg)
 	topic.Pause()
 	rmqtest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(1), make([]amqp091.Publishing, 5)...)
-	rmqtest.WaitFor(t, func() (bool, string) { return topic.Stats().Reconnects >= 2, fmt.Sprint(topic.Stats()) })
+	testkit.WaitFor(t, func() (bool, string) { return topic.Stats().Reconnects >= 2, fmt.Sprint(topic.Stats()) })
 	topic.Consumer.(*rabbitmq.Consumer).Resume()
-	rmqtest.WaitFor(t, func() (bool, string) { return topic.Stats().Acked == 5, fmt.Sprint(topic.Stats()) })
+	testkit.WaitFor(t, func() (bool, string) { return topic.Stats().Acked == 5, fmt.Sprint(topic.Stats()) })
 	s.WantUndisturbed(s.Topics[:1])
 }
 
@@ -216,14 +217,14 @@ func TestTopicsInAnAlarm(t *testing.T) {
 	cfg, memory := s.provision(2), &bulk{T: t, broker: s.w.broker}
 	rmqtest.Publish(t, s.w.broker, s.w.vhost, "", sharedtest.Name(2), make([]amqp091.Publishing, 500)...)
 	memory.limit("absolute", "1MB")
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		return s.Topics[1].Publisher.Publish(ctx, redeliver.Outgoing{}) != nil, "no alarm"
 	})
 	late, published := s.add(cfg), make(chan error)
 	go func() { published <- late.Publisher.Publish(t.Context(), redeliver.Outgoing{}) }()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		return late.Stats().Acked == 500 && late.Health().Status == redeliver.HealthDegraded, fmt.Sprint(late.Health())
 	})
 	s.must(errors.Join(s.Topics[0].Close(), s.Topics[0].Publisher.Close()))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -72,13 +73,13 @@ func TestCommitAcksWithoutTheCopy(t *testing.T) {
 				case <-time.After(waitTimeout):
 				}
 				_ = ch.Close()
-				rmqtest.WaitFor(t, func() (bool, string) {
+				testkit.WaitFor(t, func() (bool, string) {
 					q, err := admin.QueueDeclarePassive("work", true, false, false, false, nil)
 					return err == nil && q.Consumers == 0 && q.Messages > 0, fmt.Sprint(q, err)
 				})
 				copies := 0
 				if _, err := admin.QueueDeclarePassive("hold", true, false, false, false, nil); err == nil {
-					rmqtest.WaitFor(t, func() (bool, string) {
+					testkit.WaitFor(t, func() (bool, string) {
 						return rmqtest.Depth(t, b, vhost, "hold") >= tt.copies, "the copy has not arrived"
 					})
 					for _, d := range rmqtest.Drain(t, b, vhost, "hold") {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -68,7 +69,7 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 	cut.Store(true)
 	w.closeConnections()
 	l.await(redeliver.EventConnected, 2)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		acked := map[string]bool{}
 		for _, e := range l.of(redeliver.EventAcked) {
 			acked[e.Message.ID] = true
@@ -178,7 +179,9 @@ func TestSlowHandlersPrefetchNothing(t *testing.T) {
 			<-ctx.Done()
 			return redeliver.Retry(ctx.Err())
 		})
-		rmqtest.WaitFor(t, func() (bool, string) { return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprint(l.Stats()) })
+		testkit.WaitFor(t, func() (bool, string) {
+			return l.Stats().Running == redeliver.DefaultWorkers, fmt.Sprint(l.Stats())
+		})
 		instances = append(instances, l)
 	}
 	for _, l := range instances {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -119,7 +119,7 @@ func TestGoroutinesEnd(t *testing.T) {
 	}); text != "" {
 		t.Error(text)
 	}
-	rmqtest.WaitFor(t, func() (bool, string) { // those that end have said so, and need a moment
+	testkit.WaitFor(t, func() (bool, string) { // those that end have said so, and need a moment
 		n := runtime.NumGoroutine()
 		return n <= before, fmt.Sprintf("%d goroutines, and %d before", n, before)
 	})

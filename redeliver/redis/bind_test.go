@@ -8,6 +8,8 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -69,7 +71,7 @@ func TestEveryPermissionIsNeededAndChecked(t *testing.T) {
 	connecting := []string{"+ping", "+select", "+cluster|slots", "+asking", "+command|info"}
 	for _, role := range []topology.AccessRole{topology.AccessConsumer, topology.AccessPublisher} {
 		grant, err := redistopology.Broker.Grant(o.doc, role)
-		must(t, err)
+		testkit.Must(t, err)
 		cfg, rules := o.config(role), strings.Fields(grant.Rules)
 		for i, rule := range rules {
 			command := strings.TrimSuffix(rule, ")")
@@ -79,7 +81,7 @@ func TestEveryPermissionIsNeededAndChecked(t *testing.T) {
 			fewer := slices.Clone(rules)
 			fewer[i] = "-" + rule[1:]
 			cfg.URL, err = o.server.SetUser(t.Context(), "fewer", strings.Join(fewer, " "))
-			must(t, err)
+			testkit.Must(t, err)
 			if role == topology.AccessConsumer {
 				err = o.open(cfg)
 			} else {
@@ -133,14 +135,14 @@ func TestOwnClient(t *testing.T) {
 	o := newTopic(t, redistest.Options{}, orders())
 	cfg := o.config(topology.AccessConsumer)
 	options, err := goredis.ParseURL(cfg.URL)
-	must(t, err)
+	testkit.Must(t, err)
 	client := goredis.NewClient(options)
 	defer client.Close()
 	cfg.URL, cfg.Client, cfg.Handler = "", client, always(redeliver.Retry(errBoom))
 	c := o.run(redis.Open(t.Context(), cfg))
 	o.publish("a")
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Retried == 3 && s.DeadLettered == 1 })
-	must(t, errors.Join(c.Close(), client.Ping(t.Context()).Err()))
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Retried == 3 && s.DeadLettered == 1 })
+	testkit.Must(t, errors.Join(c.Close(), client.Ping(t.Context()).Err()))
 }
 
 func TestHealthFollowsTheKeys(t *testing.T) {
@@ -148,12 +150,12 @@ func TestHealthFollowsTheKeys(t *testing.T) {
 	o := newTopic(t, redistest.Options{}, orders())
 	o.do("expire", dlq, 86400)
 	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
-	untilHealth(t, c, redeliver.HealthDegraded, "PERSIST")
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "PERSIST")
 	o.do("persist", dlq)
-	untilHealth(t, c, redeliver.HealthOK, "")
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
 	o.do("del", work)
 	o.publish("a") // this recreates the stream without its group
-	untilHealth(t, c, redeliver.HealthDown, "no consumer group")
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, "no consumer group")
 	o.server.Provision(t, o.spec)
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 })
 }

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/chaos"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -36,16 +38,20 @@ func TestChaos(t *testing.T) {
 			crash := func(s *redistest.Server) func() {
 				return func() {
 					s.Kill()
-					must(t, s.Restart(t.Context()))
+					testkit.Must(t, s.Restart(t.Context()))
 				}
 			}
 			faults := []func(){crash(o.server), crash(o.server)}
 			if cluster {
 				replica := o.server.NewReplica(t, opts)
-				faults = []func(){func() { must(t, replica.Promote(t.Context())) }, crash(replica), func() { must(t, o.server.Promote(t.Context())) }}
+				faults = []func(){
+					func() { testkit.Must(t, replica.Promote(t.Context())) }, crash(replica),
+					func() { testkit.Must(t, o.server.Promote(t.Context())) },
+				}
 			}
 			chaos.Run(t, chaos.Setup{
-				ConsumerTest: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: publisher, Faults: faults, WorkQueueDepth: o.count,
+				ConsumerTest: "TestChaosConsumer", URL: cfg.URL, Manifest: cfg.Manifest, Publisher: publisher, Faults: faults,
+				WorkQueueDepth: o.count,
 				FailedMessages: func() []redeliver.Message { return append(o.stored(dlq), o.stored(spec.ParkedQueue)...) },
 			})
 		})
@@ -62,18 +68,18 @@ func TestClientsFollowACrashFailover(t *testing.T) {
 	o.config(topology.AccessConsumer)
 	o.config(topology.AccessPublisher)
 	replica := o.server.NewReplica(t, opts)
-	until(t, func() (bool, string) { // the master lists a replica once it has seen it replicate
+	testkit.WaitFor(t, func() (bool, string) { // the master lists a replica once it has seen it replicate
 		o.do("xadd", dlq, "maxlen", 0, "*", "a", "b")
 		slots := o.admin.ClusterSlots(t.Context()).Val()
 		return len(slots) == 1 && len(slots[0].Nodes) == 2, "the master does not list the replica"
 	})
 	handler, handled := retryingOnce()
 	publisher, c := o.publisher(5*time.Minute), o.consume(redeliver.Config{}, handler)
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
 	id := o.untilWaiting(1)[0].ID
 	master := o.server
 	o.server = replica
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		client := replica.Client()
 		defer client.Close()
 		conn := client.Conn()
@@ -85,15 +91,15 @@ func TestClientsFollowACrashFailover(t *testing.T) {
 	c.Pause()
 	o.do("config", "set", "masterauth", "wrong")
 	o.do("client", "kill", "type", "master")
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "not replicated"}))
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "not replicated"}))
 	master.Kill()
-	untilHealth(t, c, redeliver.HealthDown, "") // the client would hide a quick failover
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, "") // the client would hide a quick failover
 	o.do("cluster", "failover", "takeover")
-	untilHealth(t, c, redeliver.HealthDegraded, "paused")
+	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "paused")
 	c.Resume()
 
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked > 0 })
 	o.makeDue(id)
 	receivesOnly(t, handled, "retried 1")
 }

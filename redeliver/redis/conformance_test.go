@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -29,7 +30,7 @@ func (c conforming) Exact() bool                               { return false }
 func (c conforming) Disconnect()                               { c.disconnect() }
 func (c conforming) Remove(queue string)                       { c.do("del", queue) }
 func (c conforming) Restore(string)                            { c.server.Provision(c.t, c.spec) }
-func (c conforming) Until(condition func() (bool, string))     { until(c.t, condition) }
+func (c conforming) Until(condition func() (bool, string))     { testkit.WaitFor(c.t, condition) }
 func (c conforming) Messages(queue string) []redeliver.Message { return c.stored(queue) }
 
 func (c conforming) Consume(cfg redeliver.Config, handler redeliver.Handler) conformance.Consumer {
@@ -39,7 +40,7 @@ func (c conforming) Consume(cfg redeliver.Config, handler redeliver.Handler) con
 func (c conforming) Publish(msgs ...redeliver.Message) {
 	for _, m := range msgs {
 		fields, err := redistopology.Message{ID: m.ID, Body: m.Body, Headers: m.Headers}.Encode(redistopology.DefaultBodyField)
-		must(c.t, err)
+		testkit.Must(c.t, err)
 		c.add(fields...)
 	}
 }

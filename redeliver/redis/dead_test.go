@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
@@ -17,8 +19,8 @@ import (
 func (o *topic) reject(n uint64) {
 	o.t.Helper()
 	c := o.consume(redeliver.Config{}, always(redeliver.Reject(errBoom)))
-	untilStats(o.t, c, func(s redeliver.Stats) bool { return s.DeadLettered == n })
-	must(o.t, c.Close())
+	conformance.WaitForStats(o.t, c, func(s redeliver.Stats) bool { return s.DeadLettered == n })
+	testkit.Must(o.t, c.Close())
 }
 
 func TestDeadLetterKeepsAllFields(t *testing.T) {
@@ -34,8 +36,8 @@ func TestDeadLetterKeepsAllFields(t *testing.T) {
 			clear(m.Headers)
 			return redeliver.Reject(errBoom)
 		})
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 2 })
-		must(t, c.Close())
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 2 })
+		testkit.Must(t, c.Close())
 		dead := o.stored(dlq)
 		h := dead[0].Headers
 		if got := fmt.Sprintf("%q %v %q %v", h["no body"], h["twice"], h["empty"], h[topology.HeaderFailedIn]); got != `"\x00\xff" [1 2] "" orders` {
@@ -61,16 +63,16 @@ func TestRefusedDeadLetterStaysPending(t *testing.T) {
 			{"WRONGTYPE", []any{"set", dlq, "text"}, []any{"del", dlq}},
 		} {
 			o.publish(step.reason)
-			untilStats(t, c, running(1))
+			conformance.WaitForStats(t, c, running(1))
 			o.do(step.harm...)
 			outcomes <- redeliver.Reject(errBoom)
-			untilHealth(t, c, redeliver.HealthDegraded, step.reason)
+			conformance.WaitForHealth(t, c, redeliver.HealthDegraded, step.reason)
 			if n := len(o.pending()); n != 1 {
 				t.Errorf("%s: %d entries are pending", step.reason, n)
 			}
 			o.do(step.mend...)
 			o.server.Provision(t, o.spec)
-			untilStats(t, c, func(s redeliver.Stats) bool { return int(s.DeadLettered) == i+1 })
+			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return int(s.DeadLettered) == i+1 })
 			if dead := o.stored(dlq); len(dead) != 1 || dead[0].ID != step.reason || o.left() > 0 {
 				t.Errorf("%s: the dead letters are %+v", step.reason, dead)
 			}
@@ -85,8 +87,8 @@ func TestDeadLettersWhenMemoryIsFull(t *testing.T) {
 		o.publish("a")
 		o.do("config", "set", "maxmemory", 1)
 		c := o.consume(redeliver.Config{}, always(redeliver.Reject(errBoom)))
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
-		until(t, func() (bool, string) { return len(o.stored(work)) == 0, "the stream is not trimmed" })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
+		testkit.WaitFor(t, func() (bool, string) { return len(o.stored(work)) == 0, "the stream is not trimmed" })
 		if dead := o.stored(dlq); len(dead) != 1 {
 			t.Errorf("the dead letters are %+v", dead)
 		}
@@ -112,8 +114,8 @@ func TestHandleDeadDeletesWhatItAcks(t *testing.T) {
 		_, err := redis.HandleDead(t.Context(), o.config(topology.AccessConsumer), handler)
 		wantBindError(t, err, redeliver.ErrPermission, dlq)
 		c := o.run(redis.HandleDead(t.Context(), o.config(topology.AccessOperator), handler))
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
-		must(t, c.Close())
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+		testkit.Must(t, c.Close())
 		if left := o.stored(dlq); len(left) != 1 || left[0].ID != "other" {
 			t.Errorf("left: %+v", left)
 		}

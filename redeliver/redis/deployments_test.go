@@ -12,6 +12,8 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -30,12 +32,12 @@ func TestTLS(t *testing.T) {
 		return cfg
 	}
 	publisher, err := redis.OpenPublisher(t.Context(), secure(topology.AccessPublisher))
-	must(t, err)
-	must(t, errors.Join(publisher.Publish(t.Context(), redeliver.Outgoing{ID: "a"}), publisher.Close()))
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(publisher.Publish(t.Context(), redeliver.Outgoing{ID: "a"}), publisher.Close()))
 	cfg := secure(topology.AccessConsumer)
 	c := o.run(redis.Open(t.Context(), cfg))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
-	must(t, c.Close())
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 })
+	testkit.Must(t, c.Close())
 	if r, err := redis.Replay(t.Context(), secure(topology.AccessOperator), redeliver.ReplayOptions{}); err != nil || r.Replayed != 1 || o.left() != 1 {
 		t.Errorf("%v, error %v", r, err)
 	}
@@ -83,16 +85,16 @@ func TestClientsFollowSentinel(t *testing.T) {
 	consuming.Handler, publishing.Publisher.RetryTimeout = handler, 5*time.Minute
 	o.run(redis.Open(t.Context(), consuming))
 	publisher, err := redis.OpenPublisher(t.Context(), publishing)
-	must(t, err)
+	testkit.Must(t, err)
 	defer publisher.Close()
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
 	o.untilWaiting(1)
 	o.server, o.admin = replica, replica.Connect(t)
 	id := o.untilWaiting(1)[0].ID
 	master.Kill()
 	failover()
 
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
 	receivesOnly(t, handled, "new 0")
 	o.makeDue(id)
 	receivesOnly(t, handled, "retried 1")
@@ -113,19 +115,19 @@ func TestClientsFollowAResharding(t *testing.T) {
 		}
 		return retrying(ctx, m)
 	})
-	must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "retried"}))
 	id := o.untilWaiting(1)[0].ID
 	var sent []string
 	o.server.MoveSlot(t, work, other, func() {
 		delivered := c.Stats().Delivered
 		sent = append(sent, fmt.Sprint("new ", len(sent)))
-		must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: sent[len(sent)-1]}))
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Delivered > delivered })
+		testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: sent[len(sent)-1]}))
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Delivered > delivered })
 	})
 	o.server, o.admin = other, other.Connect(t)
 	o.makeDue(id)
 	receivesOnly(t, handled, "retried 1")
-	until(t, func() (bool, string) { return o.left() == 0, fmt.Sprint(o.pending()) })
+	testkit.WaitFor(t, func() (bool, string) { return o.left() == 0, fmt.Sprint(o.pending()) })
 	var dead []string
 	for _, m := range o.stored(dlq) {
 		dead = append(dead, m.ID)

@@ -14,6 +14,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -29,7 +30,7 @@ func TestPublisher(t *testing.T) {
 		for i := range all {
 			all[i] = redeliver.Outgoing{ID: strconv.Itoa(i), Body: []byte{0, 255}, Headers: map[string]any{"n": i}}
 		}
-		must(t, p.Publish(t.Context(), all...))
+		testkit.Must(t, p.Publish(t.Context(), all...))
 		for want, m := range map[error]redeliver.Outgoing{
 			redeliver.ErrUnsupportedDelay: {Delay: time.Second},
 			redeliver.ErrInvalidMessage:   {OrderingKey: "a"},
@@ -104,7 +105,7 @@ func TestFailuresToConnect(t *testing.T) {
 	o := newTopic(t, redistest.Options{}, orders())
 	cfg, dropping := o.config(topology.AccessPublisher), newProxy(t, "")
 	options, err := goredis.ParseURL(cfg.URL)
-	must(t, err)
+	testkit.Must(t, err)
 	cfg.URL = strings.Replace(cfg.URL, o.server.Address(), dropping.Address(), 1)
 	if _, err := redis.OpenPublisher(t.Context(), cfg); !errors.Is(err, redeliver.ErrUnreachable) ||
 		strings.Contains(err.Error(), "password") {
@@ -132,7 +133,7 @@ func (o *topic) waitingPublisher(url string, replicas int, retryTimeout time.Dur
 	cfg := o.config(topology.AccessPublisher)
 	cfg.URL, cfg.WaitForReplicas, cfg.Publisher.RetryTimeout = cmp.Or(url, cfg.URL), replicas, retryTimeout
 	p, err := redis.OpenPublisher(o.t.Context(), cfg)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	o.t.Cleanup(func() { _ = p.Close() })
 	return p
 }
@@ -158,7 +159,7 @@ func TestWaitForReplicas(t *testing.T) {
 			t.Errorf("without a replica, %d copies are stored: %v", o.left(), err)
 		}
 		o.server.NewReplica(t, opts)
-		must(t, o.waitingPublisher("", 1, time.Minute).Publish(t.Context(), make([]redeliver.Outgoing, 1500)...))
+		testkit.Must(t, o.waitingPublisher("", 1, time.Minute).Publish(t.Context(), make([]redeliver.Outgoing, 1500)...))
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -94,7 +96,7 @@ func (o *topic) consumeGated(messages int) (*redis.Consumer, gate) {
 		}
 		return redeliver.Ack()
 	})
-	untilStats(o.t, c, func(s redeliver.Stats) bool { return s.Running == 1 && s.InFlight == messages })
+	conformance.WaitForStats(o.t, c, func(s redeliver.Stats) bool { return s.Running == 1 && s.InFlight == messages })
 	return c, g
 }
 
@@ -112,7 +114,7 @@ func (g gate) finish(t *testing.T, outcomes ...redeliver.Outcome) {
 // untilLeft waits until the group has n messages left, and checks that no outcome was discarded.
 func (o *topic) untilLeft(n, dead int) {
 	o.t.Helper()
-	until(o.t, func() (bool, string) {
+	testkit.WaitFor(o.t, func() (bool, string) {
 		left, err := o.count()
 		return err == nil && left == n, fmt.Sprintf("%d are left, error %v: %+v", left, err, o.last.Stats())
 	})
@@ -128,10 +130,10 @@ func TestSessionOutlastsARestart(t *testing.T) {
 		c, g := o.consumeGated(7)
 		for _, stop := range []func(){o.server.Stop, o.server.Kill} {
 			stop()
-			untilHealth(t, c, redeliver.HealthDown, "")
+			conformance.WaitForHealth(t, c, redeliver.HealthDown, "")
 			g.finish(t, redeliver.Ack(), redeliver.RetryAfter(time.Hour, errBoom), redeliver.Reject(errBoom))
-			must(t, o.server.Restart(t.Context()))
-			untilHealth(t, c, redeliver.HealthOK, "")
+			testkit.Must(t, o.server.Restart(t.Context()))
+			conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
 		}
 		o.publish("new")
 		g.finish(t, redeliver.Ack(), redeliver.Ack())
@@ -146,7 +148,7 @@ func TestLostReplySpendsNoDelivery(t *testing.T) {
 	_, g := o.consumeGated(1)
 	p.loses.Store(new("\r\nxreadgroup\r\n"))
 	o.publish("new")
-	until(t, func() (bool, string) { return p.loses.Load() == nil, "no reply was lost" })
+	testkit.WaitFor(t, func() (bool, string) { return p.loses.Load() == nil, "no reply was lost" })
 	g.finish(t, redeliver.Ack(), redeliver.Ack())
 	o.untilLeft(0, 0)
 }
@@ -161,7 +163,7 @@ func TestOutageBeyondTheLeaseEndsTheSession(t *testing.T) {
 	if err := <-g.cancelled; !errors.Is(err, redeliver.ErrLeaseLost) {
 		t.Errorf("the handler was cancelled with %v", err)
 	}
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost == 1 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.SessionsLost == 1 })
 }
 
 func TestEntryThatWasTakenDuringAnOutageIsLost(t *testing.T) {
@@ -171,7 +173,7 @@ func TestEntryThatWasTakenDuringAnOutageIsLost(t *testing.T) {
 	c, g := o.consumeGated(1)
 	p.SetTarget("")
 	o.do("client", "kill", "user", o.user(topology.AccessConsumer))
-	untilHealth(t, c, redeliver.HealthDown, "")
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, "")
 	o.claim(o.pending()[0].ID, "other", 0)
 	p.SetTarget(o.server.Address())
 	if err := <-g.cancelled; !errors.Is(err, redeliver.ErrLeaseLost) {
@@ -191,13 +193,13 @@ func TestClientsFollowAFailoverBehindOneAddress(t *testing.T) {
 			_, g := o.consumeGated(2)
 			o.do("failover")
 			o.server, o.admin = replica, replica.Connect(t)
-			until(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				info := o.do("info", "replication").String()
 				return strings.Contains(info, "role:master"), info
 			})
 			p.SetTarget(replica.Address())
 			g.finish(t, first)
-			must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
+			testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "new"}))
 			g.finish(t, redeliver.Reject(errBoom), redeliver.Ack())
 			o.untilLeft(0, map[string]int{"ack": 1, "copy": 2}[name])
 		})

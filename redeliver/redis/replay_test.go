@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
@@ -39,6 +40,6 @@ func TestReplay(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
 	})
 }

@@ -13,6 +13,8 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -25,7 +27,7 @@ var later = always(redeliver.RetryAfter(time.Hour, nil))
 // untilWaiting returns the pending entries once there are n and all of them wait.
 func (o *topic) untilWaiting(n int) (all []goredis.XPendingExt) {
 	o.t.Helper()
-	until(o.t, func() (bool, string) {
+	testkit.WaitFor(o.t, func() (bool, string) {
 		all = o.pending()
 		handled := slices.ContainsFunc(all, func(p goredis.XPendingExt) bool { return !strings.HasPrefix(p.Consumer, redistopology.WaitingPrefix) })
 		return len(all) == n && !handled, fmt.Sprintf("pending: %+v", all)
@@ -74,8 +76,8 @@ func TestShutdownSpendsNoCountAndLeavesNoConsumer(t *testing.T) {
 		o.untilWaiting(10)
 		c.Pause()
 		o.publish(strings.Fields("k l m n o")...)
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.InFlight == 3 })
-		must(t, c.Close())
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.InFlight == 3 })
+		testkit.Must(t, c.Close())
 		o.publish("after the shutdown")
 		for _, p := range o.untilWaiting(13) {
 			if p.RetryCount != 0 {
@@ -96,15 +98,15 @@ func TestNoOutcomeTouchesAnotherConsumersEntry(t *testing.T) {
 		c := o.consume(redeliver.Config{}, handler)
 		for i, outcome := range []redeliver.Outcome{redeliver.Ack(), redeliver.Retry(errBoom), redeliver.Defer(), redeliver.Reject(errBoom)} {
 			id := o.add("payload", "")
-			untilStats(t, c, running(1))
+			conformance.WaitForStats(t, c, running(1))
 			o.claim(id, "shove-1", 0)
 			outcomes <- outcome
-			untilStats(t, c, func(s redeliver.Stats) bool { return int(s.LeasesLost) == i+1 && s.Running == 0 })
+			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return int(s.LeasesLost) == i+1 && s.Running == 0 })
 			if p := o.pending()[i]; p.Consumer != "shove-1" || p.RetryCount != 1 || len(o.stored(dlq)) > 0 {
 				t.Errorf("after %v the entry is %+v", outcome, p)
 			}
 		}
-		untilHealth(t, c, redeliver.HealthDegraded, `consumer "shove-1"`)
+		conformance.WaitForHealth(t, c, redeliver.HealthDegraded, `consumer "shove-1"`)
 	})
 }
 
@@ -119,8 +121,8 @@ func TestExpiredLeasesAreClaimed(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 && s.DeadLettered == 1 })
-		must(t, c.Close())
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 && s.DeadLettered == 1 })
+		testkit.Must(t, c.Close())
 		if p := o.pending(); len(p) != 1 || p[0].ID != alive {
 			t.Errorf("pending: %+v", p)
 		}
@@ -141,7 +143,7 @@ func TestOnlyEmptyConsumersAreDeleted(t *testing.T) {
 	o.do("xgroup", "createconsumer", work, group, "empty")
 	o.crashed(0, 1)
 	c := o.consume(redeliver.Config{Workers: 1, Prefetch: 1}, always(redeliver.Ack()))
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		all := fmt.Sprint(o.do("xinfo", "consumers", work, group).Val())
 		return !strings.Contains(all, "empty") && !strings.Contains(all, "owner") && !strings.Contains(all, "dead") && c.Stats().Handled >= 2, all
 	})
@@ -163,10 +165,10 @@ func TestLeaseIsRenewedAndItsLossCancelsTheHandler(t *testing.T) {
 		}
 		return redeliver.Reject(errBoom)
 	})
-	untilStats(t, c, running(2))
+	conformance.WaitForStats(t, c, running(2))
 	o.claim(stolen, "other", 0)
 	var longest time.Duration
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		p := o.pending()[0]
 		longest = max(longest, p.Idle)
 		return p.ID == renewed && p.Idle < longest && p.RetryCount == 1, fmt.Sprintf("%+v was not renewed", p)
@@ -197,11 +199,13 @@ func TestLongWaits(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		until(t, func() (bool, string) { return c.Stats().Acked == 1 && o.left() == 2, "the short wait has not ended" })
+		testkit.WaitFor(t, func() (bool, string) {
+			return c.Stats().Acked == 1 && o.left() == 2, "the short wait has not ended"
+		})
 		before := o.untilWaiting(2)
 		o.server.Kill()
-		must(t, o.server.Restart(t.Context()))
-		until(t, func() (bool, string) { _, err := o.count(); return err == nil, fmt.Sprint(err) })
+		testkit.Must(t, o.server.Restart(t.Context()))
+		testkit.WaitFor(t, func() (bool, string) { _, err := o.count(); return err == nil, fmt.Sprint(err) })
 		for i, p := range o.pending() {
 			if left := redistopology.MaxDelay - p.Idle; p.Consumer != before[i].Consumer || p.RetryCount != 1 || left > delays[i+1] || left < delays[i+1]/2 {
 				t.Errorf("%+v is due in %s", p, left)
@@ -219,10 +223,10 @@ func TestDeletedEntriesAreReportedOnce(t *testing.T) {
 		handler, outcomes := o.gated()
 		c := o.consume(redeliver.Config{}, handler)
 		o.add("payload", "handled")
-		untilStats(t, c, running(1))
+		conformance.WaitForStats(t, c, running(1))
 		o.do("xtrim", work, "maxlen", 0)
 		outcomes <- redeliver.Retry(errBoom)
-		untilHealth(t, c, redeliver.HealthDegraded, "3 messages are lost")
+		conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "3 messages are lost")
 		if o.left() > 0 || c.Stats().Handled != 1 {
 			t.Errorf("%d are left: %+v", o.left(), c.Stats())
 		}
@@ -236,7 +240,9 @@ func TestEntriesThatXNACKReleasedAreClaimed(t *testing.T) {
 	o.do("xnack", work, group, "fail", "ids", 1, o.crashed(0, 1))
 	o.do("xnack", work, group, "fatal", "ids", 1, o.crashed(0, 1))
 	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 && s.DeadLettered == 1 && o.left() == 0 })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool {
+		return s.Acked == 1 && s.DeadLettered == 1 && o.left() == 0
+	})
 }
 
 func TestLargeEntriesAreBoundedInMemory(t *testing.T) {
@@ -249,7 +255,7 @@ func TestLargeEntriesAreBoundedInMemory(t *testing.T) {
 	}
 	handler, outcomes := o.gated()
 	c := o.consume(redeliver.Config{Workers: entries}, handler)
-	untilStats(t, c, func(s redeliver.Stats) bool { return s.Running >= fit })
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Running >= fit })
 	for range entries {
 		if n := len(o.pending()); n > fit {
 			t.Errorf("%d entries are delivered", n)
@@ -271,11 +277,11 @@ func TestTrimsOnlyWhatEveryGroupHasAcked(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 4 })
-		must(t, c.Close())
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 4 })
+		testkit.Must(t, c.Close())
 		keeps := func(want int, why string) {
 			t.Helper()
-			must(t, o.consume(redeliver.Config{}, later).Close()) // opening trims
+			testkit.Must(t, o.consume(redeliver.Config{}, later).Close()) // opening trims
 			if n := len(o.stored(work)); n != want {
 				t.Errorf("%s: %d entries are kept, want %d", why, n, want)
 			}
@@ -305,9 +311,9 @@ func TestWaitingRetryDoesNotKeepLaterEntries(t *testing.T) {
 		consume := func(n int) int64 {
 			t.Helper()
 			c := o.consume(redeliver.Config{}, handler) // opening trims
-			must(t, publisher.Publish(t.Context(), make([]redeliver.Outgoing, n)...))
-			untilStats(t, c, func(s redeliver.Stats) bool { return int(s.Acked) == n })
-			must(t, c.Close())
+			testkit.Must(t, publisher.Publish(t.Context(), make([]redeliver.Outgoing, n)...))
+			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return int(s.Acked) == n })
+			testkit.Must(t, c.Close())
 			return o.admin.XLen(t.Context(), work).Val()
 		}
 		o.publish("retried")
@@ -337,8 +343,8 @@ func TestKeepAckedAndExistingStreams(t *testing.T) {
 		o.do("xadd", work, fmt.Sprint(time.Now().Add(-2*time.Hour).UnixMilli(), "-0"), "payload", "old")
 		o.publish("new")
 		c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
-		must(t, errors.Join(c.Close(), o.consume(redeliver.Config{}, later).Close()))
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+		testkit.Must(t, errors.Join(c.Close(), o.consume(redeliver.Config{}, later).Close()))
 		if n := len(o.stored(work)); n != want {
 			t.Errorf("%+v: %d entries are kept, want %d", o.spec.Queue(), n, want)
 		}
@@ -360,9 +366,9 @@ func TestLostSessionIsReleased(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.InFlight == 2 && begun.Load() })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.InFlight == 2 && begun.Load() })
 		o.disconnect()
-		untilStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
+		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
 		if got := []string{<-counts, <-counts}; !slices.Contains(got, "started 1") || !slices.Contains(got, "buffered 0") {
 			t.Errorf("handled %q", got)
 		}

@@ -3,12 +3,10 @@ package redis_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +14,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -70,20 +70,13 @@ func each(t *testing.T, test func(*testing.T, *topic)) {
 	})
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // do runs a command as the default user.
 func (o *topic) do(args ...any) *goredis.Cmd {
 	o.t.Helper()
 	client := o.server.Client()
 	defer client.Close()
 	cmd := client.Do(o.t.Context(), args...)
-	must(o.t, cmd.Err())
+	testkit.Must(o.t, cmd.Err())
 	return cmd
 }
 
@@ -91,7 +84,7 @@ func (o *topic) do(args ...any) *goredis.Cmd {
 func (o *topic) config(role topology.AccessRole) redis.Config {
 	o.t.Helper()
 	m, err := redeliver.ParseManifest(o.doc.Encode())
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	if o.urls[role] == "" {
 		o.urls[role] = o.server.URLForRole(o.t, o.doc, role)
 	}
@@ -100,7 +93,7 @@ func (o *topic) config(role topology.AccessRole) redis.Config {
 
 func (o *topic) user(role topology.AccessRole) string {
 	u, err := url.Parse(o.config(role).URL)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return u.User.Username()
 }
 
@@ -108,7 +101,7 @@ func (o *topic) user(role topology.AccessRole) string {
 func (o *topic) consume(settings redeliver.Config, handler redeliver.HandlerFunc) *redis.Consumer {
 	o.t.Helper()
 	log, err := os.Create(filepath.Join(o.t.TempDir(), "log"))
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	cfg := o.config(topology.AccessConsumer)
 	cfg.Handler, cfg.Consumer = handler, settings
 	cfg.Consumer.Logger, cfg.Consumer.DrainTimeout = slog.New(slog.NewTextHandler(log, nil)), time.Minute
@@ -123,7 +116,7 @@ func (o *topic) consume(settings redeliver.Config, handler redeliver.HandlerFunc
 
 func (o *topic) run(c *redis.Consumer, err error) *redis.Consumer {
 	o.t.Helper()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	go func() { _ = c.Run(context.Background()) }() // Close returns the same
 	o.t.Cleanup(func() { _ = c.Close() })
 	o.last = c
@@ -135,7 +128,7 @@ func (o *topic) disconnect() {
 	user, before := o.user(topology.AccessConsumer), o.last.Stats().SessionsLost
 	o.do("acl", "setuser", user, "off")
 	o.do("client", "kill", "user", user)
-	untilStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
+	conformance.WaitForStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
 	o.do("acl", "setuser", user, "on")
 }
 
@@ -144,7 +137,7 @@ func (o *topic) publisher(retryTimeout time.Duration) redeliver.Publisher {
 	cfg := o.config(topology.AccessPublisher)
 	cfg.Publisher.RetryTimeout = retryTimeout
 	p, err := redis.OpenPublisher(o.t.Context(), cfg)
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	o.t.Cleanup(func() { _ = p.Close() })
 	return p
 }
@@ -153,7 +146,7 @@ func (o *topic) publisher(retryTimeout time.Duration) redeliver.Publisher {
 func (o *topic) add(fields ...string) string {
 	o.t.Helper()
 	id, err := o.admin.XAdd(o.t.Context(), &goredis.XAddArgs{Stream: o.spec.Key(), Values: fields}).Result()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return id
 }
 
@@ -169,7 +162,7 @@ func (o *topic) publish(ids ...string) {
 func (o *topic) left() int {
 	o.t.Helper()
 	n, err := o.count()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return n
 }
 
@@ -187,14 +180,14 @@ func (o *topic) count() (int, error) {
 func (o *topic) pending() []goredis.XPendingExt {
 	o.t.Helper()
 	all, err := o.admin.XPendingExt(o.t.Context(), &goredis.XPendingExtArgs{Stream: work, Group: group, Start: "-", End: "+", Count: 1e6}).Result()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	return all
 }
 
 func (o *topic) stored(stream string) (all []redeliver.Message) {
 	o.t.Helper()
 	entries, err := o.admin.Do(o.t.Context(), "xrange", stream, "-", "+").Slice()
-	must(o.t, err)
+	testkit.Must(o.t, err)
 	for _, e := range entries {
 		var fields []string
 		for _, text := range e.([]any)[1].([]any) {
@@ -203,30 +196,6 @@ func (o *topic) stored(stream string) (all []redeliver.Message) {
 		all = append(all, redistransport.MessageOf(e.([]any)[0].(string), redistopology.DefaultBodyField, fields))
 	}
 	return all
-}
-
-func until(t *testing.T, condition func() (bool, string)) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if ok, state := condition(); ok {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(state)
-		}
-	}
-}
-
-func untilStats(t *testing.T, c *redis.Consumer, holds func(redeliver.Stats) bool) {
-	t.Helper()
-	until(t, func() (bool, string) { s := c.Stats(); return holds(s), fmt.Sprintf("%+v", s) })
-}
-
-func untilHealth(t *testing.T, c *redis.Consumer, status redeliver.HealthStatus, reason string) {
-	t.Helper()
-	until(t, func() (bool, string) {
-		h := c.Health()
-		return h.Status == status && strings.Contains(strings.Join(h.Reasons, "; "), reason), fmt.Sprintf("health is %+v, want %s: %s", h, status, reason)
-	})
 }
 
 func always(o redeliver.Outcome) redeliver.HandlerFunc {

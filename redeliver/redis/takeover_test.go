@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -18,24 +20,24 @@ func TestShorterLeaseTakesNoRunningMessage(t *testing.T) {
 	o.claim(o.crashed(0, 1), "gone", time.Minute)
 	handler, _ := o.gated()
 	id := o.add("payload", "slow")
-	untilStats(t, o.consume(redeliver.Config{}, handler), running(1))
+	conformance.WaitForStats(t, o.consume(redeliver.Config{}, handler), running(1))
 	owner := o.pending()[1].Consumer
 	o.claim(id, owner, time.Minute) // its next renewal is due after 100 seconds
 
 	// Earlier releases do not put the lease into the consumer's name.
 	const earlier = redistopology.ConsumerPrefix + "EARLIER"
 	id = o.add("payload", "slow")
-	untilStats(t, o.last, running(2))
+	conformance.WaitForStats(t, o.last, running(2))
 	o.claim(id, earlier, time.Minute)
 
 	o.spec.Lease = 10 * time.Second
 	o.doc = o.server.Provision(t, o.spec)
 	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		o.do("xreadgroup", "group", group, earlier, "streams", work, "18446744073709551615-0") // as its sweeps do
 		return c.Stats().Acked > 0, "the expired lease was not claimed"
 	})
-	must(t, c.Close())
+	testkit.Must(t, c.Close())
 	if n := c.Stats().Handled; n != 1 {
 		t.Errorf("%d messages were handled, want only the one whose consumer is gone", n)
 	}
@@ -53,8 +55,8 @@ func TestAnotherClientsReadsSpendNoRetry(t *testing.T) {
 		}
 		return redeliver.Ack()
 	})
-	until(t, func() (bool, string) { return o.left() == 0, "the entry is still pending" })
-	if must(t, c.Close()); c.Stats().Acked != 1 {
+	testkit.WaitFor(t, func() (bool, string) { return o.left() == 0, "the entry is still pending" })
+	if testkit.Must(t, c.Close()); c.Stats().Acked != 1 {
 		t.Errorf("the entry was not handled: %+v", c.Stats())
 	}
 }

@@ -9,6 +9,8 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sharedtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -23,7 +25,7 @@ func (o *topic) service(client goredis.UniversalClient) *sharedtest.Service {
 		spec := orders()
 		spec.Topic, spec.DeadLetterQueue, spec.Lease = sharedtest.Name(i), "{"+sharedtest.Name(i)+"}-dlq", 0
 		m, err := redeliver.ParseManifest(o.server.Provision(o.t, spec).Encode())
-		must(o.t, err)
+		testkit.Must(o.t, err)
 		cfg := redis.Config{Client: client, Manifest: m, Handler: s, Consumer: s.Settings}
 		if client == nil {
 			cfg.URL = s.URL
@@ -45,7 +47,7 @@ func TestIdleTopicsAreCheap(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, redistest.Options{}, orders())
 	options, err := goredis.ParseURL(o.server.URL())
-	must(t, err)
+	testkit.Must(t, err)
 	options.PoolSize = 10 // the default on one core
 	client := goredis.NewClient(options)
 	t.Cleanup(func() { _ = client.Close() })
@@ -53,15 +55,15 @@ func TestIdleTopicsAreCheap(t *testing.T) {
 	s.PublishAndAwait(s.Topics, 1)
 	commands := func() int { // with those inside scripts
 		n, err := strconv.Atoi(client.InfoMap(t.Context()).Item("Stats", "total_commands_processed"))
-		must(t, err)
+		testkit.Must(t, err)
 		return n
 	}
-	until(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		before, begun := commands(), time.Now()
 		time.Sleep(3 * time.Second)
 		rate := float64(commands()-before) / time.Since(begun).Seconds()
 		waits := client.PoolStats().WaitCount
-		must(t, client.Ping(t.Context()).Err())
+		testkit.Must(t, client.Ping(t.Context()).Err())
 		waits = client.PoolStats().WaitCount - waits
 		t.Logf("%.0f commands a second, and %d waits for a connection", rate, waits)
 		return rate <= 40 && waits == 0, "the topics do not rest"
@@ -78,7 +80,7 @@ func TestIdleReplicaTakesOver(t *testing.T) {
 		handler, outcomes := o.gated()
 		leaving := o.consume(redeliver.Config{Workers: 1, Prefetch: 2}, handler)
 		o.publish("retried", "released")
-		untilStats(t, leaving, func(s redeliver.Stats) bool { return s.InFlight == 2 && s.Running == 1 })
+		conformance.WaitForStats(t, leaving, func(s redeliver.Stats) bool { return s.InFlight == 2 && s.Running == 1 })
 		started := make(chan time.Time, 2)
 		o.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 			started <- time.Now()
@@ -87,7 +89,7 @@ func TestIdleReplicaTakesOver(t *testing.T) {
 		leaving.Pause()
 		left := time.Now()
 		outcomes <- redeliver.RetryAfter(delay, errBoom)
-		must(t, leaving.Close())
+		testkit.Must(t, leaving.Close())
 		released, late := (<-started).Sub(left), (<-started).Sub(left)-delay
 		t.Logf("the released message started after %s, and the retry %s late", released, late)
 		if released > 2*time.Second || late < 0 || late > 250*time.Millisecond {
@@ -109,16 +111,16 @@ func TestAckedEntriesGoAfterARestart(t *testing.T) {
 		publisher := o.publisher(time.Minute)
 		for waiting := range 3 {
 			acked := c.Stats().Acked
-			must(t, publisher.Publish(t.Context(), make([]redeliver.Outgoing, 5000)...))
-			until(t, func() (bool, string) {
+			testkit.Must(t, publisher.Publish(t.Context(), make([]redeliver.Outgoing, 5000)...))
+			testkit.WaitFor(t, func() (bool, string) {
 				n, err := o.admin.XLen(t.Context(), work).Result()
 				return c.Stats().Acked >= acked+5000 && int(n) == waiting && err == nil, fmt.Sprint(n, " entries stay")
 			})
 			o.publish("retried")
 			o.untilWaiting(waiting + 1)
 			o.server.Stop()
-			must(t, o.server.Restart(t.Context()))
-			until(t, func() (bool, string) { _, err := o.count(); return err == nil, fmt.Sprint(err) })
+			testkit.Must(t, o.server.Restart(t.Context()))
+			testkit.WaitFor(t, func() (bool, string) { _, err := o.count(); return err == nil, fmt.Sprint(err) })
 		}
 	})
 }

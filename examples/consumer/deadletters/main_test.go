@@ -12,8 +12,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/exampletest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -28,7 +28,7 @@ func TestArchive(t *testing.T) {
 	ctx, shutdown := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- run(ctx, vhost.URL("^orders-dlq$"), manifest, out) }()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		text, err := os.ReadFile(out)
 		return strings.Count(string(text), "\n") == 2, fmt.Sprintf("the file has %q (%v)", text, err)
 	})

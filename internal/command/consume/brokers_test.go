@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
@@ -81,14 +82,14 @@ const delay = 100 * time.Millisecond
 func parse(t *testing.T, doc topology.Manifest) redeliver.Manifest {
 	t.Helper()
 	m, err := redeliver.ParseManifest(doc.Encode())
-	must(t, err)
+	testkit.Must(t, err)
 	return m
 }
 
 func login(t *testing.T, userURL string, envName func(string) string) []string {
 	t.Helper()
 	u, err := url.Parse(userURL)
-	must(t, err)
+	testkit.Must(t, err)
 	user := u.User
 	password, _ := user.Password()
 	u.User = nil
@@ -106,22 +107,22 @@ func onRabbitMQ(t *testing.T, s spec) (o topic) {
 		DeadLetterQueue: "orders-dlq", ParkedQueue: "orders-parked", Park: topology.ParkPublish,
 	}
 	objects, err := orders.Build()
-	must(t, err)
+	testkit.Must(t, err)
 	ch := rmqtest.Channel(t, b, vhost)
 	for _, e := range objects.Exchanges {
-		must(t, ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
+		testkit.Must(t, ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
 	}
 	for _, q := range objects.Queues {
 		_, err := ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments))
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	for _, b := range objects.Bindings {
-		must(t, ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, nil))
+		testkit.Must(t, ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, nil))
 	}
 	doc, err := orders.Manifest()
-	must(t, err)
+	testkit.Must(t, err)
 	may, err := rmqtopology.Permissions(doc, topology.AccessConsumer)
-	must(t, err)
+	testkit.Must(t, err)
 	user, password := rmqtest.User(t, b, vhost, may.Configure, may.Write, may.Read)
 	o.manifest, o.env = parse(t, doc), []string{
 		config.EnvName("amqp_endpoints") + "=amqp://" + b.Address(),
@@ -129,7 +130,7 @@ func onRabbitMQ(t *testing.T, s spec) (o topic) {
 	}
 	o.passwordVariable = config.EnvName("password")
 	o.publisher, err = rabbitmq.OpenPublisher(t.Context(), rabbitmq.Config{URL: b.AMQPURL(vhost), Manifest: o.manifest})
-	must(t, err)
+	testkit.Must(t, err)
 	o.readOnly = func() ([]string, string) {
 		none := documented(t, "RabbitMQ | configure, write and read")[0]
 		user, password := rmqtest.User(t, b, vhost, none, none, none, documented(t, "RabbitMQ | user tag")...)
@@ -164,16 +165,16 @@ func onSQS(t *testing.T, s spec) (o topic) {
 	service.CreateQueue(t, orders.DeadLetterQueue, nil)
 	service.CreateQueue(t, orders.ParkedQueue, nil)
 	attributes, err := orders.Attributes()
-	must(t, err)
+	testkit.Must(t, err)
 	service.CreateQueue(t, "orders", attributes.NonEmpty())
 	doc, err := orders.Manifest()
-	must(t, err)
+	testkit.Must(t, err)
 	o.manifest, o.env = parse(t, doc), []string{
 		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ENDPOINT_URL=" + server.URL, "AWS_ENDPOINT_URL_SQS=" + server.URL, "AWS_ENDPOINT_URL_STS=" + server.URL,
 	}
 	o.publisher, err = sqs.OpenPublisher(t.Context(), sqs.Config{Client: service.Client(), Manifest: o.manifest})
-	must(t, err)
+	testkit.Must(t, err)
 	o.failed = func(q *topology.ManifestTarget) (bodies []string) {
 		for _, m := range service.Messages(q.Name) {
 			bodies = append(bodies, m.Body)
@@ -199,7 +200,7 @@ func onSQS(t *testing.T, s spec) (o topic) {
 	}
 	o.seal = func() {
 		policy, _, err := sqstopology.IAMPolicy(doc, topology.AccessConsumer)
-		must(t, err)
+		testkit.Must(t, err)
 		service.Enforce(t, policy)
 	}
 	return o
@@ -216,29 +217,29 @@ func onNATS(t *testing.T, s spec) (o topic) {
 	o.passwordVariable = natsadmin.EnvName("password")
 	var err error
 	o.publisher, err = nats.OpenPublisher(t.Context(), nats.Config{URL: server.URL(), Manifest: o.manifest})
-	must(t, err)
+	testkit.Must(t, err)
 	_, js := server.Connect(t)
 	read := map[string][]string{}
 	o.failed = func(q *topology.ManifestTarget) []string {
 		stream, err := js.Stream(t.Context(), q.Name)
-		must(t, err)
+		testkit.Must(t, err)
 		for next := uint64(len(read[q.Name])) + 1; next <= stream.CachedInfo().State.LastSeq; next++ {
 			m, err := stream.GetMsg(t.Context(), next)
-			must(t, err)
+			testkit.Must(t, err)
 			read[q.Name] = append(read[q.Name], string(m.Data))
 		}
 		return read[q.Name]
 	}
 	o.left = func() int {
 		stream, err := js.Stream(t.Context(), "orders")
-		must(t, err)
+		testkit.Must(t, err)
 		return int(stream.CachedInfo().State.Msgs)
 	}
 	o.readOnly = func() ([]string, string) {
 		list := func(row string) string { return `["` + strings.Join(documented(t, row), `","`) + `"]` }
 		user, err := server.SetUser(t.Context(), "monitor",
 			`{"publish":`+list("NATS | publish")+`,"subscribe":`+list("NATS | subscribe")+`}`)
-		must(t, err)
+		testkit.Must(t, err)
 		return login(t, user, natsadmin.EnvName), "--nats"
 	}
 	o.kill = func() { server.Kill(0) }
@@ -256,12 +257,12 @@ func onRedis(t *testing.T, s spec) (o topic) {
 	o.passwordVariable = redisadmin.EnvName("password")
 	var err error
 	o.publisher, err = redis.OpenPublisher(t.Context(), redis.Config{URL: server.URL(), Manifest: o.manifest})
-	must(t, err)
+	testkit.Must(t, err)
 	client := server.Client()
 	t.Cleanup(func() { _ = client.Close() })
 	o.failed = func(q *topology.ManifestTarget) (bodies []string) {
 		entries, err := client.XRange(t.Context(), q.Redis.Stream, "-", "+").Result()
-		must(t, err)
+		testkit.Must(t, err)
 		for _, e := range entries {
 			bodies = append(bodies, e.Values["payload"].(string))
 		}
@@ -270,14 +271,14 @@ func onRedis(t *testing.T, s spec) (o topic) {
 	o.left = func() int {
 		stream := doc.WorkQueue.Redis.Stream
 		groups, err := client.XInfoGroups(t.Context(), stream).Result()
-		must(t, err)
+		testkit.Must(t, err)
 		unread, err := client.XRange(t.Context(), stream, "("+groups[0].LastDeliveredID, "+").Result()
-		must(t, err)
+		testkit.Must(t, err)
 		return int(groups[0].Pending) + len(unread)
 	}
 	o.readOnly = func() ([]string, string) {
 		user, err := server.SetUser(t.Context(), "monitor", strings.Join(documented(t, "Redis | ACL rules"), " "))
-		must(t, err)
+		testkit.Must(t, err)
 		return login(t, user, redisadmin.EnvName), "--redis"
 	}
 	o.kill = server.Kill
@@ -303,13 +304,13 @@ func onKafka(t *testing.T, s spec) (o topic) {
 		Brokers: root.Brokers, Manifest: o.manifest,
 		SASL: kafka.SASL{Mechanism: root.Mechanism, Username: root.Username, Password: root.Password},
 	})
-	must(t, err)
+	testkit.Must(t, err)
 	o.readOnly = func() ([]string, string) {
 		acls := []kafkatest.ACL{kafkatest.TopicACL(orders.Topic), kafkatest.GroupACL(orders.Topic)}
 		for i, kind := range []string{"topics", "groups"} {
 			for _, name := range documented(t, "Kafka | operations on all "+kind) {
 				var operation kadm.ACLOperation
-				must(t, operation.UnmarshalText([]byte(name)))
+				testkit.Must(t, operation.UnmarshalText([]byte(name)))
 				acls[i].Prefixed, acls[i].Operations = true, append(acls[i].Operations, operation)
 			}
 		}
@@ -318,8 +319,8 @@ func onKafka(t *testing.T, s spec) (o topic) {
 	_, admin := cluster.Admin(t)
 	size := func(name string) (n int) {
 		ends, err := admin.ListEndOffsets(t.Context(), name)
-		must(t, err)
-		must(t, ends.Error())
+		testkit.Must(t, err)
+		testkit.Must(t, ends.Error())
 		ends.Each(func(end kadm.ListedOffset) { n += int(end.Offset) })
 		return n
 	}
@@ -328,7 +329,7 @@ func onKafka(t *testing.T, s spec) (o topic) {
 	o.failed = func(q *topology.ManifestTarget) []string {
 		for n := size(q.Kafka.Topic); len(read[q.Kafka.Topic]) < n; {
 			fetches := reader.PollFetches(t.Context())
-			must(t, fetches.Err())
+			testkit.Must(t, fetches.Err())
 			for r := range fetches.RecordsAll() {
 				read[r.Topic] = append(read[r.Topic], string(r.Value))
 			}

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // twice is an application that accepts messages that start with "good", and fails the others. It answers each success
@@ -50,7 +52,7 @@ func (a twice) answer(conn net.Conn) {
 
 func (a twice) serve(f *fixture) {
 	listener, err := new(net.ListenConfig).Listen(f.t.Context(), "tcp", f.address)
-	must(f.t, err)
+	testkit.Must(f.t, err)
 	f.t.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
@@ -134,7 +136,7 @@ func TestConnectionsAreReusedWithoutTheID(t *testing.T) {
 	f := newFixture(t, onRedis, spec{})
 	f.publish(numbers(0, messages)...)
 	plain, err := new(net.ListenConfig).Listen(t.Context(), "tcp", f.address)
-	must(t, err)
+	testkit.Must(t, err)
 	listener := &counting{Listener: plain}
 	f.serveOn(listener, withoutID)
 	f.start()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 )
 
@@ -16,7 +17,7 @@ import (
 func between(t *testing.T, file, from, to string) string {
 	t.Helper()
 	raw, err := os.ReadFile("../../../" + file)
-	must(t, err)
+	testkit.Must(t, err)
 	_, rest, _ := strings.Cut(string(raw), from)
 	text, _, found := strings.Cut(rest, to)
 	if !found {
@@ -71,8 +72,8 @@ func TestExporterWithAReadOnlyUser(t *testing.T) {
 		f.publish("slow1", "slow2", "slow3")
 		f.untilMetric("running", 3)
 		e.Await("/backlog/"+name, `:3,"unsettled":5,"counts_running":true|:1,"unsettled":5,"counts_running":false`)
-		must(t, e.Cmd.Process.Signal(syscall.SIGTERM))
-		must(t, e.Cmd.Wait())
+		testkit.Must(t, e.Cmd.Process.Signal(syscall.SIGTERM))
+		testkit.Must(t, e.Cmd.Wait())
 
 		e = shell.Listen(discover)
 		e.Await("/backlog/"+name, `"unsettled":5,`)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
@@ -69,16 +70,16 @@ func runLedger(t *testing.T, on broker, flags ...string) {
 	}
 	f := newFixture(t, on, spec{retries: 3, lease: 5 * time.Second})
 	self, err := os.Executable()
-	must(t, err)
+	testkit.Must(t, err)
 	var app *testproc.Process
 	startApplication := func() {
 		args := append([]string{"-test.run=^TestLedgerApplication$", "--", f.address}, flags...)
 		app, err = testproc.Start(filepath.Join(f.dir, "app"), self, args...)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	acked := func() (ids []string) {
 		log, err := os.ReadFile(filepath.Join(f.dir, "app"))
-		must(t, err)
+		testkit.Must(t, err)
 		for line := range strings.Lines(string(log)) {
 			if id, ok := strings.CutPrefix(line, ackedPrefix); ok {
 				ids = append(ids, strings.TrimSpace(id))
@@ -104,7 +105,7 @@ func runLedger(t *testing.T, on broker, flags ...string) {
 		startApplication()
 		amidWork()
 		if killsCommand(round) {
-			must(t, f.cmd.Process.Kill())
+			testkit.Must(t, f.cmd.Process.Kill())
 			_ = f.cmd.Wait()
 			kills++
 		} else {

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // With no retries, any attempt that an outage costs is a dead letter.
@@ -187,7 +189,7 @@ func TestLongJobIsDrainedAndStopsNoOther(t *testing.T) {
 	})
 	f.start("--timeout", "10m", "--drain-timeout", "10m")
 	f.untilMetric("acked_total", 50)
-	must(t, f.cmd.Process.Signal(syscall.SIGTERM))
+	testkit.Must(t, f.cmd.Process.Signal(syscall.SIGTERM))
 	f.untilReadiness(http.StatusServiceUnavailable)
 	close(finish)
 	f.wantExit(0, `"shut down"`)
@@ -330,7 +332,7 @@ func TestClosedIdleConnectionsCostNoAttempt(t *testing.T) {
 	f := newFixture(t, onRedis, spec{retries: 0})
 	f.publish(numbers(0, messages)...)
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", f.address)
-	must(t, err)
+	testkit.Must(t, err)
 	f.serveOn(oneAnswer{listener}, accept)
 	f.start("--release-after", "0s")
 	f.until("the queue is empty", func() bool { return f.left() == 0 })
@@ -346,7 +348,7 @@ func TestShutdownHandlesWhatItsPollBrings(t *testing.T) {
 	f.serve(accept)
 	f.start("--drain-timeout", "2m")
 	f.untilReadiness(http.StatusOK)
-	must(t, f.cmd.Process.Signal(syscall.SIGTERM))
+	testkit.Must(t, f.cmd.Process.Signal(syscall.SIGTERM))
 	f.untilLog("shutting down")
 	f.publish(numbers(0, 8)...)
 	f.wantExit(0, "")

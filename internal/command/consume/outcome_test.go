@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -85,7 +86,7 @@ func TestSequencedTopicKeepsOrder(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, on, spec{retries: 2, sequenced: true})
 			for _, body := range []string{"a", "b", "c"} {
-				must(t, f.publisher.Publish(t.Context(), redeliver.Outgoing{Body: []byte(body), OrderingKey: "customer 1"}))
+				testkit.Must(t, f.publisher.Publish(t.Context(), redeliver.Outgoing{Body: []byte(body), OrderingKey: "customer 1"}))
 			}
 			f.serve(func(w http.ResponseWriter, _ request) {
 				switch len(f.seen()) {
@@ -224,7 +225,7 @@ func TestPublishersCannotSetOurHeaders(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onRabbitMQ, spec{retries: 1})
 	const text, parent = "a\r\nRedeliver-Attempt: 9\x00\xff%é ", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-	must(t, f.publisher.Publish(t.Context(), redeliver.Outgoing{
+	testkit.Must(t, f.publisher.Publish(t.Context(), redeliver.Outgoing{
 		ID: "a\nb", Body: []byte("\x00\xff"), ContentType: "text/plain\r\nHost: other", ContentEncoding: "gzip",
 		Headers: map[string]any{
 			"note": []byte(text), "Redeliver-Attempt": "9", "two\r\nlines": "x", "huge": strings.Repeat("x", 50_000),
@@ -263,7 +264,7 @@ func TestContentTypeComesFromAHeader(t *testing.T) {
 		f := newFixture(t, on, spec{})
 		for _, name := range []string{"content-type", "Content-Type", "contentType", "content_type"} {
 			out := redeliver.Outgoing{Body: []byte(name), Headers: map[string]any{name: "application/json"}}
-			must(t, f.publisher.Publish(t.Context(), out))
+			testkit.Must(t, f.publisher.Publish(t.Context(), out))
 		}
 		f.publish("none")
 		f.serve(accept)
@@ -286,12 +287,13 @@ func TestSignedRequestsOverASocket(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onRedis, spec{retries: 0})
 	key := []byte(strings.Repeat("k", 32))
-	must(t, os.WriteFile(filepath.Join(f.dir, "key"), []byte("whsec_"+base64.StdEncoding.EncodeToString(key)), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(f.dir, "key"), []byte("whsec_"+base64.StdEncoding.EncodeToString(key)),
+		0o600))
 	short, err := os.MkdirTemp("", "") //nolint:usetesting // a socket's path has at most 104 bytes
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(short) })
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "unix", filepath.Join(short, "s"))
-	must(t, err)
+	testkit.Must(t, err)
 	f.serveOn(listener, func(w http.ResponseWriter, _ request) {
 		http.Error(w, "Cannot POST /orders?token=hunter2", http.StatusNotFound)
 	})
@@ -324,7 +326,7 @@ func TestRequestsOverTLS(t *testing.T) {
 
 	file := filepath.Join(f.dir, "ca.pem")
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	must(t, os.WriteFile(file, certificate, 0o600))
+	testkit.Must(t, os.WriteFile(file, certificate, 0o600))
 	f.env = append(slices.Clone(f.env), "SSL_CERT_FILE="+file)
 	f.start("--url", server.URL, "--ready-url", "/ready")
 	f.untilMetric("acked_total", 20)
@@ -338,7 +340,7 @@ func TestAlertRulesFindTheirMetrics(t *testing.T) {
 	f.untilReadiness(http.StatusServiceUnavailable)
 	_, metrics := f.get("/metrics")
 	rules, err := os.ReadFile("../../../monitoring/prometheus.rules.yml")
-	must(t, err)
+	testkit.Must(t, err)
 	names := regexp.MustCompile(`\b(redeliver|messaging)_[a-z_]+`).FindAllString(string(rules), -1)
 	for _, name := range names {
 		needsConsumer := name == "redeliver_target" || name == "redeliver_policy"
@@ -360,15 +362,15 @@ func TestExamples(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, onNATS, spec{retries: 3})
 			for _, body := range []string{`{"id":"17"}`, `{"id":`, `[]`} {
-				must(t, f.publisher.Publish(t.Context(), redeliver.Outgoing{Body: []byte(body)}))
+				testkit.Must(t, f.publisher.Publish(t.Context(), redeliver.Outgoing{Body: []byte(body)}))
 			}
 			f.start()
 			_, port, _ := net.SplitHostPort(f.address)
 			example := "../../../examples/sidecar/" + file
 			app, err := testproc.Start(filepath.Join(f.dir, "app"), "env", "PORT="+port, program, example)
-			must(t, err)
+			testkit.Must(t, err)
 			t.Cleanup(func() { app.Stop(os.Kill) })
-			must(t, app.AwaitLog(t.Context(), "order 17, attempt 1", 1))
+			testkit.Must(t, app.AwaitLog(t.Context(), "order 17, attempt 1", 1))
 			f.untilDead(`{"id":`, `[]`)
 			f.untilMetric("acked_total", 1)
 			if n := f.metric("retried_total"); n != 0 {

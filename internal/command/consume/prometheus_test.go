@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
@@ -51,22 +52,22 @@ func TestPrometheusAlertsOnOneDeadLetter(t *testing.T) {
 	e := shell.Listen("orders.json")
 
 	rules, err := os.ReadFile(monitoring + "status.rules.yml")
-	must(t, err)
+	testkit.Must(t, err)
 	shell.Write("status.rules.yml", rules)
 	config := between(t, "templates/guides/alerts.md", "```yaml", "```")
 	shell.Write("prometheus.yml", []byte("global: {scrape_interval: 3s, evaluation_interval: 1s}"+
 		strings.Replace(config, "redeliver-status:9464", e.Address, 1)))
 	ports, err := testproc.Ports(1)
-	must(t, err)
+	testkit.Must(t, err)
 	address := fmt.Sprint("127.0.0.1:", ports[0])
 	prometheus, err := testproc.Start(filepath.Join(f.dir, "prometheus.log"), "prometheus",
 		"--web.listen-address="+address, "--config.file="+filepath.Join(f.dir, "prometheus.yml"),
 		"--storage.tsdb.path="+t.TempDir())
-	must(t, err)
+	testkit.Must(t, err)
 	defer prometheus.Stop(os.Kill)
 	hasData := func(query string) {
 		t.Helper()
-		must(t, prometheus.Await(t.Context(), func() error {
+		testkit.Must(t, prometheus.Await(t.Context(), func() error {
 			answer := shell.Get("http://" + address + "/api/v1/query?query=" + url.QueryEscape(query))
 			if !strings.Contains(answer, `"value":`) {
 				return fmt.Errorf("%s has no data: %s", query, answer)
@@ -81,11 +82,11 @@ func TestPrometheusAlertsOnOneDeadLetter(t *testing.T) {
 	}
 
 	raw, err := os.ReadFile(monitoring + "grafana.json")
-	must(t, err)
+	testkit.Must(t, err)
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
-	if must(t, json.Unmarshal(raw, &dashboard)); len(dashboard.Panels) == 0 {
+	if testkit.Must(t, json.Unmarshal(raw, &dashboard)); len(dashboard.Panels) == 0 {
 		t.Error("the dashboard has no panels")
 	}
 	for _, panel := range dashboard.Panels {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -21,7 +22,7 @@ func zipped(t *testing.T, text string) []byte {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
 	_, err := io.WriteString(w, text)
-	must(t, errors.Join(err, w.Close()))
+	testkit.Must(t, errors.Join(err, w.Close()))
 	return out.Bytes()
 }
 
@@ -29,7 +30,7 @@ func TestFrameworksCanReadTheRequest(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onKafka, spec{retries: 1})
 	encoded, bomb := map[string]any{"content-encoding": "gzip"}, zipped(t, strings.Repeat("x", 10_001))
-	must(t, f.publisher.Publish(t.Context(),
+	testkit.Must(t, f.publisher.Publish(t.Context(),
 		redeliver.Outgoing{Body: []byte(`{"id":1}`), Headers: map[string]any{"tenant_id": "7"}},
 		redeliver.Outgoing{Body: []byte("[INFO] text")}, redeliver.Outgoing{ID: "deleted"},
 		redeliver.Outgoing{Body: zipped(t, " [2]"), Headers: encoded},
@@ -64,7 +65,7 @@ func TestFrameworksCanReadTheRequest(t *testing.T) {
 func TestStaticHeadersKeepTheirSecrets(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, onRedis, spec{retries: 0})
-	must(t, os.WriteFile(filepath.Join(f.dir, "token"), []byte("Bearer hunter2\r\n"), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(f.dir, "token"), []byte("Bearer hunter2\r\n"), 0o600))
 	f.env = append(slices.Clone(f.env), "KEY=hunter3")
 	f.publish("a")
 	f.serve(func(w http.ResponseWriter, _ request) { http.Error(w, "bad hunter2, hunter3", http.StatusForbidden) })

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -24,13 +25,6 @@ import (
 )
 
 func TestMain(m *testing.M) { commandtest.Main(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func onEachBroker(t *testing.T, test func(*testing.T, broker)) {
 	t.Helper()
@@ -69,9 +63,9 @@ func newFixture(t *testing.T, on broker, s spec) *fixture {
 	f := &fixture{t: t, topic: on(t, s), dir: t.TempDir()}
 	t.Cleanup(func() { _ = f.publisher.Close() })
 	ports, err := testproc.Ports(2)
-	must(t, err)
+	testkit.Must(t, err)
 	f.address, f.monitor = fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
-	must(t, os.WriteFile(filepath.Join(f.dir, "orders.json"), f.manifest.Bytes(), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(f.dir, "orders.json"), f.manifest.Bytes(), 0o600))
 	return f
 }
 
@@ -82,7 +76,7 @@ func (f *fixture) publish(bodies ...string) {
 	for i, body := range bodies {
 		out[i] = redeliver.Outgoing{ID: body, Body: []byte(body)}
 	}
-	must(f.t, f.publisher.Publish(f.t.Context(), out...))
+	testkit.Must(f.t, f.publisher.Publish(f.t.Context(), out...))
 }
 
 // refuseLogin gives the command credentials that the broker refuses.
@@ -105,7 +99,7 @@ func numbers(from, to int) (texts []string) {
 func (f *fixture) serve(answer func(http.ResponseWriter, request)) {
 	f.t.Helper()
 	listener, err := new(net.ListenConfig).Listen(f.t.Context(), "tcp", f.address)
-	must(f.t, err)
+	testkit.Must(f.t, err)
 	f.serveOn(listener, answer)
 }
 
@@ -181,25 +175,25 @@ func (f *fixture) start(flags ...string) {
 	f.t.Helper()
 	args := []string{"consume", "orders.json", "--url=http://" + f.address + "/orders", "--listen", f.monitor, "-ojson"}
 	log, err := os.OpenFile(filepath.Join(f.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	must(f.t, err)
+	testkit.Must(f.t, err)
 	defer log.Close()
 	cmd := commandtest.Command(f.t, f.env, append(args, flags...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = f.dir, log, log
-	must(f.t, cmd.Start())
+	testkit.Must(f.t, cmd.Start())
 	f.cmd = cmd
 	f.t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
 }
 
 func (f *fixture) log() string {
 	text, err := os.ReadFile(filepath.Join(f.dir, "log"))
-	must(f.t, err)
+	testkit.Must(f.t, err)
 	return string(text)
 }
 
 // stop sends SIGTERM, and expects a clean end.
 func (f *fixture) stop() {
 	f.t.Helper()
-	must(f.t, f.cmd.Process.Signal(syscall.SIGTERM))
+	testkit.Must(f.t, f.cmd.Process.Signal(syscall.SIGTERM))
 	f.wantExit(0, "")
 }
 
@@ -239,7 +233,7 @@ func (f *fixture) untilLog(text string) {
 // get asks the command's monitor. The status is 0 without an answer.
 func (f *fixture) get(path string) (status int, body string) {
 	r, err := http.NewRequestWithContext(f.t.Context(), http.MethodGet, "http://"+f.monitor+path, nil)
-	must(f.t, err)
+	testkit.Must(f.t, err)
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return 0, ""
@@ -260,7 +254,7 @@ func (f *fixture) metric(name string) int {
 	for line := range strings.Lines(text) {
 		if words := strings.Fields(line); strings.HasPrefix(line, "redeliver_"+name+"{") {
 			n, err := strconv.Atoi(words[len(words)-1])
-			must(f.t, err)
+			testkit.Must(f.t, err)
 			return n
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -114,12 +114,12 @@ func (f *fixture) works(file, publishFlags string) {
 		_ = consumer.Process.Kill()
 		_ = consumer.Wait()
 	}()
-	rmqtest.WaitFor(f.T, func() (bool, string) {
+	testkit.WaitFor(f.T, func() (bool, string) {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(calls) == 3 && calls[good] == 1 && calls[flaky] == 2 && calls[bad] == 2, fmt.Sprint(calls)
 	})
-	rmqtest.WaitFor(f.T, func() (bool, string) {
+	testkit.WaitFor(f.T, func() (bool, string) {
 		out, _ := f.Command("dlq inspect -o json " + file).CombinedOutput()
 		return strings.Contains(string(out), "bad-"+file), string(out)
 	})

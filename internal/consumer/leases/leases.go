@@ -56,7 +56,9 @@ type Table[K comparable, M any] struct {
 
 // New makes a table whose prefetch window has this size.
 func New[K comparable, M any](size int) *Table[K, M] {
-	t := &Table[K, M]{byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Capacity: size}}
+	t := &Table[K, M]{
+		byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Capacity: size},
+	}
 	t.Changed.L = t
 	return t
 }

@@ -103,7 +103,8 @@ func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, 
 				"no new ones; raise it, shorten the delays, or Reject messages that keep failing",
 			q.Consumer, durable.NumAckPending, natstopology.MaxAckPending))
 	}
-	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name && m.Retry.MaxMessageAge(0, 0) > float64(topology.MaxWaitAge(l.maxAge)) {
+	if m := b.cfg.Manifest; l.maxAge > 0 && b.queue.Name == m.WorkQueue.Name &&
+		m.Retry.MaxMessageAge(0, 0) > float64(topology.MaxWaitAge(l.maxAge)) {
 		l.healthWarnings = append(l.healthWarnings, fmt.Sprintf(
 			"stream %q deletes messages after %s, so they are dead-lettered before their retries are spent; "+
 				"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))

@@ -89,7 +89,10 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	if err != nil {
 		return err
 	}
-	*d = consumer.Delivery{Message: MessageOf(l.Key, s.b.queue.Redis.BodyField, l.Data.fields), Count: l.Data.count - 1, Tag: l.Tag, Receipt: l.Key, Received: l.ReceivedAt}
+	*d = consumer.Delivery{
+		Message: MessageOf(l.Key, s.b.queue.Redis.BodyField, l.Data.fields), Count: l.Data.count - 1, Tag: l.Tag,
+		Receipt: l.Key, Received: l.ReceivedAt,
+	}
 	d.Message.Redelivered = d.Count > 0
 	return nil
 }

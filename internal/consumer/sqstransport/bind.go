@@ -75,7 +75,8 @@ func (b *Broker) checkChangeVisibility(ctx context.Context) error {
 // probeError filters the error of a deliberately invalid request. It returns err only if access was denied, the queue
 // is missing, the credentials are bad or SQS did not answer.
 func probeError(err error) error {
-	if denied, _ := sqsapi.Denied(err); err == nil || !denied && !sqsapi.IsQueueMissing(err) && !sqsapi.BadCredentials(err) && !sqsapi.Unanswered(err) {
+	if denied, _ := sqsapi.Denied(err); err == nil ||
+		!denied && !sqsapi.IsQueueMissing(err) && !sqsapi.BadCredentials(err) && !sqsapi.Unanswered(err) {
 		return nil
 	}
 	return err

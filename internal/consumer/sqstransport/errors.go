@@ -18,7 +18,9 @@ func (b *Broker) bindError(queue topology.ManifestQueue, action string, err erro
 	if errors.Is(err, context.Canceled) { // that says nothing about the service
 		return fmt.Errorf("subscribing to queue %q: %w", queue.Name, err)
 	}
-	e := &redeliver.BindError{Topic: b.cfg.Topic, Queue: queue.Name, ARN: queue.ARN, Address: host(queue.URL), Err: sqsapi.ServiceError(err)}
+	e := &redeliver.BindError{
+		Topic: b.cfg.Topic, Queue: queue.Name, ARN: queue.ARN, Address: host(queue.URL), Err: sqsapi.ServiceError(err),
+	}
 	isDenied, isKMS := sqsapi.Denied(err)
 	switch {
 	case isKMS:

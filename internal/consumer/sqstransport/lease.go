@@ -216,7 +216,9 @@ func (s *session) renew(leases []*lease) {
 	}
 	ctx, cancel := context.WithTimeout(s.extendCtx, requestTimeout(timeLeft))
 	defer cancel()
-	out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &s.b.cfg.Queue.URL, Entries: entries}, sqsapi.WithoutRetries)
+	out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
+		QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
+	}, sqsapi.WithoutRetries)
 	if err != nil && s.extendCtx.Err() == nil {
 		s.b.recordFailure(&s.b.settleFailures, err)
 	}

@@ -166,7 +166,9 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*pendingCopy) 
 		entries[i].Id = entryID(i)
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, sqsapi.Timeout)
-	out, err := p.b.cfg.Client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &queue.URL, Entries: entries}, sqsapi.WithoutRetries)
+	out, err := p.b.cfg.Client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{
+		QueueUrl: &queue.URL, Entries: entries,
+	}, sqsapi.WithoutRetries)
 	cancel()
 	if half := len(batch) / 2; half > 0 && sqsapi.IsBatchTooLong(err) { // this region has a lower batch size limit
 		p.request(queue, batch[:half])

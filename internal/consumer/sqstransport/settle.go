@@ -157,7 +157,8 @@ func sendWithRetries[E any](
 			s.b.recordFailure(&s.b.settleFailures, o.err)
 			if sqsapi.IsPermanent(o.err) {
 				unsent.Add(int64(len(batch)))
-				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch), "error", sqsapi.ServiceError(o.err))
+				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch),
+					"error", sqsapi.ServiceError(o.err))
 				if lost := lostError(o.err); lost != nil {
 					s.end(lost)
 				}

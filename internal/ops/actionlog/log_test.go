@@ -11,22 +11,16 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func newLog(t testing.TB, content string) *Log {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "log")
-	must(t, os.WriteFile(path, []byte(content), 0o600))
+	testkit.Must(t, os.WriteFile(path, []byte(content), 0o600))
 	l, err := Open(path)
-	must(t, err)
+	testkit.Must(t, err)
 	return l
 }
 
@@ -68,7 +62,7 @@ func TestWritersShareAFileThatIsTornAndRotated(t *testing.T) {
 	if len(got) != 4 || skipped != 2 || err != nil || got[3].Recorded != 30 || got[3].Result != "done" {
 		t.Errorf("%+v, %d skipped, %v", got, skipped, err)
 	}
-	must(t, os.Rename(l.path, l.path+".1"))
+	testkit.Must(t, os.Rename(l.path, l.path+".1"))
 	purge(nil, errors.New("dial amqp://ops:hunter2@host"))
 	if got, _, _ = l.Recent(); len(got) != 1 || got[0].Result != "stopped" || strings.Contains(got[0].Error, "hunter2") {
 		t.Errorf("after the rotation: %+v", got)
@@ -78,8 +72,8 @@ func TestWritersShareAFileThatIsTornAndRotated(t *testing.T) {
 func TestAFailedWriteStopsTheRun(t *testing.T) {
 	t.Parallel()
 	ctx, r := newLog(t, "").newRun(t.Context(), Line{})
-	must(t, r.start())
-	must(t, r.file.Close())
+	testkit.Must(t, r.start())
+	testkit.Must(t, r.file.Close())
 	if r.observe("a", transfer.Done); ctx.Err() == nil || r.end(nil) == nil {
 		t.Error("the run went on")
 	}
@@ -89,6 +83,6 @@ func FuzzRecent(f *testing.F) {
 	f.Add(`{"version":1,"run":"a","event":"message"}` + "\r\n" + `{"version":1,"run":"a","event":"end"}`)
 	f.Fuzz(func(t *testing.T, content string) {
 		_, _, err := newLog(t, content).Recent()
-		must(t, err)
+		testkit.Must(t, err)
 	})
 }

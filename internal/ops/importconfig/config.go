@@ -49,8 +49,8 @@ type Options struct {
 	Group, Prefix string
 }
 
-// SelectConventions returns the requested conventions, which must be among the supported conventions. brokerText is part of the
-// error message: it names the broker, and says why it supports no others.
+// SelectConventions returns the requested conventions, which must be among the supported conventions. brokerText is
+// part of the error message: it names the broker, and says why it supports no others.
 func (o Options) SelectConventions(supported []topology.Convention, brokerText string) ([]topology.Convention, error) {
 	if len(o.Conventions) == 0 {
 		return supported, nil

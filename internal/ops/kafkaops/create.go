@@ -17,7 +17,9 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
+func (b *Broker) CreateMissing(
+	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
+) error {
 	c, err := b.connect(ctx)
 	if err != nil {
 		return err
@@ -31,7 +33,8 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 	sizeLimit := func(configs map[string]string) int64 {
 		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
 	}
-	for _, m := range ops.SortGuessedLast(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
+	for _, m := range ops.SortGuessedLast(manifests,
+		func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
 		parts := kafkatopology.Parts(m)
 		if err := c.create(ctx, parts[0].StandIn(nil), report); err != nil {
 			return err

@@ -69,7 +69,9 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 		}
 		findings = slices.Concat(findings, b.findings(), kafkatopology.AuditBacklog(topics[b.Topic], b.Group, oldCount))
 		if offline := b.offlinePartitions(); len(offline) > 0 {
-			unreadable = append(unreadable, ops.UnreadableStream{Stream: b.Topic, Reason: "it is offline in " + partitionList(offline)})
+			unreadable = append(unreadable, ops.UnreadableStream{
+				Stream: b.Topic, Reason: "it is offline in " + partitionList(offline),
+			})
 		} else if b.measureErr != nil && !kafkaapi.IsMissing(b.err) {
 			unreadable = append(unreadable, ops.UnreadableStream{Stream: b.Topic, Reason: b.measureErr.Error()})
 		}

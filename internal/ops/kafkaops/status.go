@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -304,5 +305,5 @@ func partitionList(ids []int32) string {
 	if len(ids) > maxListed {
 		text += fmt.Sprintf(" and %d more", len(ids)-maxListed)
 	}
-	return ops.Plural(len(ids), "partition ", "partitions ") + text
+	return plural.Of(len(ids), "partition ", "partitions ") + text
 }

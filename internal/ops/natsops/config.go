@@ -26,8 +26,9 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		return nil, err
 	}
 	w := &configWriter{
-		StreamWriter: importconfig.NewStreams(natstopology.Name, account.Location, account.Unreadable), convention: conventions[0],
-		domain: account.Domain, usedNames: map[string]bool{},
+		StreamWriter: importconfig.NewStreams(natstopology.Name, account.Location, account.Unreadable),
+		convention:   conventions[0],
+		domain:       account.Domain, usedNames: map[string]bool{},
 	}
 	for _, u := range account.Unreadable {
 		w.usedNames[u.Stream] = true
@@ -150,7 +151,9 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 		body.SetAttributeValue("extra_consumer_settings", cty.MapVal(extra))
 	}
 	writeStreamOptions(body, s.StreamOptions)
-	w.EndTopic(body, t.Name, importconfig.FailureHandling{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
+	w.EndTopic(body, t.Name, importconfig.FailureHandling{
+		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry,
+	})
 }
 
 func writeStreamOptions(body *hclwrite.Body, o natstopology.StreamOptions) {

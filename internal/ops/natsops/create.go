@@ -29,7 +29,9 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
+func (b *Broker) CreateMissing(
+	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
+) error {
 	var queues []topology.JetStreamQueue
 	for _, m := range manifests {
 		for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
@@ -63,7 +65,9 @@ func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifes
 	return nil
 }
 
-func createQueue(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue, report func(ops.CreatedObject)) error {
+func createQueue(
+	ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue, report func(ops.CreatedObject),
+) error {
 	_, err := conn.Consumer(ctx, q.Stream, q.Consumer)
 	if !natsapi.IsMissing(err) {
 		return err

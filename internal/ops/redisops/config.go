@@ -52,7 +52,8 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	}
 	for _, s := range specs {
 		_, exists := db.Stream(s.DeadLetterQueue)
-		if !exists && !slices.ContainsFunc(db.Unreadable, func(u ops.UnreadableStream) bool { return u.Stream == s.DeadLetterQueue }) {
+		if !exists && !slices.ContainsFunc(db.Unreadable,
+			func(u ops.UnreadableStream) bool { return u.Stream == s.DeadLetterQueue }) {
 			writeNewDeadLetterQueue(w, s)
 		}
 		writeTopic(w, s)
@@ -66,7 +67,8 @@ func writeFailureQueue(w *importconfig.StreamWriter, s redistopology.Stream, own
 		w.Omit(s.Name, err.Error())
 		return
 	}
-	id := importconfig.ImportID(importconfig.EscapeID(s.Name), q.Convention, "", "topic", q.Topic, "existing_stream", q.ExistingStream)
+	id := importconfig.ImportID(importconfig.EscapeID(s.Name), q.Convention, "", "topic", q.Topic, "existing_stream",
+		q.ExistingStream)
 	body := w.FailureQueue(q.Role, s.Name, q.Names, id)
 	importconfig.SetText(body, "existing_stream", q.ExistingStream)
 	importconfig.SetText(body, "name", q.Name)
@@ -88,7 +90,8 @@ func writeTopic(w *importconfig.StreamWriter, s redistopology.Spec) {
 	if q.Existing {
 		existing = "true"
 	}
-	id := importconfig.ImportID(importconfig.EscapeID(q.Stream), s.Convention, "", "topic", s.Topic, "group", q.Group, "body_field", s.BodyField, "existing", existing)
+	id := importconfig.ImportID(importconfig.EscapeID(q.Stream), s.Convention, "", "topic", s.Topic, "group", q.Group,
+		"body_field", s.BodyField, "existing", existing)
 	body := w.Topic(redistopology.GroupObject(q.Stream, q.Group), s.Names, id)
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
 	importconfig.SetText(body, "group", s.Group)

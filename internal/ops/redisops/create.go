@@ -21,7 +21,9 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
+func (b *Broker) CreateMissing(
+	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
+) error {
 	conn, err := b.connect(ctx)
 	for _, m := range manifests {
 		for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked, topology.RoleWork} {

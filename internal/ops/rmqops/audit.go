@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/audit"
@@ -75,5 +76,5 @@ func danglingNote(s definitions.Snapshot) string {
 	}
 	n := len(s.Dangling)
 	return fmt.Sprintf("The audit skipped %s %s whose source or destination is not in %s, such as %q -> %q.",
-		ops.Count(n), ops.Plural(n, "binding", "bindings"), location, s.Dangling[0].Source, s.Dangling[0].Destination)
+		ops.Count(n), plural.Of(n, "binding", "bindings"), location, s.Dangling[0].Source, s.Dangling[0].Destination)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/audittest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -45,7 +46,7 @@ func (e experiment) publish(queue, id string) {
 // reject waits for a message and rejects it, so many times.
 func (e experiment) reject(queue string, requeue bool, times int) {
 	for range times {
-		rmqtest.WaitFor(e, func() (bool, string) {
+		testkit.WaitFor(e, func() (bool, string) {
 			d, ok, err := e.ch.Get(queue, false)
 			if e.must(err); ok {
 				e.must(d.Reject(requeue))
@@ -91,7 +92,7 @@ func (e experiment) findings() []string {
 }
 
 func (e experiment) waitFindings(want ...string) {
-	rmqtest.WaitFor(e, func() (bool, string) {
+	testkit.WaitFor(e, func() (bool, string) {
 		got := e.findings()
 		return slices.Equal(got, want), fmt.Sprintf("the findings are %q, want %q", got, want)
 	})
@@ -212,7 +213,7 @@ func TestFindingsLoseMessages(t *testing.T) {
 			if !fixed.hasVictim() {
 				t.Error("the fix does not keep the message")
 			}
-			rmqtest.WaitFor(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				n := broken.depth("work") + broken.depth("wait") + broken.depth("work") + broken.depth("end")
 				return n == tc.left, fmt.Sprint(n, " messages are left")
 			})

@@ -173,5 +173,6 @@ func (w *configWriter) writeExtraSettings(body *hclwrite.Body, t rmqdiscover.Top
 // importIDOf returns the import id of one of a topic's resources. name is the queue's name, if the convention does not
 // derive it.
 func importIDOf(id rmqtopology.Identity, name string) string {
-	return importconfig.ImportID(importconfig.EscapeID(id.VHost)+"/"+importconfig.EscapeID(id.Topic), id.Convention, id.ConsumerGroup, "name", name)
+	return importconfig.ImportID(importconfig.EscapeID(id.VHost)+"/"+importconfig.EscapeID(id.Topic), id.Convention,
+		id.ConsumerGroup, "name", name)
 }

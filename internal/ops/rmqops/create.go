@@ -41,7 +41,9 @@ func (b *Broker) Addresses(ctx context.Context, _ topology.Manifest) (hosts []st
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
+func (b *Broker) CreateMissing(
+	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
+) error {
 	client, err := b.Admin(ctx)
 	if err != nil {
 		return err
@@ -207,7 +209,9 @@ func (c vhostCreator) ensureBinding(ctx context.Context, b rmqtopology.Binding) 
 		return err
 	}
 	if err = c.client.Bind(ctx, c.vhost, b); err == nil {
-		c.report(ops.CreatedObject{Kind: verify.Binding, Name: fmt.Sprintf("%s -> %s (%s)", b.Source, b.Destination, b.RoutingKey)})
+		c.report(ops.CreatedObject{
+			Kind: verify.Binding, Name: fmt.Sprintf("%s -> %s (%s)", b.Source, b.Destination, b.RoutingKey),
+		})
 	}
 	return err
 }

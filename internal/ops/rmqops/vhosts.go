@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 )
 
 // VHosts lists the vhosts that the user may see. It is an error if there is none.
@@ -26,7 +27,7 @@ func (b *Broker) DiscoverAll(ctx context.Context) (ops.Discovered, error) {
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	all := ops.Discovered{Location: ops.Count(len(names)) + ops.Plural(len(names), " vhost", " vhosts")}
+	all := ops.Discovered{Location: ops.Count(len(names)) + plural.Of(len(names), " vhost", " vhosts")}
 	for _, name := range names {
 		switch found, err := b.Discover(ctx, name); {
 		case err == nil:

@@ -30,7 +30,9 @@ func (b *Broker) Addresses(ctx context.Context, m topology.Manifest) ([]string, 
 }
 
 // CreateMissing implements [ops.Creator].
-func (b *Broker) CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject)) error {
+func (b *Broker) CreateMissing(
+	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
+) error {
 	// A dead-letter queue can be another topic's work queue. That topic is created first, because its manifest has the
 	// queue's real settings.
 	deadLettersToTopic := func(m topology.Manifest) bool {

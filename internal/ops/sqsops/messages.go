@@ -86,7 +86,8 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 // it may still show them in flight.
 func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if region := ops.PlaceOf(t.m).Scope; region != "" && region != t.Name { // the prompt would name the wrong region
-		return ops.PurgeResult{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region, t.Name)
+		return ops.PurgeResult{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region,
+			t.Name)
 	}
 	confirm, confirmedCount := o.Confirm, 0
 	o.Confirm = func(p ops.PurgeResult) error {

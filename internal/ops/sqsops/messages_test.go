@@ -165,7 +165,8 @@ func TestEmptyReceives(t *testing.T) {
 				all := a.fail("orders", "o", 100, nil)
 				a.ReceiveNothing(1, empty)
 				r, err := a.named("orders").Move(t.Context(), dead, ops.MoveOptions{Replay: true})
-				if err != nil || r.Found != 100 || r.Moved != done || r.Left != 100-done || (r.MissedAdvice == "") != (done == 100) {
+				if err != nil || r.Found != 100 || r.Moved != done || r.Left != 100-done ||
+					(r.MissedAdvice == "") != (done == 100) {
 					t.Errorf("%+v, %v", r, err)
 				}
 				a.has("orders", all[:done]...)

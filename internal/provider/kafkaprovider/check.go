@@ -52,7 +52,8 @@ func (rt *runtime) check(
 	}
 	c.To.Topics = report.Planned
 	rt.recordPlannedConfigs(report.Planned)
-	if report.MissingTopic != "" && rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, report.MissingTopic) != nil }) {
+	if report.MissingTopic != "" && rt.await(ctx, c,
+		func() bool { return rt.plannedConfigs(c, report.MissingTopic) != nil }) {
 		report.MissingTopic = ""
 	}
 	rt.addReportDiagnostics(c, report, objections)
@@ -80,8 +81,9 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 	if report.MissingTopic != "" && len(c.From.Topics) == 0 && !c.Applying {
 		rt.WarnOfMissingStore(report.MissingTopic, diags)
 	} else if report.MissingTopic != "" {
-		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.MissingTopic), "Create the Kafka topic first, correct name, "+
-			"or remove existing. If another provider creates it, apply that first.")
+		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.MissingTopic),
+			"Create the Kafka topic first, correct name, "+
+				"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
 	wording := rt.Terms

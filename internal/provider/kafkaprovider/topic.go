@@ -197,7 +197,9 @@ func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) 
 		m.ReplayRetention, m.ReplayConfigs)}
 	w.SizedBy = m.sizeReferenceTopic(m.Name)
 	work := s.Queue()
-	w.Topics, w.Sources = []topology.KafkaQueue{work}, []kafkaadmin.Source{{Topic: work.Topic, Group: work.Group, ExpectsRecords: true}}
+	w.Topics, w.Sources = []topology.KafkaQueue{work}, []kafkaadmin.Source{
+		{Topic: work.Topic, Group: work.Group, ExpectsRecords: true},
+	}
 	if q := s.ReplayQueue(); q != nil {
 		w.Topics, w.Sources = append(w.Topics, *q), append(w.Sources, kafkaadmin.Source{Topic: q.Topic, Group: q.Group})
 	}

@@ -35,7 +35,9 @@ func AwaitFailureQueues(ctx context.Context, names []string, check func(name str
 }
 
 // WarnOfMissingFailureQueues warns of dead-letter and parked queues that neither the plan nor the server has.
-func (r *Run) WarnOfMissingFailureQueues(ctx context.Context, names []string, check func(name string) error, diags *diag.Diagnostics) {
+func (r *Run) WarnOfMissingFailureQueues(
+	ctx context.Context, names []string, check func(name string) error, diags *diag.Diagnostics,
+) {
 	for _, name := range names {
 		isPlanned := func() bool { return r.Claims.Has(name, tfutil.Creates|tfutil.Keeps) || r.IsInState(name) }
 		if isPlanned() {
@@ -47,8 +49,8 @@ func (r *Run) WarnOfMissingFailureQueues(ctx context.Context, names []string, ch
 	}
 }
 
-// WarnOfUnmanagedTopic warns if the plan destroys a dead-letter or parked queue whose topic exists on the server but is not in
-// this Terraform state. key identifies the topic's object in the run's claims.
+// WarnOfUnmanagedTopic warns if the plan destroys a dead-letter or parked queue whose topic exists on the server but is
+// not in this Terraform state. key identifies the topic's object in the run's claims.
 func (r *Run) WarnOfUnmanagedTopic(ctx context.Context, stream, topic, key string, diags *diag.Diagnostics) {
 	if !r.Claims.Await(ctx, func() bool { return r.IsInState(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }) {
 		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.capitalizedStore(), stream),

@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// RefuseExisting adds the error for creating an object that already exists. id is the object's import id, and cause is a
-// sentence about why it may exist.
+// RefuseExisting adds the error for creating an object that already exists. id is the object's import id, and cause is
+// a sentence about why it may exist.
 func (m *Model) RefuseExisting(typeName, object, cause, id string, diags *diag.Diagnostics) {
 	diags.AddError(fmt.Sprintf("Queue %q already exists", m.Name.ValueString()), fmt.Sprintf("%s exists, and this resource does not manage it. %s\n"+
 		"Choose another name, or import it:\n%s", object, cause, tfutil.ImportBlock(typeName, id)))
@@ -27,8 +27,8 @@ func RefuseNoStream(stream string, diags *diag.Diagnostics) {
 		"If this blocks a destroy, add -refresh=false.")
 }
 
-// WarnOfMissingStore warns that a new resource reads from a stream or Kafka topic that does not exist yet. A plan cannot
-// see whether another provider creates it first.
+// WarnOfMissingStore warns that a new resource reads from a stream or Kafka topic that does not exist yet. A plan
+// cannot see whether another provider creates it first.
 func (w Terms) WarnOfMissingStore(name string, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("%s %q does not exist yet", w.capitalizedStore(), name),
 		"The apply fails unless another "+

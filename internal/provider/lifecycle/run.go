@@ -109,8 +109,8 @@ func (w Terms) refuseInUse(stream string, diags *diag.Diagnostics) {
 		", but a topic still names it as its "+w.Uses+". Change the topic too, or keep the queue.")
 }
 
-// ClaimOwnership records that a resource owns an object, and adds an error if two resources create it. readerNoun is the
-// broker's term for the reader of a stream, such as a consumer or a group.
+// ClaimOwnership records that a resource owns an object, and adds an error if two resources create it. readerNoun is
+// the broker's term for the reader of a stream, such as a consumer or a group.
 func (r *Run) ClaimOwnership(key, readerNoun string, creates bool, diags *diag.Diagnostics) {
 	claim := tfutil.Keeps
 	if creates {

@@ -103,7 +103,8 @@ func (rt *runtime) checkChange(ctx context.Context, conn *natsapi.Conn, c change
 
 func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags *diag.Diagnostics) {
 	if report.ExistingObject != "" {
-		c.model.RefuseExisting(c.TypeName, report.ExistingObject, tfutil.ExistsCause, cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
+		c.model.RefuseExisting(c.TypeName, report.ExistingObject, tfutil.ExistsCause,
+			cmp.Or(c.model.ID.ValueString(), c.To.Stream), diags)
 	}
 	if report.NoStream && c.From == nil && !c.isApplying {
 		rt.WarnOfMissingStore(c.To.Stream, diags)

@@ -20,7 +20,11 @@ import (
 
 var (
 	streamPart    = tfutil.IdentityPart{Name: "stream", Description: "The stream's name."}
-	identityParts = []tfutil.IdentityPart{tfutil.TopicIdentityParams[0], {Name: "topic", Description: "The topic's name, if the other names do not follow the convention."}}
+	identityParts = []tfutil.IdentityPart{
+		tfutil.TopicIdentityParams[0], {
+			Name: "topic", Description: "The topic's name, if the other names do not follow the convention.",
+		},
+	}
 
 	topicIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{streamPart, {Name: "consumer", Description: "The durable consumer's name."}},

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/terraform"
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -189,7 +190,7 @@ func (b *bundle) publish(queue string, n int) {
 // waitCounted waits until the broker's own statistics show n messages in a queue: a plan can know no more.
 func (b *bundle) waitCounted(queue string, n int) {
 	b.t.Helper()
-	rmqtest.WaitFor(b.t, func() (bool, string) {
+	testkit.WaitFor(b.t, func() (bool, string) {
 		var live struct {
 			Messages *int `json:"messages"`
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -92,7 +93,7 @@ func (x *busyTopic) handle(_ context.Context, m *redeliver.Message) redeliver.Ou
 
 func (x *busyTopic) awaitCalls(id string, want int) {
 	x.t.Helper()
-	rmqtest.WaitFor(x.t, func() (bool, string) {
+	testkit.WaitFor(x.t, func() (bool, string) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		return x.calls[id] == want, fmt.Sprintf("message %s ran %d times, want %d", id, x.calls[id], want)
@@ -142,9 +143,10 @@ func TestTopicWithPublishersByName(t *testing.T) {
 	b.addHostPolicy()
 	x := newBusyTopic(b, "", "orders")
 	x.c.Configure(b.provider + slowRetries(lengthLimit))
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		out := x.c.Plan()
-		return tftest.OutputPattern(`Warning: Queue "orders" may get messages through the default exchange`).MatchString(out), out
+		warning := tftest.OutputPattern(`Warning: Queue "orders" may get messages through the default exchange`)
+		return warning.MatchString(out), out
 	})
 	_, out, _ := strings.Cut(x.c.ApplyFails(), "Error:")
 	tftest.Expect(t, out, "through the default exchange", "rolled back", "allow_default_exchange_loss")

@@ -164,7 +164,8 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
 	rmqtest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum"}`)
 	c := b.commandLine(b.provider + fmt.Sprintf(queue, "adopt_existing = true"))
 	tftest.Expect(t, c.ApplyFails(), "has no leader")
-	tftest.Expect(t, c.MustFail("import", "redeliver_rabbitmq_dead_letter_queue.failed", b.idIn("failed?convention=custom")),
+	tftest.Expect(t, c.MustFail("import", "redeliver_rabbitmq_dead_letter_queue.failed",
+		b.idIn("failed?convention=custom")),
 		"has no leader")
 
 	b.request("DELETE", "queues/%s/failed", nil)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -183,7 +184,7 @@ func TestCreateThatFailsKeepsWhatHoldsMessages(t *testing.T) {
 		if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, "/orders-hold-900s") {
 			return false
 		}
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			return b.exists("queues/%s/orders-hold-600s"), "the second queue does not exist"
 		})
 		b.publish("orders-hold-600s", 1)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -20,7 +21,8 @@ func TestQueueDataSource(t *testing.T) {
 	b.hold("jobs", 3)
 	b.waitCounted("jobs", 3)
 	var got map[string]any
-	rmqtest.WaitFor(t, func() (bool, string) { // the policy and the consumer are in the broker's statistics some seconds later
+	// The policy and the consumer are in the broker's statistics some seconds later.
+	testkit.WaitFor(t, func() (bool, string) {
 		got = b.protocol().MustData("redeliver_rabbitmq_queue", map[string]any{"name": "jobs"})
 		return got["consumers"] == 1.0 && got["state"] == "running", fmt.Sprint(got)
 	})
@@ -91,7 +93,7 @@ check "orders" {
 		return out
 	}
 	var objects map[string]any
-	rmqtest.WaitFor(t, func() (bool, string) { // a user without the tag "monitoring" is told of consumers by statistics
+	testkit.WaitFor(t, func() (bool, string) { // a user without the tag "monitoring" is told of consumers by statistics
 		objects = statuses()
 		o := objects["orders-hold-30s"].(map[string]any)
 		return o["status"] == "drifted", fmt.Sprint(o)

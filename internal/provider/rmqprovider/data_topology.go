@@ -132,7 +132,8 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if err != nil {
 		return
 	}
-	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic), types.BoolValue(report.AllPresent())
+	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic),
+		types.BoolValue(report.AllPresent())
 	objects := make([]attr.Value, len(report.Objects))
 	for i, o := range report.Objects {
 		objects[i] = objectReportValue(o)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -42,7 +43,7 @@ func (b *bundle) rejectOne(queue string) {
 	b.publish(queue, 1)
 	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
 	var d amqp091.Delivery
-	rmqtest.WaitFor(b.t, func() (bool, string) {
+	testkit.WaitFor(b.t, func() (bool, string) {
 		got, ok, err := ch.Get(queue, false)
 		d = got
 		return ok && err == nil, fmt.Sprint(err)

@@ -201,8 +201,12 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 		return
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
-	refusal, err := r.Runtime.TrialCache.Once(key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
-	r.Runtime.WarnOfSkippedTrial(ctx, diags, rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}, replaces,
+	refusal, err := r.Runtime.TrialCache.Once(key, func() (string, error) {
+		return client.TryExchange(ctx, want.VHost, want)
+	})
+	r.Runtime.WarnOfSkippedTrial(ctx, diags, rmqchange.Object{
+		Kind: "exchange", VHost: want.VHost, Name: want.Name,
+	}, replaces,
 		err)
 	if refusal != "" {
 		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+

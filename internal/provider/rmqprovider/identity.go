@@ -2,6 +2,7 @@ package rmqprovider
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
@@ -20,8 +21,10 @@ var (
 	}
 	failureQueueIdentity = tfutil.IdentityForm{
 		Segments: ladderIdentity.Segments,
-		Params: []tfutil.IdentityPart{tfutil.TopicIdentityParams[0], tfutil.TopicIdentityParams[1], {Name: "name", Description: "The queue's name, " +
-			"if it differs from the name that the convention derives from the topic."}},
+		Params: append(slices.Clone(tfutil.TopicIdentityParams), tfutil.IdentityPart{
+			Name:        "name",
+			Description: "The queue's name, if it differs from the name that the convention derives from the topic.",
+		}),
 	}
 	exchangeIdentity = tfutil.IdentityForm{
 		Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "name", Description: "The exchange's name."}},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -249,7 +250,7 @@ func TestPlanSaysWhoConsumesAHoldQueue(t *testing.T) {
 	c := b.commandLine(b.provider + orders(""))
 	tftest.ExpectNot(t, c.Apply(), "has consumers")
 	b.hold("orders-hold-30s", 0)
-	rmqtest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
+	testkit.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
 	tftest.Expect(t, c.Plan(), `Warning: Hold queue "orders-hold-30s" has consumers`, `hold queue "orders-hold-30s" has 1 consumer`, "Consumed messages skip their delay of 30s")
 }
 
@@ -361,7 +362,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 		}
 	}
 	b.hold("orders3-hold-30s", 0)
-	rmqtest.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
+	testkit.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
 	tftest.Expect(t, c.Plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" has consumers`, `has 1 consumer: "ctag`, `of connection "`)
 }
 

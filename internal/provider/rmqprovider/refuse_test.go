@@ -167,7 +167,8 @@ func TestApplySaysWhatIsGone(t *testing.T) {
 	b.request("POST", "bindings/%s/e/amq.direct/q/orders", map[string]any{"routing_key": "by hand"})
 	c.Plan("-destroy", "-out=saved")
 	b.publish("orders-dlq", 1)
-	tftest.Expect(t, c.MustFail("apply", "-no-color", "saved"), "Could not delete the dead-letter queue", `queue "orders-dlq" holds 1 message`,
+	tftest.Expect(t, c.MustFail("apply", "-no-color", "saved"), "Could not delete the dead-letter queue",
+		`queue "orders-dlq" holds 1 message`,
 		"This apply has already deleted", `queue "orders"`, `exchange "amq.direct" to queue "orders" with key "by hand"`)
 	b.mustExist("queues/%s/orders-dlq")
 }

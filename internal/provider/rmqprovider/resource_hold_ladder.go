@@ -170,7 +170,8 @@ func (r *holdLadderResource) completePlan(
 		return objects, false
 	}
 	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
-	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, ladderArguments(plan),
+	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues,
+		ladderArguments(plan),
 		tfutil.StringsOf(ctx, plan.IgnoreArguments))
 	if plan.Arguments.IsUnknown() {
 		computedArgs := map[string]map[string]string{}

@@ -51,7 +51,8 @@ func deleteTarget(
 	}
 	if errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, leaveIfUsedKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", inUseErr.Queue),
-			rmqchange.LeftInPlaceDetail(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue), rmqchange.QuoteNames(inUseErr.Sources)))
+			rmqchange.LeftInPlaceDetail(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue),
+				rmqchange.QuoteNames(inUseErr.Sources)))
 		rt.DeleteLater(inUseErr.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
@@ -99,7 +100,8 @@ func checkTopicSources(ctx context.Context, rt *Runtime, topic *topicModel, acti
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
 		"Their dead letters are lost while it does not exist. ", vhost, action, name, rmqchange.QuoteNames(sources))
-	if depths := rt.NonEmptyQueues(ctx, (*rmqadmin.View).NonEmptyQueues, vhost, sources, diags); slices.ContainsFunc(depths,
+	if depths := rt.NonEmptyQueues(ctx, (*rmqadmin.View).NonEmptyQueues, vhost, sources,
+		diags); slices.ContainsFunc(depths,
 		func(d rmqadmin.Depth) bool {
 			return d.Known
 		}) {

@@ -89,9 +89,10 @@ func (r *topicResource) importAttributes(
 		return err
 	}
 	// The resource's bindings have no arguments. A binding with arguments belongs to a binding resource.
-	ownBindings := slices.DeleteFunc(rmqchange.SubtractBindings(bindings, requiredBindings), func(b rmqtopology.Binding) bool {
-		return len(b.Arguments) > 0
-	})
+	ownBindings := slices.DeleteFunc(rmqchange.SubtractBindings(bindings, requiredBindings),
+		func(b rmqtopology.Binding) bool {
+			return len(b.Arguments) > 0
+		})
 	if len(ownBindings) > 0 {
 		state.Bindings = bindingSet(ownBindings)
 	}

@@ -53,7 +53,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	plan.resetToConfig(config)
 	plan.Migrating = types.BoolNull()
 	plan.refuseConflictingDelays(ctx, &resp.Diagnostics)
-	p := topicPlan{plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private)}
+	p := topicPlan{
+		plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private),
+	}
 	var statePart *partModel
 	if state != nil {
 		statePart = &state.partModel
@@ -137,7 +139,8 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 			acknowledged, diags)
 	}
 	if p.state != nil {
-		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.SubtractBindings(plan.bindings(), p.state.bindings()), true, diags)
+		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.SubtractBindings(plan.bindings(), p.state.bindings()),
+			true, diags)
 	} else if !exists && !p.isSecondPlan {
 		r.Runtime.CheckExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
 	}

@@ -48,8 +48,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					// delay and name are required, but the plan checks that. If the schema required them, the
 					// framework would refuse an element that is not known yet, such as ladder.queues[0].
-					"delay": schema.StringAttribute{Optional: true, Validators: tfutil.DurationValidators(), MarkdownDescription: "The queue's delay. Required."},
-					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
+					"delay": schema.StringAttribute{
+						Optional: true, Validators: tfutil.DurationValidators(), MarkdownDescription: "The queue's delay. Required.",
+					},
+					"name": schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
 					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The queue's jitter shard or sequence shard number. " +
 						"Defaults to 0."},
 					"exchange": schema.StringAttribute{

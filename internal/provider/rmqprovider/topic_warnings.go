@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -70,7 +71,7 @@ func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags 
 			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
 				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
 				"for. Stop the topic's publishers and consumers first. %s",
-				queue, vhost, n, rmqchange.Plural(n, "consumer", "consumers"), tfutil.AddressChangeAdvice))
+				queue, vhost, n, plural.Of(n, "consumer", "consumers"), tfutil.AddressChangeAdvice))
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -102,7 +103,7 @@ resource "redeliver_rabbitmq_permissions" "service" {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	rmqtest.WaitFor(
+	testkit.WaitFor(
 		t,
 		func() (bool, string) { return b.exists("connections/username/%s-pay-service"), "no connection" },
 	)

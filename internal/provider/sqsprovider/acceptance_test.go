@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -158,7 +159,7 @@ func (b *sqsBundle) send(queue string) {
 	if _, err := b.client.SendMessage(b.t.Context(), in); err != nil {
 		b.t.Fatal(err)
 	}
-	rmqtest.WaitFor(b.t, func() (bool, string) {
+	testkit.WaitFor(b.t, func() (bool, string) {
 		visible, _, _ := b.live(queue).Messages()
 		return visible == 1, fmt.Sprintf("%d messages", visible)
 	})

@@ -136,8 +136,10 @@ func TestSQSMoveState(t *testing.T) {
 			t.Errorf("%s: moved it is\n%s, imported\n%s", to, a, z)
 		}
 	}
-	p.ExpectError(move(aws, "redeliver_sqs_topic", "").Diagnostics, "Could not move the state", "names no queue", "import block")
-	p.ExpectError(move("registry.terraform.io/other/cloud", "redeliver_sqs_topic", b.service.QueueARN(b.topic)).Diagnostics, "Unable to Move Resource State")
+	p.ExpectError(move(aws, "redeliver_sqs_topic", "").Diagnostics, "Could not move the state", "names no queue",
+		"import block")
+	p.ExpectError(move("registry.terraform.io/other/cloud", "redeliver_sqs_topic",
+		b.service.QueueARN(b.topic)).Diagnostics, "Unable to Move Resource State")
 }
 
 // TestSQSDataSources reads a queue and a manifest, before and after drift.

@@ -18,7 +18,13 @@ import (
 var (
 	arnPart          = tfutil.IdentityPart{Name: "arn", Description: "The queue's ARN."}
 	topicForm        = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: tfutil.TopicIdentityParams}
-	failureQueueForm = tfutil.IdentityForm{Segments: []tfutil.IdentityPart{arnPart}, Params: []tfutil.IdentityPart{tfutil.TopicIdentityParams[0], tfutil.TopicIdentityParams[1], {Name: "topic", Description: "The topic's name, if the queue's name does not follow the convention."}}}
+	failureQueueForm = tfutil.IdentityForm{
+		Segments: []tfutil.IdentityPart{arnPart}, Params: []tfutil.IdentityPart{
+			tfutil.TopicIdentityParams[0], tfutil.TopicIdentityParams[1], {
+				Name: "topic", Description: "The topic's name, if the queue's name does not follow the convention.",
+			},
+		},
+	}
 )
 
 func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {

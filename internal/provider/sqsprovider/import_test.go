@@ -71,9 +71,11 @@ func TestSQSImport(t *testing.T) {
 		"https://sqs.us-east-1.amazonaws.com/orders": "does not end in an account and a queue",
 		"nowhere-" + b.topic:                         "Cannot import non-existent remote object",
 	} {
-		tftest.Expect(t, b.commandLine(config).MustFail("import", "-no-color", "-input=false", "redeliver_sqs_topic.orders", id), want)
+		tftest.Expect(t, b.commandLine(config).MustFail("import", "-no-color", "-input=false",
+			"redeliver_sqs_topic.orders", id), want)
 	}
-	tftest.Expect(t, b.commandLine(config).MustFail("import", "-no-color", "-input=false", "redeliver_sqs_dead_letter_queue.orders", b.topic), "name its topic with", "?topic=TOPIC")
+	tftest.Expect(t, b.commandLine(config).MustFail("import", "-no-color", "-input=false",
+		"redeliver_sqs_dead_letter_queue.orders", b.topic), "name its topic with", "?topic=TOPIC")
 	c.Apply("-destroy")
 }
 
@@ -231,5 +233,6 @@ func TestSQSQueryPlansClean(t *testing.T) {
 	b := setupSQS(t)
 	finder := b.commandLine(b.provider).RequireNewerTerraform()
 	b.commandLine(b.config(sqsOrders(""))).Apply()
-	finder.CheckQueryImport(3, fmt.Sprintf("name_prefix = %q", b.topic), "redeliver_sqs_topic", "redeliver_sqs_dead_letter_queue", "redeliver_sqs_parked_queue")
+	finder.CheckQueryImport(3, fmt.Sprintf("name_prefix = %q", b.topic), "redeliver_sqs_topic",
+		"redeliver_sqs_dead_letter_queue", "redeliver_sqs_parked_queue")
 }

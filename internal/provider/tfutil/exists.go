@@ -17,11 +17,12 @@ const ExistsCause = "An operator, an application or an interrupted apply may hav
 // WarningForeignFailureQueue acknowledges that a topic shares another topic's dead-letter or parked queue.
 const WarningForeignFailureQueue = "foreign_dead_end"
 
-// FailureQueueWait is how long a topic waits for a dead-letter or parked queue that the same apply creates concurrently. That
-// happens if the configuration has the queue's literal name instead of a reference to its resource.
+// FailureQueueWait is how long a topic waits for a dead-letter or parked queue that the same apply creates
+// concurrently. That happens if the configuration has the queue's literal name instead of a reference to its resource.
 const FailureQueueWait = 10 * time.Second
 
-// AddressChangeAdvice tells the user what to do if a queue moves from one resource address to another. Terraform cannot move
-// an instance to an index that is already in the state, so a count list cannot be repaired in place.
-const AddressChangeAdvice = "If only the address changed, such as a for_each key, add a moved block. If the items of a list " +
-	"have shifted, change count to for_each, and add a moved block from each old index to its key."
+// AddressChangeAdvice tells the user what to do if a queue moves from one resource address to another. Terraform cannot
+// move an instance to an index that is already in the state, so a count list cannot be repaired in place.
+const AddressChangeAdvice = "If only the address changed, such as a for_each key, add a moved block. " +
+	"If the items of a list have shifted, change count to for_each, " +
+	"and add a moved block from each old index to its key."

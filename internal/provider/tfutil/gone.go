@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// Deletions lists the objects that an apply has deleted and not created again. Errors show the list, because Terraform deletes some
-// resources before others fail.
+// Deletions lists the objects that an apply has deleted and not created again. Errors show the list, because Terraform
+// deletes some resources before others fail.
 type Deletions struct {
 	mu      sync.Mutex
 	objects []string

@@ -25,8 +25,13 @@ type IdentityForm struct {
 type IdentityPart struct{ Name, Description string }
 
 // TopicIdentityParams lists the optional identity attributes of a topic's resources.
-var TopicIdentityParams = []IdentityPart{{Name: "convention", Description: "The naming and argument scheme. Defaults to redeliver, " +
-	"regardless of the provider's convention."}, {Name: "consumer_group", Description: "The consumer group, under the shove convention."}}
+var TopicIdentityParams = []IdentityPart{
+	{
+		Name:        "convention",
+		Description: "The naming and argument scheme. Defaults to redeliver, regardless of the provider's convention.",
+	},
+	{Name: "consumer_group", Description: "The consumer group, under the shove convention."},
+}
 
 // Schema returns the identity schema.
 func (f IdentityForm) Schema() identityschema.Schema {
@@ -63,7 +68,9 @@ func (f IdentityForm) ImportText(ctx context.Context, req resource.ImportStateRe
 // SetIdentity sets a resource's identity from the id in its state, and does nothing if the state is null. Methods that
 // read or write the state defer this call. Read passes the prior state, because a deleted resource also needs an
 // identity.
-func (f IdentityForm) SetIdentity(ctx context.Context, state *tfsdk.State, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+func (f IdentityForm) SetIdentity(
+	ctx context.Context, state *tfsdk.State, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics,
+) {
 	if identity == nil || state.Raw.IsNull() {
 		return
 	}
@@ -75,9 +82,11 @@ func (f IdentityForm) SetIdentity(ctx context.Context, state *tfsdk.State, ident
 	f.SetIdentityFromID(ctx, id.ValueString(), identity, diags)
 }
 
-// SetIdentityFromID sets an identity from an import id. It always sets the convention, so that the identity does not depend on
-// a default.
-func (f IdentityForm) SetIdentityFromID(ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics) {
+// SetIdentityFromID sets an identity from an import id. It always sets the convention, so that the identity does not
+// depend on a default.
+func (f IdentityForm) SetIdentityFromID(
+	ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics,
+) {
 	segmentNames, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
 	for i, part := range f.Segments {
 		segmentNames[i] = part.Name

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// IsReplacementCreate reports whether a plan without prior state is the create half of a replacement. Such a plan still has
-// the private state of the replaced resource.
+// IsReplacementCreate reports whether a plan without prior state is the create half of a replacement. Such a plan still
+// has the private state of the replaced resource.
 func IsReplacementCreate(ctx context.Context, private PrivateState) bool {
 	storedValue, _ := private.GetKey(ctx, deleteAnywayKey)
 	return len(storedValue) > 0

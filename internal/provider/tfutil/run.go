@@ -53,9 +53,9 @@ func (rt *Run) Names(convention, group, stateConvention, stateGroup types.String
 	return convention, group
 }
 
-// MayQueryBroker reports whether a plan may query the broker. An apply plans every resource again, and can skip the queries.
-// A run is recognised as an apply once it writes, or if it plans an existing resource without a refresh. A create
-// before the first write looks like a plan, so it repeats its queries. That affects at most as many resources as
+// MayQueryBroker reports whether a plan may query the broker. An apply plans every resource again, and can skip the
+// queries. A run is recognised as an apply once it writes, or if it plans an existing resource without a refresh. A
+// create before the first write looks like a plan, so it repeats its queries. That affects at most as many resources as
 // Terraform runs in parallel.
 func (rt *Run) MayQueryBroker(exists bool) bool {
 	return !rt.Applying.Load() && (!exists || rt.Refreshed.Load())
@@ -138,8 +138,8 @@ func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 	}
 }
 
-// ValueOrDefault returns the configured value, or the provider's default, fallback, if that value is null. It returns the
-// state's value in place of a default that is not known yet.
+// ValueOrDefault returns the configured value, or the provider's default, fallback, if that value is null. It returns
+// the state's value in place of a default that is not known yet.
 func ValueOrDefault(configured, fallback, state types.String) types.String {
 	switch {
 	case !configured.IsNull():

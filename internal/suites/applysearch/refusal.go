@@ -37,7 +37,8 @@ var (
 
 func (s *stepRun) causeOf(refusal diagnostic) Cause {
 	for _, c := range s.driver.Causes {
-		if (!c.OnlyUnderLiveLoad || s.hasLiveLoad.Load()) && regexp.MustCompile("(?s)"+c.Pattern).MatchString(refusal.String()) {
+		if (!c.OnlyUnderLiveLoad || s.hasLiveLoad.Load()) &&
+			regexp.MustCompile("(?s)"+c.Pattern).MatchString(refusal.String()) {
 			return c
 		}
 	}

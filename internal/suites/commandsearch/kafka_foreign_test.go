@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 )
 
@@ -31,10 +32,10 @@ func TestKafkaFrameworks(t *testing.T) {
 	w.cluster.CreateTopic(t, source, 1, nil)
 	w.cluster.CreateTopic(t, origin, 1, nil)
 	for _, group := range []string{"billing", "shipping"} {
-		must(t, w.adm.CommitAllOffsets(t.Context(), w.prefix+group, kadm.Offsets{origin: {0: {LeaderEpoch: -1}}}))
+		testkit.Must(t, w.adm.CommitAllOffsets(t.Context(), w.prefix+group, kadm.Offsets{origin: {0: {LeaderEpoch: -1}}}))
 	}
 	for _, headers := range foreignHeaders(origin, w.prefix+"billing") {
-		must(t, w.client.ProduceSync(t.Context(), &kgo.Record{Topic: source, Headers: headers}).FirstErr())
+		testkit.Must(t, w.client.ProduceSync(t.Context(), &kgo.Record{Topic: source, Headers: headers}).FirstErr())
 	}
 	topics := kafkatest.TopicACL(w.prefix, kadm.OpRead, kadm.OpWrite, kadm.OpDescribeConfigs)
 	groups := kafkatest.GroupACL(w.prefix, kadm.OpRead)
@@ -63,7 +64,7 @@ func TestKafkaExportAndImport(t *testing.T) {
 	want := []kgo.Record{{Key: []byte{0, 0xff}, Headers: headers}, {Value: []byte{}, Headers: headers}}
 	for _, stored := range want {
 		stored.Topic = w.queue(deadLetters)
-		must(t, w.client.ProduceSync(t.Context(), &stored).FirstErr())
+		testkit.Must(t, w.client.ProduceSync(t.Context(), &stored).FirstErr())
 	}
 	r.expect("dlq export orders.json backup.jsonl", 0)
 	r.expect("dlq purge orders.json --yes --exported backup.jsonl", 0, "2 messages", "Kafka cannot delete single records")

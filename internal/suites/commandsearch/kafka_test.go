@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -45,7 +46,7 @@ func newKafka(t *testing.T, s scenario) world {
 			DeadLetterQueue: w.queue(deadLetters), ReplayTopic: new(s.Variant != 1 && topic != review),
 		})
 		work := m.WorkQueue.Kafka
-		must(t, w.adm.CommitAllOffsets(t.Context(), work.Group, kadm.Offsets{work.Topic: {0: {LeaderEpoch: -1}}}))
+		testkit.Must(t, w.adm.CommitAllOffsets(t.Context(), work.Group, kadm.Offsets{work.Topic: {0: {LeaderEpoch: -1}}}))
 		w.topics[topic], w.acls = m, append(w.acls, kafkatest.ACLsFor(t, m, topology.AccessOperator)...)
 	}
 	w.user = w.cluster.User(t, w.acls...)
@@ -115,15 +116,15 @@ func (w *kafkaWorld) store(letters []letter) {
 		}
 	}
 	if w.variant != 2 || strings.HasPrefix(letters[0].ID, "late") {
-		must(w.t, w.client.ProduceSync(ctx, records...).FirstErr())
+		testkit.Must(w.t, w.client.ProduceSync(ctx, records...).FirstErr())
 		return
 	}
 	producer, _ := w.cluster.Admin(w.t, kgo.TransactionalID(w.prefix))
 	for some := range slices.Chunk(records, 20) {
 		for _, how := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
-			must(w.t, producer.BeginTransaction())
-			must(w.t, producer.ProduceSync(ctx, some...).FirstErr())
-			must(w.t, producer.EndTransaction(ctx, how))
+			testkit.Must(w.t, producer.BeginTransaction())
+			testkit.Must(w.t, producer.ProduceSync(ctx, some...).FirstErr())
+			testkit.Must(w.t, producer.EndTransaction(ctx, how))
 		}
 	}
 	for !slices.Equal(w.offsets(w.adm.ListCommittedOffsets, deadLetters), w.offsets(w.adm.ListEndOffsets, deadLetters)) {
@@ -133,8 +134,8 @@ func (w *kafkaWorld) store(letters []letter) {
 
 func (w *kafkaWorld) offsets(list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) []int64 {
 	listed, err := list(w.t.Context(), w.arrivals(topic))
-	must(w.t, err)
-	must(w.t, listed.Error())
+	testkit.Must(w.t, err)
+	testkit.Must(w.t, listed.Error())
 	offsets := make([]int64, len(listed[w.arrivals(topic)]))
 	listed.Each(func(o kadm.ListedOffset) { offsets[o.Partition] = o.Offset })
 	return offsets
@@ -151,7 +152,7 @@ func (w *kafkaWorld) depth(topic string) (n int) {
 func (w *kafkaWorld) records(topic string) (records []*kgo.Record) {
 	name, ends := w.arrivals(topic), w.offsets(w.adm.ListEndOffsets, topic)
 	commits, err := w.adm.FetchOffsets(w.t.Context(), kafkatopology.CursorGroup(name))
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	reader, _ := w.cluster.Admin(w.t, kgo.ConsumeTopics(name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(50*time.Millisecond))
 	defer reader.Close()
@@ -159,7 +160,7 @@ func (w *kafkaWorld) records(topic string) (records []*kgo.Record) {
 	defer cancel()
 	for read := make([]int64, len(ends)); !slices.Equal(read, ends); {
 		fetches := reader.PollFetches(ctx)
-		must(w.t, fetches.Err())
+		testkit.Must(w.t, fetches.Err())
 		for r := range fetches.RecordsAll() {
 			commit := commits[name][r.Partition]
 			state, _ := progress.Decode(commit.At, commit.Metadata)
@@ -182,7 +183,7 @@ func (w *kafkaWorld) cause(f fault) func() {
 	limit := func(bytes string) {
 		_, err := w.adm.AlterTopicConfigs(w.t.Context(), []kadm.AlterConfig{{Name: "retention.bytes", Value: &bytes}},
 			w.arrivals(orders), w.arrivals(mails), w.arrivals(review))
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		w.cluster.Sync(w.t)
 	}
 	switch f {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -18,7 +19,7 @@ import (
 // library is [run.command] for a replay through the Go library. A failure or a loss counts as exit code 1.
 func (r *run) library(args []string, meanwhile func(interrupt func())) (got result) {
 	m, err := redeliver.ParseManifest(r.manifest().Encode())
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	o := redeliver.ReplayOptions{
 		Limit: r.Limit, OtherTopics: r.OtherTopics, DryRun: r.DryRun, AcceptLoss: slices.Contains(args, "--accept-loss"),
 	}

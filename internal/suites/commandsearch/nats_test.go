@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -51,13 +52,13 @@ func (w *natsWorld) store(letters []letter) {
 		_, err := w.js.PublishMsg(w.t.Context(), &nats.Msg{Subject: w.queue(deadLetters), Data: []byte(l.body()), Header: nats.Header{
 			topology.HeaderMessageID: {l.ID}, topology.HeaderFailedIn: {l.topic}, topology.HeaderOriginalRoutingKey: {l.topic},
 		}})
-		must(w.t, err)
+		testkit.Must(w.t, err)
 	}
 }
 
 func (w *natsWorld) stream(topic string) jetstream.Stream {
 	stream, err := w.js.Stream(w.t.Context(), w.queue(topic))
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	return stream
 }
 
@@ -69,7 +70,7 @@ func (w *natsWorld) bodies(topic string) (bodies []string) {
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return bodies
 		}
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		bodies, next = append(bodies, string(m.Data)), m.Sequence+1
 	}
 }
@@ -81,7 +82,7 @@ func (w *natsWorld) cause(f fault) func() {
 			cfg := w.stream(topic).CachedInfo().Config
 			cfg.MaxMsgs, cfg.Discard = n, []jetstream.DiscardPolicy{jetstream.DiscardNew, jetstream.DiscardOld}[w.variant%2]
 			_, err := w.js.UpdateStream(w.t.Context(), cfg)
-			must(w.t, err)
+			testkit.Must(w.t, err)
 		}
 	}
 	if f != fullTarget {

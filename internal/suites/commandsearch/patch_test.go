@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -41,12 +42,12 @@ func (r *run) replayedHeaders() string {
 	switch w := r.world.(type) {
 	case *rabbitMQ:
 		d, _, err := w.ch.Get(w.queue(orders), false)
-		must(r.t, err)
-		must(r.t, d.Nack(false, true))
+		testkit.Must(r.t, err)
+		testkit.Must(r.t, d.Nack(false, true))
 		return fmt.Sprint(d.Headers)
 	case *natsWorld:
 		m, err := w.stream(orders).GetMsg(ctx, 1)
-		must(r.t, err)
+		testkit.Must(r.t, err)
 		return fmt.Sprint(m.Header)
 	case *redisWorld:
 		return fmt.Sprint(w.client.XRange(ctx, w.queue(orders), "-", "+").Val())
@@ -105,7 +106,7 @@ func TestPatchNeedsAFreeAttributeOnSQS(t *testing.T) {
 		_, err := w.service.Client().SendMessage(t.Context(), &sqs.SendMessageInput{
 			QueueUrl: &w.m.DeadLetter.URL, MessageBody: new(fmt.Sprintf(`{"n":%d}`, n)), MessageAttributes: attributes,
 		})
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	r.dlq(1, "replay", `--patch {"a":1}`)
 	sameSet(t, r.bodies(orders), `{"n":9,"a":1}`)
@@ -122,14 +123,14 @@ func TestActionLog(t *testing.T) {
 			ids := func() (ids []string) {
 				for _, raw := range r.dlq(0, "inspect", "").Messages {
 					var l letter
-					must(t, json.Unmarshal(raw, &l))
+					testkit.Must(t, json.Unmarshal(raw, &l))
 					ids = append(ids, l.ID)
 				}
 				return ids
 			}
 			path, runs := filepath.Join(r.dir, "log"), 0
 			log, err := actionlog.Open(path)
-			must(t, err)
+			testkit.Must(t, err)
 			records := func(command, flags string, want []string) {
 				t.Helper()
 				r.dlq(2, command, flags+" --action-log missing/log")

@@ -9,6 +9,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -41,27 +42,27 @@ func newRabbitMQ(t *testing.T, s scenario) world {
 			spec.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgMaxLength: int64(targetLimit)}}
 		}
 		objects, err := spec.Build()
-		must(t, err)
+		testkit.Must(t, err)
 		w.declare(objects, s)
 		w.m, err = spec.Manifest()
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	return w
 }
 
 func (w *rabbitMQ) declare(objects rmqtopology.Objects, s scenario) {
 	for _, e := range objects.Exchanges {
-		must(w.t, w.ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
+		testkit.Must(w.t, w.ch.ExchangeDeclare(e.Name, e.Type, true, false, false, false, nil))
 	}
 	for _, q := range objects.Queues {
 		if q.Role == topology.RoleDeadLetter && s.Variant == 1 {
 			q.Arguments[rmqtopology.ArgQueueType] = string(rmqtopology.Quorum)
 		}
 		_, err := w.ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments))
-		must(w.t, err)
+		testkit.Must(w.t, err)
 	}
 	for _, b := range objects.Bindings {
-		must(w.t, w.ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, nil))
+		testkit.Must(w.t, w.ch.QueueBind(b.Destination, b.RoutingKey, b.Source, false, nil))
 	}
 }
 
@@ -99,7 +100,7 @@ func (w *rabbitMQ) store(letters []letter) {
 
 func (w *rabbitMQ) depth(topic string) int {
 	q, err := w.ch.QueueDeclarePassive(w.queue(topic), true, false, false, false, nil)
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	return q.Messages
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -39,7 +40,7 @@ func newRedis(t *testing.T, _ scenario) world {
 func (w *redisWorld) permit(except string) {
 	var err error
 	w.url, err = w.server.SetUser(w.t.Context(), "oncall", "~* +@all "+except)
-	must(w.t, err)
+	testkit.Must(w.t, err)
 }
 
 func (w *redisWorld) manifest() topology.Manifest { return w.topics[orders] }
@@ -56,7 +57,7 @@ func (w *redisWorld) queue(topic string) string {
 
 func (w *redisWorld) store(letters []letter) {
 	for _, l := range letters {
-		must(w.t, w.client.Do(w.t.Context(), "xadd", w.queue(deadLetters), "*", "payload", l.body(),
+		testkit.Must(w.t, w.client.Do(w.t.Context(), "xadd", w.queue(deadLetters), "*", "payload", l.body(),
 			topology.HeaderMessageID, l.ID, topology.HeaderFailedIn, w.topics[l.topic].WorkQueue.Name).Err())
 	}
 }
@@ -65,7 +66,7 @@ func (w *redisWorld) depth(topic string) int { return len(w.bodies(topic)) }
 
 func (w *redisWorld) bodies(topic string) (bodies []string) {
 	entries, err := w.client.XRange(w.t.Context(), w.queue(topic), "-", "+").Result()
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	for _, e := range entries {
 		bodies = append(bodies, fmt.Sprint(e.Values["payload"]))
 	}
@@ -73,7 +74,7 @@ func (w *redisWorld) bodies(topic string) (bodies []string) {
 }
 
 func (w *redisWorld) cause(f fault) func() {
-	memory := func(limit string) { must(w.t, w.client.ConfigSet(w.t.Context(), "maxmemory", limit).Err()) }
+	memory := func(limit string) { testkit.Must(w.t, w.client.ConfigSet(w.t.Context(), "maxmemory", limit).Err()) }
 	switch f {
 	case deniedWrite:
 		w.permit("-xadd")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/creack/pty"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -51,7 +52,7 @@ func newRun(t *testing.T, broker string, s scenario) *run {
 	t.Helper()
 	t.Logf("%+v", s)
 	r := &run{t: t, scenario: s, world: worlds[broker](t, s), dir: t.TempDir()}
-	must(t, os.WriteFile(filepath.Join(r.dir, "orders.json"), r.manifest().Encode(), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(r.dir, "orders.json"), r.manifest().Encode(), 0o600))
 	return r
 }
 
@@ -174,11 +175,11 @@ func (r *run) command(args []string, meanwhile func(interrupt func())) (got resu
 	var stderr syncBuffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr = r.dir, &out, &stderr
 	keyboard, terminal, err := pty.Open()
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer keyboard.Close()
 	defer terminal.Close()
 	cmd.Stdin = terminal
-	must(r.t, cmd.Start())
+	testkit.Must(r.t, cmd.Start())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -229,13 +230,6 @@ func (b *syncBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.String()
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (l letter) body() string { return `{"id":"` + l.ID + `","kind":"` + l.Kind + `"}` }

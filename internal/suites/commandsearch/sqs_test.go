@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -46,10 +47,10 @@ func newSQS(t *testing.T, s scenario) world {
 			spec.DeadLetterVia = ""
 		}
 		attributes, err := spec.Attributes()
-		must(t, err)
+		testkit.Must(t, err)
 		w.service.CreateQueue(t, topic, attributes.NonEmpty())
 		w.m, err = spec.Manifest()
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	return w
 }
@@ -94,7 +95,7 @@ func (w *sqsWorld) store(letters []letter) {
 				topology.HeaderFailedIn: {DataType: new("String"), StringValue: &l.topic},
 			},
 		})
-		must(w.t, err)
+		testkit.Must(w.t, err)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -101,11 +102,11 @@ func (k kafkaTopic) checkStored(t *testing.T) {
 		k.restore(t, file)
 	}
 	out, err := cli(t, k.env, "dlq", "inspect", k.manifest, "--output", "json").Output()
-	must(t, err)
+	testkit.Must(t, err)
 	var queue struct {
 		Messages []deadLetter `json:"messages"`
 	}
-	must(t, json.Unmarshal(out, &queue))
+	testkit.Must(t, json.Unmarshal(out, &queue))
 	if want := (deadLetter{"dead", "rejected: boom", k.name}); !slices.Equal(queue.Messages, []deadLetter{want}) {
 		k.broken(t, "their dead-letter queue has only %+v, but it is read as\n%s", want, out)
 	}
@@ -120,11 +121,11 @@ func (k kafkaTopic) checkStored(t *testing.T) {
 func (k kafkaTopic) work(t *testing.T) {
 	t.Helper()
 	publisher, err := k.open.publisher(t.Context(), load(t, k.manifest))
-	must(t, err)
+	testkit.Must(t, err)
 	defer publisher.Close()
 	for _, id := range []string{"acked", "waiting", "dead", "purged"} {
 		msg := redeliver.Outgoing{ID: id, Body: []byte(id), Headers: map[string]any{"tenant": "eu"}}
-		must(t, publisher.Publish(t.Context(), msg))
+		testkit.Must(t, publisher.Publish(t.Context(), msg))
 	}
 	k.consumeUntil(t, 1, func(msg *redeliver.Message) redeliver.Outcome {
 		switch msg.ID {
@@ -161,8 +162,8 @@ func (k kafkaTopic) consumeUntil(
 		return settle(msg)
 	})
 	consumer, err := k.open.consumer(ctx, load(t, k.manifest), handler)
-	must(t, err)
-	must(t, consumer.Run(ctx))
+	testkit.Must(t, err)
+	testkit.Must(t, consumer.Run(ctx))
 	if len(handled) == 0 {
 		t.Fatal("no message was handled")
 	}
@@ -175,30 +176,30 @@ func (k kafkaTopic) save(t *testing.T, file string) {
 	_, admin := k.cluster.Admin(t)
 	var s stored
 	topics, err := admin.ListTopics(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	for _, topic := range slices.DeleteFunc(topics.Names(), foreign) {
 		ends, err := admin.ListEndOffsets(t.Context(), topic)
-		must(t, err)
+		testkit.Must(t, err)
 		reader, _ := k.cluster.Admin(t, kgo.ConsumeTopics(topic))
 		for next := int64(0); next < ends[topic][0].Offset; {
 			fetches := reader.PollFetches(t.Context())
-			must(t, fetches.Err())
+			testkit.Must(t, fetches.Err())
 			for _, r := range fetches.Records() {
 				s.Records, next = append(s.Records, storedRecord{topic, r.Value, r.Headers}), r.Offset+1
 			}
 		}
 	}
 	groups, err := admin.ListGroups(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	for _, group := range slices.DeleteFunc(groups.Groups(), foreign) {
 		commits, err := admin.FetchOffsets(t.Context(), group)
-		must(t, err)
+		testkit.Must(t, err)
 		for _, c := range commits.Sorted() {
 			s.Commits = append(s.Commits, storedCommit{group, c.Topic, c.At, c.Metadata})
 		}
 	}
 	text, err := json.MarshalIndent(s, "", "  ")
-	must(t, err)
+	testkit.Must(t, err)
 	write(t, file, append(text, '\n'))
 }
 
@@ -206,20 +207,15 @@ func (k kafkaTopic) save(t *testing.T, file string) {
 func (k kafkaTopic) restore(t *testing.T, file string) {
 	t.Helper()
 	var s stored
-	must(t, json.Unmarshal(read(t, file), &s))
+	testkit.Must(t, json.Unmarshal(read(t, file), &s))
 	client, admin := k.cluster.Admin(t)
 	for _, r := range s.Records {
-		must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: r.Topic, Value: r.Value, Headers: r.Headers}).FirstErr())
+		testkit.Must(t, client.ProduceSync(t.Context(), &kgo.Record{
+			Topic: r.Topic, Value: r.Value, Headers: r.Headers,
+		}).FirstErr())
 	}
 	for _, c := range s.Commits {
 		offset := kadm.Offset{Topic: c.Topic, At: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata}
-		must(t, admin.CommitAllOffsets(t.Context(), c.Group, kadm.Offsets{c.Topic: {0: offset}}))
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+		testkit.Must(t, admin.CommitAllOffsets(t.Context(), c.Group, kadm.Offsets{c.Topic: {0: offset}}))
 	}
 }

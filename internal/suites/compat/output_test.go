@@ -15,6 +15,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -108,7 +109,7 @@ func cli(t *testing.T, env []string, args ...string) *exec.Cmd {
 // waitForStatus waits until a topic is healthy: a new RabbitMQ queue has no counts for some seconds.
 func waitForStatus(t *testing.T, env []string, manifest string) {
 	t.Helper()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		out, err := cli(t, env, "status", manifest).CombinedOutput()
 		return err == nil, string(out)
 	})

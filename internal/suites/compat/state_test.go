@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
@@ -123,7 +124,7 @@ func TestStateOnSQS(t *testing.T) {
 func reach(t *testing.T, broker *rmqtest.Broker, vhost string) []string {
 	t.Helper()
 	path := "/api/vhosts/" + vhost
-	rmqtest.WaitFor(t, func() (bool, string) { // a busy broker may time out, and is asked again
+	testkit.WaitFor(t, func() (bool, string) { // a busy broker may time out, and is asked again
 		status, answer := rmqtest.Request(t, broker, http.MethodPut, path, struct{}{})
 		return status < http.StatusMultipleChoices, string(answer)
 	})
@@ -151,7 +152,7 @@ func serveAt(t *testing.T, address, target string) {
 		t.Fatal(err)
 	}
 	var listener net.Listener
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		listener, err = net.Listen("tcp", address)
 		return err == nil, fmt.Sprint(err)
 	})

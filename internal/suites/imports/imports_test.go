@@ -269,6 +269,9 @@ func (r rule) denies(dep string) bool {
 	if dep == batching {
 		return false
 	}
+	if dep == module+"internal/testkit" && isBelow(module+r.dirs[0], dep) {
+		return false // the test kit shares its root package
+	}
 	if slices.ContainsFunc(r.dirs, func(dir string) bool { return isBelow(dep, module+dir) }) {
 		return false // its own kin
 	}

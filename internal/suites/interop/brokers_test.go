@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
@@ -77,9 +78,9 @@ func onKafka(t *testing.T) broker {
 			}
 			for _, q := range queues {
 				ends, err := admin.ListEndOffsets(t.Context(), q.Topic)
-				must(t, err)
+				testkit.Must(t, err)
 				commits, err := admin.FetchOffsets(t.Context(), q.Group)
-				must(t, err)
+				testkit.Must(t, err)
 				ends.Each(func(end kadm.ListedOffset) {
 					commit, _ := commits.Lookup(end.Topic, end.Partition)
 					n += end.Offset - max(commit.At, 0)

@@ -7,6 +7,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // checkByName proves that the command finds a dead letter's origin and restarts its schedule without a manifest. It
@@ -19,7 +20,7 @@ func (l library) checkByName(t *testing.T, kind, suffix string) {
 	}
 	queue := []string{w.topic + suffix, "--" + kind}
 	if uri, err := amqp091.ParseURI(w.url); kind == "rabbitmq" {
-		must(t, err)
+		testkit.Must(t, err)
 		queue[1] = "--vhost=" + uri.Vhost
 	}
 	origin := w.topic
@@ -33,7 +34,7 @@ func (l library) checkByName(t *testing.T, kind, suffix string) {
 		l.deadLetter(w, program)
 		var s ops.Summary
 		out := w.redeliver(append([]string{"dlq", "summary", "--output", "json"}, queue...)...)
-		must(t, json.Unmarshal([]byte(out), &s))
+		testkit.Must(t, json.Unmarshal([]byte(out), &s))
 		if len(s.Groups) != 1 || s.Groups[0].Source != origin {
 			t.Errorf("dlq summary does not show the origin %q: %s", origin, out)
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // failure is the error of every failed attempt.
@@ -168,7 +168,7 @@ func (l library) alternate(w *workspace, first int) int {
 			return turn + 1
 		}
 		if w.unsettled != nil {
-			rmqtest.WaitFor(w.t, func() (bool, string) {
+			testkit.WaitFor(w.t, func() (bool, string) {
 				return w.unsettled(w.manifest) <= 1, "the consumer has not settled its attempt"
 			})
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -33,15 +34,15 @@ func (w *workspace) startProgram(command []string) *consumer {
 	ctx, kill := context.WithCancel(t.Context())
 	cmd := w.command(ctx, command[0], command[1:]...)
 	stdin, err := cmd.StdinPipe()
-	must(t, err)
+	testkit.Must(t, err)
 	stdout, err := cmd.StdoutPipe()
-	must(t, err)
+	testkit.Must(t, err)
 	cmd.Stderr = cmd.Stdout
-	must(t, cmd.Start())
+	testkit.Must(t, cmd.Start())
 
 	c := &consumer{attempts: make(chan string, 100), answer: func(text string) {
 		_, err := io.WriteString(stdin, text+"\n")
-		must(t, err)
+		testkit.Must(t, err)
 	}}
 	ready, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -105,7 +106,7 @@ func (w *workspace) startOurs() *consumer {
 				return redeliver.Retry(errors.New(text))
 			}
 		}))
-	must(t, err)
+	testkit.Must(t, err)
 	go func() {
 		defer close(ended)
 		if err := runner.Run(ctx); err != nil {

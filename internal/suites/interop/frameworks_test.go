@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -101,7 +102,7 @@ func (w workload) check(t *testing.T, server string) {
 	b := newBacklog(t, dir, messages...)
 
 	ports, err := testproc.Ports(1)
-	must(t, err)
+	testkit.Must(t, err)
 	port := strconv.Itoa(ports[0])
 	url := "http://127.0.0.1:" + port
 	app := serve(t, append([]string{"PORT=" + port, "HOME=" + dir, "PATH=" + os.Getenv("PATH")}, command...)...)
@@ -112,11 +113,11 @@ func (w workload) check(t *testing.T, server string) {
 		}
 		return response.Body.Close()
 	}
-	must(t, app.Await(t.Context(), ping))
+	testkit.Must(t, app.Await(t.Context(), ping))
 
 	sidecar := serve(t, b.env, tftest.CommandBinary(t), "consume", b.file, "--url", url+w.route)
 	b.drain(t, sidecar, patience+time.Duration(w.orders)*w.job, w.dead)
-	must(t, ping()) // gunicorn first runs any abandoned requests in its queue.
+	testkit.Must(t, ping()) // gunicorn first runs any abandoned requests in its queue.
 	got := handlerRun.FindAllString(app.Log(), -1)
 	slices.Sort(got)
 	slices.Sort(want)
@@ -130,7 +131,7 @@ func compress(t *testing.T, body []byte) []byte {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
 	_, err := w.Write(body)
-	must(t, err)
-	must(t, w.Close())
+	testkit.Must(t, err)
+	testkit.Must(t, w.Close())
 	return out.Bytes()
 }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -32,15 +33,15 @@ type ociDocument struct {
 func unpackImage(t *testing.T) (string, ociDocument) {
 	t.Helper()
 	layout, root := t.TempDir(), t.TempDir()
-	must(t, tool("make", "-C", "../../..", "image"))
-	must(t, tool("tar", "-xf", "../../../bin/image.tar", "-C", layout))
+	testkit.Must(t, tool("make", "-C", "../../..", "image"))
+	testkit.Must(t, tool("tar", "-xf", "../../../bin/image.tar", "-C", layout))
 	blob := func(digest string) string {
 		return filepath.Join(layout, "blobs", strings.Replace(digest, ":", "/", 1))
 	}
 	read := func(file string) (d ociDocument) {
 		text, err := os.ReadFile(file)
-		must(t, err)
-		must(t, json.Unmarshal(text, &d))
+		testkit.Must(t, err)
+		testkit.Must(t, json.Unmarshal(text, &d))
 		return d
 	}
 	manifest := read(filepath.Join(layout, "index.json"))
@@ -48,7 +49,7 @@ func unpackImage(t *testing.T) (string, ociDocument) {
 		manifest = read(blob(manifest.Manifests[0].Digest))
 	}
 	for _, layer := range manifest.Layers {
-		must(t, tool("tar", "-xpzf", blob(layer.Digest), "-C", root))
+		testkit.Must(t, tool("tar", "-xpzf", blob(layer.Digest), "-C", root))
 	}
 	return root, read(blob(manifest.Config.Digest))
 }
@@ -72,18 +73,18 @@ func TestImage(t *testing.T) {
 	// The command trusts the application only if it reads the image's CA certificates.
 	bundle := filepath.Join(root, "etc/ssl/certs/ca-certificates.crt")
 	roots, err := os.ReadFile(bundle)
-	must(t, err)
+	testkit.Must(t, err)
 	if n := strings.Count(string(roots), "BEGIN CERTIFICATE"); n < 50 {
 		t.Errorf("the image has only %d CA certificates", n)
 	}
 	roots = append(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: app.Certificate().Raw})...)
-	must(t, os.WriteFile(bundle, roots, 0))
+	testkit.Must(t, os.WriteFile(bundle, roots, 0))
 
 	b := newBacklog(t, root, redeliver.Outgoing{Body: []byte("42")})
 	enter, manifest := []string{"PATH=" + filepath.Join(root, "bin"), "SSL_CERT_FILE=" + bundle}, b.file
 	if os.Geteuid() == 0 {
 		chroot, err := exec.LookPath("chroot")
-		must(t, err)
+		testkit.Must(t, err)
 		enter, manifest = []string{chroot, "--userspec=" + config.User, root}, "/orders.json"
 	}
 	args := []string{"consume", manifest, "--url", app.URL}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -30,13 +31,6 @@ func parallel(t *testing.T) {
 	t.Parallel()
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // built returns a function that calls build once, with a directory in the user's cache that outlives the test run.
 // build returns the command line of its program.
 func built(name string, build func(cache string) ([]string, error)) func(*testing.T, ...string) []string {
@@ -54,7 +48,7 @@ func built(name string, build func(cache string) ([]string, error)) func(*testin
 	return func(t *testing.T, args ...string) []string {
 		t.Helper()
 		command, err := once()
-		must(t, err)
+		testkit.Must(t, err)
 		return append(command[:len(command):len(command)], args...)
 	}
 }

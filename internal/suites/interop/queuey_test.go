@@ -3,6 +3,8 @@ package interop_test
 import (
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // queuey counts in its envelope and not in a header, so it cannot alternate with our consumer.
@@ -25,7 +27,7 @@ resource "redeliver_rabbitmq_topic" "q" {
 output "manifest" { value = redeliver_rabbitmq_topic.q.manifest }`,
 		publish: func(w *workspace, id string) {
 			_, err := w.try(program[0], id)
-			must(w.t, err)
+			testkit.Must(w.t, err)
 		},
 	}
 	check(t, l)

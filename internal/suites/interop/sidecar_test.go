@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -37,15 +38,15 @@ func newBacklog(t *testing.T, dir string, messages ...redeliver.Outgoing) backlo
 		Retry: topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{100 * time.Millisecond}},
 	})
 	text, err := json.Marshal(b.manifest)
-	must(t, err)
-	must(t, os.WriteFile(b.file, text, 0o644))
+	testkit.Must(t, err)
+	testkit.Must(t, os.WriteFile(b.file, text, 0o644))
 	m, err := redeliver.LoadManifest(b.file)
-	must(t, err)
+	testkit.Must(t, err)
 	publisher, err := nats.OpenPublisher(t.Context(), nats.Config{URL: server.URL(), Manifest: m})
-	must(t, err)
+	testkit.Must(t, err)
 	defer publisher.Close()
 	for _, message := range messages {
-		must(t, publisher.Publish(t.Context(), message))
+		testkit.Must(t, publisher.Publish(t.Context(), message))
 	}
 	return b
 }
@@ -55,7 +56,7 @@ func (b backlog) drain(t *testing.T, sidecar *testproc.Process, limit time.Durat
 	t.Helper()
 	count := func(name string) int {
 		stream, err := b.js.Stream(t.Context(), name)
-		must(t, err)
+		testkit.Must(t, err)
 		return int(stream.CachedInfo().State.Msgs)
 	}
 	for end := time.Now().Add(limit); count(b.manifest.WorkQueue.Name) > 0 && time.Now().Before(end); {
@@ -71,7 +72,7 @@ func (b backlog) drain(t *testing.T, sidecar *testproc.Process, limit time.Durat
 func serve(t *testing.T, args ...string) *testproc.Process {
 	t.Helper()
 	p, err := testproc.Start(filepath.Join(t.TempDir(), "log"), "env", append([]string{"-i"}, args...)...)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		p.Stop(syscall.SIGTERM)
 		if t.Failed() {

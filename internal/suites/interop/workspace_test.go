@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -37,7 +38,7 @@ func apply(t *testing.T, b broker, resources string) *workspace {
 	w.write("manifest.json", w.terraform("output", "-raw", "manifest"))
 	var err error
 	w.manifest, err = redeliver.LoadManifest(filepath.Join(w.dir, "manifest.json"))
-	must(t, err)
+	testkit.Must(t, err)
 	return w
 }
 
@@ -58,7 +59,7 @@ locals { topic = %q }
 
 func (w *workspace) write(name, text string) {
 	w.t.Helper()
-	must(w.t, os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o600))
+	testkit.Must(w.t, os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o600))
 }
 
 // command prepares a process that knows this test's broker and no other.
@@ -88,14 +89,14 @@ func (w *workspace) try(name string, args ...string) (string, error) {
 func (w *workspace) terraform(command string, args ...string) string {
 	w.t.Helper()
 	out, err := w.try(os.Getenv("TF_ACC_TERRAFORM_PATH"), append([]string{command, "-no-color"}, args...)...)
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	return out
 }
 
 func (w *workspace) redeliver(args ...string) string {
 	w.t.Helper()
 	out, err := w.try(tftest.CommandBinary(w.t), args...)
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	return out
 }
 
@@ -103,7 +104,7 @@ func (w *workspace) redeliver(args ...string) string {
 func (w *workspace) summary(flags ...string) (s ops.Summary) {
 	w.t.Helper()
 	out := w.redeliver(append([]string{"dlq", "summary", "manifest.json", "--output", "json"}, flags...)...)
-	must(w.t, json.Unmarshal([]byte(out), &s))
+	testkit.Must(w.t, json.Unmarshal([]byte(out), &s))
 	return s
 }
 
@@ -111,9 +112,9 @@ func (w *workspace) summary(flags ...string) (s ops.Summary) {
 func (w *workspace) publish(id string) {
 	w.t.Helper()
 	p, err := w.publisher(w.t.Context(), w.manifest)
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	defer p.Close()
-	must(w.t, p.Publish(w.t.Context(), redeliver.Outgoing{
+	testkit.Must(w.t, p.Publish(w.t.Context(), redeliver.Outgoing{
 		ID: id, Body: fmt.Appendf(nil, `{"id":%q}`, id), ContentType: "application/json",
 	}))
 }

@@ -63,8 +63,8 @@ func (f *Shell) Write(name string, content []byte) {
 	f.Must(os.WriteFile(filepath.Join(f.Dir, name), content, 0o600))
 }
 
-// SetUser makes later commands connect to server as the user in userURL. It sets the whole environment, so the command knows
-// of no other server.
+// SetUser makes later commands connect to server as the user in userURL. It sets the whole environment, so the command
+// knows of no other server.
 func (f *Shell) SetUser(userURL, server string, envName func(string) string) {
 	u, err := url.Parse(userURL)
 	f.Must(err)

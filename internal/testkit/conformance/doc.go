@@ -1,5 +1,5 @@
 // Package conformance tests what happens to messages, for every way to provision a topic. It runs on the in-memory
-// broker, on real brokers (redeliver/rabbitmq) and on an emulator of Amazon SQS (redeliver/sqs). It compares each of
+// broker, on RabbitMQ, NATS, Redis and Kafka, and on an emulator of Amazon SQS. It compares each of
 // the others with the in-memory broker: handlers, dead-letter queues and parked queues must get the same messages with
 // the same headers.
 //

@@ -159,7 +159,8 @@ func (r *run) judgeDeadLetter(e *entry) {
 	losses := e.faultsAtDeadLetter.losses - e.faultsAtPublish.losses
 	shutdowns := e.faultsAtDeadLetter.shutdowns - e.faultsAtPublish.shutdowns
 	faultCost := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptionCost(counts))
-	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.HandlerTime >= 2*time.Second || b.Delay >= 15*time.Minute }) {
+	isSlow := func(b Burst) bool { return b.HandlerTime >= 2*time.Second || b.Delay >= 15*time.Minute }
+	if slices.ContainsFunc(r.Bursts, isSlow) {
 		faultCost += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
 	}
 	neighbourCost := (e.faultsAtDeadLetter.crashes - e.faultsAtPublish.crashes) * counts.Losses

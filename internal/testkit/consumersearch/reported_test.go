@@ -28,13 +28,19 @@ func reported() map[string]Scenario {
 	}
 	var fewInvalid []Burst
 	for range 20 {
-		fewInvalid = append(fewInvalid, Burst{At: s, N: 49, Kind: Healthy, HandlerTime: ms}, Burst{At: s, N: 1, Kind: Invalid, HandlerTime: ms})
+		fewInvalid = append(fewInvalid, Burst{At: s, N: 49, Kind: Healthy, HandlerTime: ms}, Burst{
+			At: s, N: 1, Kind: Invalid, HandlerTime: ms,
+		})
 	}
 	outage := []Fault{{Kind: Outage, Duration: 10 * m}}
 	scenes := map[string]scene{
-		"healthy messages behind 1,000 bad ones": {bursts: []Burst{{N: 1000, Kind: Bad, HandlerTime: ms}, {N: 100, Kind: Healthy, HandlerTime: ms}}},
-		"healthy messages behind slow failures":  {bursts: []Burst{{N: 60, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}}},
-		"rejects in an outage":                   {bursts: fewInvalid, faults: outage},
+		"healthy messages behind 1,000 bad ones": {
+			bursts: []Burst{{N: 1000, Kind: Bad, HandlerTime: ms}, {N: 100, Kind: Healthy, HandlerTime: ms}},
+		},
+		"healthy messages behind slow failures": {
+			bursts: []Burst{{N: 60, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
+		},
+		"rejects in an outage": {bursts: fewInvalid, faults: outage},
 		"large bodies in an outage": {
 			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
 		},
@@ -42,16 +48,26 @@ func reported() map[string]Scenario {
 			{N: 1, Kind: Crashes, HandlerTime: 12 * s}, {N: 100, Kind: Healthy, HandlerTime: 15 * s},
 		}},
 		"a slower crash in four instances": {instances: 4, bursts: []Burst{
-			{N: 40, Kind: Healthy, HandlerTime: 3 * m}, {N: 1, Kind: Crashes, HandlerTime: 2 * m}, {N: 100, Kind: Healthy, HandlerTime: 3 * m},
+			{N: 40, Kind: Healthy, HandlerTime: 3 * m}, {N: 1, Kind: Crashes, HandlerTime: 2 * m}, {
+				N: 100, Kind: Healthy, HandlerTime: 3 * m,
+			},
 		}},
-		"a handler that hangs":       {bursts: []Burst{{N: 1, Kind: Hangs}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true},
-		"a handler that never ends":  {bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true},
-		"a shutdown without retries": {maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, HandlerTime: m}}, faults: deploys(1, s)},
+		"a handler that hangs": {
+			bursts: []Burst{{N: 1, Kind: Hangs}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true,
+		},
+		"a handler that never ends": {
+			bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true,
+		},
+		"a shutdown without retries": {
+			maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, HandlerTime: m}}, faults: deploys(1, s),
+		},
 		"a short delay behind slow handlers": {bursts: []Burst{
 			{N: 72, Kind: Asks, HandlerTime: 3 * m, Times: 1, Delay: 2 * s},
 		}},
 		"rolling deploys in an outage": {
-			maxRetries: 3, instances: 4, bursts: []Burst{{At: s, N: 1000, Kind: Healthy, HandlerTime: ms}}, faults: append(deploys(2, m), outage...),
+			maxRetries: 3, instances: 4, bursts: []Burst{
+				{At: s, N: 1000, Kind: Healthy, HandlerTime: ms},
+			}, faults: append(deploys(2, m), outage...),
 		},
 		"restarts during a long deferral": {
 			bursts: []Burst{{N: 20, Kind: Defers, HandlerTime: ms, Times: 1, Delay: 15 * m}}, faults: deploys(6, m),
@@ -60,7 +76,9 @@ func reported() map[string]Scenario {
 			{At: 7 * s, N: 1, Kind: Crashes, HandlerTime: 20 * ms}, {At: s, N: 25, Kind: Bad, HandlerTime: 15 * s},
 		}},
 		"two crashes among slow handlers": {delays: []time.Duration{5 * s, 30 * s, 2 * m}, bursts: []Burst{
-			{N: 30, Kind: Healthy, HandlerTime: 3 * m}, {At: 7 * s, N: 1, Kind: Crashes, HandlerTime: 2 * s}, {At: s, N: 1, Kind: Crashes, HandlerTime: 3 * m},
+			{N: 30, Kind: Healthy, HandlerTime: 3 * m}, {At: 7 * s, N: 1, Kind: Crashes, HandlerTime: 2 * s}, {
+				At: s, N: 1, Kind: Crashes, HandlerTime: 3 * m,
+			},
 		}},
 		"last retries that wait for hours in two instances": {maxRetries: 1, instances: 2, rabbitMQ: true, bursts: []Burst{
 			{At: 40 * s, N: 600, Kind: Bad, HandlerTime: 3 * m}, {At: 15 * m, N: 1, Kind: Healthy, HandlerTime: ms},
@@ -70,7 +88,9 @@ func reported() map[string]Scenario {
 		}},
 		"a new message among the retries of four instances": {
 			instances: 4, faults: outage,
-			bursts: []Burst{{At: 7 * s, N: 300, Kind: Healthy, HandlerTime: ms}, {At: 40 * s, N: 1, Kind: Healthy, HandlerTime: ms}},
+			bursts: []Burst{
+				{At: 7 * s, N: 300, Kind: Healthy, HandlerTime: ms}, {At: 40 * s, N: 1, Kind: Healthy, HandlerTime: ms},
+			},
 		},
 		"healthy messages after a kill in a flood": {faults: []Fault{{At: 20 * s, Kind: Kill}}, bursts: []Burst{
 			{N: 1000, Kind: Bad, HandlerTime: ms},

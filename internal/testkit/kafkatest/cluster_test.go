@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -21,9 +22,9 @@ func TestUserHasExactlyItsACLs(t *testing.T) {
 	c.CreateTopic(t, allowed, 1, nil)
 	c.CreateTopic(t, other, 1, nil)
 	client, err := kafkaapi.Dial(t.Context(), c.User(t, TopicACL(allowed, kadm.OpWrite)))
-	must(t, err)
+	testkit.Must(t, err)
 	defer client.Close()
-	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: allowed}).FirstErr())
+	testkit.Must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: allowed}).FirstErr())
 	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: other}).FirstErr(); !kafkaapi.IsDenied(err) {
 		t.Errorf("writing without an ACL: %v", err)
 	}
@@ -40,7 +41,7 @@ func TestProvision(t *testing.T) {
 		Retry: topology.RetryPolicy{Strategy: topology.Republish, MaxRetries: 1, Delays: []time.Duration{time.Second}},
 	})
 	client, err := kafkaapi.Dial(t.Context(), c.UserFor(t, m, topology.AccessConsumer))
-	must(t, err)
+	testkit.Must(t, err)
 	defer client.Close()
 	topics, err := kadm.NewClient(client).ListTopics(t.Context())
 	want := []string{name, name + "-dlq", name + "-hold-1s", name + "-parked", name + "-replay"}
@@ -66,7 +67,7 @@ func TestRecordsSurviveFaults(t *testing.T) {
 	}
 	write()
 	first, err := c.Leader(ctx, topic, 0)
-	must(t, err)
+	testkit.Must(t, err)
 	second, err := c.ChangeLeader(ctx, topic, 0)
 	if err != nil || second == first {
 		t.Fatalf("the leader changed from %d to %d: %v", first, second, err)
@@ -75,6 +76,6 @@ func TestRecordsSurviveFaults(t *testing.T) {
 	c.Kill(second)
 	write()
 	c.User(t) // a node that is down does not stop this
-	must(t, c.Restart(ctx, second))
+	testkit.Must(t, c.Restart(ctx, second))
 	write()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -64,7 +65,7 @@ func queuesOf(spec kafkatopology.Spec) (queues []topology.KafkaQueue) {
 func (c *Cluster) Provision(t testing.TB, spec kafkatopology.Spec) topology.Manifest {
 	t.Helper()
 	m, err := c.Apply(t.Context(), spec)
-	must(t, err)
+	testkit.Must(t, err)
 	return m
 }
 
@@ -83,9 +84,9 @@ func ConvertACLs(computed []kafkatopology.ACL) (acls []ACL, err error) {
 func ACLsFor(t testing.TB, m topology.Manifest, role topology.AccessRole) []ACL {
 	t.Helper()
 	computed, err := kafkatopology.ACLs(m, role)
-	must(t, err)
+	testkit.Must(t, err)
 	acls, err := ConvertACLs(computed)
-	must(t, err)
+	testkit.Must(t, err)
 	return acls
 }
 

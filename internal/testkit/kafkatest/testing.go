@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // New starts a cluster that ends with the test. It skips the test under -short.
@@ -18,7 +19,7 @@ func New(t testing.TB, opts Options) *Cluster {
 	t.Helper()
 	skipShort(t)
 	c, err := Start(t.Context(), opts)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -29,7 +30,7 @@ func Shared(t testing.TB) *Cluster {
 	t.Helper()
 	skipShort(t)
 	c, err := sharedCluster()
-	must(t, err)
+	testkit.Must(t, err)
 	return c
 }
 
@@ -73,7 +74,7 @@ func (c *Cluster) Name(t testing.TB) string {
 func (c *Cluster) Admin(t testing.TB, opts ...kgo.Opt) (*kgo.Client, *kadm.Client) {
 	t.Helper()
 	client, err := c.Dial(t.Context(), opts...)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(client.Close)
 	return client, kadm.NewClient(client)
 }
@@ -81,14 +82,14 @@ func (c *Cluster) Admin(t testing.TB, opts ...kgo.Opt) (*kgo.Client, *kadm.Clien
 // CreateTopic is [Cluster.AddTopic] for a test.
 func (c *Cluster) CreateTopic(t testing.TB, name string, partitions int32, configs map[string]string) {
 	t.Helper()
-	must(t, c.AddTopic(t.Context(), name, partitions, configs))
+	testkit.Must(t, c.AddTopic(t.Context(), name, partitions, configs))
 }
 
 // Sync waits until every running node has applied all earlier changes to topics, configs and ACLs. Kafka confirms a
 // change before its brokers show it.
 func (c *Cluster) Sync(t testing.TB) {
 	t.Helper()
-	must(t, c.withAdmin(t.Context(), func(client *kgo.Client, _ *kadm.Client) error {
+	testkit.Must(t, c.withAdmin(t.Context(), func(client *kgo.Client, _ *kadm.Client) error {
 		return c.awaitMetadata(t.Context(), client)
 	}))
 }
@@ -97,13 +98,6 @@ func (c *Cluster) Sync(t testing.TB) {
 func (c *Cluster) User(t testing.TB, acls ...ACL) kafkaapi.Config {
 	t.Helper()
 	cfg, err := c.AddUser(t.Context(), acls...)
-	must(t, err)
+	testkit.Must(t, err)
 	return cfg
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -22,7 +23,7 @@ func New(t testing.TB, opts Options) *Server {
 		t.Skip("needs a NATS server")
 	}
 	s, err := Start(t.Context(), opts)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(s.Close)
 	return s
 }
@@ -31,7 +32,7 @@ func New(t testing.TB, opts Options) *Server {
 func NewLeaf(t testing.TB) (hub, leaf *Server) {
 	t.Helper()
 	ports, err := testproc.Ports(1)
-	must(t, err)
+	testkit.Must(t, err)
 	address := fmt.Sprint("127.0.0.1:", ports[0])
 	hub = New(t, Options{JetStream: "domain: hub", Config: fmt.Sprintf("leafnodes { listen: %q }", address)})
 	leaf = New(t, Options{
@@ -40,9 +41,9 @@ func NewLeaf(t testing.TB) (hub, leaf *Server) {
 			"nats://admin:"+hub.password+"@"+address),
 	})
 	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: leaf.URL(), Domain: "hub"})
-	must(t, err)
+	testkit.Must(t, err)
 	defer conn.Close()
-	must(t, leaf.node(0).Await(t.Context(), func() error {
+	testkit.Must(t, leaf.node(0).Await(t.Context(), func() error {
 		_, err := conn.Streams(t.Context())
 		return err
 	}))
@@ -53,10 +54,10 @@ func NewLeaf(t testing.TB) (hub, leaf *Server) {
 func (s *Server) Connect(t testing.TB) (*natsapi.Conn, jetstream.JetStream) {
 	t.Helper()
 	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: s.URL()})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(conn.Close)
 	js, err := jetstream.New(conn.Conn, jetstream.WithDefaultTimeout(natsapi.RequestTimeout))
-	must(t, err)
+	testkit.Must(t, err)
 	return conn, js
 }
 
@@ -86,7 +87,7 @@ func (s *Server) Apply(ctx context.Context, spec natstopology.Spec) (topology.Ma
 func (s *Server) Provision(t testing.TB, spec natstopology.Spec) topology.Manifest {
 	t.Helper()
 	m, err := s.Apply(t.Context(), spec)
-	must(t, err)
+	testkit.Must(t, err)
 	return m
 }
 
@@ -94,15 +95,8 @@ func (s *Server) Provision(t testing.TB, spec natstopology.Spec) topology.Manife
 func (s *Server) URLForRole(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
 	t.Helper()
 	grant, err := natstopology.Broker.Grant(m, role)
-	must(t, err)
+	testkit.Must(t, err)
 	url, err := s.SetUser(t.Context(), string(role)+"-"+rand.Text(), grant.Policy)
-	must(t, err)
+	testkit.Must(t, err)
 	return url
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // NewReplica starts a replica that ends with the test, and waits until it has the data. It gets the users that exist now.
@@ -18,14 +20,14 @@ func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 	defer client.Close()
 	defer master.Close()
 	if opts.Cluster {
-		must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
-		must(t, replica.currentProcess().Await(ctx, func() error {
+		testkit.Must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
+		testkit.Must(t, replica.currentProcess().Await(ctx, func() error {
 			return client.ClusterReplicate(ctx, master.ClusterMyID(ctx).Val()).Err()
 		}))
 	} else {
-		must(t, client.Do(ctx, "replicaof", "127.0.0.1", s.port).Err())
+		testkit.Must(t, client.Do(ctx, "replicaof", "127.0.0.1", s.port).Err())
 	}
-	must(t, replica.awaitReplication(ctx, "master_link_status:up"))
+	testkit.Must(t, replica.awaitReplication(ctx, "master_link_status:up"))
 	return replica
 }
 

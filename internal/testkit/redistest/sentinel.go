@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
@@ -20,20 +21,21 @@ const MasterName = "main"
 func (s *Server) NewSentinel(t testing.TB, password string) (address string, failover func()) {
 	t.Helper()
 	ports, err := testproc.Ports(1)
-	must(t, err)
+	testkit.Must(t, err)
 	dir := t.TempDir()
 	config := filepath.Join(dir, "sentinel.conf")
-	must(t, os.WriteFile(config, fmt.Appendf(nil, "bind 127.0.0.1\nport %d\nsentinel monitor %s 127.0.0.1 %d 2\nsentinel auth-pass %[2]s %[4]s\n"+
-		"requirepass %[5]q\n", ports[0], MasterName, s.port, s.password, password), 0o600))
+	testkit.Must(t, os.WriteFile(config, fmt.Appendf(nil,
+		"bind 127.0.0.1\nport %d\nsentinel monitor %s 127.0.0.1 %d 2\nsentinel auth-pass %[2]s %[4]s\n"+
+			"requirepass %[5]q\n", ports[0], MasterName, s.port, s.password, password), 0o600))
 	p, err := testproc.Start(filepath.Join(dir, "log"), s.program, config, "--sentinel", "--dir", dir)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { p.Stop(os.Kill) })
-	must(t, p.AwaitLog(t.Context(), "+slave", 1))
+	testkit.Must(t, p.AwaitLog(t.Context(), "+slave", 1))
 	address = "127.0.0.1:" + strconv.Itoa(ports[0])
 	return address, func() {
 		client := redis.NewSentinelClient(&redis.Options{Addr: address, Password: password})
 		defer client.Close()
-		must(t, p.Await(t.Context(), func() error { return client.Failover(t.Context(), MasterName).Err() }))
-		must(t, p.AwaitLog(t.Context(), "+switch-master", 1))
+		testkit.Must(t, p.Await(t.Context(), func() error { return client.Failover(t.Context(), MasterName).Err() }))
+		testkit.Must(t, p.AwaitLog(t.Context(), "+switch-master", 1))
 	}
 }

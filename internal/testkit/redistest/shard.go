@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // NewMaster adds a master without slots to the cluster, until the test ends. It gets the users that exist now.
@@ -13,8 +15,8 @@ func (s *Server) NewMaster(t testing.TB) *Server {
 	firstClient, client := s.Client(), newMaster.Client()
 	defer firstClient.Close()
 	defer client.Close()
-	must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
-	must(t, newMaster.currentProcess().Await(ctx, func() error {
+	testkit.Must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
+	testkit.Must(t, newMaster.currentProcess().Await(ctx, func() error {
 		if !strings.Contains(client.ClusterInfo(ctx).Val(), "cluster_state:ok") ||
 			!strings.Contains(firstClient.ClusterNodes(ctx).Val(), client.ClusterMyID(ctx).Val()) {
 			return errors.New("the masters do not know each other")
@@ -32,12 +34,12 @@ func (s *Server) MoveSlot(t testing.TB, key string, to *Server, afterKey func())
 	defer source.Close()
 	defer target.Close()
 	slot, targetID := int(source.ClusterKeySlot(ctx, key).Val()), target.ClusterMyID(ctx).Val()
-	must(t, target.Do(ctx, "cluster", "setslot", slot, "importing", source.ClusterMyID(ctx).Val()).Err())
-	must(t, source.Do(ctx, "cluster", "setslot", slot, "migrating", targetID).Err())
+	testkit.Must(t, target.Do(ctx, "cluster", "setslot", slot, "importing", source.ClusterMyID(ctx).Val()).Err())
+	testkit.Must(t, source.Do(ctx, "cluster", "setslot", slot, "migrating", targetID).Err())
 	for _, key := range source.ClusterGetKeysInSlot(ctx, slot, 100).Val() {
-		must(t, source.Do(ctx, "migrate", "127.0.0.1", to.port, key, 0, 60_000, "auth", to.password).Err())
+		testkit.Must(t, source.Do(ctx, "migrate", "127.0.0.1", to.port, key, 0, 60_000, "auth", to.password).Err())
 		afterKey()
 	}
-	must(t, target.Do(ctx, "cluster", "setslot", slot, "node", targetID).Err())
-	must(t, source.Do(ctx, "cluster", "setslot", slot, "node", targetID).Err())
+	testkit.Must(t, target.Do(ctx, "cluster", "setslot", slot, "node", targetID).Err())
+	testkit.Must(t, source.Do(ctx, "cluster", "setslot", slot, "node", targetID).Err())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -25,7 +26,7 @@ func New(t testing.TB, opts Options) *Server {
 	if errors.Is(err, ErrUnavailable) {
 		t.Skip(err)
 	}
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(s.Close)
 	return s
 }
@@ -46,7 +47,7 @@ func ForEachBuild(t *testing.T, test func(*testing.T, Options)) {
 func (s *Server) Connect(t testing.TB) *redisapi.Conn {
 	t.Helper()
 	conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: s.URL()})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -74,7 +75,7 @@ func (s *Server) Apply(ctx context.Context, spec redistopology.Spec) (topology.M
 func (s *Server) Provision(t testing.TB, spec redistopology.Spec) topology.Manifest {
 	t.Helper()
 	m, err := s.Apply(t.Context(), spec)
-	must(t, err)
+	testkit.Must(t, err)
 	return m
 }
 
@@ -82,15 +83,8 @@ func (s *Server) Provision(t testing.TB, spec redistopology.Spec) topology.Manif
 func (s *Server) URLForRole(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
 	t.Helper()
 	grant, err := redistopology.Broker.Grant(m, role)
-	must(t, err)
+	testkit.Must(t, err)
 	url, err := s.SetUser(t.Context(), string(role)+"-"+rand.Text(), grant.Rules)
-	must(t, err)
+	testkit.Must(t, err)
 	return url
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

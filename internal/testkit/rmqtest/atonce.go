@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// SetDefaultParallelism lets n tests of a package run in parallel, unless -parallel is given. The default is the number of processors,
-// which is far too low for tests that mostly wait for a broker. TestMain calls it.
+// SetDefaultParallelism lets n tests of a package run in parallel, unless -parallel is given. The default is the number
+// of processors, which is far too low for tests that mostly wait for a broker. TestMain calls it.
 func SetDefaultParallelism(n int) {
 	flag.Parse()
 	isFlagSet := false

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // Nodes are the nodes of one cluster. Each is a [Broker] that can be killed, halted and restarted separately. Call Stop
@@ -65,7 +67,7 @@ func (c Nodes) Addresses() []string {
 func (c Nodes) Leader(t testing.TB, vhost, queue string) *Broker {
 	t.Helper()
 	var leader *Broker
-	WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		state := "no node answers"
 		for _, b := range c {
 			status, body, err := b.request(context.WithoutCancel(t.Context()), http.MethodGet,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
@@ -30,7 +31,7 @@ func TestCluster(t *testing.T) {
 			rest = append(rest, b)
 		}
 	}
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		return rest.Leader(t, vhost, "orders") != leader, "the dead node still leads the queue"
 	})
 	rmqtest.Publish(t, rest[0], vhost, "", "orders", message("3"))

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestDockerRunArgs(t *testing.T) {
@@ -91,7 +93,7 @@ func TestContainerScript(t *testing.T) {
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
-			WaitFor(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				return strings.Contains(out.String(), "ready"), "the script did not run the server"
 			})
 			test.end(t, cmd, stdin)

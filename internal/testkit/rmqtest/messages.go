@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // waitTimeout bounds every wait for the broker. It can be long, because only failing tests reach it.
@@ -173,30 +175,9 @@ func readyCount(t testing.TB, ch *amqp091.Channel, queue string) int {
 func WaitDepth(t testing.TB, b *Broker, vhost, queue string, want int) {
 	t.Helper()
 	withChannel(t, b, vhost, func(ch *amqp091.Channel) {
-		WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			depth := readyCount(t, ch, queue)
 			return depth == want, fmt.Sprintf("queue %q has %d messages ready, want %d", queue, depth, want)
 		})
 	})
-}
-
-// WaitFor polls a condition until it holds. On timeout, it fails the test with the last state that the condition
-// returned.
-func WaitFor(t testing.TB, condition func() (ok bool, state string)) {
-	t.Helper()
-	deadline := time.NewTimer(waitTimeout)
-	defer deadline.Stop()
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for {
-		ok, state := condition()
-		if ok {
-			return
-		}
-		select {
-		case <-deadline.C:
-			t.Fatalf("after %v: %s", waitTimeout, state)
-		case <-ticker.C:
-		}
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
@@ -32,7 +33,7 @@ func TestProcessDiesWithItsParent(t *testing.T) {
 		t.Fatalf("process %d is not there", pid)
 	}
 	killHelper(t, helper)
-	WaitFor(t, func() (bool, string) { return !alive(pid), fmt.Sprintf("process %d outlives its parent", pid) })
+	testkit.WaitFor(t, func() (bool, string) { return !alive(pid), fmt.Sprintf("process %d outlives its parent", pid) })
 }
 
 func TestNodeDiesWithItsParent(t *testing.T) {
@@ -51,7 +52,7 @@ func TestNodeDiesWithItsParent(t *testing.T) {
 	children := descendants(t, server)
 	killHelper(t, helper)
 	for _, pid := range append(children, server, epmd) {
-		WaitFor(t, func() (bool, string) { return !alive(pid), fmt.Sprintf("process %d outlives its parent", pid) })
+		testkit.WaitFor(t, func() (bool, string) { return !alive(pid), fmt.Sprintf("process %d outlives its parent", pid) })
 	}
 	if mounts, err := os.ReadFile("/proc/self/mounts"); err != nil || bytes.Contains(mounts, []byte(dir)) {
 		t.Errorf("a mount of %s is left, or mounts cannot be read: %v", dir, err)
@@ -75,7 +76,7 @@ func TestProcessStop(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			WaitFor(t, func() (bool, string) { return out.String() != "", "the program does not start" })
+			testkit.WaitFor(t, func() (bool, string) { return out.String() != "", "the program does not start" })
 			if err := p.stop(100 * time.Millisecond); err != nil {
 				t.Fatal(err)
 			}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // cleanupTimeout bounds the removal of a test's vhost or user, after the test's own context has ended.
@@ -22,7 +24,7 @@ func VHost(t testing.TB, b *Broker) string {
 	name := uniqueName(t.Name())
 	path := "/api/vhosts/" + url.PathEscape(name)
 	// A busy broker may answer 500 and "timed out while waiting for the vhost to initialise", and is then asked again.
-	WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		status, body := Request(t, b, http.MethodPut, path, struct{}{})
 		if status >= http.StatusBadRequest && status < http.StatusInternalServerError {
 			t.Fatalf("creating vhost %q: status %d: %s", name, status, body)
@@ -39,7 +41,7 @@ func VHost(t testing.TB, b *Broker) string {
 // node misses a vhost that is created while it boots (seen on 3.10: connections are refused because "vhost is down").
 func awaitVHostOnAllNodes(t testing.TB, b *Broker, path string) {
 	t.Helper()
-	WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		status, body := Request(t, b, http.MethodGet, path, nil)
 		var vhost struct {
 			Nodes map[string]string `json:"cluster_state"`

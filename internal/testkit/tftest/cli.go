@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // CLI is a directory in which the real Terraform runs. Tests need it because terraform-plugin-testing exposes neither
@@ -120,7 +120,7 @@ func (c *CLI) Interrupt(condition func() bool, args ...string) string {
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
 	}
-	rmqtest.WaitFor(c.t, func() (bool, string) { return condition(), "not yet" })
+	testkit.WaitFor(c.t, func() (bool, string) { return condition(), "not yet" })
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		c.t.Fatal(err)
 	}

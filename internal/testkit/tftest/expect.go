@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// OutputPattern returns a pattern that matches output with all of the texts in this order, however Terraform wrapped its lines.
+// OutputPattern returns a pattern that matches output with all of the texts in this order, however Terraform wrapped
+// its lines.
 func OutputPattern(texts ...string) *regexp.Regexp {
 	parts := make([]string, len(texts))
 	for i, text := range texts {

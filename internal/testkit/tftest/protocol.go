@@ -209,7 +209,9 @@ func (p *Protocol) ImportResource(name, id string, identity map[string]any) Impo
 }
 
 // Read refreshes a resource.
-func (p *Protocol) Read(name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte) ImportResult {
+func (p *Protocol) Read(
+	name string, state *tfprotov6.DynamicValue, identity *tfprotov6.ResourceIdentityData, private []byte,
+) ImportResult {
 	p.T.Helper()
 	response, err := p.Server.ReadResource(p.T.Context(), &tfprotov6.ReadResourceRequest{
 		TypeName: name, CurrentState: state, CurrentIdentity: identity, Private: private,

@@ -126,7 +126,7 @@ func (o Output) contains(text string) bool {
 // Says checks that the output contains all of the texts.
 func (o Output) Says(texts ...string) Output {
 	o.t.Helper()
-	if missing := slices.DeleteFunc(texts, o.contains); len(missing) > 0 {
+	if missing := slices.DeleteFunc(slices.Clone(texts), o.contains); len(missing) > 0 {
 		o.t.Errorf("expected %q in:\n%s", missing, o.text)
 	}
 	return o

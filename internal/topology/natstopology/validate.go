@@ -50,7 +50,8 @@ func validateNames(n topology.Names) error {
 }
 
 func validateFailureName(n topology.Names, role topology.Role, name string) error {
-	return cmp.Or(ValidateName(role.Text(), name), ValidateName("consumer", ConsumerName(name)), n.ValidateFailureQueueName(role, name))
+	return cmp.Or(ValidateName(role.Text(), name), ValidateName("consumer", ConsumerName(name)),
+		n.ValidateFailureQueueName(role, name))
 }
 
 func (o StreamOptions) validate() error {

@@ -34,7 +34,9 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	if role != topology.RoleWork {
 		return topology.Capabilities{HasRoutingKeys: true, MaxUnacked: topology.InPlaceBound(topology.DefaultConsumerTimeout)}
 	}
-	c := topology.Capabilities{HasRoutingKeys: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout))}
+	c := topology.Capabilities{
+		HasRoutingKeys: true, MaxUnacked: topology.InPlaceBound(time.Duration(m.Retry.ConsumerTimeout)),
+	}
 	if m.WorkQueue.Type == Quorum {
 		c.Counts = topology.CountsRequeues
 		c.NativeLimit, _ = m.WorkQueue.Arguments[ArgDeliveryLimit].(int64)

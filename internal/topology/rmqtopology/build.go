@@ -48,8 +48,8 @@ type Binding struct {
 	Arguments       topology.Arguments
 }
 
-// ReturnsToWorkQueue reports whether some convention uses the binding to return messages from hold queues to the work queue.
-// Such a binding is not meant for publishers.
+// ReturnsToWorkQueue reports whether some convention uses the binding to return messages from hold queues to the work
+// queue. Such a binding is not meant for publishers.
 func (b Binding) ReturnsToWorkQueue() bool {
 	return b.Source != "" && slices.ContainsFunc(topology.Conventions(), func(c topology.Convention) bool {
 		return schemeOf(c).returnExchange == b.Source

@@ -142,7 +142,8 @@ func TestPartsRefuse(t *testing.T) {
 	orders := func(c topology.Convention) Spec { return Spec{Identity: Identity{Topic: "orders", Convention: c}} }
 	build := func(s Spec, f func(Spec) (Objects, error)) error { _, err := f(s); return err }
 
-	topologytest.ExpectError(t, build(orders(topology.Redeliver), Spec.BuildLadder), `"orders"`, "no delays", "list at least one")
+	topologytest.ExpectError(t, build(orders(topology.Redeliver), Spec.BuildLadder), `"orders"`, "no delays",
+		"list at least one")
 	topologytest.ExpectError(t, build(orders(topology.Shove), Spec.BuildParkedQueue), "shove", "dead-letter queue")
 	ladder := orders(topology.Queuey)
 	ladder.HoldDelays = topologytest.Durations(t, "5s")

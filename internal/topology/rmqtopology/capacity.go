@@ -37,7 +37,10 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 		return Unlimited
 	}
 	overflow := settings[ArgOverflow]
-	return Capacity{Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes), RejectsWhenFull: overflow != nil && overflow != "drop-head"}
+	return Capacity{
+		Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes),
+		RejectsWhenFull: overflow != nil && overflow != "drop-head",
+	}
 }
 
 // PlannedCapacity returns the capacity after the apply, which replaces the queue's own policy with q.Policy, or deletes

@@ -5,10 +5,9 @@ import (
 	"slices"
 )
 
-// WithOldArguments returns q with the named arguments taken from old, the queue that it replaces. A named argument that old
-// lacks is removed. If this broker version would refuse an old value, the computed value stays, because the old
-// queue is already deleted when q is declared. The computed dead-letter exchange also stays if a routing key needs
-// it.
+// WithOldArguments returns q with the named arguments taken from old, the queue that it replaces. A named argument that
+// old lacks is removed. If this broker version would refuse an old value, the computed value stays, because the old
+// queue is already deleted when q is declared. The computed dead-letter exchange also stays if a routing key needs it.
 func (q Queue) WithOldArguments(names []string, old LiveQueue, version string) Queue {
 	result := q
 	result.Arguments = maps.Clone(q.Arguments)

@@ -47,7 +47,8 @@ func TestMigrating(t *testing.T) {
 				t.Errorf("the lock %q is held by %q", m.Lock, got)
 			}
 			before := topology.Arguments{ArgMessageTTL: int64(9007199254740993), "x-other": map[string]any{"a": "ü"}}
-			if got, ok := OldArguments(m.SwitchArguments(before, "")); !ok || topology.CanonicalJSON(got) != topology.CanonicalJSON(before) {
+			if got, ok := OldArguments(m.SwitchArguments(before, "")); !ok ||
+				topology.CanonicalJSON(got) != topology.CanonicalJSON(before) {
 				t.Errorf("the switch says that the queue was %v (%v), not %v", got, ok, before)
 			}
 		})

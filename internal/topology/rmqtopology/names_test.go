@@ -145,7 +145,8 @@ func TestReservedNames(t *testing.T) {
 			}
 		}
 	}
-	topologytest.ExpectError(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`, "redeliver convention", `"-hold-5s"`, `reserved for topic "orders"`, "rename the topic")
+	topologytest.ExpectError(t, Identity{Topic: "orders-hold-5s"}.Validate(), `"orders-hold-5s"`,
+		"redeliver convention", `"-hold-5s"`, `reserved for topic "orders"`, "rename the topic")
 	for _, id := range []Identity{ // what one convention derives is a topic under another
 		{Topic: "x-dlq", Convention: topology.AceMQ}, {Topic: "x.dlq"}, {Topic: "x-parked", Convention: topology.Shove}, {Topic: "x.retry.1"}, {Topic: "x.dlq", Convention: topology.Queuey}, {Topic: "amq"},
 	} {

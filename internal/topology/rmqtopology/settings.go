@@ -99,7 +99,8 @@ func (q Queue) Settings() topology.Arguments {
 	return q.Policy.MergeWithArguments(q.Arguments)
 }
 
-// MergeWithArguments merges the policy's settings with arguments, by argument name. An argument wins if both have the key.
+// MergeWithArguments merges the policy's settings with arguments, by argument name. An argument wins if both have the
+// key.
 func (p Policy) MergeWithArguments(arguments topology.Arguments) topology.Arguments {
 	out := make(topology.Arguments, len(arguments)+len(p.Definition))
 	for key, value := range p.Definition {

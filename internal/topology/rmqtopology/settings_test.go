@@ -156,7 +156,8 @@ func TestDiffPolicy(t *testing.T) {
 	if err != nil || !maps.Equal(parsed.Canonical(), own.Canonical()) || len(parsed.Definition) != 5 {
 		t.Errorf("read back it is %+v, %v", parsed, err)
 	}
-	if none, err := ParsePolicy(nil); err != nil || none.Name != "" || len(none.MergeWithArguments(topology.Arguments{"x-a": "b"})) != 1 {
+	if none, err := ParsePolicy(nil); err != nil || none.Name != "" ||
+		len(none.MergeWithArguments(topology.Arguments{"x-a": "b"})) != 1 {
 		t.Errorf("nothing read is %+v, %v", none, err)
 	}
 }

@@ -257,9 +257,9 @@ func holdsNull(value any) bool {
 	return false
 }
 
-// LossyArguments returns the extra arguments that make a dead-letter or parked queue drop messages, sorted. There are none if
-// the queue has its own dead-letter exchange. A length limit is also safe if the full queue rejects new messages, and
-// the source queue keeps the rejected dead letters.
+// LossyArguments returns the extra arguments that make a dead-letter or parked queue drop messages, sorted. There are
+// none if the queue has its own dead-letter exchange. A length limit is also safe if the full queue rejects new
+// messages, and the source queue keeps the rejected dead letters.
 func LossyArguments(c topology.Convention, extra topology.Arguments) []string {
 	if _, hasDLX := extra[ArgDeadLetterExchange]; hasDLX {
 		return nil

@@ -240,7 +240,8 @@ func TestDefaultDeliveryLimit(t *testing.T) {
 
 func TestValidateHoldFrom(t *testing.T) {
 	t.Parallel()
-	topologytest.ExpectError(t, ValidateHoldFrom(0), "hold_from 0s", "positive", "To never or always use hold queues, use the strategy in_place or republish")
+	topologytest.ExpectError(t, ValidateHoldFrom(0), "hold_from 0s", "positive",
+		"To never or always use hold queues, use the strategy in_place or republish")
 	topologytest.ExpectError(t, ValidateHoldFrom(time.Microsecond), "whole milliseconds")
 	if err := ValidateHoldFrom(time.Millisecond); err != nil {
 		t.Error(err)

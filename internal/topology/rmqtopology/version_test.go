@@ -17,7 +17,8 @@ func TestCheckVersion(t *testing.T) {
 		}
 	}
 	for _, version := range []string{"3.10.8", "3.13.7", "4.2.6", "4.0.5", "4", "", "next", "4.x.1"} {
-		topologytest.ExpectError(t, delayed.CheckVersion(version), `"broker_delayed"`, `topic "orders"`, "4.3 or later", "is "+version, `"in_place"`, `"republish" or "hybrid"`)
+		topologytest.ExpectError(t, delayed.CheckVersion(version), `"broker_delayed"`, `topic "orders"`, "4.3 or later",
+			"is "+version, `"in_place"`, `"republish" or "hybrid"`)
 	}
 	if err := plain(t, topology.Redeliver).CheckVersion("3.10.8"); err != nil {
 		t.Errorf("another strategy: %v", err)
@@ -34,7 +35,8 @@ func TestCheckExchangeTypes(t *testing.T) {
 	if err := s.CheckExchangeTypes([]string{"direct", "x-consistent-hash"}); err != nil {
 		t.Errorf("the plugin is there: %v", err)
 	}
-	topologytest.ExpectError(t, s.CheckExchangeTypes([]string{"direct"}), `topic "orders"`, "2 shards", `"x-consistent-hash"`, "rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")
+	topologytest.ExpectError(t, s.CheckExchangeTypes([]string{"direct"}), `topic "orders"`, "2 shards",
+		`"x-consistent-hash"`, "rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")
 }
 
 // A queue of dead letters that is bounded drops some, unless it has somewhere to send them, or refuses them to a queue

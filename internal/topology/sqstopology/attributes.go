@@ -255,8 +255,8 @@ func (a Attributes) Retention() time.Duration { return a.seconds(AttrRetention) 
 // Delay is how long a sent message waits before it is received for the first time.
 func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 
-// RedeliveryDelay returns how long a received message stays invisible if no consumer settles it. The result is capped so that
-// this many retries fit into the retention and, on a FIFO queue, into one receive.
+// RedeliveryDelay returns how long a received message stays invisible if no consumer settles it. The result is capped
+// so that this many retries fit into the retention and, on a FIFO queue, into one receive.
 func (a Attributes) RedeliveryDelay(retries int, jitter float64) time.Duration {
 	totalWait := float64(HoldBound)
 	if !a.FIFO() {

@@ -204,7 +204,8 @@ func TestSQSManaged(t *testing.T) {
 			t.Fatal(err)
 		}
 		managed := want.Managed()
-		if !reflect.DeepEqual(managed, managed.Managed()) || !reflect.DeepEqual(managed, want.NonEmpty().Managed()) || len(DiffAttributes(want, managed)) > 0 {
+		if !reflect.DeepEqual(managed, managed.Managed()) || !reflect.DeepEqual(managed, want.NonEmpty().Managed()) ||
+			len(DiffAttributes(want, managed)) > 0 {
 			t.Errorf("%s: %v has no one form: %v", tc.name, want, managed)
 		}
 		for name, value := range managed {

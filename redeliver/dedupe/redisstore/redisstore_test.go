@@ -17,6 +17,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -66,24 +67,17 @@ func deliver(
 	})).Handle(ctx, &redeliver.Message{Topic: "orders", ID: id}).Kind()
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // connect returns a store whose user has the documented permissions.
 func connect(t *testing.T, server *redistest.Server) *redisstore.Store {
 	t.Helper()
 	url, err := server.SetUser(t.Context(), "guard", aclRules)
-	must(t, err)
+	testkit.Must(t, err)
 	options, err := redis.ParseURL(url)
-	must(t, err)
+	testkit.Must(t, err)
 	client := redis.NewClient(options)
 	t.Cleanup(func() { _ = client.Close() })
 	store, err := redisstore.New(client)
-	must(t, err)
+	testkit.Must(t, err)
 	return store
 }
 
@@ -111,15 +105,15 @@ func TestStores(t *testing.T) {
 		claim("k", "a", time.Hour, dedupe.Claimed)
 		claim("other", "done", time.Hour, dedupe.Claimed)
 		claim("other", "b", time.Hour, dedupe.Busy)
-		must(t, store.Release(ctx, "k", "b"))
+		testkit.Must(t, store.Release(ctx, "k", "b"))
 		claim("k", "b", time.Hour, dedupe.Busy)
-		must(t, store.Release(ctx, "k", "a"))
+		testkit.Must(t, store.Release(ctx, "k", "a"))
 		claim("k", "b", time.Hour, dedupe.Claimed)
-		must(t, store.Complete(ctx, "k", time.Hour))
-		must(t, store.Release(ctx, "k", "b"))
+		testkit.Must(t, store.Complete(ctx, "k", time.Hour))
+		testkit.Must(t, store.Release(ctx, "k", "b"))
 		claim("k", "b", time.Hour, dedupe.Done)
 
-		must(t, store.Complete(ctx, "forgotten", time.Millisecond))
+		testkit.Must(t, store.Complete(ctx, "forgotten", time.Millisecond))
 		claim("expired", "a", time.Hour, dedupe.Claimed)
 		claim("expired", "a", time.Millisecond, dedupe.Claimed) // a renewal sets the lease
 		time.Sleep(10 * time.Millisecond)
@@ -162,13 +156,13 @@ func TestKillReleasesTheClaim(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), os.Args[0])
 		cmd.Env, cmd.Stderr = append(os.Environ(), envURL+"="+server.URL(), envID+"="+id), os.Stderr
 		_, err := cmd.StdinPipe()
-		must(t, err)
+		testkit.Must(t, err)
 		out, err := cmd.StdoutPipe()
-		must(t, err)
-		must(t, cmd.Start())
+		testkit.Must(t, err)
+		testkit.Must(t, cmd.Start())
 		_, err = bufio.NewReader(out).ReadString('\n')
-		must(t, err)
-		must(t, cmd.Process.Kill())
+		testkit.Must(t, err)
+		testkit.Must(t, cmd.Process.Kill())
 		_ = cmd.Wait()
 		survivors.Go(func() {
 			calls := 0
@@ -232,7 +226,7 @@ func TestKilledServerDelaysTheAck(t *testing.T) {
 					t.Fatalf("got %s while the server is down", kind)
 				}
 			}
-			must(t, server.Restart(t.Context()))
+			testkit.Must(t, server.Restart(t.Context()))
 			first, second := <-result, deliver(t.Context(), store, time.Hour, "1", work)
 			if first != redeliver.OutcomeAck || second != redeliver.OutcomeAck || calls.Load() != 1 {
 				t.Errorf("got %s and %s after %d calls, want two acks after 1", first, second, calls.Load())

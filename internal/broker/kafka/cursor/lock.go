@@ -154,7 +154,8 @@ func (l *Lock) Check(ctx context.Context) error {
 
 // Commit stores commits that do not expire. Kafka refuses them if the lock is lost.
 func (l *Lock) Commit(ctx context.Context, commits []Commit) error {
-	return translateLockError(RetryWhileUnavailable(ctx, func(ctx context.Context) error { return l.commit(ctx, commits) }))
+	return translateLockError(RetryWhileUnavailable(ctx,
+		func(ctx context.Context) error { return l.commit(ctx, commits) }))
 }
 
 func translateLockError(err error) error {

@@ -86,8 +86,8 @@ func (c Change) PreviousTopics() []string {
 	return slices.Compact(slices.Sorted(slices.Values(append(c.From.Owned(), c.Retired...))))
 }
 
-// RemovedTopics lists the Kafka topics that the change retires, keeps retired or deletes. A topic that To names as existing is
-// not listed, because it is managed elsewhere from then on.
+// RemovedTopics lists the Kafka topics that the change retires, keeps retired or deletes. A topic that To names as
+// existing is not listed, because it is managed elsewhere from then on.
 func (c Change) RemovedTopics() []string {
 	return slices.DeleteFunc(c.PreviousTopics(), func(name string) bool {
 		_, isKept := c.To.topic(name)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -80,13 +81,6 @@ func Check(ctx context.Context, client *kgo.Client, change Change) (Report, erro
 
 func appendf(lines *[]string, format string, args ...any) {
 	*lines = append(*lines, fmt.Sprintf(format, args...))
-}
-
-func formatMessages(n int64) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return fmt.Sprint(n, " messages")
 }
 
 // readGroups reads all groups once. The resource's own groups must be readable.
@@ -164,9 +158,9 @@ func (c *checker) describeUnread(t kafkatopology.Topic, g kafkatopology.Group, e
 		}
 		return fmt.Sprintf("Topic %q holds %d messages that were not replayed or purged.", t.Name, n)
 	case g.Name == "":
-		return fmt.Sprintf("Topic %q holds %s that no group has read.", t.Name, formatMessages(n))
+		return fmt.Sprintf("Topic %q holds %s that no group has read.", t.Name, plural.Messages(n))
 	}
-	return fmt.Sprintf("Topic %q holds %s that group %q has not finished.", t.Name, formatMessages(n), g.Name)
+	return fmt.Sprintf("Topic %q holds %s that group %q has not finished.", t.Name, plural.Messages(n), g.Name)
 }
 
 // checkRemovedTopics checks the Kafka topics that the change deletes, and describes the topics that it retires (keeps,
@@ -350,7 +344,7 @@ func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, ret
 		return err
 	}
 	limit := topology.FormatDuration(retention)
-	appendf(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, formatMessages(n), t.Name)
+	appendf(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, plural.Messages(n), t.Name)
 	c.checkUnknownReaders(t)
 	for _, g := range c.readers(t.Name) {
 		if text := c.describeUnread(t, g, cutoffOffsets[t.Name]); text != "" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
@@ -118,10 +119,10 @@ func (c *checker) planHandover(t kafkatopology.Topic, oldGroup, newGroup kafkato
 				"choose an unused group."
 		}
 		appendf(&c.Losses, "Topic %q holds %s that group %q has not finished, and that group %q has passed. %s",
-			t.Name, formatMessages(skipCount), oldGroup.Name, newGroup.Name, advice)
+			t.Name, plural.Messages(skipCount), oldGroup.Name, newGroup.Name, advice)
 	}
 	if repeatCount > 0 {
-		appendf(&c.Repeats, "Group %q is %s behind group %q in topic %q.", newGroup.Name, formatMessages(repeatCount),
+		appendf(&c.Repeats, "Group %q is %s behind group %q in topic %q.", newGroup.Name, plural.Messages(repeatCount),
 			oldGroup.Name, t.Name)
 	}
 	appendf(&c.Repeats,

@@ -58,7 +58,9 @@ func withoutCache(ctx context.Context) context.Context { return kadm.WithAuthori
 
 // ReadSettings reads topics without their offsets. Without names, it reads all topics.
 func ReadSettings(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Topic, error) {
-	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Topic, error) { return readSettings(ctx, client, names) })
+	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Topic, error) {
+		return readSettings(ctx, client, names)
+	})
 }
 
 func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[string]kafkatopology.Topic, error) {
@@ -172,7 +174,9 @@ func readListedGroups(ctx context.Context, client *kgo.Client) (map[string]kafka
 // ReadGroups reads consumer groups. A group that does not exist has no members and no commits.
 func ReadGroups(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Group, error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Group, error) { return readGroups(ctx, client, names) })
+	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Group, error) {
+		return readGroups(ctx, client, names)
+	})
 }
 
 // readGroups reads the groups' commits and members. If an ACL denies some groups, it returns the readable groups

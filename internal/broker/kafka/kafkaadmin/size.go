@@ -31,7 +31,8 @@ func (q Queues) followsWorkLimit(t topology.KafkaQueue) bool {
 	return q.SizedBy != "" && !t.Existing && !slices.Contains(q.Owned(), q.SizedBy)
 }
 
-// WithLiveSizeLimit returns t with its live size limit, if the configured limit is only a minimum and the live limit is higher.
+// WithLiveSizeLimit returns t with its live size limit, if the configured limit is only a minimum and the live limit is
+// higher.
 func (q Queues) WithLiveSizeLimit(t topology.KafkaQueue, live kafkatopology.Topic) topology.KafkaQueue {
 	if q.followsWorkLimit(t) {
 		return withMinSizeLimit(t, sizeLimit(live.Configs))

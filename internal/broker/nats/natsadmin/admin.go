@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
@@ -161,7 +162,7 @@ func (w *writer) deleteEmptyStream(ctx context.Context, name string) error {
 		return err
 	case live.State.Msgs > 0:
 		return fmt.Errorf("stream %q received %s and was not deleted: stop its publishers and drain it", name,
-			formatMessages(live.State.Msgs))
+			plural.Messages(live.State.Msgs))
 	}
 	return w.deleteStream(ctx, name)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -20,19 +21,12 @@ func orders() natstopology.Spec {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func drift(t *testing.T, conn *natsapi.Conn, q topology.JetStreamQueue) []topology.Difference {
 	t.Helper()
 	stream, err := conn.Stream(t.Context(), q.Stream)
-	must(t, err)
+	testkit.Must(t, err)
 	consumer, err := conn.Consumer(t.Context(), q.Stream, q.Consumer)
-	must(t, err)
+	testkit.Must(t, err)
 	return append(natstopology.Stream.Diff(q.StreamSettings, stream.Settings()), natstopology.Consumer.Diff(q.ConsumerSettings, consumer.Settings())...)
 }
 
@@ -49,22 +43,22 @@ func TestApplyRepairsDriftAndKeepsOtherFields(t *testing.T) {
 	}
 
 	stream, err := js.Stream(t.Context(), "orders")
-	must(t, err)
+	testkit.Must(t, err)
 	config := stream.CachedInfo().Config
 	config.Description, config.MaxAge = "theirs", time.Hour
 	_, err = js.UpdateStream(t.Context(), config)
-	must(t, err)
+	testkit.Must(t, err)
 	consumer, err := js.Consumer(t.Context(), "orders", "orders-consumer")
-	must(t, err)
+	testkit.Must(t, err)
 	changed := consumer.CachedInfo().Config
 	changed.MaxDeliver, changed.BackOff = 5, []time.Duration{time.Second, time.Minute}
 	_, err = js.UpdateConsumer(t.Context(), "orders", changed)
-	must(t, err)
+	testkit.Must(t, err)
 	if d := drift(t, conn, spec.Queue()); len(d) != 4 {
 		t.Errorf("want max_age, ack_wait, backoff and max_deliver, got %v", d)
 	}
 
-	must(t, natsadmin.Apply(t.Context(), conn, spec.Queue()))
+	testkit.Must(t, natsadmin.Apply(t.Context(), conn, spec.Queue()))
 	if d := drift(t, conn, spec.Queue()); len(d) > 0 {
 		t.Errorf("not repaired: %v", d)
 	}
@@ -77,8 +71,11 @@ func TestConsumerCannotChangeTopology(t *testing.T) {
 	t.Parallel()
 	server, spec := natstest.New(t, natstest.Options{}), orders()
 	m := server.Provision(t, spec)
-	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: server.URLForRole(t, m, topology.AccessConsumer), Inbox: natstopology.InboxPrefix(m.Topic, topology.AccessConsumer)})
-	must(t, err)
+	conn, err := natsapi.Dial(t.Context(), natsapi.Config{
+		URL:   server.URLForRole(t, m, topology.AccessConsumer),
+		Inbox: natstopology.InboxPrefix(m.Topic, topology.AccessConsumer),
+	})
+	testkit.Must(t, err)
 	defer conn.Close()
 	spec.AckWait = time.Minute
 	var denied *natsapi.PermissionError
@@ -95,7 +92,7 @@ func TestDeleteCountsAgainAndRestoresTheSubjects(t *testing.T) {
 	conn, js := server.Connect(t)
 	for range 2 {
 		_, err := js.Publish(t.Context(), "orders", nil)
-		must(t, err)
+		testkit.Must(t, err)
 		if _, err := natsadmin.Write(t.Context(), conn, natsadmin.Change{From: &q}); err == nil {
 			t.Fatal("a stream with messages was deleted")
 		}
@@ -109,8 +106,10 @@ func TestForbiddenInboxFailsEveryRequest(t *testing.T) {
 	t.Parallel()
 	server := natstest.New(t, natstest.Options{})
 	m := server.Provision(t, orders())
-	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: server.URLForRole(t, m, topology.AccessConsumer), Inbox: "_INBOX.other"})
-	must(t, err)
+	conn, err := natsapi.Dial(t.Context(), natsapi.Config{
+		URL: server.URLForRole(t, m, topology.AccessConsumer), Inbox: "_INBOX.other",
+	})
+	testkit.Must(t, err)
 	defer conn.Close()
 	for range 2 {
 		var denied *natsapi.PermissionError

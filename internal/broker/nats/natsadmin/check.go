@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
@@ -135,7 +136,7 @@ func (c *checker) checkUse(live liveQueue) {
 func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 	messageCount := live.stream.State.Msgs
 	appendIf(&c.Losses, messageCount > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream,
-		formatMessages(messageCount))
+		plural.Messages(messageCount))
 	appendIf(&c.Losses, messageCount > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
 		"It refuses publishes, because an earlier delete was interrupted. To reopen it, keep the resource and apply.")
 	if live.renameTarget != nil {
@@ -185,25 +186,25 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 	switch backlog := live.consumer.Backlog(); {
 	case !isRecreated:
 		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer,
-			formatMessages(backlog))
+			plural.Messages(backlog))
 	case live.hasRetention(natstopology.RetentionInterest):
 		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which an interest stream drops with the consumer.",
-			consumer, formatMessages(backlog))
+			consumer, plural.Messages(backlog))
 		appendIf(&c.Losses, true, "%s would be missing for a moment, and an interest stream drops the "+
 			"messages that arrive then; changing its name instead has no such gap.", consumer)
 	case c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew:
 		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer,
-			formatMessages(backlog))
+			plural.Messages(backlog))
 		appendIf(&c.Losses, backlog == 0,
 			"%s would be replaced by one that starts after the last message, and skips those that arrive meanwhile.",
 			consumer)
 	default:
 		appendIf(&c.Losses, live.unacked() > 0,
 			"%s has %s in progress or waiting for a retry, and a new consumer resets retry counts and delays.",
-			consumer, formatMessages(live.unacked()))
+			consumer, plural.Messages(live.unacked()))
 		appendIf(&c.Losses, live.hasRetention(natstopology.RetentionLimits) && live.stream.State.Msgs > backlog,
 			"%s would start again at the first of the stream's %s, and repeat those that it has acked.", consumer,
-			formatMessages(live.stream.State.Msgs))
+			plural.Messages(live.stream.State.Msgs))
 	}
 }
 
@@ -219,7 +220,7 @@ func (c *checker) checkLimits(live liveQueue) {
 		case natstopology.MaxMessages:
 			appendIf(&c.Losses, state.Msgs > limit,
 				"Stream %q holds %s. At max_messages = %d it refuses new ones, and the server may delete the oldest.",
-				c.To.Stream, formatMessages(state.Msgs), limit)
+				c.To.Stream, plural.Messages(state.Msgs), limit)
 		case natstopology.MaxBytes:
 			appendIf(&c.Losses, state.Bytes > limit,
 				"Stream %q holds %d bytes. At max_bytes = %d it refuses new messages, and the server may delete the oldest.",
@@ -235,7 +236,7 @@ func (c *checker) checkLimits(live liveQueue) {
 				}
 				appendIf(list, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
 					"NATS does not tell when a retry is due, "+
-					"and deletes one that waits beyond max_age = %q.", c.To.Stream, formatMessages(live.unacked()), d.Want)
+					"and deletes one that waits beyond max_age = %q.", c.To.Stream, plural.Messages(live.unacked()), d.Want)
 			}
 			appendIf(&c.Losses, isLowered && age > topology.MaxWaitAge(newMaxAge),
 				"The oldest message of stream %q is %s old, and NATS deletes it at max_age = %q.", c.To.Stream, topology.FormatDuration(age.Round(time.Second)), d.Want)
@@ -249,7 +250,7 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 		n, err := countDropped(ctx, c.conn, c.To.Stream,
 			natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
 		appendIf(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
-			"if they fail, replay them with --routing-key.", c.To.Stream, formatMessages(n))
+			"if they fail, replay them with --routing-key.", c.To.Stream, plural.Messages(n))
 		return err
 	}
 	if live.consumer == nil || live.consumer.Backlog() == 0 {
@@ -260,6 +261,6 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 		live.consumer.Position())
 	appendIf(&c.Losses, n > 0,
 		"Consumer %q of stream %q has not acked up to %s on subjects that this change removes from its filter.",
-		c.From.Consumer, c.To.Stream, formatMessages(min(n, live.consumer.Backlog())))
+		c.From.Consumer, c.To.Stream, plural.Messages(min(n, live.consumer.Backlog())))
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
@@ -52,7 +53,7 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	if messageCount := live.stream.State.Msgs; live.consumer == nil && !c.replacesConsumer {
 		appendIf(&c.Notes, to.Existing && deliversAll && messageCount > 0,
 			"Stream %q holds %s, and new consumer %q receives all that match its subjects.",
-			to.Stream, formatMessages(messageCount), to.Consumer)
+			to.Stream, plural.Messages(messageCount), to.Consumer)
 	}
 	streamSubjects := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects)
 	if to.Existing && len(streamSubjects) > 0 {

@@ -138,10 +138,3 @@ func streamsWithSubject(ctx context.Context, c *natsapi.Conn, subject string) ([
 	}](ctx, c, "STREAM.NAMES", fmt.Appendf(nil, `{"subject":%s}`, filter))
 	return names.Streams, err
 }
-
-func formatMessages(n uint64) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return fmt.Sprintf("%d messages", n)
-}

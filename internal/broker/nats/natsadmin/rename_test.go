@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -17,11 +18,11 @@ func TestInterruptedRenameIsUndoneOrResumed(t *testing.T) {
 	t.Parallel()
 	conn, js := natstest.New(t, natstest.Options{}).Connect(t)
 	from, to := natstopology.FailureQueue{Name: "old"}.Queue(), natstopology.FailureQueue{Name: "new"}.Queue()
-	must(t, natsadmin.Apply(t.Context(), conn, from))
+	testkit.Must(t, natsadmin.Apply(t.Context(), conn, from))
 	total := testtier.Size(2000, 20_000)
 	for range total {
 		_, err := js.PublishAsync("old", make([]byte, 1000))
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	<-js.PublishAsyncComplete()
 
@@ -34,13 +35,13 @@ func TestInterruptedRenameIsUndoneOrResumed(t *testing.T) {
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		copies, err := conn.Subscribe("new", func(*nats.Msg) { cancel() })
-		must(t, err)
+		testkit.Must(t, err)
 		if _, err := natsadmin.Write(ctx, conn, natsadmin.Change{From: &from, To: &to}); !errors.Is(err, context.Canceled) {
 			t.Fatalf("the rename was not interrupted: %v", err)
 		}
-		must(t, copies.Unsubscribe())
+		testkit.Must(t, copies.Unsubscribe())
 		_, err = natsadmin.Write(t.Context(), conn, step.change)
-		must(t, err)
+		testkit.Must(t, err)
 		if kept, err := conn.Stream(t.Context(), step.kept); err != nil || int(kept.State.Msgs) != total {
 			t.Errorf("stream %s has %d of %d messages: %v", step.kept, kept.State.Msgs, total, err)
 		}

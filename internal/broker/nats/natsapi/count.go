@@ -37,9 +37,9 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 	return counts, nil
 }
 
-// ComparableSettings returns a consumer's live settings, adjusted for a comparison with want. The deliver policy, and an
-// inactive_threshold that the stream imposes, do not count as drift. CountStranded messages (see [Conn.CountStranded]) count as
-// drift, unless want sets max_deliver.
+// ComparableSettings returns a consumer's live settings, adjusted for a comparison with want. The deliver policy, and
+// an inactive_threshold that the stream imposes, do not count as drift. CountStranded messages (see
+// [Conn.CountStranded]) count as drift, unless want sets max_deliver.
 func (c *Conn) ComparableSettings(
 	ctx context.Context, stream Stream, consumer Consumer, want topology.JetStreamSettings,
 ) (topology.JetStreamSettings, error) {

@@ -171,8 +171,8 @@ func isClusterWideRefusal(err error) bool {
 	}
 }
 
-// IsConnectionLimit reports whether a node refused a connection because of the node's, the vhost's or the user's connection
-// limit. A missing vhost has the same reply code, so only the reply text tells the two apart.
+// IsConnectionLimit reports whether a node refused a connection because of the node's, the vhost's or the user's
+// connection limit. A missing vhost has the same reply code, so only the reply text tells the two apart.
 func IsConnectionLimit(err error) bool {
 	var reply *amqp091.Error
 	return errors.As(err, &reply) && reply.Code == amqp091.NotAllowed && strings.Contains(reply.Reason, "limit (")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -213,7 +214,7 @@ func TestQueueDeleted(t *testing.T) {
 	if _, err := rmqtest.Channel(t, b, vhost).QueueDelete("orders", false, false, false); err != nil {
 		t.Fatal(err)
 	}
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return f.returned > 100, fmt.Sprintf("%d of %d messages were returned", f.returned, len(f.errs))
@@ -272,13 +273,13 @@ func TestPermissionRevoked(t *testing.T) {
 	stopOrders, stopOther := f.keep("", "orders", "orders", 50000), f.keep("amq.direct", "other", "other", 50000)
 	f.await(500)
 	// Both channels must be open: the cut would fail the messages that wait for one.
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		left := f.unknown(append(ids("orders", 1), ids("other", 1)...))
 		return len(left) == 0, fmt.Sprintf("%q are not confirmed", left)
 	})
 	permit("amq.direct")
 	closeConnections(t, b, user)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		for _, err := range f.errs {
@@ -314,7 +315,7 @@ func TestConnectionLost(t *testing.T) {
 	f := publish(t, Options{Dial: dialerTo(t, b.AMQPURLAs(vhost, user, pass))})
 	stop := f.keep("", "orders", "", 100000)
 	f.await(500)
-	rmqtest.WaitFor(t, func() (bool, string) { // a connection may be closed between two messages
+	testkit.WaitFor(t, func() (bool, string) { // a connection may be closed between two messages
 		closeConnections(t, b, user)
 		return f.failed() > 0, "no message failed"
 	})
@@ -326,7 +327,7 @@ func TestConnectionLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	probe, probes := "", 0
-	rmqtest.WaitFor(t, func() (bool, string) { // one at a time
+	testkit.WaitFor(t, func() (bool, string) { // one at a time
 		if probe != "" && len(f.unknown([]string{probe})) > 0 {
 			return false, probe + " is not told of"
 		}
@@ -349,7 +350,7 @@ func TestConnectionLost(t *testing.T) {
 func (f *fates) awaitErrors(n int) int {
 	f.t.Helper()
 	failed := 0
-	rmqtest.WaitFor(f.t, func() (bool, string) {
+	testkit.WaitFor(f.t, func() (bool, string) {
 		failed = f.failed()
 		return failed >= n, strconv.Itoa(failed) + " messages failed"
 	})

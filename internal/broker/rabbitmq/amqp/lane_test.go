@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -44,7 +45,7 @@ func (f *fates) flood(queue string, waiting int) (stop func() []string) {
 // awaitLane waits until something is true of the lane to a queue.
 func (f *fates) awaitLane(queue, what string, is func(*lane) bool) {
 	f.t.Helper()
-	rmqtest.WaitFor(f.t, func() (bool, string) {
+	testkit.WaitFor(f.t, func() (bool, string) {
 		f.p.mu.Lock()
 		defer f.p.mu.Unlock()
 		l := f.p.lanes[[2]string{"", queue}]

@@ -38,9 +38,9 @@ func (c *Conn) FindQueue(queue string) (amqp091.Queue, error) {
 	return info, ch.Close()
 }
 
-// CheckQueueAfterCancel is FindQueue for a queue whose consumer the broker cancelled. It returns nil if the queue still exists.
-// It checks several times within afterCancelTimeout, because 4.3 cancels a queue's consumers before it removes the
-// queue.
+// CheckQueueAfterCancel is FindQueue for a queue whose consumer the broker cancelled. It returns nil if the queue still
+// exists. It checks several times within afterCancelTimeout, because 4.3 cancels a queue's consumers before it removes
+// the queue.
 func (c *Conn) CheckQueueAfterCancel(queue string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), afterCancelTimeout)
 	defer cancel()

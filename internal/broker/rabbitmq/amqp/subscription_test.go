@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -171,7 +172,7 @@ func TestSubscriptionEnds(t *testing.T) {
 			declare(t, b, vhost, "orders", nil)
 			rmqtest.Publish(t, b, vhost, "", "orders", make([]amqp091.Publishing, sent)...)
 			conn, s := subscribe(t, b.AMQPURL(vhost), "orders")
-			rmqtest.WaitFor(t, func() (bool, string) {
+			testkit.WaitFor(t, func() (bool, string) {
 				s.mu.Lock()
 				defer s.mu.Unlock()
 				return len(s.inbox) == sent, "deliveries are on their way"

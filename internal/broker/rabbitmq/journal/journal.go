@@ -125,9 +125,9 @@ func (j *Journal) Finish(s Step) {
 	j.finishedSteps = append(j.finishedSteps, s)
 }
 
-// RelatedNames returns the sorted names of a resource's objects: the given names from its Terraform state, the new objects
-// that an interrupted apply has created, and the old objects that it has not deleted yet. kinds selects queues or
-// exchanges.
+// RelatedNames returns the sorted names of a resource's objects: the given names from its Terraform state, the new
+// objects that an interrupted apply has created, and the old objects that it has not deleted yet. kinds selects queues
+// or exchanges.
 //
 // A pending move away from one of the names does not add its target, which may belong to another configuration.
 func (j *Journal) RelatedNames(names []string, kinds ...Kind) []string {

@@ -20,8 +20,8 @@ type Wait struct {
 	KeepOld bool
 	// Reason explains Blocked or KeepOld. It is "" if the step only waits for another step.
 	Reason string
-	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name, through
-	// the default exchange. These hold queues must be empty when the old queue is deleted.
+	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name,
+	// through the default exchange. These hold queues must be empty when the old queue is deleted.
 	HoldQueueMoves []Step
 }
 
@@ -125,7 +125,8 @@ func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind S
 	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renameBinding(b).Key() != b.Key() }) {
 		return Wait{Blocked: true}, nil // without it, the old exchange would accept messages and drop them
 	}
-	pendingBindings, err := PendingBindings(ctx, view, j.vhost, j.Steps(func(s Step) bool { return s.To == b.Destination }))
+	pendingBindings, err := PendingBindings(ctx, view, j.vhost,
+		j.Steps(func(s Step) bool { return s.To == b.Destination }))
 	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, pendingBindings); len(missing) == 0 || err != nil {
 		return Wait{Blocked: true}, err
 	}
@@ -181,7 +182,9 @@ func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool,
 
 // PendingBindings returns the bindings that moves have yet to give their new queues. Creating such a binding now would
 // deliver each message to both queues.
-func PendingBindings(ctx context.Context, view *rmqadmin.View, vhost string, steps []Step) ([]rmqtopology.Binding, error) {
+func PendingBindings(
+	ctx context.Context, view *rmqadmin.View, vhost string, steps []Step,
+) ([]rmqtopology.Binding, error) {
 	var pendingBindings []rmqtopology.Binding
 	for _, s := range steps {
 		if s.Kind != Move {

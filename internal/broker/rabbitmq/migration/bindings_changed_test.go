@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -85,7 +86,7 @@ func TestBindingsChanged(t *testing.T) {
 				if _, err := Run(t.Context(), y.options()); !errors.As(err, &changed) {
 					t.Errorf("the next run: %v", err)
 				}
-				must(t, c.Unbind(t.Context(), y.vhost, binding(tc.exchange, tc.to)))
+				testkit.Must(t, c.Unbind(t.Context(), y.vhost, binding(tc.exchange, tc.to)))
 			}
 			y.runTo(y.options())
 			y.settled(y.after())

@@ -7,6 +7,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -22,7 +23,7 @@ func TestPublishersByNameKeepTheQueue(t *testing.T) {
 			o.Queue.Role, o.Queue.Name = topology.RoleWork, name
 			if name != "orders" {
 				o.From = "orders"
-				must(t, o.Client.CreateQueue(t.Context(), y.vhost, o.Queue))
+				testkit.Must(t, o.Client.CreateQueue(t.Context(), y.vhost, o.Queue))
 			}
 			sent := 0
 			publish := func() {

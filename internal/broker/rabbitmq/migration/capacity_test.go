@@ -7,6 +7,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -22,7 +23,7 @@ func overfull(t *testing.T, kind topology.QueueType, overflow string) (y *yard, 
 	l.deleted()
 	o = y.options()
 	o.Queue.Arguments[rmqtopology.ArgMaxLength], o.Queue.Arguments[rmqtopology.ArgOverflow] = int64(10), overflow
-	must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
+	testkit.Must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
 	return y, o, ids
 }
 
@@ -70,9 +71,11 @@ func TestCheckRefusesAFullQueue(t *testing.T) {
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 	y.fill(3)
 	o := y.options()
-	must(t, o.Client.PutPolicy(t.Context(), y.vhost, rmqtopology.Policy{Name: "short", Pattern: "^orders$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(3)}}))
+	testkit.Must(t, o.Client.PutPolicy(t.Context(), y.vhost, rmqtopology.Policy{
+		Name: "short", Pattern: "^orders$", ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(3)},
+	}))
 	live, err := o.Client.Queue(t.Context(), y.vhost, o.Queue.Name)
-	must(t, err)
+	testkit.Must(t, err)
 	err = Check(t.Context(), o, live)
 	if err == nil {
 		t.Fatal("the check passed")
@@ -94,7 +97,7 @@ func TestUndoneMigrationOverflowsNothing(t *testing.T) {
 			l.deleted()
 			o := y.options()
 			o.Queue, o.ResumeOnly = y.queue(topology.Arguments{rmqtopology.ArgMaxLengthBytes: int64(most*size + size/2)}), true
-			must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
+			testkit.Must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
 			temp := o.Queue.Migrating().Queue.Name
 			for range messages {
 				rmqtest.Publish(t, y.b, y.vhost, "", temp, amqp091.Publishing{Body: make([]byte, size)})

@@ -275,9 +275,11 @@ func (m *run) describeUsage(ctx context.Context, queue string, includeMessages b
 	return DescribeUsage(ctx, m.Client, m.VHost, queue, includeMessages)
 }
 
-// DescribeUsage describes a queue's consumers or, if includeMessages is set, its messages. It returns "" if there are none. A
-// queue with neither has no active publisher.
-func DescribeUsage(ctx context.Context, client *rmqadmin.Client, vhost, queue string, includeMessages bool) (string, error) {
+// DescribeUsage describes a queue's consumers or, if includeMessages is set, its messages. It returns "" if there are
+// none. A queue with neither has no active publisher.
+func DescribeUsage(
+	ctx context.Context, client *rmqadmin.Client, vhost, queue string, includeMessages bool,
+) (string, error) {
 	consumers, err := client.ConsumerCount(ctx, vhost, queue)
 	if consumers > 0 {
 		return fmt.Sprintf("queue %q has consumers", queue), nil

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -23,7 +24,7 @@ func TestOnlyTightPoliciesRefuse(t *testing.T) {
 				fmt.Sprintf(`{"pattern": ".*", "apply-to": "queues", "definition": {%q: %d}}`, key, limit)))
 			o := y.options()
 			live, err := o.Client.Queue(t.Context(), y.vhost, "orders")
-			must(t, err)
+			testkit.Must(t, err)
 			if err := Check(t.Context(), o, live); IsRefusal(err) != (i == 0) || i > 0 && err != nil {
 				t.Errorf("%s = %d: got %v", key, limit, err)
 			}

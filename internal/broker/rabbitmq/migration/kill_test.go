@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -96,7 +97,7 @@ func (k *kill) run() int {
 	want := k.after()
 	killed := k.gate.isShut() // the context ends a moment after the connections
 	if !killed {
-		must(k.t, err)
+		testkit.Must(k.t, err)
 	} else {
 		k.givenBack() // what comes back later comes behind what the next run has taken by then
 		again := k.options()
@@ -111,7 +112,7 @@ func (k *kill) run() int {
 		k.runTo(again)
 		if k.next == kept {
 			live, err := again.Client.Queue(k.t.Context(), k.vhost, want.Name)
-			must(k.t, err)
+			testkit.Must(k.t, err)
 			if topology.CanonicalJSON(live.Arguments) == topology.CanonicalJSON(k.before().Arguments) {
 				want = k.before()
 			}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -56,7 +57,7 @@ func TestTwoAtOnce(t *testing.T) {
 			if errs[0] != nil {
 				done = 1
 			}
-			must(t, errs[done])
+			testkit.Must(t, errs[done])
 			var locked *LockedError
 			if !errors.As(errs[1-done], &locked) || !strings.Contains(locked.Holder, strconv.Itoa(os.Getpid())) || !strings.Contains(locked.From, "127.0.0.1:") {
 				t.Errorf("the other one said: %v", errs[1-done])
@@ -133,12 +134,12 @@ func (y *yard) closeHolder(o Options) {
 	y.t.Helper()
 	names := o.Queue.Migrating()
 	var live rmqadmin.LiveQueue
-	rmqtest.WaitFor(y.t, func() (held bool, state string) { // whose a queue is, the broker tells some seconds late
+	testkit.WaitFor(y.t, func() (held bool, state string) { // whose a queue is, the broker tells some seconds late
 		var err error
 		live, err = o.Client.Queue(y.t.Context(), y.vhost, names.Lock)
 		return err == nil && live.Owner != "", fmt.Sprintf("nobody holds the lock: %+v, %v", live, err)
 	})
-	rmqtest.WaitFor(y.t, func() (bool, string) {
+	testkit.WaitFor(y.t, func() (bool, string) {
 		closed, answer := rmqtest.Request(y.t, y.b, http.MethodDelete, "/api/connections/"+url.PathEscape(live.Owner), nil)
 		status, _ := y.request(http.MethodGet, "queues/%s/"+names.Lock, nil)
 		return status == http.StatusNotFound, fmt.Sprintf("the lock is there; closing its connection: %d %s", closed, answer)
@@ -160,9 +161,9 @@ func TestLockOfADeadPeer(t *testing.T) {
 	m := newRun(o, liveReader{o.Client})
 	var err error
 	m.broker, err = Broker(o.Client, o.VHost)
-	must(t, err)
+	testkit.Must(t, err)
 	held, release, err := m.lock(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(release)
 	began := time.Now()
 	learned := make(chan time.Duration, 1)

@@ -196,7 +196,8 @@ func (m *run) finishOtherRun(ctx context.Context) error {
 		return err
 	}
 	o := Options{
-		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.oldName()}, ResumeOnly: true, SwitchFirst: m.SwitchFirst,
+		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.oldName()}, ResumeOnly: true,
+		SwitchFirst:   m.SwitchFirst,
 		AllowOverflow: m.AllowOverflow, Progress: m.Progress,
 	}
 	if s.successor != "" {

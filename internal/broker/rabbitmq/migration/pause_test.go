@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -22,7 +23,7 @@ func TestMessagesFlowWhileAnotherClientWaits(t *testing.T) {
 			y := newYard(t, rmqtest.Shared(t), kind)
 			y.fill(1)
 			deliveries, err := rmqtest.Channel(t, y.b, y.vhost).Consume("orders", "", false, false, false, false, nil)
-			must(t, err)
+			testkit.Must(t, err)
 			<-deliveries
 			go func() {
 				if d, ok := <-deliveries; ok {
@@ -77,9 +78,9 @@ func TestSlowHandlersOfAnotherClientAreAwaited(t *testing.T) {
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 	y.fill(100)
 	ch := rmqtest.Channel(t, y.b, y.vhost)
-	must(t, ch.Qos(2, 0, false))
+	testkit.Must(t, ch.Qos(2, 0, false))
 	deliveries, err := ch.Consume("orders", "", false, false, false, false, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	var acked atomic.Int64
 	go func() {
 		for d := range deliveries {

@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -62,7 +63,8 @@ func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
 			for _, d := range y.deliveries() {
 				seen[d.MessageId]++
 			}
-			t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(), p.before(began.Add(took))-p.before(began), r.MovedOut, r.MovedBack, took.Round(time.Millisecond))
+			t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(),
+				p.before(began.Add(took))-p.before(began), r.MovedOut, r.MovedBack, took.Round(time.Millisecond))
 			lost, doubled := 0, 0
 			for i := range p.count() {
 				switch n := seen[strconv.Itoa(i)]; {
@@ -101,7 +103,7 @@ const (
 func (y *yard) publishing(n int) *publishing {
 	y.t.Helper()
 	nodes, err := amqp.NewBroker(amqp.Config{URL: y.b.AMQPURL(y.vhost), Name: y.t.Name()})
-	must(y.t, err)
+	testkit.Must(y.t, err)
 	publisher := amqp.NewPublisher(amqp.Options{Dial: func(ctx context.Context) (*amqp.Conn, error) { return nodes.Dial(ctx, " (publisher)") }})
 	p := &publishing{t: y.t, end: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
@@ -196,7 +198,7 @@ func (y *yard) consuming() *consuming {
 	y.t.Helper()
 	c := &consuming{t: y.t, end: make(chan struct{}), ended: make(chan struct{}), seen: map[string]int{}}
 	nodes, err := amqp.NewBroker(amqp.Config{URL: y.b.AMQPURL(y.vhost), Name: y.t.Name()})
-	must(y.t, err)
+	testkit.Must(y.t, err)
 	go func() {
 		defer close(c.ended)
 		for again := true; again; {

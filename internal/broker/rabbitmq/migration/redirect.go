@@ -95,8 +95,9 @@ func (m *run) forward(ctx context.Context) error {
 	return errors.Join(err, m.restoreLateBindings(ctx))
 }
 
-// deleteReturningQueues deletes the hold queues (Options.ReturningQueues) that dead-letter to the old queue and so block its
-// deletion. It does nothing until the old queue is empty, because its consumers may still publish retries to them.
+// deleteReturningQueues deletes the hold queues (Options.ReturningQueues) that dead-letter to the old queue and so
+// block its deletion. It does nothing until the old queue is empty, because its consumers may still publish retries to
+// them.
 func (m *run) deleteReturningQueues(ctx context.Context) error {
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, AlsoEmpty: []string{m.From}})
 	var notEmpty *rmqadmin.NotEmptyError

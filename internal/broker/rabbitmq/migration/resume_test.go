@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -27,7 +28,7 @@ type leftover struct {
 func (y *yard) left(replacing rmqtopology.Queue) leftover {
 	y.t.Helper()
 	l := leftover{yard: y, admin: y.client(y.b.ManagementURL(), y.b.Address()), names: y.after().Migrating()}
-	must(y.t, l.admin.CreateExchange(y.t.Context(), y.vhost, rmqadmin.LiveExchange{
+	testkit.Must(y.t, l.admin.CreateExchange(y.t.Context(), y.vhost, rmqadmin.LiveExchange{
 		Name: l.names.Switch, Type: fanout, Durable: true, Arguments: l.names.SwitchArguments(replacing.Arguments, ""),
 	}))
 	return l
@@ -37,13 +38,15 @@ func (y *yard) left(replacing rmqtopology.Queue) leftover {
 func (l leftover) diverted(messages int) []string {
 	l.t.Helper()
 	ctx := l.t.Context()
-	must(l.t, l.admin.CreateExchange(ctx, l.vhost, rmqadmin.LiveExchange{Name: l.names.Branch, Type: fanout, Durable: true}))
+	testkit.Must(l.t, l.admin.CreateExchange(ctx, l.vhost, rmqadmin.LiveExchange{
+		Name: l.names.Branch, Type: fanout, Durable: true,
+	}))
 	for _, b := range l.bindings {
 		to := b
 		to.Destination, to.DestinationType = l.names.Switch, rmqtopology.BindingToExchange
-		must(l.t, errors.Join(l.admin.Bind(ctx, l.vhost, to), l.admin.Unbind(ctx, l.vhost, b)))
+		testkit.Must(l.t, errors.Join(l.admin.Bind(ctx, l.vhost, to), l.admin.Unbind(ctx, l.vhost, b)))
 	}
-	must(l.t, l.admin.CreateQueue(ctx, l.vhost, l.names.Queue))
+	testkit.Must(l.t, l.admin.CreateQueue(ctx, l.vhost, l.names.Queue))
 	ids, published := make([]string, messages), make([]amqp091.Publishing, messages)
 	for i := range ids {
 		ids[i] = fmt.Sprintf("m%05d", i)
@@ -56,7 +59,8 @@ func (l leftover) diverted(messages int) []string {
 // deleted deletes the queue while everything goes to the migrating queue.
 func (l leftover) deleted() {
 	l.t.Helper()
-	must(l.t, errors.Join(l.admin.Bind(l.t.Context(), l.vhost, binding(l.names.Branch, l.names.Queue.Name)), l.admin.DeleteQueue(l.t.Context(), l.vhost, "orders")))
+	testkit.Must(l.t, errors.Join(l.admin.Bind(l.t.Context(), l.vhost, binding(l.names.Branch, l.names.Queue.Name)),
+		l.admin.DeleteQueue(l.t.Context(), l.vhost, "orders")))
 }
 
 // TestResumed is about what was left, and a configuration that is another one by now.
@@ -74,7 +78,7 @@ func TestResumed(t *testing.T) {
 			l := y.left(y.before())
 			probe := y.after()
 			probe.Name = l.names.Queue.Name
-			must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
+			testkit.Must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
 			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return y.fill(10)
 		}, "", (*yard).before},
@@ -82,14 +86,15 @@ func TestResumed(t *testing.T) {
 			l := y.left(y.before())
 			probe := y.after()
 			probe.Name = l.names.Queue.Name
-			must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
+			testkit.Must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
 			o.Queue = y.before()
 			return y.fill(10)
 		}, "", (*yard).before},
 		"bindings half-way, and the queue is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(10)
-			must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, binding(l.names.Branch, l.names.Queue.Name)), l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
+			testkit.Must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, binding(l.names.Branch, l.names.Queue.Name)),
+				l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
 			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return ids
 		}, "", (*yard).before},
@@ -118,7 +123,8 @@ func TestResumed(t *testing.T) {
 		"messages that nothing leads to, and the queue was made again as wanted": {func(y *yard, _ *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(20)
-			must(y.t, errors.Join(l.admin.DeleteQueue(y.t.Context(), y.vhost, "orders"), l.admin.CreateQueue(y.t.Context(), y.vhost, y.after())))
+			testkit.Must(y.t, errors.Join(l.admin.DeleteQueue(y.t.Context(), y.vhost, "orders"),
+				l.admin.CreateQueue(y.t.Context(), y.vhost, y.after())))
 			return ids
 		}, "", (*yard).after},
 		"messages that nothing leads to, and the queue was made again otherwise": {func(y *yard, _ *Options) []string {
@@ -142,7 +148,7 @@ func TestResumed(t *testing.T) {
 			var undone *UndoneError
 			switch {
 			case tc.undone == "":
-				must(t, err)
+				testkit.Must(t, err)
 			case !errors.As(err, &undone) || !strings.Contains(err.Error(), tc.undone) || undone.Other:
 				t.Errorf("%v", err)
 			}
@@ -158,13 +164,13 @@ func TestRevertingARedirectThatDeletedTheQueue(t *testing.T) {
 	ctx, o, successor := t.Context(), y.options(), y.before()
 	successor.Name = "renamed"
 	names := y.before().Migrating()
-	must(t, o.Client.CreateQueue(ctx, y.vhost, successor))
-	must(t, o.Client.CreateExchange(ctx, y.vhost, rmqadmin.LiveExchange{
+	testkit.Must(t, o.Client.CreateQueue(ctx, y.vhost, successor))
+	testkit.Must(t, o.Client.CreateExchange(ctx, y.vhost, rmqadmin.LiveExchange{
 		Name: names.Switch, Type: fanout, Durable: true, Arguments: names.SwitchArguments(successor.Arguments, successor.Name),
 	}))
-	must(t, o.Client.DeleteQueue(ctx, y.vhost, "orders"))
+	testkit.Must(t, o.Client.DeleteQueue(ctx, y.vhost, "orders"))
 	_, err := Run(ctx, o)
-	must(t, err)
+	testkit.Must(t, err)
 	if live, err := o.Client.Queue(ctx, y.vhost, "orders"); err != nil || differs(y.after(), live) {
 		t.Errorf("got %+v, %v; want the queue with its new arguments", live, err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -224,7 +225,7 @@ func TestBindingsMadeMeanwhile(t *testing.T) {
 	y.fill(10)
 	ch := rmqtest.Channel(t, y.b, y.vhost)
 	d, _, err := ch.Get("orders", false)
-	must(t, err)
+	testkit.Must(t, err)
 	o := y.options()
 	late := rmqtopology.Binding{Source: "direct", Destination: "orders", DestinationType: rmqtopology.BindingToQueue, RoutingKey: "late", Arguments: topology.Arguments{}}
 	c := y.client(y.b.ManagementURL(), y.b.Address())

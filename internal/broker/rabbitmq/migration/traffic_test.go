@@ -10,6 +10,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -22,7 +23,7 @@ func TestRequeuedMessageIsMoved(t *testing.T) {
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(1)
 	deliveries, err := rmqtest.Channel(t, y.b, y.vhost).Consume("orders", "", false, false, false, false, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	held := <-deliveries
 	o := y.options()
 	o.Progress = func(p Progress) {
@@ -34,7 +35,7 @@ func TestRequeuedMessageIsMoved(t *testing.T) {
 		default:
 		}
 		if held.Acknowledger != nil {
-			must(t, held.Nack(false, true))
+			testkit.Must(t, held.Nack(false, true))
 			held = amqp091.Delivery{}
 		}
 	}
@@ -59,7 +60,7 @@ func TestHoldQueueIsPinned(t *testing.T) {
 				hold.Arguments[rmqtopology.ArgDeadLetterStrategy] = "at-least-once"
 				hold.Arguments[rmqtopology.ArgOverflow] = "reject-publish"
 			}
-			must(t, o.Client.CreateQueue(t.Context(), y.vhost, hold))
+			testkit.Must(t, o.Client.CreateQueue(t.Context(), y.vhost, hold))
 			o.Progress = func(p Progress) {
 				if p.Step == StepReplace { // the queue is missing for another second
 					rmqtest.Publish(t, y.b, y.vhost, "", "hold", amqp091.Publishing{MessageId: "retry"})
@@ -95,14 +96,14 @@ func killRedirect(t *testing.T, b *rmqtest.Broker, after int) int {
 	ids := y.fill(50)
 	forward := y.options()
 	forward.From, forward.Queue.Name = "orders", "sales"
-	must(t, forward.Client.CreateQueue(t.Context(), y.vhost, forward.Queue))
+	testkit.Must(t, forward.Client.CreateQueue(t.Context(), y.vhost, forward.Queue))
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
 	g := newGate(t, b, after, kill)
 	killed := forward
 	killed.Client = y.client(g.management, g.amqp)
 	if _, err := Run(ctx, killed); !g.isShut() {
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	y.givenBack()
 	rmqtest.Publish(t, b, y.vhost, "topic", "order.made", message("meanwhile"))
@@ -115,7 +116,7 @@ func killRedirect(t *testing.T, b *rmqtest.Broker, after int) int {
 	}
 	back := y.options()
 	back.Queue = y.before()
-	must(t, back.Client.CreateQueue(t.Context(), y.vhost, back.Queue))
+	testkit.Must(t, back.Client.CreateQueue(t.Context(), y.vhost, back.Queue))
 	y.runTo(back)
 	back.From = "sales"
 	y.runTo(back)

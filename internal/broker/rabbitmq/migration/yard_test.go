@@ -14,6 +14,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -48,9 +49,11 @@ func newYard(t *testing.T, b *rmqtest.Broker, kind topology.QueueType) *yard {
 	t.Helper()
 	y := &yard{t: t, b: b, vhost: rmqtest.VHost(t, b), kind: kind}
 	c := y.client(b.ManagementURL(), b.Address())
-	must(t, c.CreateQueue(t.Context(), y.vhost, y.before()))
+	testkit.Must(t, c.CreateQueue(t.Context(), y.vhost, y.before()))
 	for _, exchange := range []string{"direct", "fanout", "topic", "headers"} {
-		must(t, c.CreateExchange(t.Context(), y.vhost, rmqadmin.LiveExchange{Name: exchange, Type: exchange, Durable: true}))
+		testkit.Must(t, c.CreateExchange(t.Context(), y.vhost, rmqadmin.LiveExchange{
+			Name: exchange, Type: exchange, Durable: true,
+		}))
 		keys := map[string]topology.Arguments{exchange: {}}
 		switch exchange {
 		case "topic":
@@ -59,18 +62,14 @@ func newYard(t *testing.T, b *rmqtest.Broker, kind topology.QueueType) *yard {
 			keys = map[string]topology.Arguments{"": {"x-match": "any", "kind": "order", "n": int64(5)}}
 		}
 		for key, args := range keys {
-			must(t, c.Bind(t.Context(), y.vhost, rmqtopology.Binding{Source: exchange, Destination: "orders", DestinationType: rmqtopology.BindingToQueue, RoutingKey: key, Arguments: args}))
+			testkit.Must(t, c.Bind(t.Context(), y.vhost, rmqtopology.Binding{
+				Source: exchange, Destination: "orders", DestinationType: rmqtopology.BindingToQueue, RoutingKey: key,
+				Arguments: args,
+			}))
 		}
 	}
 	y.bindings = y.bound(c)
 	return y
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // client makes a client of the broker as a run has one, at these addresses; "" is no AMQP.
@@ -81,7 +80,7 @@ func (y *yard) client(management, amqp string) *rmqadmin.Client {
 		cfg.AMQPEndpoints = []string{"amqp://" + amqp}
 	}
 	c, err := rmqadmin.New(cfg)
-	must(y.t, err)
+	testkit.Must(y.t, err)
 	y.t.Cleanup(c.Close)
 	return c
 }
@@ -95,7 +94,7 @@ func (y *yard) options() Options {
 func (y *yard) bound(c *rmqadmin.Client) []rmqtopology.Binding {
 	y.t.Helper()
 	got, err := c.QueueBindings(y.t.Context(), y.vhost, "orders")
-	must(y.t, err)
+	testkit.Must(y.t, err)
 	return got
 }
 
@@ -131,7 +130,7 @@ func (y *yard) settled(want rmqtopology.Queue) {
 	y.t.Helper()
 	c := y.client(y.b.ManagementURL(), y.b.Address())
 	live, err := c.Queue(y.t.Context(), y.vhost, "orders")
-	must(y.t, err)
+	testkit.Must(y.t, err)
 	if d := rmqtopology.DiffArguments(want.Arguments, live.Arguments); topology.Breaking(d) || live.Type != want.Type {
 		y.t.Errorf("the queue is %v of type %s, and is to be %v: %v", live.Arguments, live.Type, want.Arguments, d)
 	}
@@ -160,14 +159,14 @@ func (y *yard) deliveries() []amqp091.Delivery {
 	}
 	ch := rmqtest.Channel(y.t, y.b, y.vhost)
 	from, err := ch.Consume("orders", "", true, false, false, false, nil)
-	must(y.t, err)
+	testkit.Must(y.t, err)
 	got := make([]amqp091.Delivery, 0, n)
 	for d := range from {
 		if got = append(got, d); len(got) == n {
 			break
 		}
 	}
-	must(y.t, ch.Close())
+	testkit.Must(y.t, ch.Close())
 	return got
 }
 
@@ -175,14 +174,14 @@ func (y *yard) deliveries() []amqp091.Delivery {
 func (y *yard) subscribe(queue string) {
 	y.t.Helper()
 	_, err := rmqtest.Channel(y.t, y.b, y.vhost).Consume(queue, "", false, false, false, false, nil)
-	must(y.t, err)
+	testkit.Must(y.t, err)
 }
 
 // givenBack waits until the broker has put back what a run held that is no more: with its consumers goes what they had.
 func (y *yard) givenBack() {
 	y.t.Helper()
 	for _, queue := range []string{"orders", y.after().Migrating().Queue.Name} {
-		rmqtest.WaitFor(y.t, func() (bool, string) {
+		testkit.WaitFor(y.t, func() (bool, string) {
 			q, err := rmqtest.Channel(y.t, y.b, y.vhost).QueueDeclarePassive(queue, true, false, false, false, nil)
 			return err != nil || q.Consumers == 0, fmt.Sprintf("queue %q has %d consumers", queue, q.Consumers)
 		})

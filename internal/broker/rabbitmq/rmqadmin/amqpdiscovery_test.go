@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // connectionStart is the first frame of a broker in the named cluster.
@@ -33,7 +35,7 @@ func TestPasswordGoesOnlyToTheSameCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			port, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-			must(t, err)
+			testkit.Must(t, err)
 			received := make(chan []byte)
 			go func() {
 				var all []byte
@@ -56,7 +58,7 @@ func TestPasswordGoesOnlyToTheSameCluster(t *testing.T) {
 			if exact, err := c.exactDepths(t.Context(), "/", []string{"q"}); exact != nil || err != nil {
 				t.Errorf("%+v, %v", exact, err)
 			}
-			must(t, port.Close())
+			testkit.Must(t, port.Close())
 			if sent := bytes.Contains(<-received, []byte(testPassword)); sent != test.sent {
 				t.Errorf("password sent: %t, want %t (%s)", sent, test.sent, c.discovery.unavailableReason)
 			}

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestConfigIsChecked(t *testing.T) {
@@ -69,7 +71,7 @@ func TestPathPrefixAndHeaders(t *testing.T) {
 			cfg.UserAgent = "test-agent"
 			cfg.Headers = http.Header{"x-one": {"1"}, "authorization": {"Bearer token"}, "Host": {"broker.example"}}
 		}, f.URL+prefix)
-		must(t, second(c.Queue(t.Context(), "/", "a/b %;ü")))
+		testkit.Must(t, second(c.Queue(t.Context(), "/", "a/b %;ü")))
 		want := strings.TrimRight(prefix, "/") + "/api/queues/%2F/a%2Fb%20%25%3B%C3%BC?"
 		if !strings.HasPrefix(got.RequestURI, want) {
 			t.Errorf("prefix %q: %s", prefix, got.RequestURI)
@@ -79,7 +81,7 @@ func TestPathPrefixAndHeaders(t *testing.T) {
 		}
 	}
 	c, _ := newClient(t, func(cfg *Config) { cfg.Username, cfg.Password = "", "" }, f.URL)
-	must(t, second(c.Queue(t.Context(), "/", "a/b %;ü")))
+	testkit.Must(t, second(c.Queue(t.Context(), "/", "a/b %;ü")))
 	if _, present := got.Header["Authorization"]; present {
 		t.Errorf("headers without a user: %v", got.Header)
 	}

@@ -14,8 +14,8 @@ type Consumer struct {
 	Queue string
 	// Tag is the consumer tag, and Connection is the connection's name. Both are "" if the user may not see them.
 	Tag, Connection string
-	// RequeuesForMigration is true if the consumer has announced that it requeues messages that wait for a retry when its queue is
-	// migrated.
+	// RequeuesForMigration is true if the consumer has announced that it requeues messages that wait for a retry when
+	// its queue is migrated.
 	RequeuesForMigration bool
 }
 

@@ -163,8 +163,8 @@ func (c *Client) isEmptyWithoutNewCount(
 	return !mayHide, err
 }
 
-// UncountableQueues returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need a new count,
-// and the broker keeps no statistics.
+// UncountableQueues returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need
+// a new count, and the broker keeps no statistics.
 func (v *View) UncountableQueues(
 	ctx context.Context, vhost string, queues []string,
 ) (names []string, reason string, err error) {
@@ -261,7 +261,8 @@ func (c *Client) deadLettersArrive(
 		}
 		capacity := (rmqtopology.Queue{Name: name, Type: target.Type, Arguments: target.Arguments}).Capacity(policies)
 		if err == nil && isRunning(target.State) &&
-			(!capacity.RejectsWhenFull || capacity.Messages == rmqtopology.Unlimited && capacity.Bytes == rmqtopology.Unlimited) {
+			(!capacity.RejectsWhenFull || capacity.Messages == rmqtopology.Unlimited &&
+				capacity.Bytes == rmqtopology.Unlimited) {
 			return true, nil
 		}
 	}

@@ -14,10 +14,10 @@ import (
 // maxAMQPCountsPerPlan is how many queues of a vhost a Terraform plan counts over AMQP. Each takes a round trip.
 const maxAMQPCountsPerPlan = 100
 
-// NonEmptyQueues returns the queues that hold messages or whose depth is unknown. Such a queue fails a Terraform plan, so a count
-// that may be stale is checked against a new count, which takes some seconds. A passive declare over AMQP finds
-// messages that the management API has not counted yet. If AMQP fails, NonEmptyQueues returns the error together with the result
-// from the management API.
+// NonEmptyQueues returns the queues that hold messages or whose depth is unknown. Such a queue fails a Terraform plan,
+// so a count that may be stale is checked against a new count, which takes some seconds. A passive declare over AMQP
+// finds messages that the management API has not counted yet. If AMQP fails, NonEmptyQueues returns the error together
+// with the result from the management API.
 func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string) (nonEmptyQueues []Depth, err error) {
 	depths, err := v.Depths(ctx, vhost, queues)
 	if err != nil {

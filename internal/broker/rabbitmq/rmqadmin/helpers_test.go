@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -120,13 +121,6 @@ func liveClient(t *testing.T, b *rmqtest.Broker, change func(*Config)) *Client {
 	return c
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // makeQueue creates a queue with args and the arguments that its type needs.
 func makeQueue(t *testing.T, c *Client, vhost, name string, kind topology.QueueType, args topology.Arguments) {
 	t.Helper()
@@ -134,12 +128,12 @@ func makeQueue(t *testing.T, c *Client, vhost, name string, kind topology.QueueT
 	for key, value := range args {
 		all[key] = value
 	}
-	must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: name, Type: kind, Arguments: all}))
+	testkit.Must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: name, Type: kind, Arguments: all}))
 }
 
 func makeExchange(t *testing.T, c *Client, vhost, name, kind string) {
 	t.Helper()
-	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: name, Type: kind, Durable: true}))
+	testkit.Must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: name, Type: kind, Durable: true}))
 }
 
 func bindingTo(source, queue, key string) rmqtopology.Binding {
@@ -149,7 +143,7 @@ func bindingTo(source, queue, key string) rmqtopology.Binding {
 func bind(t *testing.T, c *Client, vhost string, bindings ...rmqtopology.Binding) {
 	t.Helper()
 	for _, b := range bindings {
-		must(t, c.Bind(t.Context(), vhost, b))
+		testkit.Must(t, c.Bind(t.Context(), vhost, b))
 	}
 }
 

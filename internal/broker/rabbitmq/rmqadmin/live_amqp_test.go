@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -26,7 +27,7 @@ func TestLiveExactDepths(t *testing.T) {
 	}
 	// A missing queue closes the channel, so the next declare opens a new channel.
 	got, err := c.amqp.depths(t.Context(), vhost, []string{"none", "classic", "none either", "quorum"})
-	must(t, err)
+	testkit.Must(t, err)
 	for name, want := range map[string]amqpDepth{"none": {}, "none either": {}, "classic": {exists: true, messages: 2}, "quorum": {exists: true, messages: 2}} {
 		if got[name] != want {
 			t.Errorf("%s: %+v, want %+v", name, got[name], want)
@@ -45,9 +46,9 @@ func TestLiveAMQPConnectionIsReplaced(t *testing.T) {
 		cfg.MaxRetries = -1
 	})
 	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
+	testkit.Must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
 	name := ""
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		_, answer := rmqtest.Request(t, b, http.MethodGet, "/api/vhosts/"+url.PathEscape(vhost)+"/connections", nil)
 		var connections []struct {
 			Name   string `json:"name"`
@@ -55,7 +56,7 @@ func TestLiveAMQPConnectionIsReplaced(t *testing.T) {
 				Name string `json:"connection_name"`
 			} `json:"client_properties"`
 		}
-		must(t, json.Unmarshal(answer, &connections))
+		testkit.Must(t, json.Unmarshal(answer, &connections))
 		for _, connection := range connections {
 			if connection.Client.Name == agent {
 				name = connection.Name
@@ -66,9 +67,9 @@ func TestLiveAMQPConnectionIsReplaced(t *testing.T) {
 	if status, answer := rmqtest.Request(t, b, http.MethodDelete, "/api/connections/"+url.PathEscape(name), nil); status >= 300 {
 		t.Fatalf("closing the connection: %d %s", status, answer)
 	}
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
+	testkit.Must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
 	c.Close()
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"}))) // it reconnects after a close
+	testkit.Must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"}))) // it reconnects after a close
 }
 
 func TestLiveAMQPFailover(t *testing.T) {
@@ -78,13 +79,13 @@ func TestLiveAMQPFailover(t *testing.T) {
 		withAMQP(t, b)(cfg)
 		cfg.AMQPEndpoints = append([]string{"amqp://127.0.0.1:1"}, cfg.AMQPEndpoints...)
 	})
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
+	testkit.Must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := c.amqp.depths(ctx, vhost, []string{"q"}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
+	testkit.Must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
 }
 
 // TestLiveSafeDeleteFailsHalfway: the second queue cannot be deleted.
@@ -96,7 +97,7 @@ func TestLiveSafeDeleteFailsHalfway(t *testing.T) {
 	makeQueue(t, c, vhost, "first", rmqtopology.Quorum, nil)
 	makeQueue(t, c, vhost, "third", rmqtopology.Quorum, nil)
 	_, err := rmqtest.Channel(t, b, vhost).QueueDeclare("exclusive", false, false, true, false, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	own := []rmqtopology.Binding{bindingTo("e", "first", "k"), bindingTo("e", "third", "k")}
 	bind(t, c, vhost, own...)
 	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"first", "exclusive", "third"}, OwnBindings: own})

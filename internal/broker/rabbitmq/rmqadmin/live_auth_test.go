@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -43,7 +44,7 @@ func TestLiveToken(t *testing.T) {
 		t.Fatalf("%+v %v", got, err)
 	}
 	_, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
-	must(t, err)
+	testkit.Must(t, err)
 
 	for name, tc := range map[string]struct {
 		token string
@@ -80,7 +81,7 @@ func TestLiveTokenIsRenewed(t *testing.T) {
 	vhost := rmqtest.VHost(t, b)
 	file := filepath.Join(t.TempDir(), "token")
 	expires := time.Now().Add(4 * time.Second)
-	write := func(token string) { must(t, os.WriteFile(file, []byte(token+"\n"), 0o600)) }
+	write := func(token string) { testkit.Must(t, os.WriteFile(file, []byte(token+"\n"), 0o600)) }
 	write(issuer.Token("terraform", expires, allScopes...))
 	c := liveClient(t, b, func(cfg *Config) {
 		cfg.Username, cfg.Password, cfg.AMQPEndpoints = "", "", []string{"amqp://" + b.Address()}
@@ -91,15 +92,15 @@ func TestLiveTokenIsRenewed(t *testing.T) {
 	})
 	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	_, err := c.amqp.depths(t.Context(), vhost, []string{"q"})
-	must(t, err)
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.Must(t, err)
+	testkit.WaitFor(t, func() (bool, string) {
 		_, err := c.Queue(t.Context(), vhost, "q")
 		return errors.Is(err, ErrCredentials), "the token is still accepted"
 	})
 	write(issuer.Token("terraform", time.Now().Add(time.Hour), allScopes...))
-	must(t, second(c.Queue(t.Context(), vhost, "q")))
-	must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
-	must(t, os.Remove(file))
+	testkit.Must(t, second(c.Queue(t.Context(), vhost, "q")))
+	testkit.Must(t, second(c.amqp.depths(t.Context(), vhost, []string{"q"})))
+	testkit.Must(t, os.Remove(file))
 	if _, err := c.Queue(t.Context(), vhost, "q"); !errors.Is(err, ErrToken) || !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("without a file: %v", err)
 	}
@@ -112,7 +113,7 @@ func secured(t *testing.T, prefix string, more ...string) (*rmqtest.Broker, *aut
 	ca := newAuthority(t)
 	server := ca.issue("127.0.0.1", time.Now().Add(time.Hour))
 	key, err := x509.MarshalPKCS8PrivateKey(server.PrivateKey)
-	must(t, err)
+	testkit.Must(t, err)
 	text := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
@@ -155,7 +156,7 @@ func TestLiveExternal(t *testing.T) {
 	}
 	request("/api/users/test", map[string]string{"password_hash": "", "tags": ""})
 	request("/api/permissions/"+vhost+"/test", map[string]string{"configure": "^q$", "write": "^$", "read": "^q$"})
-	must(t, as(mine, b.SecureAddress()))
+	testkit.Must(t, as(mine, b.SecureAddress()))
 
 	// A broker that offers no EXTERNAL.
 	shared := rmqtest.Shared(t)
@@ -182,7 +183,7 @@ func TestLiveManagementKnowsNoCertificates(t *testing.T) {
 		}, "https://"+b.SecureAddress())
 		return second(c.Ping(t.Context()))
 	}
-	must(t, ask(func(cfg *Config) { cfg.Username, cfg.Password = b.Username(), b.Password() }))
+	testkit.Must(t, ask(func(cfg *Config) { cfg.Username, cfg.Password = b.Username(), b.Password() }))
 	err := ask(func(cfg *Config) { cfg.Username, cfg.Password, cfg.External = "", "", true })
 	if !errors.Is(err, ErrCredentials) || !strings.Contains(err.Error(), "does not accept a client certificate") {
 		t.Errorf("as user test, by the certificate alone: %v", err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -46,7 +47,9 @@ func TestLiveDeadLetteringByName(t *testing.T) {
 		}
 		makeQueue(t, c, vhost, name, test.kind, args)
 		if test.policy != nil {
-			must(t, c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: name, Pattern: "^" + name + "$", ApplyTo: "queues", Definition: test.policy}))
+			testkit.Must(t, c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{
+				Name: name, Pattern: "^" + name + "$", ApplyTo: "queues", Definition: test.policy,
+			}))
 		}
 		want = append(want, NameSource{Queue: name, AtLeastOnce: !test.loses})
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -23,13 +24,13 @@ func TestLiveHeld(t *testing.T) {
 			rmqtest.Publish(t, b, vhost, "", string(kind), amqp091.Publishing{})
 		}
 		waitKnown(t, c, vhost, "quorum") // until then, a count of 0 proves nothing
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			depths, err := c.DepthsNow(t.Context(), vhost, queues)
-			must(t, err)
+			testkit.Must(t, err)
 			return depths[0].Total == 1 && depths[1].Total == 1, fmt.Sprint(depths)
 		})
 		held, err := newView(c).NonEmptyQueues(t.Context(), vhost, queues)
-		must(t, err)
+		testkit.Must(t, err)
 		if len(held) != 2 || held[0].Total != 1 || held[1].Total != 1 {
 			t.Errorf("with a message each: %v", held)
 		}
@@ -37,7 +38,7 @@ func TestLiveHeld(t *testing.T) {
 			rmqtest.Drain(t, b, vhost, string(kind))
 		}
 		held, err = newView(c).NonEmptyQueues(t.Context(), vhost, queues)
-		must(t, err)
+		testkit.Must(t, err)
 		if len(held) != 0 {
 			t.Errorf("just drained: %v", held)
 		}
@@ -49,7 +50,7 @@ func TestLiveHeld(t *testing.T) {
 func TestLiveHeldWithoutItsAMQPEndpoint(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
 	var tries atomic.Int64
 	go func() {
@@ -117,9 +118,9 @@ func TestLiveTrials(t *testing.T) {
 		t.Errorf("a vhost that does not exist yet: %q, %v", refusal, err)
 	}
 	queues, err := c.Queues(t.Context(), vhost)
-	must(t, err)
+	testkit.Must(t, err)
 	exchanges, err := c.listExchanges(t.Context(), vhost)
-	must(t, err)
+	testkit.Must(t, err)
 	for _, e := range exchanges {
 		if strings.Contains(e.Name, "-trial-") {
 			t.Errorf("exchange %q is left", e.Name)

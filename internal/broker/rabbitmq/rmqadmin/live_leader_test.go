@@ -35,7 +35,8 @@ func TestLiveSafeDeleteKeepsAQueueWithoutALeader(t *testing.T) {
 			rmqtest.Publish(t, b, vhost, "", "recovering", amqp091.Publishing{}, amqp091.Publishing{})
 			restart := rmqtest.StopQueue(t, b, vhost, "recovering")
 
-			request := SafeDelete{VHost: vhost, Queues: []string{"recovering"}, RefuseDeadLetterTarget: true} // tries both proofs
+			// Tries both proofs.
+			request := SafeDelete{VHost: vhost, Queues: []string{"recovering"}, RefuseDeadLetterTarget: true}
 			result, err := c.SafeDelete(t.Context(), request)
 			_ = wantRefused(t, result, err, "recovering")
 			restart()

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -38,7 +39,7 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 			if err != nil || q.Name != name || q.VHost != vhost || !q.Durable {
 				t.Fatalf("reading the queue: %+v, %v", q, err)
 			}
-			must(t, c.CreateExchange(ctx, vhost, LiveExchange{Name: exchange, Type: "direct", Durable: true}))
+			testkit.Must(t, c.CreateExchange(ctx, vhost, LiveExchange{Name: exchange, Type: "direct", Durable: true}))
 			e, err := c.Exchange(ctx, vhost, exchange)
 			if err != nil || e.Name != exchange || e.Type != "direct" || !e.Durable || e.Internal {
 				t.Fatalf("reading the exchange: %+v, %v", e, err)
@@ -58,16 +59,16 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 				t.Fatalf("bindings to the exchange: %+v, %v", to, err)
 			}
 			for range 2 { // the second time they are gone already
-				must(t, c.Unbind(ctx, vhost, b))
-				must(t, c.Unbind(ctx, vhost, e2e))
+				testkit.Must(t, c.Unbind(ctx, vhost, b))
+				testkit.Must(t, c.Unbind(ctx, vhost, e2e))
 			}
 			from, _, err = c.ExchangeBindings(ctx, vhost, exchange)
 			if err != nil || len(from) != 0 {
 				t.Fatalf("bindings that are left: %+v, %v", from, err)
 			}
 			for range 2 {
-				must(t, c.DeleteQueue(ctx, vhost, name))
-				must(t, c.DeleteExchange(ctx, vhost, exchange))
+				testkit.Must(t, c.DeleteQueue(ctx, vhost, name))
+				testkit.Must(t, c.DeleteExchange(ctx, vhost, exchange))
 			}
 			if _, err := c.Queue(ctx, vhost, name); !errors.Is(err, ErrNotFound) {
 				t.Fatalf("reading the deleted queue: %v", err)
@@ -112,7 +113,7 @@ func TestLiveVHostNamesRoundTrip(t *testing.T) {
 			})
 			permissions := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
 			rmqtest.Request(t, b, http.MethodPut, "/api/permissions/"+url.PathEscape(vhost)+"/"+b.Username(), permissions)
-			must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q"}))
+			testkit.Must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q"}))
 			queues, err := c.Queues(t.Context(), vhost)
 			if err != nil || len(queues) != 1 || queues[0].Name != "q" || queues[0].VHost != vhost {
 				t.Fatalf("listing: %+v, %v", queues, err)
@@ -120,7 +121,7 @@ func TestLiveVHostNamesRoundTrip(t *testing.T) {
 			if _, err := c.Queue(t.Context(), vhost, "none"); !errors.Is(err, ErrNotFound) {
 				t.Fatalf("reading what is not there: %v", err)
 			}
-			must(t, c.DeleteQueue(t.Context(), vhost, "q"))
+			testkit.Must(t, c.DeleteQueue(t.Context(), vhost, "q"))
 		})
 	}
 }
@@ -134,20 +135,22 @@ func TestLiveArgumentsKeepTheirTypes(t *testing.T) {
 		"x-list": []any{int64(1), "1", true, []any{}}, "x-table": map[string]any{"a": map[string]any{"b": int64(1)}, "ü": "€"},
 		"x-odd key/%": "v",
 	}
-	must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q", Arguments: args}))
+	testkit.Must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "q", Arguments: args}))
 	q, err := c.Queue(t.Context(), vhost, "q")
-	must(t, err)
+	testkit.Must(t, err)
 	if got, want := topology.CanonicalJSON(q.Arguments), topology.CanonicalJSON(args); got != want {
 		t.Errorf("queue arguments\n got %s\nwant %s", got, want)
 	}
 	queues, err := c.Queues(t.Context(), vhost)
-	must(t, err)
+	testkit.Must(t, err)
 	if got, want := topology.CanonicalJSON(queues[0].Arguments), topology.CanonicalJSON(args); got != want {
 		t.Errorf("listed queue arguments\n got %s\nwant %s", got, want)
 	}
-	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "e", Type: "headers", Durable: true, Internal: true, Arguments: args}))
+	testkit.Must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{
+		Name: "e", Type: "headers", Durable: true, Internal: true, Arguments: args,
+	}))
 	e, err := c.Exchange(t.Context(), vhost, "e")
-	must(t, err)
+	testkit.Must(t, err)
 	if got, want := topology.CanonicalJSON(e.Arguments), topology.CanonicalJSON(args); got != want || !e.Internal {
 		t.Errorf("exchange arguments (internal %v)\n got %s\nwant %s", e.Internal, got, want)
 	}
@@ -155,13 +158,16 @@ func TestLiveArgumentsKeepTheirTypes(t *testing.T) {
 	other := b
 	other.Arguments = topology.Arguments{"x-string": int64(5000)}
 	bind(t, c, vhost, b, other)
-	must(t, c.Unbind(t.Context(), vhost, rmqtopology.Binding{Source: "e", Destination: "q", Arguments: topology.Arguments{"x-string": "5000"}})) // neither
+	// Neither.
+	testkit.Must(t, c.Unbind(t.Context(), vhost, rmqtopology.Binding{
+		Source: "e", Destination: "q", Arguments: topology.Arguments{"x-string": "5000"},
+	}))
 	bindings, err := c.QueueBindings(t.Context(), vhost, "q")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(bindings) != 2 {
 		t.Fatalf("bindings: %+v", bindings)
 	}
-	must(t, c.Unbind(t.Context(), vhost, b))
+	testkit.Must(t, c.Unbind(t.Context(), vhost, b))
 	bindings, err = c.QueueBindings(t.Context(), vhost, "q")
 	if err != nil || !reflect.DeepEqual(bindings, []rmqtopology.Binding{other}) {
 		t.Fatalf("bindings after one was removed: %+v, %v", bindings, err)

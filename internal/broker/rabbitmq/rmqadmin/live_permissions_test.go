@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -81,7 +82,7 @@ func TestLivePermissions(t *testing.T) {
 		if _, err := c.Queue(t.Context(), vhost, "missing"); !errors.Is(err, ErrNotFound) {
 			t.Errorf("reading what is missing: %v", err)
 		}
-		must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "mine"}))
+		testkit.Must(t, c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "mine"}))
 		for what, err := range map[string]error{
 			"create":             c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "theirs"}),
 			"create with target": c.CreateQueue(t.Context(), vhost, rmqtopology.Queue{Name: "mine2", Arguments: deadLettersTo("theirs")}),

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -26,7 +27,9 @@ func TestLivePointingAt(t *testing.T) {
 	for name, kind := range map[string]string{"direct": "direct", "topic": "topic", "fanout": "fanout", "headers": "headers", "front": "direct", "unbound": "direct"} {
 		makeExchange(t, c, vhost, name, kind)
 	}
-	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "falls-through", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "fanout"}}))
+	testkit.Must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{
+		Name: "falls-through", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "fanout"},
+	}))
 	makeQueue(t, c, vhost, "dlq", rmqtopology.Classic, deadLettersTo("", "dlq")) // a route to itself does not count
 	bind(t, c, vhost, bindingTo("direct", "dlq", "hit"), bindingTo("topic", "dlq", "a.*.#"), bindingTo("fanout", "dlq", ""), bindingTo("headers", "dlq", "whatever"),
 		rmqtopology.Binding{Source: "front", Destination: "direct", DestinationType: "exchange", RoutingKey: "hit"},
@@ -81,10 +84,10 @@ func TestLivePointingAt(t *testing.T) {
 func putPolicy(t *testing.T, b *rmqtest.Broker, vhost, name, definition string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, b.ManagementURL()+"/api/policies/"+url.PathEscape(vhost)+"/"+name, strings.NewReader(definition))
-	must(t, err)
+	testkit.Must(t, err)
 	req.SetBasicAuth(b.Username(), b.Password())
 	res, err := http.DefaultClient.Do(req)
-	must(t, err)
+	testkit.Must(t, err)
 	defer res.Body.Close()
 	if res.StatusCode >= 300 {
 		t.Fatalf("policy: %s", res.Status)
@@ -97,7 +100,7 @@ func TestLiveDeleteExchangeIfUnused(t *testing.T) {
 	try := func(wantDeleted bool, wantUsedBy ...string) {
 		t.Helper()
 		deleted, usedBy, err := c.DeleteExchangeIfUnused(t.Context(), vhost, "e")
-		must(t, err)
+		testkit.Must(t, err)
 		if deleted != wantDeleted || len(usedBy) != len(wantUsedBy) {
 			t.Fatalf("deleted %v, used by %q, want %v, %q", deleted, usedBy, wantDeleted, wantUsedBy)
 		}
@@ -114,24 +117,26 @@ func TestLiveDeleteExchangeIfUnused(t *testing.T) {
 	from := bindingTo("e", "q", "k")
 	bind(t, c, vhost, from)
 	try(false, `to queue "q" with routing key "k"`)
-	must(t, c.Unbind(t.Context(), vhost, from))
+	testkit.Must(t, c.Unbind(t.Context(), vhost, from))
 
 	to := rmqtopology.Binding{Source: "other", Destination: "e", DestinationType: "exchange", RoutingKey: "k"}
 	bind(t, c, vhost, to)
 	try(false, `from exchange "other" to exchange "e"`)
-	must(t, c.Unbind(t.Context(), vhost, to))
+	testkit.Must(t, c.Unbind(t.Context(), vhost, to))
 
 	makeQueue(t, c, vhost, "source", rmqtopology.Quorum, deadLettersTo("e", "k"))
 	try(false, `queue "source", as its x-dead-letter-exchange`)
-	must(t, c.DeleteQueue(t.Context(), vhost, "source"))
+	testkit.Must(t, c.DeleteQueue(t.Context(), vhost, "source"))
 
 	putPolicy(t, b, vhost, "dl", `{"pattern":"^q$","apply-to":"queues","definition":{"dead-letter-exchange":"e"}}`)
 	try(false, `queue "q", as its x-dead-letter-exchange`)
-	must(t, c.DeleteQueue(t.Context(), vhost, "q"))
+	testkit.Must(t, c.DeleteQueue(t.Context(), vhost, "q"))
 
-	must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{Name: "front", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "e"}}))
+	testkit.Must(t, c.CreateExchange(t.Context(), vhost, LiveExchange{
+		Name: "front", Type: "direct", Durable: true, Arguments: topology.Arguments{"alternate-exchange": "e"},
+	}))
 	try(false, `exchange "front", as its alternate-exchange`)
-	must(t, c.DeleteExchange(t.Context(), vhost, "front"))
+	testkit.Must(t, c.DeleteExchange(t.Context(), vhost, "front"))
 
 	try(true)
 	try(true) // it is gone already

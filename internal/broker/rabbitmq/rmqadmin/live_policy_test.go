@@ -10,6 +10,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -29,11 +30,11 @@ func TestLivePatternsThatGoCannotRead(t *testing.T) {
 		`^o++rders(?!-)`: true, `^(o(?1)?)`: true,
 	} {
 		p := rmqtopology.Policy{Name: "p", Pattern: pattern, ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(5)}}
-		must(t, c.PutPolicy(t.Context(), vhost, p))
+		testkit.Must(t, c.PutPolicy(t.Context(), vhost, p))
 		policies, err := c.Policies(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		queues, err := c.Queues(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		for _, live := range queues {
 			q := rmqtopology.Queue{Name: live.Name, Type: live.Type}
 			applies, known := len(q.Policies(policies, "")) > 0, !policies[0].MayMatch(q)
@@ -49,23 +50,23 @@ func TestLivePolicies(t *testing.T) {
 	c, b, vhost := live(t, nil)
 	for _, name := range []string{"orders", "a.b", "ü-漢", "a\tb", "(x)+", "a b", "a/b", strings.Repeat("x", rmqtopology.MaxNameBytes), "^a", `a\b`, "[z]", "\x7fx", `a"b`, "a$"} {
 		q := rmqtopology.Queue{Name: name, Type: rmqtopology.Quorum, Arguments: topology.Arguments{rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgMaxLength: int64(5), rmqtopology.ArgDeliveryLimit: int64(7)}}.ViaPolicy()
-		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
-		must(t, c.CreateQueue(t.Context(), vhost, q))
+		testkit.Must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
+		testkit.Must(t, c.CreateQueue(t.Context(), vhost, q))
 		// The broker reports that the policy applies, whatever characters are in the name.
 		queues, err := c.Queues(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		at := slices.IndexFunc(queues, func(l LiveQueue) bool { return l.Name == name })
 		if at < 0 || queues[at].Policy != q.Policy.Name {
 			t.Errorf("queue %q has the policy %+v", name, queues[at])
 		}
 		policies, err := c.Policies(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		if own := rmqtopology.OwnPolicy(name, policies); own == nil || !maps.Equal(own.Canonical(), q.Policy.Canonical()) || len(q.Policies(policies, "")) != 1 {
 			t.Errorf("the policy of %q is %+v", name, own)
 		}
-		must(t, c.DeleteQueue(t.Context(), vhost, name))
-		must(t, c.DeletePolicy(t.Context(), vhost, q.Policy.Name))
-		must(t, c.DeletePolicy(t.Context(), vhost, q.Policy.Name)) // it is gone
+		testkit.Must(t, c.DeleteQueue(t.Context(), vhost, name))
+		testkit.Must(t, c.DeletePolicy(t.Context(), vhost, q.Policy.Name))
+		testkit.Must(t, c.DeletePolicy(t.Context(), vhost, q.Policy.Name)) // it is gone
 	}
 	if left, err := c.Policies(t.Context(), vhost); err != nil || len(left) > 0 {
 		t.Errorf("left are %v, %v", left, err)
@@ -103,7 +104,7 @@ func TestLivePoliciesOfAView(t *testing.T) {
 	known := func(want ...string) {
 		t.Helper()
 		got, err := c.View().Policies(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		var texts []string
 		for _, p := range got {
 			texts = append(texts, p.Name+topology.CanonicalJSON(p.Definition["max-length"]))
@@ -115,14 +116,14 @@ func TestLivePoliciesOfAView(t *testing.T) {
 	}
 	known()
 	before := c.Requests()
-	must(t, c.PutPolicy(t.Context(), vhost, policy("a", 1)))
+	testkit.Must(t, c.PutPolicy(t.Context(), vhost, policy("a", 1)))
 	first, err := c.View().Policies(t.Context(), vhost)
-	must(t, err)
-	must(t, c.PutPolicy(t.Context(), vhost, policy("b", 1)))
-	must(t, c.PutPolicy(t.Context(), vhost, policy("a", 2)))
+	testkit.Must(t, err)
+	testkit.Must(t, c.PutPolicy(t.Context(), vhost, policy("b", 1)))
+	testkit.Must(t, c.PutPolicy(t.Context(), vhost, policy("a", 2)))
 	known("a2", "b1")
-	must(t, c.DeletePolicy(t.Context(), vhost, "a"))
-	must(t, c.DeletePolicy(t.Context(), vhost, "gone"))
+	testkit.Must(t, c.DeletePolicy(t.Context(), vhost, "a"))
+	testkit.Must(t, c.DeletePolicy(t.Context(), vhost, "gone"))
 	known("b1")
 	if len(first) != 1 || first[0].Definition["max-length"] != int64(1) {
 		t.Errorf("what was given out before changed: %v", first)
@@ -152,14 +153,15 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 		rmqtopology.ArgQueueType: "quorum", rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "orders-hold-5s",
 	}}.ViaPolicy()
 	for _, q := range []rmqtopology.Queue{hold, work} {
-		must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
-		must(t, c.CreateQueue(t.Context(), vhost, q))
+		testkit.Must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
+		testkit.Must(t, c.CreateQueue(t.Context(), vhost, q))
 	}
-	if by, err := c.DeadLetterSources(t.Context(), vhost, "orders"); err != nil || !slices.Equal(by, []string{"orders-hold-5s"}) {
+	if by, err := c.DeadLetterSources(t.Context(), vhost, "orders"); err != nil ||
+		!slices.Equal(by, []string{"orders-hold-5s"}) {
 		t.Errorf("pointed at by %q, %v", by, err)
 	}
 	m, settings, err := c.View().Follow(t.Context(), vhost)
-	must(t, err)
+	testkit.Must(t, err)
 	if cycle := m.Cycle(settings, "orders-hold-5s"); len(cycle) != 2 {
 		t.Errorf("the cycle is %q", cycle)
 	}
@@ -184,8 +186,8 @@ func TestLiveDelayThatChangesUnderMessages(t *testing.T) {
 				q := rmqtopology.Queue{Name: "hold", Type: kind, Arguments: topology.Arguments{
 					rmqtopology.ArgQueueType: string(kind), rmqtopology.ArgMessageTTL: ttl, rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "home",
 				}}.ViaPolicy()
-				must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
-				must(t, c.CreateQueue(t.Context(), vhost, q))
+				testkit.Must(t, c.PutPolicy(t.Context(), vhost, *q.Policy))
+				testkit.Must(t, c.CreateQueue(t.Context(), vhost, q))
 			}
 			hold(1500)
 			rmqtest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{Body: []byte("first")})

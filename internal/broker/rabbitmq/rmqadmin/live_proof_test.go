@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -61,9 +62,11 @@ func deleteWithoutNewCounts(t *testing.T, b *rmqtest.Broker) {
 			makeQueue(t, c, vhost, "work", rmqtopology.Quorum, keepsDeadLetters("dlq"))
 			makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, keepsDeadLetters("work"))
 			start := time.Now()
-			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"}})))
-			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"hold"}})))
-			must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"dlq"}})))
+			testkit.Must(t, second(c.SafeDelete(t.Context(), SafeDelete{
+				VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"},
+			})))
+			testkit.Must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"hold"}})))
+			testkit.Must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"dlq"}})))
 			if took := time.Since(start); took > 20*time.Second { // two counts take at least that
 				t.Errorf("it took %s", took)
 			}
@@ -91,17 +94,17 @@ func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
 	if !strings.Contains(err.Error(), "keeps no statistics") || !strings.Contains(err.Error(), "set the provider's rabbitmq.amqp_endpoints") {
 		t.Error(err)
 	}
-	must(t, second(alone.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"classic"}})))
+	testkit.Must(t, second(alone.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"classic"}})))
 
 	result, err = exact.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"full"}})
 	_ = wantRefused(t, result, err, "full")
-	must(t, second(rmqtest.Channel(t, b, vhost).Consume("consumed", "", false, false, false, false, nil)))
+	testkit.Must(t, second(rmqtest.Channel(t, b, vhost).Consume("consumed", "", false, false, false, false, nil)))
 	result, err = exact.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"consumed"}})
 	_ = wantRefused(t, result, err, "consumed")
 	if !strings.Contains(err.Error(), "stop the queue's consumers") {
 		t.Error(err)
 	}
-	must(t, second(exact.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"empty"}})))
+	testkit.Must(t, second(exact.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"empty"}})))
 }
 
 // TestLiveAMQPOfAnotherBroker: two brokers of one host have the same cluster name, user and queues, and the port that is found
@@ -131,7 +134,7 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 
 	wrong := newAMQPCounter(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
 	vhostList, err := liveClient(t, other, as).Ping(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	wrong.discovery = &discoveredAMQP{timeout: time.Minute, cluster: vhostList.ClusterName, verify: c.verifySameBroker}
 	c.discovery.hasSearched, c.discovery.counter = true, wrong
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
@@ -149,7 +152,7 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	t.Parallel()
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	must(t, err)
+	testkit.Must(t, err)
 	defer silent.Close()
 	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
 	const timeout = time.Second

@@ -16,6 +16,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -26,7 +27,7 @@ func TestLivePing(t *testing.T) {
 	t.Parallel()
 	c, b, _ := live(t, nil)
 	got, err := c.Ping(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	if got.Version != b.Version() || got.ClusterName == "" || got.Node == "" || got.StatisticsDisabled || !slices.Contains(got.ExchangeTypes, "direct") {
 		t.Errorf("%+v", got)
 	}
@@ -38,21 +39,21 @@ func TestLiveQueue(t *testing.T) {
 	for _, kind := range bothTypes {
 		makeQueue(t, c, vhost, string(kind), kind, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
 		q, err := c.Queue(t.Context(), vhost, string(kind))
-		must(t, err)
+		testkit.Must(t, err)
 		if q.Type != kind || !q.Durable || q.AutoDelete || q.Exclusive || q.Arguments[rmqtopology.ArgMessageTTL] != int64(3_600_000) {
 			t.Errorf("%+v", q)
 		}
 		rmqtest.Publish(t, b, vhost, "", string(kind), amqp091.Publishing{}, amqp091.Publishing{})
 		_, err = rmqtest.Channel(t, b, vhost).Consume(string(kind), "", true, false, false, false, nil)
-		must(t, err)
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.Must(t, err)
+		testkit.WaitFor(t, func() (bool, string) {
 			q, err := c.Queue(t.Context(), vhost, string(kind))
-			must(t, err)
+			testkit.Must(t, err)
 			return q.Messages != nil && *q.Messages == 0 && q.Ready != nil && q.Unacknowledged != nil && q.Consumers == 1, fmt.Sprintf("%+v", q)
 		})
 	}
 	_, err := rmqtest.Channel(t, b, vhost).QueueDeclare("exclusive", false, true, true, false, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	q, err := c.Queue(t.Context(), vhost, "exclusive")
 	if err != nil || !q.Exclusive || !q.AutoDelete {
 		t.Errorf("%+v, %v", q, err)
@@ -99,12 +100,12 @@ func TestLiveManyExchanges(t *testing.T) {
 			return c.CreateExchange(t.Context(), vhost, LiveExchange{Name: fmt.Sprintf("e-%04d", i), Type: "topic", Durable: true})
 		})
 	}
-	must(t, group.Wait())
+	testkit.Must(t, group.Wait())
 	check := func(what string, c *Client, want int64) {
 		t.Helper()
 		before := c.Requests()
 		got, err := c.listExchanges(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		seen := map[string]LiveExchange{}
 		for _, e := range got {
 			seen[e.Name] = e
@@ -124,7 +125,7 @@ func TestLiveManyExchanges(t *testing.T) {
 	check("by page", paged, 2)
 	told := liveClient(t, b, nil)
 	_, err := told.Ping(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	check("told how many there are", told, 1)
 }
 
@@ -197,7 +198,7 @@ func TestLiveManyQueues(t *testing.T) {
 		t.Helper()
 		requests.Store(0)
 		got, err := c.Queues(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		seen := map[string]LiveQueue{}
 		for _, q := range got {
 			seen[q.Name] = q
@@ -215,7 +216,7 @@ func TestLiveManyQueues(t *testing.T) {
 	paged.pagingThreshold = 1000
 	check("by page", paged, 3)
 	depths, err := paged.DepthsNow(t.Context(), vhost, []string{"q-0000", "q-1102", "q-9999"})
-	must(t, err)
+	testkit.Must(t, err)
 	if !depths[0].Exists || !depths[0].Known || !depths[1].Exists || depths[2].Exists {
 		t.Errorf("depths by page: %+v", depths)
 	}
@@ -234,10 +235,10 @@ func TestLiveDelayedRetries(t *testing.T) {
 	if err != nil || !ok {
 		t.Fatal(ok, err)
 	}
-	must(t, d.Reject(true))
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.Must(t, d.Reject(true))
+	testkit.WaitFor(t, func() (bool, string) {
 		depths, err := c.DepthsNow(t.Context(), vhost, []string{"q"})
-		must(t, err)
+		testkit.Must(t, err)
 		d := depths[0]
 		return d.Total == 1 && d.Ready == 0, fmt.Sprintf("%+v", d)
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -19,12 +20,12 @@ func TestLiveRecreateTellsConsumers(t *testing.T) {
 		name := string(kind)
 		makeQueue(t, c, vhost, name, kind, nil)
 		deliveries, err := rmqtest.Channel(t, b, vhost).Consume(name, "", true, false, false, false, nil)
-		must(t, err)
+		testkit.Must(t, err)
 		rmqtest.Publish(t, b, vhost, "", name, amqp091.Publishing{})
 		<-deliveries // it consumes
-		must(t, c.DeleteQueue(t.Context(), vhost, name))
+		testkit.Must(t, c.DeleteQueue(t.Context(), vhost, name))
 		makeQueue(t, c, vhost, name, kind, topology.Arguments{rmqtopology.ArgMessageTTL: int64(3_600_000)})
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			select {
 			case _, more := <-deliveries:
 				return !more, name + ": it was sent a message"

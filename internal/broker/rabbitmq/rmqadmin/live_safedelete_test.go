@@ -13,6 +13,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -25,7 +26,7 @@ var bothTypes = []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}
 func withAMQP(t *testing.T, b *rmqtest.Broker) func(*Config) {
 	t.Helper()
 	u, err := url.Parse(b.AMQPURL("/"))
-	must(t, err)
+	testkit.Must(t, err)
 	return func(cfg *Config) { cfg.AMQPEndpoints = []string{"amqp://" + u.Host} }
 }
 
@@ -70,7 +71,7 @@ func exists(t *testing.T, c *Client, vhost, queue string) bool {
 func wantBindings(t *testing.T, c *Client, vhost, queue string, want ...rmqtopology.Binding) {
 	t.Helper()
 	got, err := c.QueueBindings(t.Context(), vhost, queue)
-	must(t, err)
+	testkit.Must(t, err)
 	if !slices.EqualFunc(got, want, sameBinding) {
 		t.Errorf("bindings of %q\n got %+v\nwant %+v", queue, got, want)
 	}
@@ -106,10 +107,11 @@ func TestLiveSafeDeleteEmpty(t *testing.T) {
 		keptOwn := bindingTo("own", "kept", "k")
 		bind(t, c, vhost, own1, own2, foreign, keptOwn)
 		result, err := c.SafeDelete(t.Context(), SafeDelete{
-			VHost: vhost, Queues: []string{"quorum", "classic", "gone before"}, AlsoEmpty: []string{"kept", "gone too"}, RefuseDeadLetterTarget: true,
-			OwnBindings: []rmqtopology.Binding{own1, own2, keptOwn, bindingTo("own", "classic", "never made")},
+			VHost: vhost, Queues: []string{"quorum", "classic", "gone before"}, AlsoEmpty: []string{"kept", "gone too"},
+			RefuseDeadLetterTarget: true,
+			OwnBindings:            []rmqtopology.Binding{own1, own2, keptOwn, bindingTo("own", "classic", "never made")},
 		})
-		must(t, err)
+		testkit.Must(t, err)
 		if !slices.Equal(result.Deleted, []string{"quorum", "classic", "gone before"}) {
 			t.Errorf("deleted %v", result.Deleted)
 		}
@@ -177,9 +179,9 @@ func deleteJustPublished(t *testing.T, c *Client, b *rmqtest.Broker, vhost strin
 // waitKnown waits until the statistics know the queue, so that they can be wrong about it.
 func waitKnown(t *testing.T, c *Client, vhost, queue string) {
 	t.Helper()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		q, err := c.Queue(t.Context(), vhost, queue)
-		must(t, err)
+		testkit.Must(t, err)
 		return q.Messages != nil, "the statistics do not know the queue"
 	})
 }
@@ -195,7 +197,7 @@ func deleteUnacknowledged(t *testing.T, c *Client, b *rmqtest.Broker, vhost stri
 			makeQueue(t, c, vhost, queue, kind, nil)
 			ch := rmqtest.Channel(t, b, vhost)
 			deliveries, err := ch.Consume(queue, "", false, false, false, false, nil)
-			must(t, err)
+			testkit.Must(t, err)
 			waitKnown(t, c, vhost, queue)
 			rmqtest.Publish(t, b, vhost, "", queue, amqp091.Publishing{})
 			<-deliveries
@@ -225,14 +227,16 @@ func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 		if err != nil || !ok {
 			t.Fatal(ok, err)
 		}
-		must(t, d.Reject(false))
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.Must(t, d.Reject(false))
+		testkit.WaitFor(t, func() (bool, string) {
 			depths, err := c.DepthsNow(t.Context(), vhost, []string{"q"})
-			must(t, err)
+			testkit.Must(t, err)
 			d := depths[0]
 			return d.Total == 1 && d.Ready == 0 && d.Unacknowledged == 0, fmt.Sprintf("%+v", d)
 		})
-		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, RefuseDeadLetterTarget: true})
+		result, err := c.SafeDelete(t.Context(), SafeDelete{
+			VHost: vhost, Queues: []string{"q"}, RefuseDeadLetterTarget: true,
+		})
 		_ = wantRefused(t, result, err, "q")
 		if !strings.Contains(err.Error(), "1 waiting to be dead-lettered") {
 			t.Error(err)
@@ -264,8 +268,11 @@ func TestLiveSafeDeleteNonEmpty(t *testing.T) {
 	bind(t, c, vhost, own)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	start := time.Now()
-	result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true, DeleteNonEmpty: true})
-	must(t, err)
+	result, err := c.SafeDelete(t.Context(), SafeDelete{
+		VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true,
+		DeleteNonEmpty: true,
+	})
+	testkit.Must(t, err)
 	if !slices.EqualFunc(result.Bindings, []rmqtopology.Binding{own}, sameBinding) || exists(t, c, vhost, "q") || time.Since(start) > 3*time.Second {
 		t.Errorf("after %s: %+v", time.Since(start), result)
 	}
@@ -279,7 +286,9 @@ func TestLiveSafeDeletePointedAt(t *testing.T) {
 	makeQueue(t, c, vhost, "work", rmqtopology.Quorum, topology.Arguments{rmqtopology.ArgDeadLetterExchange: "e", rmqtopology.ArgDeadLetterKey: "dlq"})
 	own := bindingTo("e", "dlq", "dlq")
 	bind(t, c, vhost, own)
-	request := SafeDelete{VHost: vhost, Queues: []string{"dlq"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true}
+	request := SafeDelete{
+		VHost: vhost, Queues: []string{"dlq"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true,
+	}
 	result, err := c.SafeDelete(t.Context(), request)
 	var e *DeadLetterTargetError
 	if !errors.As(err, &e) || e.Queue != "dlq" || !slices.Equal(e.Sources, []string{"work"}) || len(result.Deleted) != 0 {
@@ -306,10 +315,10 @@ func TestLiveFreshQueue(t *testing.T) {
 		return name
 	}
 	var queue string
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		queue = fresh()
 		now, err := c.DepthsNow(t.Context(), vhost, []string{queue, "none"})
-		must(t, err)
+		testkit.Must(t, err)
 		return reflect.DeepEqual(now, []Depth{{Queue: queue, Exists: true}, {Queue: "none", Known: true}}), fmt.Sprintf("at once: %+v", now)
 	})
 	waited, err := c.Depths(t.Context(), vhost, []string{queue, "none"})
@@ -318,7 +327,7 @@ func TestLiveFreshQueue(t *testing.T) {
 	}
 	withoutAMQP(c)
 	c.firstCountTimeout, c.newCountTimeout = 0, 0
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		queue = fresh()
 		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
 		if err == nil {
@@ -346,9 +355,9 @@ func TestLiveSafeDeleteRestoresAfterCancellation(t *testing.T) {
 		_, err := c.SafeDelete(ctx, SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}})
 		done <- err
 	}()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		bindings, err := c.QueueBindings(t.Context(), vhost, "q")
-		must(t, err)
+		testkit.Must(t, err)
 		return len(bindings) == 0, "the binding is still there"
 	})
 	start := time.Now()
@@ -374,13 +383,13 @@ func TestLiveSafeDeleteSaysWhatItCouldNotRestore(t *testing.T) {
 		_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{kept, lost}})
 		done <- err
 	}()
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		bindings, err := c.QueueBindings(t.Context(), vhost, "q")
-		must(t, err)
+		testkit.Must(t, err)
 		return len(bindings) == 0, "the bindings are still there"
 	})
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
-	must(t, c.DeleteExchange(t.Context(), vhost, "lost"))
+	testkit.Must(t, c.DeleteExchange(t.Context(), vhost, "lost"))
 	err := <-done
 	var refusal *NotEmptyError
 	var e *RestoreError
@@ -393,7 +402,7 @@ func TestLiveSafeDeleteSaysWhatItCouldNotRestore(t *testing.T) {
 func TestLiveSafeDeleteExclusive(t *testing.T) {
 	eachWay(t, func(t *testing.T, c *Client, b *rmqtest.Broker, vhost string) {
 		_, err := rmqtest.Channel(t, b, vhost).QueueDeclare("q", false, false, true, false, nil)
-		must(t, err)
+		testkit.Must(t, err)
 		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
 		if err == nil || len(result.Deleted) != 0 || !strings.Contains(err.Error(), "exclusive to another connection") {
 			t.Errorf("%+v, %v", result, err)

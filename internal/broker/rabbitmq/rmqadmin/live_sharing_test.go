@@ -12,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -98,7 +99,7 @@ func TestLiveSafeDeleteRequests(t *testing.T) {
 		before := c.Requests()
 		request := SafeDelete{VHost: vhost, Queues: []string{queue}, OwnBindings: []rmqtopology.Binding{own}}
 		_, err := c.SafeDelete(t.Context(), request)
-		must(t, err)
+		testkit.Must(t, err)
 		requests = c.Requests() - before
 	}
 	if requests > 6 {
@@ -138,7 +139,7 @@ func TestLiveReusedListsShowOwnWrites(t *testing.T) {
 	bind(t, c, vhost, bindingTo("amq.direct", "dlq", "k"))
 	want(1)
 	_, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"q"}})
-	must(t, err)
+	testkit.Must(t, err)
 	want(0)
 	makeQueue(t, c, vhost, "q", rmqtopology.Classic, deadLettersTo("amq.direct", "k"))
 	want(1)
@@ -149,10 +150,10 @@ func TestLiveLeaderKeepsALateMessage(t *testing.T) {
 	c, b, vhost := live(t, nil)
 	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	_, err := c.exactDepths(t.Context(), vhost, []string{"q"}) // opens the connection
-	must(t, err)
+	testkit.Must(t, err)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	if empty, err := c.leaderConfirmsEmpty(t.Context(), vhost, "q"); empty || err != nil {
 		t.Errorf("empty: %t, %v", empty, err)
 	}
-	rmqtest.WaitFor(t, func() (bool, string) { return rmqtest.Depth(t, b, vhost, "q") == 1, "it is not requeued" })
+	testkit.WaitFor(t, func() (bool, string) { return rmqtest.Depth(t, b, vhost, "q") == 1, "it is not requeued" })
 }

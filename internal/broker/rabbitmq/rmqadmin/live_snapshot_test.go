@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -35,14 +36,16 @@ func TestSnapshotEqualsExport(t *testing.T) {
 		makeQueue(t, c, vhost, fmt.Sprint("dead", i), rmqtopology.Classic, nil)
 	}
 	bind(t, c, vhost, bindingTo("dlx", "dead0", "#"))
-	must(t, c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: "ttl", Pattern: "^dead", ApplyTo: "queues", Priority: 3, Definition: topology.Arguments{"message-ttl": 5}}))
+	testkit.Must(t, c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{
+		Name: "ttl", Pattern: "^dead", ApplyTo: "queues", Priority: 3, Definition: topology.Arguments{"message-ttl": 5},
+	}))
 	rmqtest.Request(t, b, http.MethodPut, "/api/operator-policies/"+url.PathEscape(vhost)+"/cap",
 		map[string]any{"pattern": ".", "apply-to": "queues", "definition": map[string]int{"max-length": 7}})
 
 	user, password := rmqtest.User(t, b, vhost, "^$", "^$", "^$", "management")
 	reader := liveClient(t, b, func(cfg *Config) { cfg.Username, cfg.Password = user, password })
 	got, err := reader.Snapshot(t.Context(), vhost)
-	must(t, err)
+	testkit.Must(t, err)
 	if len(got.Queues) != 11 || len(got.Policies) != 2 || got.Queues[0].Consumers == nil || reader.Requests() > 10 {
 		t.Fatalf("%d requests read %s", reader.Requests(), describeSnapshot(got))
 	}
@@ -52,7 +55,7 @@ func TestSnapshotEqualsExport(t *testing.T) {
 
 	_, export := rmqtest.Request(t, b, http.MethodGet, "/api/definitions/"+url.PathEscape(vhost), nil)
 	read, err := definitions.Read(bytes.NewReader(export))
-	must(t, err)
+	testkit.Must(t, err)
 	if describeSnapshot(read[0]) != describeSnapshot(got) {
 		t.Errorf("the export has\n%s\nthe broker has\n%s\n%s", describeSnapshot(read[0]), describeSnapshot(got), export)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -21,18 +22,18 @@ func TestLiveStats(t *testing.T) {
 	ch := rmqtest.Channel(t, b, vhost) // it stays open: the broker can drop the rates of a channel that has closed
 	for _, queue := range []string{"classic", "quorum"} {
 		for _, m := range []amqp091.Publishing{{Timestamp: made}, {}} {
-			must(t, ch.PublishWithContext(t.Context(), "", queue, false, false, m))
+			testkit.Must(t, ch.PublishWithContext(t.Context(), "", queue, false, false, m))
 		}
 	}
-	must(t, ch.Qos(1, 0, false))
+	testkit.Must(t, ch.Qos(1, 0, false))
 	if _, err := ch.Consume("quorum", "", false, false, false, false, nil); err != nil {
 		t.Fatal(err)
 	}
-	rmqtest.WaitFor(t, func() (bool, string) {
+	testkit.WaitFor(t, func() (bool, string) {
 		classic, err := c.Stats(t.Context(), vhost, "classic")
-		must(t, err)
+		testkit.Must(t, err)
 		quorum, err := c.Stats(t.Context(), vhost, "quorum")
-		must(t, err)
+		testkit.Must(t, err)
 		known := func(s Stats) bool {
 			return s.State == "running" && s.Messages != nil && *s.Messages == 2 && s.Ready != nil && s.Unacknowledged != nil && s.Consumers != nil && s.In != nil
 		}

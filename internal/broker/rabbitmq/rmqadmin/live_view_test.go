@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -34,9 +35,9 @@ func TestLiveViewTakesTheManagementTagAlone(t *testing.T) {
 		t.Errorf("policies %+v, %v", policies, err)
 	}
 	awaitConsumer := func(c *Client, known func(Consumer) bool) {
-		rmqtest.WaitFor(t, func() (bool, string) {
+		testkit.WaitFor(t, func() (bool, string) {
 			all, err := c.listConsumers(t.Context(), vhost)
-			must(t, err)
+			testkit.Must(t, err)
 			return len(all["q"]) == 1 && known(all["q"][0]), fmt.Sprintf("consumers %+v", all["q"])
 		})
 	}
@@ -82,26 +83,26 @@ func TestLiveViewListsWhatSingleReadsSay(t *testing.T) {
 	for i := range 3 * singleQueueReads {
 		name := fmt.Sprintf("q%d", i)
 		got, err := v.Queue(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		want, err := c.Queue(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		same("queue "+name, [3]any{got.Type, got.Durable, got.Arguments}, [3]any{want.Type, want.Durable, want.Arguments})
 		gotBindings, err := v.QueueBindings(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		wantBindings, err := c.QueueBindings(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		same("bindings of "+name, gotBindings, wantBindings)
 	}
 	for _, name := range []string{"amq.direct", "amq.topic", "e", "f"} {
 		got, err := v.Exchange(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		want, err := c.Exchange(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		same("exchange "+name, got, want)
 		gotFrom, gotTo, err := v.ExchangeBindings(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		wantFrom, wantTo, err := c.ExchangeBindings(t.Context(), vhost, name)
-		must(t, err)
+		testkit.Must(t, err)
 		same("bindings of exchange "+name, [2]any{gotFrom, gotTo}, [2]any{wantFrom, wantTo})
 	}
 }
@@ -127,9 +128,9 @@ func TestLiveViewAfterWrites(t *testing.T) {
 			}
 		}
 		gotAll, err := v.Queues(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		wantAll, err := fresh.Queues(t.Context(), vhost)
-		must(t, err)
+		testkit.Must(t, err)
 		names := func(all []LiveQueue) (out []string) {
 			for _, q := range all {
 				out = append(out, fmt.Sprint(q.Name, q.Arguments))
@@ -140,9 +141,9 @@ func TestLiveViewAfterWrites(t *testing.T) {
 		same("the queues", names(gotAll), names(wantAll))
 		for _, name := range queues {
 			got, err := v.QueueBindings(t.Context(), vhost, name)
-			must(t, err)
+			testkit.Must(t, err)
 			want, err := fresh.QueueBindings(t.Context(), vhost, name)
-			must(t, err)
+			testkit.Must(t, err)
 			same("bindings of "+name, got, want)
 		}
 		for _, name := range []string{"e", "f"} {
@@ -150,9 +151,9 @@ func TestLiveViewAfterWrites(t *testing.T) {
 			want, wantErr := fresh.Exchange(t.Context(), vhost, name)
 			same("exchange "+name, [2]any{got, gotErr == nil}, [2]any{want, wantErr == nil})
 			gotFrom, gotTo, err := v.ExchangeBindings(t.Context(), vhost, name)
-			must(t, err)
+			testkit.Must(t, err)
 			wantFrom, wantTo, err := fresh.ExchangeBindings(t.Context(), vhost, name)
-			must(t, err)
+			testkit.Must(t, err)
 			same("bindings of exchange "+name, [2]any{gotFrom, gotTo}, [2]any{wantFrom, wantTo})
 		}
 	}
@@ -162,11 +163,11 @@ func TestLiveViewAfterWrites(t *testing.T) {
 	makeQueue(t, c, vhost, "new", rmqtopology.Quorum, nil)
 	bind(t, c, vhost, rmqtopology.Binding{Source: "e", Destination: "new", RoutingKey: "b"},
 		rmqtopology.Binding{Source: "f", Destination: "e", DestinationType: toExchange, RoutingKey: "#"})
-	must(t, c.Unbind(t.Context(), vhost, bindingTo("e", "kept", "a")))
+	testkit.Must(t, c.Unbind(t.Context(), vhost, bindingTo("e", "kept", "a")))
 	compare("after writes")
-	must(t, c.DeleteQueue(t.Context(), vhost, "deleted"))
+	testkit.Must(t, c.DeleteQueue(t.Context(), vhost, "deleted"))
 	compare("without a queue")
-	must(t, c.DeleteExchange(t.Context(), vhost, "f"))
+	testkit.Must(t, c.DeleteExchange(t.Context(), vhost, "f"))
 	compare("without an exchange")
 }
 
@@ -193,7 +194,7 @@ func TestLiveDeadLetterCycles(t *testing.T) {
 		bindingTo("onwards", "b", "x.*"), bindingTo("onwards", "own-key", "z"))
 	putPolicy(t, b, vhost, "p", `{"pattern":"^by-policy$","apply-to":"queues","definition":{"dead-letter-exchange":"","dead-letter-routing-key":"by-policy"}}`)
 	m, settings, err := liveClient(t, b, nil).View().Follow(t.Context(), vhost)
-	must(t, err)
+	testkit.Must(t, err)
 	for queue, want := range map[string][]string{
 		"straight": nil, "end": nil, "missing": nil, "self": {"self"}, "a": {"a", "b"}, "b": {"b", "a"},
 		"own-key": {"own-key"}, "by-policy": {"by-policy"},

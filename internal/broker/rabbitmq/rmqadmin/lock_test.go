@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestExchangeLocks(t *testing.T) {
@@ -24,7 +26,7 @@ func TestExchangeLocks(t *testing.T) {
 				i, j := rand.IntN(3), rand.IntN(3)
 				if rand.IntN(3) == 0 {
 					unlock, err := locks.lockExclusive(t.Context(), "v", names[i])
-					must(t, err)
+					testkit.Must(t, err)
 					defer unlock()
 					if writers[i].Add(1) != 1 || binders[i].Load() != 0 {
 						t.Error("a writer is not alone")
@@ -35,7 +37,7 @@ func TestExchangeLocks(t *testing.T) {
 				}
 				// Either direction, and an exchange bound to itself.
 				unlock, err := locks.lockShared(t.Context(), "v", names[i], names[j])
-				must(t, err)
+				testkit.Must(t, err)
 				defer unlock()
 				binders[i].Add(1)
 				if writers[i].Load()+writers[j].Load() != 0 {
@@ -54,7 +56,7 @@ func TestExchangeLocksEndWithTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var locks exchangeLocks
 		unlock, err := locks.lockShared(t.Context(), "v", "a")
-		must(t, err)
+		testkit.Must(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := locks.lockExclusive(ctx, "v", "a"); !errors.Is(err, context.DeadlineExceeded) {
@@ -63,7 +65,7 @@ func TestExchangeLocksEndWithTheContext(t *testing.T) {
 		unlock()
 		// The cancelled caller holds no part of the lock.
 		unlock, err = locks.lockExclusive(t.Context(), "v", "a")
-		must(t, err)
+		testkit.Must(t, err)
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := locks.lockShared(ctx, "v", "b", "a"); !errors.Is(err, context.DeadlineExceeded) {
@@ -72,11 +74,11 @@ func TestExchangeLocksEndWithTheContext(t *testing.T) {
 		unlock()
 		for _, name := range []string{"a", "b"} {
 			unlock, err := locks.lockExclusive(t.Context(), "v", name)
-			must(t, err)
+			testkit.Must(t, err)
 			unlock()
 		}
 		other, err := locks.lockExclusive(t.Context(), "another vhost", "a")
-		must(t, err)
+		testkit.Must(t, err)
 		other()
 	})
 }

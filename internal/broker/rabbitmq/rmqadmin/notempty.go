@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -22,7 +23,7 @@ func (e *NotEmptyError) Error() string {
 		parts[i] = d.String()
 	}
 	text := fmt.Sprintf("refusing to delete from vhost %q: %s; every message would be lost. Pause publishers and let consumers drain %s, move or purge the messages, or set delete_non_empty = true to lose them",
-		e.VHost, strings.Join(parts, ", "), plural(len(e.Depths), "it", "them"))
+		e.VHost, strings.Join(parts, ", "), plural.Of(len(e.Depths), "it", "them"))
 	if e.Evidence != "" {
 		text += ". " + e.Evidence
 	}
@@ -38,21 +39,15 @@ func (d Depth) String() string {
 		return describeQueue(d.Queue) + " may hold messages (no count)"
 	}
 	text := fmt.Sprintf("%s holds %d %s (%d ready, %d unacknowledged", describeQueue(d.Queue), d.Total,
-		plural(int(d.Total), "message", "messages"), d.Ready, d.Unacknowledged)
+		plural.Of(int(d.Total), "message", "messages"), d.Ready, d.Unacknowledged)
 	if waitingCount := d.Total - d.Ready - d.Unacknowledged; waitingCount > 0 {
 		text += fmt.Sprintf(", %d waiting to be dead-lettered or redelivered", waitingCount)
 	}
 	return text + ")"
 }
 
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
-}
-
-// DeadLetterTargetError says that [Client.SafeDelete] deleted nothing because other queues dead-letter to one of its queues.
+// DeadLetterTargetError says that [Client.SafeDelete] deleted nothing because other queues dead-letter to one of its
+// queues.
 type DeadLetterTargetError struct {
 	VHost, Queue string
 	// Sources are the queues whose dead letters would be lost.
@@ -65,8 +60,8 @@ func (e *DeadLetterTargetError) Error() string {
 		quoted[i] = fmt.Sprintf("%q", name)
 	}
 	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and those dead letters would be lost; delete or change %s first",
-		describeQueue(e.Queue), e.VHost, plural(len(e.Sources), "queue", "queues"), strings.Join(quoted, ", "),
-		plural(len(e.Sources), "dead-letters", "dead-letter"), plural(len(e.Sources), "that queue", "those queues"))
+		describeQueue(e.Queue), e.VHost, plural.Of(len(e.Sources), "queue", "queues"), strings.Join(quoted, ", "),
+		plural.Of(len(e.Sources), "dead-letters", "dead-letter"), plural.Of(len(e.Sources), "that queue", "those queues"))
 }
 
 // RestoreError says that bindings which [Client.SafeDelete] had removed are missing now.

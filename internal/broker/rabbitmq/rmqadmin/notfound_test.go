@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -108,7 +109,7 @@ func TestWrongPrefixOnOneOfTwoEndpoints(t *testing.T) {
 	})
 	wrong := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusNotFound, objectNotFound) })
 	c, _ := newClient(t, nil, good.URL, wrong.URL+"/wrong")
-	must(t, second(c.Queue(t.Context(), "v", "q")))
+	testkit.Must(t, second(c.Queue(t.Context(), "v", "q")))
 	down = true
 	if _, err := c.Queue(t.Context(), "v", "q"); !errors.Is(err, ErrVHostUnreadable) || errors.Is(err, ErrNotFound) {
 		t.Errorf("the wrong endpoint is believed: %v", err)

@@ -18,9 +18,9 @@ const (
 	policyDeadLetterKey      = "dead-letter-routing-key"
 )
 
-// DeadLetterSources names the queues whose dead letters can get to queue, in alphabetical order. A queue's arguments take
-// precedence over its policy. The result errs on the safe side: a message that keeps its key may have any key, and an
-// alternate exchange may always be taken.
+// DeadLetterSources names the queues whose dead letters can get to queue, in alphabetical order. A queue's arguments
+// take precedence over its policy. The result errs on the safe side: a message that keeps its key may have any key, and
+// an alternate exchange may always be taken.
 //
 // Lists that are slow or often needed may be some seconds old: see [sharedRead.readRecent].
 func (c *Client) DeadLetterSources(ctx context.Context, vhost, queue string) ([]string, error) {

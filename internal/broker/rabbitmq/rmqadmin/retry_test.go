@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -295,7 +296,7 @@ func TestConnectionsAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newClient(t, nil, f.URL)
 		for range 20 {
-			must(t, second(c.Queue(t.Context(), "v", "q")))
+			testkit.Must(t, second(c.Queue(t.Context(), "v", "q")))
 		}
 	})
 	first := <-addresses
@@ -370,7 +371,7 @@ func TestRetriedDeleteIsSuccess(t *testing.T) {
 		}
 	})
 	c, _ := newClient(t, nil, f.URL)
-	must(t, c.DeleteQueue(t.Context(), "v", "q"))
+	testkit.Must(t, c.DeleteQueue(t.Context(), "v", "q"))
 	if want := []string{"DELETE /api/queues/v/q", "DELETE /api/queues/v/q", "GET /api/exchanges/v/amq.direct"}; !slices.Equal(f.requests(), want) {
 		t.Errorf("requests: %q", f.requests())
 	}

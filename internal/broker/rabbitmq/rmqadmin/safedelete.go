@@ -44,8 +44,8 @@ type SafeDeleteResult struct {
 }
 
 // SafeDelete deletes queues that hold no messages: see the package documentation for what that means and for the race
-// that remains. It refuses with [*NotEmptyError] and [*DeadLetterTargetError]. After any error, only the queues in the result
-// were deleted, and OwnBindings are restored. A [*RestoreError] names the bindings that could not be restored.
+// that remains. It refuses with [*NotEmptyError] and [*DeadLetterTargetError]. After any error, only the queues in the
+// result were deleted, and OwnBindings are restored. A [*RestoreError] names the bindings that could not be restored.
 func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResult, error) {
 	d := &deletion{c: c, req: req}
 	if req.DeleteNonEmpty {
@@ -151,7 +151,8 @@ func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error)
 	if err != nil {
 		return nil, err
 	}
-	if names := d.queuesToCheck(); len(names) == 1 && d.req.RefuseDeadLetterTarget { // usually a dead-letter or parked queue
+	// Usually a dead-letter or parked queue.
+	if names := d.queuesToCheck(); len(names) == 1 && d.req.RefuseDeadLetterTarget {
 		if proof, err := d.proveWithoutList(ctx, names[0], amqpCounts[names[0]]); proof != nil || err != nil {
 			return proof, err
 		}

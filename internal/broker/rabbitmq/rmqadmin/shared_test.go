@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 // sharedFixture returns a shared read that takes a second and returns its start time.
@@ -62,12 +63,12 @@ func TestSharedReadAlone(t *testing.T) {
 		s := sharedFixture(&reads, nil)
 		start := time.Now()
 		for range 3 {
-			must(t, second(s.readNotBefore(t.Context(), "v", time.Now())))
+			testkit.Must(t, second(s.readNotBefore(t.Context(), "v", time.Now())))
 		}
 		if reads.Load() != 3 || time.Since(start) != 3*time.Second {
 			t.Errorf("%d reads in %s", reads.Load(), time.Since(start))
 		}
-		must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second))))
+		testkit.Must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second))))
 		if took := time.Since(start); took > 11*time.Second {
 			t.Errorf("took %s", took)
 		}
@@ -137,7 +138,7 @@ func TestSharedReadWaitersStop(t *testing.T) {
 		var reads atomic.Int64
 		s := sharedFixture(&reads, nil)
 		var wg sync.WaitGroup
-		wg.Go(func() { must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second)))) })
+		wg.Go(func() { testkit.Must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second)))) })
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

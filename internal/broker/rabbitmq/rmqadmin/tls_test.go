@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -44,15 +45,15 @@ func newAuthority(t *testing.T) *authority {
 func (a *authority) sign(template *x509.Certificate, parent *authority) (*x509.Certificate, *ecdsa.PrivateKey) {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(a.t, err)
+	testkit.Must(a.t, err)
 	signer, signerKey := template, key
 	if parent != nil {
 		signer, signerKey = parent.cert, parent.key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, signer, &key.PublicKey, signerKey)
-	must(a.t, err)
+	testkit.Must(a.t, err)
 	cert, err := x509.ParseCertificate(der)
-	must(a.t, err)
+	testkit.Must(a.t, err)
 	return cert, key
 }
 
@@ -138,7 +139,7 @@ func TestTLS(t *testing.T) {
 			c, waits := newClient(t, func(cfg *Config) { cfg.TLS = tc.client }, tc.scheme+"://"+f.Listener.Addr().String())
 			_, err := c.Queue(t.Context(), "v", "q")
 			if tc.says == "" {
-				must(t, err)
+				testkit.Must(t, err)
 				return
 			}
 			var e *UnreachableError
@@ -161,7 +162,7 @@ func TestPlainHTTPToATLSPort(t *testing.T) {
 		t.Error(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for {
@@ -196,7 +197,7 @@ func TestLiveAMQPS(t *testing.T) {
 	makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 	ca := newAuthority(t)
 	broker, err := url.Parse(b.AMQPURL(vhost))
-	must(t, err)
+	testkit.Must(t, err)
 	address := tlsProxy(t, broker.Host, &tls.Config{
 		Certificates: []tls.Certificate{ca.issue("127.0.0.1", time.Now().Add(time.Hour))}, ClientCAs: ca.pool(), ClientAuth: tls.RequireAndVerifyClientCert,
 	})
@@ -208,7 +209,9 @@ func TestLiveAMQPS(t *testing.T) {
 		}
 		return err
 	}
-	must(t, secured(&tls.Config{RootCAs: ca.pool(), Certificates: []tls.Certificate{ca.issue("", time.Now().Add(time.Hour))}}))
+	testkit.Must(t, secured(&tls.Config{
+		RootCAs: ca.pool(), Certificates: []tls.Certificate{ca.issue("", time.Now().Add(time.Hour))},
+	}))
 	if err := secured(nil); err == nil || !strings.Contains(err.Error(), "provide its CA certificate") {
 		t.Errorf("without the CA: %v", err)
 	}
@@ -221,7 +224,7 @@ func TestLiveAMQPS(t *testing.T) {
 func tlsProxy(t *testing.T, target string, cfg *tls.Config) string {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", cfg)
-	must(t, err)
+	testkit.Must(t, err)
 	var wg sync.WaitGroup
 	t.Cleanup(func() {
 		_ = l.Close()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -128,15 +129,15 @@ func TestViewReadsAgainWhatWasWritten(t *testing.T) {
 	bound := func(queue string) error { _, err := c.View().QueueBindings(ctx, "v", queue); return err }
 	queue := func(name string) error { _, err := c.View().Queue(ctx, "v", name); return err }
 	list := func(string) error { _, err := c.View().Queues(ctx, "v"); return err }
-	must(t, list(""))
+	testkit.Must(t, list(""))
 	for i := range singleBindingReads + 1 {
-		must(t, bound(fmt.Sprintf("q%03d", i)))
+		testkit.Must(t, bound(fmt.Sprintf("q%03d", i)))
 	}
-	must(t, from("e"))
+	testkit.Must(t, from("e"))
 	_, err := c.DeclareQueue(ctx, "v", rmqtopology.Queue{Name: "q000", Type: rmqtopology.Classic})
-	must(t, err)
-	must(t, c.Bind(ctx, "v", rmqtopology.Binding{Source: "f", Destination: "q001", RoutingKey: "more"}))
-	must(t, c.DeleteQueue(ctx, "v", "q002"))
+	testkit.Must(t, err)
+	testkit.Must(t, c.Bind(ctx, "v", rmqtopology.Binding{Source: "f", Destination: "q001", RoutingKey: "more"}))
+	testkit.Must(t, c.DeleteQueue(ctx, "v", "q002"))
 	for _, tc := range []struct {
 		what string
 		ask  func(string) error
@@ -154,7 +155,7 @@ func TestViewReadsAgainWhatWasWritten(t *testing.T) {
 		{"deleted, in the list", list, "", []string{"queues/v/q002"}},
 	} {
 		before := f.count()
-		must(t, tc.ask(tc.name))
+		testkit.Must(t, tc.ask(tc.name))
 		var got []string
 		for _, r := range f.requests()[before:] {
 			path, _, _ := strings.Cut(strings.TrimPrefix(r, "GET /api/"), "?")
@@ -311,7 +312,7 @@ func TestViewBelievesTheListWhileASingleReadFails(t *testing.T) {
 	<-asked
 	for _, name := range []string{"amq.topic", "other"} { // the second one reads the list
 		_, err := c.View().Exchange(t.Context(), "v", name)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	e, err := c.View().Exchange(t.Context(), "v", "held")
 	if err != nil || e.Type != "topic" {

@@ -93,7 +93,8 @@ func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) err
 		obstacle = "the queue dead-letters by each message's routing key, which a copy loses"
 	case c.Bytes != rmqtopology.Unlimited:
 		obstacle = "a copy could exceed its " + rmqtopology.ArgMaxLengthBytes
-	case c.RejectsWhenFull && int64(m.report.Found) >= c.Messages-c.Messages/5: // a full queue rejects until it is 20% below
+	// A full queue rejects until it is 20% below.
+	case c.RejectsWhenFull && int64(m.report.Found) >= c.Messages-c.Messages/5:
 		obstacle = "the queue is nearly full, and could reject a copy"
 	default:
 		probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)

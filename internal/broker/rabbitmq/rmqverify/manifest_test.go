@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -126,14 +127,16 @@ func TestEveryConventionIsInOrder(t *testing.T) {
 			b := setup(t)
 			m, err := spec(c, b.vhost).Manifest()
 			b.must(err)
-			if r := b.report(m); r.AllPresent() || len(statusesOf(r)) != len(r.Objects) || !strings.Contains(strings.Join(statusesOf(r), " "), "queue orders missing") {
+			if r := b.report(m); r.AllPresent() || len(statusesOf(r)) != len(r.Objects) ||
+				!strings.Contains(strings.Join(statusesOf(r), " "), "queue orders missing") {
 				t.Errorf("of a topology that is not there: %q", statusesOf(r))
 			}
 			objects, err := spec(c, b.vhost).Build()
 			b.must(err)
 			b.make(objects)
 			r := b.report(m)
-			if !r.AllPresent() || r.Unseen != nil || len(r.Objects) != len(objects.Exchanges)+len(objects.Queues)+len(objects.Bindings) {
+			if !r.AllPresent() || r.Unseen != nil ||
+				len(r.Objects) != len(objects.Exchanges)+len(objects.Queues)+len(objects.Bindings) {
 				t.Errorf("not in order: %q, %q", statusesOf(r), r.Unseen)
 			}
 			for _, o := range r.Objects {
@@ -239,7 +242,7 @@ func TestMessagesThatWait(t *testing.T) {
 		}
 		b.must(d.Reject(false))
 	}
-	rmqtest.WaitFor(t, func() (bool, string) { // counts are late
+	testkit.WaitFor(t, func() (bool, string) { // counts are late
 		got := strings.Join(statusesOf(b.report(m)), "; ")
 		return strings.Contains(got, "queue orders drifted messages_waiting"), got
 	})
@@ -325,7 +328,8 @@ func TestLowDeliveryLimit(t *testing.T) {
 		setLimit(20)
 	}
 	r := b.report(m)
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `"orders.dlq" has a delivery limit of 20`) || hasDefault && !r.AllPresent() {
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `"orders.dlq" has a delivery limit of 20`) ||
+		hasDefault && !r.AllPresent() {
 		t.Errorf("warnings %q, findings %q", r.Warnings, statusesOf(r))
 	}
 	setLimit(1_000_000)

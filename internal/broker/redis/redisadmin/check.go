@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
@@ -98,7 +99,7 @@ func (r *Report) checkDelete(ctx context.Context, conn *redisapi.Conn, c Change)
 			}
 		}
 		if _, found := key.Group(c.From.Group); key.Length > 0 && (!found || c.FailureQueue) {
-			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, formatMessages(key.Length)))
+			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, plural.Messages(key.Length)))
 			return nil
 		}
 	}
@@ -147,7 +148,7 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 	case !c.To.Existing && len(key.Groups) > 0:
 		r.ExistingObject = fmt.Sprintf("Stream %q", key.Name)
 	case !c.To.Existing && key.Length > 0:
-		r.ExistingObject = fmt.Sprintf("Stream %q with %s and no group", key.Name, formatMessages(key.Length))
+		r.ExistingObject = fmt.Sprintf("Stream %q with %s and no group", key.Name, plural.Messages(key.Length))
 	case !c.To.Existing: // an empty stream without groups has nothing to lose
 	case found && (!sameStream || c.From.Group != c.To.Group):
 		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
@@ -236,13 +237,6 @@ func countEntries(ctx context.Context, conn *redisapi.Conn, stream, lastID strin
 func (r *Report) noteRepeats(key redisapi.Key, group string) {
 	if key.Length > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
-			"and repeats any that were already handled.", group, formatMessages(key.Length)))
+			"and repeats any that were already handled.", group, plural.Messages(key.Length)))
 	}
-}
-
-func formatMessages(n int64) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return fmt.Sprintf("%d messages", n)
 }

@@ -102,8 +102,8 @@ func streamDrift(
 	return out
 }
 
-// AuditServers audits the settings of each master. unreadableServers has the addresses of the masters that do not show their
-// settings.
+// AuditServers audits the settings of each master. unreadableServers has the addresses of the masters that do not show
+// their settings.
 func AuditServers(
 	ctx context.Context, conn *redisapi.Conn,
 ) (findings []topology.Finding, unreadableServers []string, err error) {

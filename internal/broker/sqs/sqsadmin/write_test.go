@@ -183,7 +183,9 @@ func TestIgnoredTags(t *testing.T) {
 func TestShorterRetentionOfABusyQueue(t *testing.T) {
 	t.Parallel()
 	retrying := func(delay time.Duration) Queue {
-		return Queue{PreviousSpec: &sqstopology.Spec{Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{delay}}}}
+		return Queue{
+			PreviousSpec: &sqstopology.Spec{Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{delay}}},
+		}
 	}
 	for name, c := range map[string]struct {
 		queue   Queue

@@ -99,7 +99,8 @@ func IsPermanent(err error) bool {
 	return api != nil && api.ErrorFault() == smithy.FaultClient && !Throttled(err) && !OverLimit(err)
 }
 
-// IsRetryableEntry reports whether a failed batch entry is worth retrying, because its receipt handle may still be valid.
+// IsRetryableEntry reports whether a failed batch entry is worth retrying, because its receipt handle may still be
+// valid.
 func IsRetryableEntry(entry types.BatchResultErrorEntry) bool {
 	return !entry.SenderFault || entry.Code != nil && isThrottlingCode(trimLegacyPrefix(*entry.Code))
 }

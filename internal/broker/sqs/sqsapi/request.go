@@ -23,9 +23,9 @@ const (
 	maxBackoff     = 20 * time.Second
 )
 
-// WithoutRetries turns off the SDK's retries, which would hide throttling and continue past a message's visibility timeout. The
-// exception is a request that was refused for clock skew, and so had no effect. The SDK signs it again with the time
-// that SQS reported.
+// WithoutRetries turns off the SDK's retries, which would hide throttling and continue past a message's visibility
+// timeout. The exception is a request that was refused for clock skew, and so had no effect. The SDK signs it again
+// with the time that SQS reported.
 func WithoutRetries(o *sqs.Options) { o.Retryer = clockSkewRetryer{} }
 
 type clockSkewRetryer struct{ aws.NopRetryer }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -71,7 +72,7 @@ func (q queue) extendLeases(ctx context.Context, handles []*string) error {
 // release makes the messages visible again.
 func (h *heldMessages) release(ctx context.Context) error {
 	if err := h.setVisibility(ctx, slices.Collect(maps.Values(h.handles)), 0); err != nil {
-		return fmt.Errorf("%s may stay invisible for up to 5 minutes: %w", messageCount(len(h.handles)),
+		return fmt.Errorf("%s may stay invisible for up to 5 minutes: %w", plural.Messages(len(h.handles)),
 			requestError("releasing messages in", h.source, sqstopology.ActionChangeVisibility, err))
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -166,7 +167,7 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 	}
 	r.Found, r.Missed = r.Scanned()+missed, missed
 	if missed > 0 {
-		r.Advice = fmt.Sprintf("about %s could not be scanned: %s", messageCount(missed), cmp.Or(obstacle, adviceEmpty))
+		r.Advice = fmt.Sprintf("about %s could not be scanned: %s", plural.Messages(missed), cmp.Or(obstacle, adviceEmpty))
 	}
 	return true, nil
 }
@@ -197,13 +198,13 @@ func (r *run) finish() {
 		r.Left, r.Unacked = r.Found-removed+r.lateArrivals, new(int64(inFlight))
 	}
 	if inFlight > 0 && !r.to.IsSet() { // the report of a move shows them
-		r.warn(fmt.Sprintf("about %s in flight could not be scanned.", messageCount(inFlight)))
+		r.warn(fmt.Sprintf("about %s in flight could not be scanned.", plural.Messages(inFlight)))
 	}
 	if requeued == 0 {
 		return
 	}
 	r.warn(fmt.Sprintf("SQS counts a scan as a receive: the receive count of %s increased by one.",
-		messageCount(requeued)))
+		plural.Messages(requeued)))
 	if IsFIFO(r.source) {
 		r.warn("a scan blocks each message group for other consumers while it runs, and reads at most the first 10 " +
 			"messages of a group.")

@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -59,7 +60,7 @@ func (r *run) checkGrowth(inQueue int) error {
 	default:
 		return fmt.Errorf("the purge stopped, because messages have arrived and SQS does not show which ones: the queue "+
 			"had %s at the start, and the scan found %d; run the command again, %s",
-			messageCount(r.startDepth.total()), total, adviceConfirm)
+			plural.Messages(r.startDepth.total()), total, adviceConfirm)
 	}
 }
 

@@ -109,11 +109,3 @@ func (q queue) depth(ctx context.Context) (depth, error) {
 	live, err := q.attributes(ctx, q.source)
 	return depthOf(live), err
 }
-
-// messageCount is "1 message" or "2 messages".
-func messageCount(n int) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return strconv.Itoa(n) + " messages"
-}

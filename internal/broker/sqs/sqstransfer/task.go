@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -92,7 +93,7 @@ func replayByTask(ctx context.Context, o options) (transfer.Report, error) {
 	}
 	if extra := r.Moved - r.Found; extra > 0 && o.startDepth.isKnown {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the message move task moved %s more than SQS counted at the "+
-			"start: a task may also move messages that arrive while it runs.", messageCount(extra)))
+			"start: a task may also move messages that arrive while it runs.", plural.Messages(extra)))
 	}
 	r.Found = max(r.Found, r.Moved)
 	if o.startDepth.isKnown {
@@ -206,7 +207,8 @@ func (o options) awaitTask(ctx context.Context, r *transfer.Report, handle *stri
 func (o options) tasks(ctx context.Context) ([]task, error) {
 	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
 	defer cancel()
-	out, err := o.client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.source.ARN}, sqsapi.WithoutRetries)
+	out, err := o.client.ListMessageMoveTasks(ctx, &sqs.ListMessageMoveTasksInput{SourceArn: &o.source.ARN},
+		sqsapi.WithoutRetries)
 	if err != nil {
 		return nil, err
 	}
@@ -238,7 +240,8 @@ func findTask(tasks []task, handle *string, previousStart int64) (found task, ok
 func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *string, previousStart int64) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), taskCancelTimeout)
 	defer cancel()
-	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle}, sqsapi.WithoutRetries)
+	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle},
+		sqsapi.WithoutRetries)
 	if err != nil {
 		tasks, _ := o.tasks(ctx) // it may have ended by itself
 		if t, found := findTask(tasks, handle, previousStart); !found || aws.ToString(t.Status) == taskRunning {

@@ -35,8 +35,8 @@ type Change struct {
 // KeepRoutes makes the change remove no binding or exchange.
 func (c *Change) KeepRoutes() { c.Before.Bindings, c.Before.Exchanges = nil, nil }
 
-// resume adds the queues that an earlier change has created or not yet deleted to c.LiveArguments, and rereads the arguments of
-// all queues.
+// resume adds the queues that an earlier change has created or not yet deleted to c.LiveArguments, and rereads the
+// arguments of all queues.
 func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Journal) error {
 	knownNames := slices.Concat(slices.Collect(maps.Keys(c.LiveArguments)), QueueNames(c.Before.Queues))
 	knownNames = slices.Compact(slices.Sorted(slices.Values(knownNames)))
@@ -69,7 +69,9 @@ func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Jou
 
 // missingQueues returns the queues to create.
 func (c Change) missingQueues() []rmqtopology.Queue {
-	return slices.DeleteFunc(slices.Clone(c.After.Queues), func(q rmqtopology.Queue) bool { return c.LiveArguments[q.Name] != nil })
+	return slices.DeleteFunc(slices.Clone(c.After.Queues), func(q rmqtopology.Queue) bool {
+		return c.LiveArguments[q.Name] != nil
+	})
 }
 
 // differences returns the arguments for which a queue must be recreated.

@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -58,7 +59,7 @@ func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s jo
 		fmt.Sprintf("Clients have published %d %s by queue name in vhost %q in the last ten minutes. RabbitMQ does not "+
 			"say to which queues. Apply watches this queue for some seconds, and fails without deleting it if such a "+
 			"message arrives. A rarer publisher can lose a message while the queue does not exist.",
-			n, Plural(int(n), "message", "messages"), vhost)+rt.policyAdvice(ctx, vhost, s, []string{s.From}))
+			n, plural.Of(int(n), "message", "messages"), vhost)+rt.policyAdvice(ctx, vhost, s, []string{s.From}))
 }
 
 // policyAdvice returns the Terraform code of a policy that has the step's effect on these queues without recreating

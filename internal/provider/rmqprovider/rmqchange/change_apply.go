@@ -62,7 +62,9 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 	if err != nil {
 		return err
 	}
-	routes := rmqtopology.Objects{Exchanges: c.After.Exchanges, Bindings: SubtractBindings(c.After.Bindings, inheritedBindings)}
+	routes := rmqtopology.Objects{
+		Exchanges: c.After.Exchanges, Bindings: SubtractBindings(c.After.Bindings, inheritedBindings),
+	}
 	if err := rt.RepairRoutes(ctx, c.VHost, routes); err != nil {
 		return err
 	}

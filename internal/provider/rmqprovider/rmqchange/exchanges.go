@@ -42,9 +42,9 @@ func CheckExchangeRename(
 	return err
 }
 
-// TakeOverBindings prepares an exchange rename. relatedNames lists the resource's exchanges, including any from unfinished
-// renames. TakeOverBindings copies their bindings to the exchange want, and adds the journal steps that delete all exchanges
-// but want. isRevert is true if want existed before the other exchanges.
+// TakeOverBindings prepares an exchange rename. relatedNames lists the resource's exchanges, including any from
+// unfinished renames. TakeOverBindings copies their bindings to the exchange want, and adds the journal steps that
+// delete all exchanges but want. isRevert is true if want existed before the other exchanges.
 func TakeOverBindings(
 	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, relatedNames []string,
 	isRevert bool,

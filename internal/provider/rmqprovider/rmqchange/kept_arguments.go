@@ -9,11 +9,11 @@ import (
 )
 
 // A queue that replaces or adopts a queue of the same name inherits the arguments that ignore_arguments lists. The
-// plan of the create shows them. An apply plans again after it has deleted the old queue, so [Runtime.SaveDeletedArguments]
-// saves them.
+// plan of the create shows them. An apply plans again after it has deleted the old queue, so
+// [Runtime.SaveDeletedArguments] saves them.
 
-// WithLiveIgnoredArguments returns the queues with the ignored arguments of the queues that they replace or adopt. The plan of a create
-// calls it.
+// WithLiveIgnoredArguments returns the queues with the ignored arguments of the queues that they replace or adopt. The
+// plan of a create calls it.
 func (rt *Runtime) WithLiveIgnoredArguments(
 	ctx context.Context, vhost string, queues []rmqtopology.Queue, ignore []string,
 ) []rmqtopology.Queue {
@@ -40,8 +40,8 @@ func (rt *Runtime) WithLiveIgnoredArguments(
 	return result
 }
 
-// WithPlannedIgnoredArguments returns the queues with the ignored arguments from the plan, for an apply. If a queue's arguments were
-// unknown in the plan, it falls back to [Runtime.WithLiveIgnoredArguments].
+// WithPlannedIgnoredArguments returns the queues with the ignored arguments from the plan, for an apply. If a queue's
+// arguments were unknown in the plan, it falls back to [Runtime.WithLiveIgnoredArguments].
 func (rt *Runtime) WithPlannedIgnoredArguments(
 	ctx context.Context, vhost string, queues []rmqtopology.Queue, plannedArgs map[string]map[string]string,
 	ignore []string,
@@ -57,7 +57,8 @@ func (rt *Runtime) WithPlannedIgnoredArguments(
 	return result
 }
 
-// SaveDeletedArguments saves the arguments of deleted queues, for queues that this run creates later under the same names.
+// SaveDeletedArguments saves the arguments of deleted queues, for queues that this run creates later under the same
+// names.
 func (rt *Runtime) SaveDeletedArguments(vhost string, argsByQueue map[string]map[string]string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

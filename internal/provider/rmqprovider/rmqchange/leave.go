@@ -40,8 +40,8 @@ func (rt *Runtime) retryDeletes(ctx context.Context, vhost string) {
 	}
 }
 
-// WarnOfLeftover warns that a destroyed resource leaves an object on the broker. An earlier rename kept that object under
-// its old name, because other objects still use it.
+// WarnOfLeftover warns that a destroyed resource leaves an object on the broker. An earlier rename kept that object
+// under its old name, because other objects still use it.
 func WarnOfLeftover(o Object, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("The old %q was left in place", o.Name), fmt.Sprintf("The %s in vhost %q is still used "+
 		"under its old name. Terraform no longer manages it: delete it by hand when nothing uses it.", o.Kind, o.VHost))

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 )
 
 // The verbs that diagnostics use for a plan's action on queues.
@@ -86,7 +87,7 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 		read = (*rmqadmin.View).Backlog
 	}
 	depths := rt.NonEmptyQueues(ctx, read, l.VHost, l.Queues, diags)
-	actionText := fmt.Sprintf("This plan %s %s. ", l.Action, Plural(len(depths), "it", "them"))
+	actionText := fmt.Sprintf("This plan %s %s. ", l.Action, plural.Of(len(depths), "it", "them"))
 	switch {
 	case l.Accepted:
 		rt.warnOfMessages(diags, l.VHost, depths, actionText+"delete_non_empty is true, so the messages will be lost.")
@@ -107,7 +108,7 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 		return
 	}
 	rt.hasRefusedLoss.Store(true)
-	pronoun := Plural(len(knownDepths), "it", "them")
+	pronoun := plural.Of(len(knownDepths), "it", "them")
 	advice := "Drain " + pronoun + " first, or set delete_non_empty = true to lose the messages."
 	switch l.Action {
 	case ActionDestroy:
@@ -148,8 +149,8 @@ const (
 	DestroyFirstAdvice = "\nIf another provider or alias of this configuration manages them, destroy them first: " +
 		"terraform destroy -target=ADDRESS. If this plan changes them, apply that change first and remove this " +
 		"resource in a second apply."
-	CreateFirstAdvice = "\nIf another provider or alias creates it in this run, apply that resource first: terraform apply " +
-		"-target=ADDRESS."
+	CreateFirstAdvice = "\nIf another provider or alias creates it in this run, apply that resource first: " +
+		"terraform apply -target=ADDRESS."
 )
 
 // BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does

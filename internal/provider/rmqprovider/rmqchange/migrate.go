@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -123,7 +124,7 @@ func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.D
 // describeReport says how many messages a migration moved, and how many may be duplicated.
 func describeReport(vhost, queue string, report migration.Report) string {
 	text := fmt.Sprintf("In vhost %q %d %s moved out of queue %q", vhost, report.MovedOut,
-		Plural(report.MovedOut, "message was", "messages were"), queue)
+		plural.Of(report.MovedOut, "message was", "messages were"), queue)
 	if report.MovedBack > 0 {
 		text += fmt.Sprintf(" and %d back into it", report.MovedBack)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -147,7 +148,9 @@ func (p PlannedResource) checkArguments(ctx context.Context, client *rmqadmin.Cl
 }
 
 // checkReplicas refuses more replicas than the cluster has nodes. checkPolicies checks the replicas that a policy sets.
-func (p PlannedResource) checkReplicas(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkReplicas(
+	ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	for _, q := range p.Objects.Queues {
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] == nil && q.Arguments[rmqtopology.ArgQuorumTargetSize] == nil {
 			continue
@@ -197,7 +200,9 @@ func (p PlannedResource) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.
 }
 
 // checkExisting reports queues that the plan creates but that already exist.
-func (p PlannedResource) checkExisting(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkExisting(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	if p.Replacing {
 		return nil
 	}
@@ -254,7 +259,9 @@ func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, isPlan bool, summary,
 
 // checkExchanges refuses new queues whose exchanges exist with another type or other properties. For existing queues,
 // such an exchange is drift.
-func (p PlannedResource) checkExchanges(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkExchanges(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
 		return p.StateArguments[q.Name] == nil
 	}) {
@@ -275,7 +282,9 @@ func (p PlannedResource) checkExchanges(ctx context.Context, rt *Runtime, view *
 }
 
 // checkPolicies reports policies that contradict the queues' arguments.
-func (p PlannedResource) checkPolicies(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkPolicies(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
 	if err != nil || len(policies) == 0 {
 		return err
@@ -345,7 +354,9 @@ func (p PlannedResource) checkDeliveryLimit(
 }
 
 // checkConsumers warns of consumers on hold queues.
-func (p PlannedResource) checkConsumers(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkConsumers(
+	ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	if !p.Exists && !p.Adopt {
 		return nil
 	}
@@ -367,14 +378,16 @@ func (p PlannedResource) checkConsumers(ctx context.Context, _ *Runtime, view *r
 		diags.AddWarning(fmt.Sprintf("Hold queue %q has consumers", q.Name),
 			fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, "+
 				"and acknowledged ones never return to the work queue. Consume from the work queue instead.", p.VHost, q.Name,
-				len(consumers), Plural(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
+				len(consumers), plural.Of(len(consumers), "consumer", "consumers"), strings.Join(texts, ", "),
 				topology.FormatDuration(q.Delay)))
 	}
 	return nil
 }
 
 // checkCycle warns if dead letters can return to their queue.
-func (p PlannedResource) checkCycle(ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkCycle(
+	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	if slices.Contains(p.Acknowledged, WarningCycle) {
 		return nil
 	}
@@ -415,7 +428,9 @@ func (p PlannedResource) checkCycle(ctx context.Context, rt *Runtime, view *rmqa
 
 // checkDefaultType warns if the vhost's default queue type makes applications declare another type than the planned
 // type.
-func (p PlannedResource) checkDefaultType(ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics) error {
+func (p PlannedResource) checkDefaultType(
+	ctx context.Context, _ *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
+) error {
 	index := slices.IndexFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
 	if index < 0 || !rmqtopology.DeclaresWithoutType(p.Convention) || slices.Contains(p.Acknowledged, WarningDefaultType) {
 		return nil
@@ -453,12 +468,4 @@ func QuoteNames(names []string) string {
 		texts[i] = fmt.Sprintf("%q", name)
 	}
 	return strings.Join(texts, ", ")
-}
-
-// Plural returns the word form for the count n.
-func Plural(n int, singular, plural string) string {
-	if n == 1 {
-		return singular
-	}
-	return plural
 }

@@ -33,8 +33,11 @@ func (t *TrialCache) Once(key string, try func() (refusal string, err error)) (r
 	return result()
 }
 
-// WarnOfSkippedTrial reports a trial that could not be made. A missing permission matters only if an object is recreated.
-func (rt *Runtime) WarnOfSkippedTrial(ctx context.Context, diags *diag.Diagnostics, o Object, replaces bool, err error) {
+// WarnOfSkippedTrial reports a trial that could not be made. A missing permission matters only if an object is
+// recreated.
+func (rt *Runtime) WarnOfSkippedTrial(
+	ctx context.Context, diags *diag.Diagnostics, o Object, replaces bool, err error,
+) {
 	switch {
 	case err == nil:
 	case !errors.Is(err, rmqadmin.ErrUnauthorized):

@@ -48,7 +48,10 @@ func TestApply(t *testing.T) {
 		},
 		Causes: []search.Cause{
 			{Name: "a host's harmless policy", Pattern: `keeps its messages in.*policy "host"`, IsNeedless: true},
-			{Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, OnlyUnderLiveLoad: true, IsNeedless: true},
+			{
+				Name: "running or waiting messages", Pattern: `holds.*on_argument_change`, OnlyUnderLiveLoad: true,
+				IsNeedless: true,
+			},
 			{Name: "a backlog without on_argument_change", Pattern: `holds.*on_argument_change`},
 			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
 			{Name: "the order of messages", Pattern: `message order|lose their order`},

@@ -198,7 +198,9 @@ func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.
 	return errors.Join(err, <-ended)
 }
 
-func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, found search.FoundFunc) (_ bool, err error) {
+func (b *broker) Drain(
+	ctx context.Context, deployments []search.Deployment, found search.FoundFunc,
+) (_ bool, err error) {
 	for _, q := range queuesOf(deployments...) {
 		err = errors.Join(err, b.take(ctx, q, found))
 	}

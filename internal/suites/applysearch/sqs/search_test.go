@@ -40,7 +40,10 @@ func TestApply(t *testing.T) {
 			},
 		},
 		Causes: []search.Cause{
-			{Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, OnlyUnderLiveLoad: true, IsNeedless: true},
+			{
+				Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, OnlyUnderLiveLoad: true,
+				IsNeedless: true,
+			},
 			{Name: "a shorter retention with a backlog", Pattern: `retention is lowered`},
 			{Name: "the dead-letter queue excludes a source", Pattern: `does not allow queue`},
 		},

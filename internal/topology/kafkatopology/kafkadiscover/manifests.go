@@ -35,9 +35,10 @@ func (f Found) Manifests() []topology.Manifest {
 		topics[i] = t.Manifest()
 	}
 	blank := Topic{}.Manifest()
-	return topology.WithStandaloneQueues(topics, slices.Sorted(maps.Keys(f.Failures)), func(name string) topology.Manifest {
-		return blank.Standalone(f.Failures[name], kafkatopology.Target(name).ManifestQueue)
-	})
+	return topology.WithStandaloneQueues(topics, slices.Sorted(maps.Keys(f.Failures)),
+		func(name string) topology.Manifest {
+			return blank.Standalone(f.Failures[name], kafkatopology.Target(name).ManifestQueue)
+		})
 }
 
 // Plain describes each Kafka topic that is not a queue in [Found.Manifests] as a standalone work queue. Such a topic

@@ -100,7 +100,9 @@ func TestRisks(t *testing.T) {
 			before: policies{policy("p", "^log$", 0, `'max-age':'2D'`)},
 			change: put("p", "^log$", 0, `'max-age':'1M'`),
 		},
-		"a delete, with a twin":                         {before: policies{routed, policy("q", "^jobs$", 1, route)}, change: Change{Old: "p"}},
+		"a delete, with a twin": {
+			before: policies{routed, policy("q", "^jobs$", 1, route)}, change: Change{Old: "p"},
+		},
 		"a policy for streams that matches only queues": {change: forStreams("^(jobs|ledger)$", `'max-length-bytes':1`)},
 
 		"a retention for streams only": {

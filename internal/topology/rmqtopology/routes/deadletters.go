@@ -84,7 +84,8 @@ func containsSorted(sorted []string, name string) bool {
 
 // Key is the routing key of messages that a binding routes to a queue.
 type Key struct {
-	// Text is the key. If the binding accepts many keys, IsWildcard is true and Text is an example that no other binding names.
+	// Text is the key. If the binding accepts many keys, IsWildcard is true and Text is an example that no other
+	// binding names.
 	Text       string
 	IsWildcard bool
 	// Exchange is the source of the binding.

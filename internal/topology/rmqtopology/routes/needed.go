@@ -78,8 +78,8 @@ func (v VHost) DeadLetterExchanges(settings SettingsOf) map[string]bool {
 	return visited
 }
 
-// DuplicateReceivers returns the other queues that get a copy of the retries or dead letters that a binding routes to its queue.
-// Work queues that share a key do not count, because that is ordinary publish/subscribe.
+// DuplicateReceivers returns the other queues that get a copy of the retries or dead letters that a binding routes to
+// its queue. Work queues that share a key do not count, because that is ordinary publish/subscribe.
 func (m *Map) DuplicateReceivers(b rmqtopology.Binding, settings SettingsOf, carriesFailures bool) []string {
 	targetsHold := isHold(settings, b.Destination)
 	if !targetsHold && !carriesFailures {
