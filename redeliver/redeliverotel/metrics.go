@@ -92,7 +92,7 @@ func (m *metrics) watch(p *probe) {
 // collection would be lost, and the queue's next consumer would look like a counter reset.
 func (m *metrics) unwatch(p *probe) {
 	stats := p.consumer.Stats()
-	stats.Held, stats.Running, stats.InFlight, stats.LastDeliveries = 0, 0, 0, 0
+	stats.Held, stats.Waiting, stats.Running, stats.InFlight, stats.LastDeliveries = 0, 0, 0, 0, 0
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := p.series

@@ -161,10 +161,13 @@ func TestCountersOutliveConsumers(t *testing.T) {
 	a := w.watch("orders", redeliver.Stats{Acked: 5, Held: 1})
 	b := w.watch("orders", redeliver.Stats{Acked: 2, Held: 2})
 	check("two", 7, 3)
-	a.stats.Store(&redeliver.Stats{Acked: 6, Held: 0}) // its shutdown, after the last collection
+	a.stats.Store(&redeliver.Stats{Acked: 6, Waiting: 4}) // its shutdown, after the last collection
 	a.Close()
 	a.Close()
 	check("one left", 8, 2)
+	if waiting := w.value("redeliver.waiting"); waiting != 0 {
+		t.Errorf("a closed consumer still reports %d waiting messages", waiting)
+	}
 	b.Close()
 	check("none left", 8, -1)
 	w.watch("orders", redeliver.Stats{Acked: 1})
