@@ -136,7 +136,8 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		"redeliver_rabbitmq_topic.orders": "orders", "redeliver_rabbitmq_hold_ladder.orders": "orders", "redeliver_rabbitmq_parked_queue.orders": "orders",
 		"redeliver_rabbitmq_exchange.shop": "shop", "redeliver_rabbitmq_binding.shop": "amq.topic/queue/shop",
 	} {
-		tftest.Expect(t, c.MustFail("import", "-no-color", address, b.vhost+"/"+id), "Cannot import non-existent remote object")
+		tftest.Expect(t, c.MustFail("import", "-no-color", address, b.vhost+"/"+id),
+			"Cannot import non-existent remote object")
 	}
 }
 
@@ -212,6 +213,34 @@ import {
 		if all := b.request("GET", "queues/%s/orders/bindings", nil); !strings.Contains(string(all), `"`+key+`"`) {
 			t.Errorf("the binding with key %q is gone: %s", key, all)
 		}
+	}
+	tftest.Expect(t, c.Plan(), "No changes")
+}
+
+// Without its binding, a hold queue gets no retries, and the broker discards them.
+func TestImportKeepsTheBindingsOfAHoldQueue(t *testing.T) {
+	b := setup(t)
+	config := b.provider + `
+resource "redeliver_rabbitmq_hold_ladder" "wait" {
+  convention      = "custom"
+  name            = "wait"
+  delays          = ["15s"]
+  extra_arguments = { "x-dead-letter-exchange" = "" }
+}
+`
+	c := b.commandLine(config)
+	c.Apply()
+	b.request("POST", "bindings/%s/e/amq.direct/q/wait", map[string]any{"routing_key": "mail"})
+	c.Must("state", "rm", "redeliver_rabbitmq_hold_ladder.wait")
+	c.Configure(config + fmt.Sprintf(`
+import {
+  to = redeliver_rabbitmq_hold_ladder.wait
+  id = "%s/wait?convention=custom"
+}
+`, b.vhost))
+	c.Apply()
+	if all := b.request("GET", "queues/%s/wait/bindings", nil); !strings.Contains(string(all), `"mail"`) {
+		t.Errorf("the binding is gone: %s", all)
 	}
 	tftest.Expect(t, c.Plan(), "No changes")
 }

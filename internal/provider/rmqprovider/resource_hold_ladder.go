@@ -227,7 +227,10 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 		return
 	}
 	c := r.change(ctx, &plan, &state, objects, req.Private)
-	defaultTimeout := defaultChangeTimeout + c.Before.Queues[len(c.Before.Queues)-1].Delay
+	defaultTimeout := defaultChangeTimeout
+	for _, q := range c.Before.Queues {
+		defaultTimeout = max(defaultTimeout, defaultChangeTimeout+q.Delay)
+	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultTimeout))
 	defer cancel()
 	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
@@ -251,6 +254,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	}
 	vhost := state.VHost.ValueString()
 	isImport := state.Arguments.IsNull()
+	tfutil.NoteImported(ctx, isImport, resp)
 	if state.Delays.IsNull() {
 		found, err := r.importAttributes(ctx, admin, &state, &resp.Diagnostics)
 		AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
