@@ -2,9 +2,7 @@ package ops
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -44,25 +42,6 @@ func (msg *Message) fields() map[string]any {
 	fields := map[string]any{msg.BodyField: string(msg.Body)}
 	maps.Copy(fields, msg.Headers)
 	return fields
-}
-
-// keyLength is the number of hexadecimal digits in a message's key.
-const keyLength = 32
-
-// Key is a fingerprint that stays the same if the message is requeued. Exact duplicates have the same key.
-func (msg *Message) Key() string {
-	headers := make(map[string]any, len(msg.Headers))
-	maps.Copy(headers, msg.Headers)
-	delete(headers, topology.HeaderDeliveryCount)
-	delete(headers, topology.HeaderAcquiredCount)
-	texts := []string{
-		msg.ID, msg.Type, msg.ContentType, msg.ContentEncoding, msg.CorrelationID, msg.ReplyTo, msg.AppID,
-		msg.UserID, msg.Expiration, msg.Exchange, msg.RoutingKey,
-	}
-	hash := sha256.New()
-	fmt.Fprintf(hash, "%+q %d %d %#v\n", texts, msg.Priority, msg.Timestamp.UnixMilli(), headers)
-	hash.Write(msg.Body)
-	return hex.EncodeToString(hash.Sum(nil)[:keyLength/2])
 }
 
 // NewMessage returns a message of the manifest's topic. FailedAt defaults to FirstSeen.

@@ -32,3 +32,16 @@ func TestOddMessagesAsJSON(t *testing.T) {
 		}
 	}
 }
+
+// A key that the web page shows in a container must select the same message on a laptop.
+func TestKeyIgnoresTheTimeZone(t *testing.T) {
+	t.Parallel()
+	const want = "cf3b9bdcce872fc3d0ded40802fd5c9e" // as in 0bee47da, on a machine in UTC
+	for _, zone := range []*time.Location{time.Local, time.FixedZone("east", 3600), time.FixedZone("west", -5*3600)} {
+		var msg Message
+		msg.Headers = map[string]any{"x-death": []any{map[string]any{"time": time.Unix(1_800_000_000, 0).In(zone)}}}
+		if got := msg.Key(); got != want {
+			t.Errorf("in %s the key is %s, want %s", zone, got, want)
+		}
+	}
+}
