@@ -25,8 +25,8 @@ One process can serve several manifests; {topic} in --url stands for each topic'
 decides what happens to the message:
 
     2xx                       It is acknowledged.
-    429                       It is deferred. If a deferral counts on this topic, it is retried.
-    any other status          It is retried. So it is after --timeout.
+    429                       It is deferred, or retried if deferrals use up attempts on this topic.
+    any other status          It is retried. A request that exceeds --timeout is retried too.
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.
 
@@ -34,7 +34,8 @@ An application may copy the request's Redeliver-Request-Id header into its answe
 2xx without it is a failure, so a placeholder page acknowledges nothing.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
-loses its connection is sent once more, alone, before it counts.
+loses its connection is resent once, with no other request open. Only a second failure uses up an
+attempt.
 
 SIGTERM or Ctrl-C stops the command after the open requests, with exit code 0. Any other end has
 exit code 2. Logs go to stderr, as JSON lines with --output json.`

@@ -53,8 +53,8 @@ deletes only the messages that it counted: later arrivals stay. So do unacked me
 from other topics that share the queue.
 
 With a filter, it deletes only the matching messages. Scans have the same safety check as inspect.
-A purge with a prompt scans too, so it needs --yes if that check refuses. The exit code is 1 if the
-broker did not deliver some messages, or dropped some.
+The prompt needs an extra scan to count the messages. If that scan is refused as unsafe, pass --yes.
+The exit code is 1 if the broker did not deliver some messages, or dropped some.
 
 With --exported, it deletes only the messages that are in that file, as export wrote it. Use it to
 delete what you have backed up, and nothing that has arrived since.
@@ -71,7 +71,8 @@ On NATS and Redis, purge also deletes unacked messages.
 
 Kafka cannot delete single records. There, purge marks them as done in the queue's group, so no
 command finds them again. Other clients can read them until the Kafka topic's retention deletes
-them. Purge refuses to run while HandleDead is running, and has the limit on gaps that replay has.
+them. Purge refuses to run while HandleDead is running. It stops once the skipped messages form
+about 1,500 separate ranges in a partition.
 
 ` + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n"+

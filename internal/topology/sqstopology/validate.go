@@ -56,7 +56,10 @@ func (e FailureQueue) validateSources() error {
 	switch {
 	case e.SourceQueue != "" && len(e.SourceQueues) > 0:
 		return fmt.Errorf("source_queue %q and source_queues: only one can be set; name all queues in source_queues", e.SourceQueue)
-	case e.Role == topology.RoleParked && !e.Custom() && (len(names) > 0 || e.Sources != ""):
+	case e.Role == topology.RoleParked && !e.Custom() && len(names) == 0 && e.Sources != "":
+		return fmt.Errorf("allowed_sources %q: SQS does not redrive to a parked queue, consumers send messages there; "+
+			"leave it out", e.Sources)
+	case e.Role == topology.RoleParked && !e.Custom() && len(names) > 0:
 		return fmt.Errorf("%s %s: SQS does not redrive to a parked queue, consumers send messages there; leave it out", attribute, topology.QuotedList(names))
 	case e.Sources != "" && !slices.Contains(SourceModes(), e.Sources):
 		return fmt.Errorf("allowed_sources %q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))

@@ -22,7 +22,8 @@ func deletedVHostHint(err error) string {
 	if !errors.Is(err, rmqadmin.ErrVHostUnreadable) {
 		return ""
 	}
-	return "\nIf the vhost was deleted, run Terraform once as such a user, or remove its resources from the state: terraform state rm ADDRESS."
+	return "\nIf the vhost was deleted, run Terraform once as a user with the tag \"monitoring\", " +
+		"or remove its resources from the state: terraform state rm ADDRESS."
 }
 
 // endpointHint names the attribute to check if no broker answered.
