@@ -47,12 +47,13 @@ func TestDecideOnSQS(t *testing.T) {
 			Facts{},
 			redeliver.RetryAfter(13*time.Hour, errBoom),
 			Action{
-				Fate: FateRetried, Verb: VerbRequeue, Delay: sqstopology.HoldBound, After: sqstopology.HoldBound, RetryCount: 1,
+				Fate: FateRetried, Verb: VerbRequeue, Delay: sqstopology.MaxRetryDelay, After: sqstopology.MaxRetryDelay,
+				RetryCount: 1,
 			},
 		},
 		"a tier that does not fit is shorter": {
 			standard,
-			Facts{UnackedFor: sqstopology.HoldBound - 90*time.Second, RetryCount: 2, Random: 0.5},
+			Facts{UnackedFor: sqstopology.MaxRetryDelay - 90*time.Second, RetryCount: 2, Random: 0.5},
 			redeliver.Retry(errBoom),
 			Action{
 				Fate: FateRetried, Verb: VerbRequeue, Delay: 90 * time.Second, After: 90 * time.Second, RetryCount: 3,
@@ -84,7 +85,7 @@ func TestDecideOnSQS(t *testing.T) {
 		"fifo defer is retry": {fifo, half, redeliver.Defer(), Action{Fate: FateRetried, Verb: VerbAgain, Hold: time.Second, Delay: time.Second, RetryCount: 1}},
 		"fifo out of time": {
 			fifo,
-			Facts{UnackedFor: sqstopology.HoldBound - time.Second, RetryCount: 1, Random: 0.5},
+			Facts{UnackedFor: sqstopology.MaxRetryDelay - time.Second, RetryCount: 1, Random: 0.5},
 			redeliver.Retry(errBoom),
 			Action{
 				Fate: FateRetried, Verb: VerbRenew, Hold: time.Second, Delay: time.Second, IsEarly: true,

@@ -213,7 +213,7 @@ func (p *Policy) countsHandBack(s Session) bool {
 		return false
 	}
 	if counter, ok := s.(Counter); ok {
-		return p.reliesOnBroker() && counter.CountsHandBack()
+		return p.reliesOnBroker() && counter.RequeueUsesRetry()
 	}
 	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByRequeue
 }
@@ -221,7 +221,7 @@ func (p *Policy) countsHandBack(s Session) bool {
 // limitsRequeues reports whether even an unhandled requeue counts towards a message's delivery limit.
 func (p *Policy) limitsRequeues(s Session) bool {
 	counter, ok := s.(Counter)
-	return p.NativeLimit > 0 && (p.Sequenced || !ok || counter.CountsHandBack())
+	return p.NativeLimit > 0 && (p.Sequenced || !ok || counter.RequeueUsesRetry())
 }
 
 // requeuesFreely reports whether another instance can take a requeued message at once, and at no cost.

@@ -58,8 +58,8 @@ type Window struct {
 
 // Counter is a session in which the broker's version decides which requeues count as deliveries.
 type Counter interface {
-	// CountsHandBack reports whether [VerbHandBack] counts like [VerbRequeue].
-	CountsHandBack() bool
+	// RequeueUsesRetry reports whether [VerbHandBack] counts like [VerbRequeue].
+	RequeueUsesRetry() bool
 }
 
 // Holder is a session whose acknowledgements wait for those of earlier deliveries.

@@ -14,13 +14,13 @@ type Backlog struct {
 	Due int64 `json:"backlog"`
 	// Unsettled also counts the messages that are waiting for a retry delay to end.
 	Unsettled int64 `json:"unsettled"`
-	// CountsRunning says that Due includes the messages that handlers are processing.
-	CountsRunning bool `json:"counts_running"`
+	// DueIncludesRunning says that Due includes the messages that handlers are processing.
+	IncludesRunning bool `json:"counts_running"`
 }
 
 // Backlog sums the work and hold queues. The error says why the sum is unknown.
 func (s Status) Backlog() (Backlog, error) {
-	b, hasWork := Backlog{CountsRunning: s.CountsRunning}, false
+	b, hasWork := Backlog{IncludesRunning: s.DueIncludesRunning}, false
 	for _, q := range s.Queues {
 		switch {
 		case q.Role != topology.RoleWork && (q.Role != topology.RoleHold || q.Missing):

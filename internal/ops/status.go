@@ -31,9 +31,9 @@ type Status struct {
 	Policy   string `json:"-"`
 	// CountsDelayed says that the broker counts delayed messages, and reports neither consumers nor rates.
 	CountsDelayed bool `json:"-"`
-	// CountsRunning says that the broker distinguishes messages in a handler from waiting retries, so [Queue.Due]
+	// DueIncludesRunning says that the broker distinguishes messages in a handler from waiting retries, so [Queue.Due]
 	// includes them.
-	CountsRunning bool `json:"-"`
+	DueIncludesRunning bool `json:"-"`
 }
 
 // Queue is the state of one queue, and part of the JSON output. A value that the broker does not report is nil.
@@ -70,9 +70,9 @@ type Queue struct {
 	Objects []string `json:"-"`
 	// DelaysRetries says that the broker delays retries inside this queue. Only Messages counts them.
 	DelaysRetries bool `json:"-"`
-	// CountsWaiting says that Unacked excludes waiting retries, so a high Unacked does not mean that consumers are
-	// full.
-	CountsWaiting bool `json:"-"`
+	// UnackedExcludesRetries says that Unacked excludes waiting retries, so a high Unacked does not mean that consumers
+	// are full.
+	UnackedExcludesRetries bool `json:"-"`
 	// Migration describes an unfinished migration.
 	Migration string `json:"-"`
 	// Problems are the reasons why a work queue's messages are blocked or were lost, a sentence each.
@@ -217,7 +217,7 @@ func hasBacklog(q Queue) bool {
 // retry, and would take over ten seconds to ack at the current rate. It ignores the number of consumers, because
 // RabbitMQ also counts replaced consumers that still hold messages.
 func isAtWaitingLimit(q Queue) bool {
-	return hasBacklog(q) && !q.CountsWaiting && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
+	return hasBacklog(q) && !q.UnackedExcludesRetries && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
 		(q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))
 }
 

@@ -128,7 +128,7 @@ func (r *rabbitMQ) scheduleExpiry() {
 // rabbitMQSession implements consumer.Counter.
 type rabbitMQSession struct{ *session }
 
-func (s rabbitMQSession) CountsHandBack() bool { return s.client.broker.version < v43 }
+func (s rabbitMQSession) RequeueUsesRetry() bool { return s.client.broker.version < v43 }
 
 // watchTimeout ends a session once a delivery is older than the consumer timeout. RabbitMQ checks that every minute.
 func (r *rabbitMQ) watchTimeout(s *session) {

@@ -256,8 +256,8 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	return nil
 }
 
-// CountsHandBack implements consumer.Counter.
-func (s *session) CountsHandBack() bool { return !s.quorum43 }
+// RequeueUsesRetry implements consumer.Counter.
+func (s *session) RequeueUsesRetry() bool { return !s.quorum43 }
 
 // Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.hold(d) }

@@ -173,7 +173,7 @@ func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status
 		}
 	}
 	status := ops.NewStatus(m, queues, notes...)
-	status.CountsRunning = true
+	status.DueIncludesRunning = true
 	if m.Discovery != nil && m.ConsumerGroup != "" {
 		status.Topic = m.WorkQueue.Name // the groups of a Kafka topic would look alike
 	}
@@ -228,7 +228,7 @@ func (r measurement) queueStatus(m topology.Manifest, b *backlog) ops.Queue {
 		delayed, unacked = 0, unacked+delayed
 	}
 	q.Messages, q.Unacked, q.Ready, q.Consumers = &messages, &unacked, new(messages-delayed-unacked), new(0)
-	q.CountsWaiting = true
+	q.UnackedExcludesRetries = true
 	if hasConsumers {
 		q.Consumers = &b.group.Members
 	}

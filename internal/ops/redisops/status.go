@@ -48,7 +48,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		}
 	}
 	s := ops.NewStatus(t.m, queues, notes...)
-	s.CountsRunning = true
+	s.DueIncludesRunning = true
 	return s, nil
 }
 

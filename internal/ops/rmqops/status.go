@@ -108,7 +108,7 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 	}
 	reportFlow(queues, histories)
 	s := ops.NewStatus(m, queues)
-	s.CountsRunning = waitsOnBroker(m)
+	s.DueIncludesRunning = waitsOnBroker(m)
 	return s, nil
 }
 

@@ -149,7 +149,7 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 			rt.ClaimAddress(name, tfutil.Destroys, diags)
 		case !slices.Contains(c.To.Owned(), name):
 			rt.ClaimDelete(name, diags)
-			rt.ClaimAddress(name, tfutil.Leaves, diags)
+			rt.ClaimAddress(name, tfutil.RenamesFrom, diags)
 		}
 	}
 	if s := c.desired.spec; s != nil {

@@ -128,8 +128,8 @@ func (r *Run) ClaimOwnership(key, readerNoun string, creates bool, diags *diag.D
 // taken over.
 func (r *Run) ClaimAddress(key string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
-		tfutil.Creates: tfutil.Destroys | tfutil.Leaves, tfutil.Keeps: tfutil.Destroys,
-		tfutil.Destroys: tfutil.Creates | tfutil.Keeps, tfutil.Leaves: tfutil.Creates,
+		tfutil.Creates: tfutil.Destroys | tfutil.RenamesFrom, tfutil.Keeps: tfutil.Destroys,
+		tfutil.Destroys: tfutil.Creates | tfutil.Keeps, tfutil.RenamesFrom: tfutil.Creates,
 	}[claim]
 	if r.Claims.Add("address of "+key, claim)&conflicts != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have %q", key), "One resource of this plan gives it up, and another "+

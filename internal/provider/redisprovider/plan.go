@@ -108,7 +108,7 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	if e.Destroys {
 		rt.ClaimAddress(ownedKey(*c.From), tfutil.Destroys, diags)
 	} else if c.From != nil && c.To != nil && ownedKey(*c.From) != ownedKey(*c.To) {
-		rt.ClaimAddress(ownedKey(*c.From), tfutil.Leaves, diags)
+		rt.ClaimAddress(ownedKey(*c.From), tfutil.RenamesFrom, diags)
 		rt.ClaimAddress(ownedKey(*c.To), tfutil.Creates, diags)
 	}
 	rt.claimRetired(c, diags)

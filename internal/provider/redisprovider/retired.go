@@ -126,10 +126,10 @@ func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
 		}
 	}
 	for _, q := range slices.Concat(c.queuesToRetire, c.queuesToDelete) {
-		claim(q, tfutil.Leaves, tfutil.Keeps)
+		claim(q, tfutil.RenamesFrom, tfutil.Keeps)
 	}
 	if c.To != nil && !c.Replace {
-		claim(*c.To, tfutil.Keeps, tfutil.Leaves)
+		claim(*c.To, tfutil.Keeps, tfutil.RenamesFrom)
 	}
 }
 

@@ -91,7 +91,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{oldBinding})
 	r.Runtime.WarnOfDuplicates(ctx, vhost, []rmqtopology.Binding{b}, []string{oldBinding.Destination}, false, diags)
 	if r.Runtime.Claims.Has(tfutil.ObjectKey(oldBinding.DestinationType, vhost, oldBinding.Destination),
-		rmqchange.Leaves) {
+		rmqchange.RenamesFrom) {
 		return // the binding moves with its destination
 	}
 	r.Runtime.WarnOfNeededBindings(ctx, j, vhost, []rmqtopology.Binding{oldBinding}, diags)
@@ -121,11 +121,11 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		return
 	}
 	key := plan.objects()[0].Key()
-	if r.Runtime.Claims.Has(key, rmqchange.Leaves) && !r.Runtime.Applying.Load() {
+	if r.Runtime.Claims.Has(key, rmqchange.RenamesFrom) && !r.Runtime.Applying.Load() {
 		r.checkHandover(ctx, plan.VHost.ValueString(), b, diags)
 	}
 	if !r.Runtime.MayQueryBroker(false) || r.Runtime.IsInState(key) ||
-		r.Runtime.Claims.Has(key, rmqchange.Leaves|rmqchange.Destroys) {
+		r.Runtime.Claims.Has(key, rmqchange.RenamesFrom|rmqchange.Destroys) {
 		return
 	}
 	found, err := rmqchange.FindBinding(ctx, view, plan.VHost.ValueString(), b)

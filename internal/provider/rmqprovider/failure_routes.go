@@ -103,7 +103,7 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
 		if !plan.isCustom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)),
-			rmqchange.Leaves) {
+			rmqchange.RenamesFrom) {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
 				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
 				"the same convention.", route.Source, m.VHost))
@@ -121,7 +121,7 @@ func (r *topicResource) failureQueueProblem(
 	isPlanned := func() bool { return claims.Has(key, rmqchange.Provides) }
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
 	if !isPlanned() &&
-		(claims.Has(key, rmqchange.Leaves) || isNewTarget && err == nil && !found && !claims.Await(ctx, isPlanned)) {
+		(claims.Has(key, rmqchange.RenamesFrom) || isNewTarget && err == nil && !found && !claims.Await(ctx, isPlanned)) {
 		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqchange.CreateFirstAdvice
 	}
 	const fix = "Give the topic and the queue the same convention."
@@ -138,7 +138,8 @@ func (r *topicResource) failureQueueProblem(
 			return fmt.Sprintf("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
 		}
 	}
-	if claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, routeTo(target))), rmqchange.Leaves) {
+	if claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, routeTo(target))),
+		rmqchange.RenamesFrom) {
 		return fmt.Sprintf("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
 			"Keep the queue's topic attribute. %s", target.Exchange, m.VHost, fix)
 	}

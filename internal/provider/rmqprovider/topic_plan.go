@@ -69,7 +69,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	requiresReplace := len(resp.RequiresReplace) > 0
 	if requiresReplace {
 		p.state = nil
-		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Leaves)
+		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.RenamesFrom)
 	}
 	if identityKnown && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
 		r.planKnown(ctx, p, spec, state != nil, resp)

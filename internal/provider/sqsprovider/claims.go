@@ -18,12 +18,12 @@ func queueKey(arn string) string { return tfutil.ObjectKey("sqs", "", arn) }
 // queue is retired: it remains from before a rename.
 func (rt *runtime) claim(arn string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
-		tfutil.Keeps:    tfutil.Creates | tfutil.Destroys | tfutil.Leaves,
-		tfutil.Creates:  tfutil.Creates | tfutil.Keeps | tfutil.Destroys | tfutil.Leaves,
-		tfutil.Ensures:  tfutil.Leaves,
-		tfutil.Leaves:   tfutil.Creates | tfutil.Keeps | tfutil.Ensures,
-		tfutil.Destroys: tfutil.Creates | tfutil.Keeps | tfutil.Takes,
-		tfutil.Takes:    tfutil.Destroys,
+		tfutil.Keeps:       tfutil.Creates | tfutil.Destroys | tfutil.RenamesFrom,
+		tfutil.Creates:     tfutil.Creates | tfutil.Keeps | tfutil.Destroys | tfutil.RenamesFrom,
+		tfutil.Ensures:     tfutil.RenamesFrom,
+		tfutil.RenamesFrom: tfutil.Creates | tfutil.Keeps | tfutil.Ensures,
+		tfutil.Destroys:    tfutil.Creates | tfutil.Keeps | tfutil.RenamesTo,
+		tfutil.RenamesTo:   tfutil.Destroys,
 	}[claim]
 	if arn == "" || rt.Applying.Load() || rt.claims.Add(queueKey(arn), claim)&conflicts == 0 {
 		return
@@ -46,7 +46,7 @@ func (p *resourcePlan) claim() {
 	case p.plan.AdoptExisting.ValueBool() || p.plan.AdoptExisting.IsUnknown():
 		claim = tfutil.Ensures
 		if p.state != nil {
-			p.rt.claim(p.plan.ARN.ValueString(), tfutil.Takes, &p.resp.Diagnostics)
+			p.rt.claim(p.plan.ARN.ValueString(), tfutil.RenamesTo, &p.resp.Diagnostics)
 		}
 	}
 	p.rt.claim(p.plan.ARN.ValueString(), claim, &p.resp.Diagnostics)
@@ -54,7 +54,7 @@ func (p *resourcePlan) claim() {
 
 // planProvides reports whether a resource of the plan creates, adopts or keeps a queue.
 func (rt *runtime) planProvides(arn string) bool {
-	return rt.claims.Has(queueKey(arn), tfutil.Creates|tfutil.Keeps|tfutil.Ensures|tfutil.Leaves)
+	return rt.claims.Has(queueKey(arn), tfutil.Creates|tfutil.Keeps|tfutil.Ensures|tfutil.RenamesFrom)
 }
 
 // planDeletes reports whether the plan deletes a queue.

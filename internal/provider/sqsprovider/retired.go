@@ -95,7 +95,7 @@ func (p *resourcePlan) planRetired(ctx context.Context) {
 	}
 	diags := &p.resp.Diagnostics
 	for _, name := range names {
-		p.rt.claim(p.state.siblingARN(name), tfutil.Leaves, diags)
+		p.rt.claim(p.state.siblingARN(name), tfutil.RenamesFrom, diags)
 		if deletesRetired {
 			p.rt.claimUse(namedByTopic, p.state.siblingARN(name), tfutil.Destroys, diags)
 		}

@@ -14,13 +14,13 @@ type Claim uint16
 
 // The actions that a resource can claim.
 const (
-	Creates  Claim = 1 << iota
-	Keeps          // includes a replacement with the same name
-	Destroys       // the resource is destroyed
-	Leaves         // the old object of a replacement that has another name
-	Takes          // the new object of that replacement
-	Ensures        // creates the object, or uses it if it exists
-	Uses           // sends messages to the object
+	Creates     Claim = 1 << iota
+	Keeps             // includes a replacement with the same name
+	Destroys          // the resource is destroyed
+	RenamesFrom       // the old object of a replacement that has another name
+	RenamesTo         // the new object of that replacement
+	Ensures           // creates the object, or uses it if it exists
+	Uses              // sends messages to the object
 )
 
 // Claims records the planned actions on each object, by [ObjectKey]. Terraform plans unrelated resources in any order,

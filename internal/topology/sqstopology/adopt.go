@@ -31,7 +31,7 @@ func SpecOf(id Identity, live Attributes) Spec {
 func (a Attributes) retriesInRetention(jitter float64) int {
 	maxWait := topology.MaxWaitAge(a.Retention()) - a.Delay() - time.Second
 	if a.FIFO() {
-		maxWait = min(maxWait, HoldBound)
+		maxWait = min(maxWait, MaxRetryDelay)
 	}
 	return max(1, int(float64(maxWait)/(float64(a.RedeliveryDelay(1, jitter))*(1+jitter))))
 }

@@ -258,7 +258,7 @@ func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 // RedeliveryDelay returns how long a received message stays invisible if no consumer settles it. The result is capped
 // so that this many retries fit into the retention and, on a FIFO queue, into one receive.
 func (a Attributes) RedeliveryDelay(retries int, jitter float64) time.Duration {
-	totalWait := float64(HoldBound)
+	totalWait := float64(MaxRetryDelay)
 	if !a.FIFO() {
 		totalWait *= float64(retries)
 	}

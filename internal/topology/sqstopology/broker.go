@@ -33,7 +33,7 @@ func queueNames(n topology.Names, o topology.NameOptions) (topology.QueueNames, 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
 		Counts: topology.CountsDeliveries, DelayStep: time.Second, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true,
-		ReceiveBatch: MaxReceiveBatch, MaxUnacked: HoldBound,
+		ReceiveBatch: MaxReceiveBatch, MaxUnacked: MaxRetryDelay,
 	}
 	if role == topology.RoleWork {
 		c.NativeDeadLetter, c.Retention = m.DeadLetter != nil, Attributes(m.WorkQueue.Attributes).Retention()

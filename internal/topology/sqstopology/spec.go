@@ -24,8 +24,8 @@ const (
 	MaxVisibility = 12 * time.Hour
 	// VisibilitySlack is the part of MaxVisibility reserved for the handler and the request that sets the retry delay.
 	VisibilitySlack = time.Minute
-	// HoldBound is the longest delay that a message can wait for its retry.
-	HoldBound = MaxVisibility - VisibilitySlack
+	// MaxRetryDelay is the longest delay that a message can wait for its retry.
+	MaxRetryDelay = MaxVisibility - VisibilitySlack
 
 	DefaultVisibilityTimeout = 30 * time.Second
 

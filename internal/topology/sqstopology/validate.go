@@ -136,10 +136,11 @@ func (s Spec) validateHandlerTimeout() error {
 	switch {
 	case s.HandlerTimeout < 0:
 		return fmt.Errorf("handler_timeout %s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
-	case s.HandlerTimeout > HoldBound:
+	case s.HandlerTimeout > MaxRetryDelay:
 		return fmt.Errorf("handler_timeout %s: SQS limits a message's visibility timeout to %s from its receive, "+
 			"of which %s is usable; shorten the handler, or move long work elsewhere",
-			topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound))
+			topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(MaxVisibility),
+			topology.FormatDuration(MaxRetryDelay))
 	case s.HandlerTimeout > visibility:
 		return fmt.Errorf("visibility_timeout %s is shorter than handler_timeout %s: another consumer would receive a message that is still being handled; set visibility_timeout to %s or more",
 			topology.FormatDuration(visibility), topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(topology.RoundUp(s.HandlerTimeout, time.Second)))
@@ -162,12 +163,12 @@ func (s Spec) validateRetry() error {
 	if err := validateVisibilityDelays(r.Delays, r.Jitter); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
-	if total := s.maxMessageAge() - float64(s.Delay); s.FIFO && total > float64(HoldBound) {
+	if total := s.maxMessageAge() - float64(s.Delay); s.FIFO && total > float64(MaxRetryDelay) {
 		return fmt.Errorf("retry.max_retries %d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
 			"To keep the group in order, all retries happen within one receive, which SQS limits to %s (%s is usable). "+
 			"Lower retry.max_retries or retry.delays, or set retry.give_up_after",
 			r.MaxRetries, s.Topic, topology.FormatWait(total), s.handlerClause(),
-			topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound))
+			topology.FormatDuration(MaxVisibility), topology.FormatDuration(MaxRetryDelay))
 	}
 	return nil
 }
@@ -179,10 +180,10 @@ func validateVisibilityDelays(delays []time.Duration, jitter float64) error {
 		switch {
 		case delay%time.Second != 0:
 			return fmt.Errorf("delay %s: SQS counts visibility timeouts in whole seconds; use %s", topology.FormatDuration(delay), topology.FormatDuration(topology.RoundUp(delay, time.Second)))
-		case longest > float64(HoldBound):
+		case longest > float64(MaxRetryDelay):
 			return fmt.Errorf("delay %s is too long for SQS: a message can stay invisible for %s from its receive, "+
 				"of which %s is usable%s; shorten it%s",
-				topology.FormatDuration(delay), topology.FormatDuration(MaxVisibility), topology.FormatDuration(HoldBound),
+				topology.FormatDuration(delay), topology.FormatDuration(MaxVisibility), topology.FormatDuration(MaxRetryDelay),
 				jitterClause(longest, jitter), lowerJitterHint(delay))
 		}
 	}
@@ -199,7 +200,7 @@ func jitterClause(longest, jitter float64) string {
 
 // lowerJitterHint returns the clause of an error that suggests less jitter, or "" if that would not help.
 func lowerJitterHint(delay time.Duration) string {
-	if delay > HoldBound {
+	if delay > MaxRetryDelay {
 		return ""
 	}
 	return ", or lower retry.jitter"

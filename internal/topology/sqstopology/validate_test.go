@@ -118,10 +118,14 @@ func TestSQSSpecAccepted(t *testing.T) {
 		"most, sent": func(s *Spec) {
 			s.Retry.MaxRetries, s.DeadLetterVia, s.Retry.Delays = 990, ViaSend, topologytest.Durations(t, "1s")
 		},
-		"longest delay": func(s *Spec) { s.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{HoldBound}} },
-		"own name":      func(s *Spec) { s.DeadLetterQueue = "all-failures" },
-		"another's":     func(s *Spec) { s.DeadLetterQueue = "invoices-dlq" },
-		"loss":          func(s *Spec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true },
+		"longest delay": func(s *Spec) {
+			s.Retry = topology.RetryPolicy{
+				MaxRetries: 1, Delays: []time.Duration{MaxRetryDelay},
+			}
+		},
+		"own name":  func(s *Spec) { s.DeadLetterQueue = "all-failures" },
+		"another's": func(s *Spec) { s.DeadLetterQueue = "invoices-dlq" },
+		"loss":      func(s *Spec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true },
 		"loss, many": func(s *Spec) {
 			s.DeadLetterQueue, s.AllowMessageLoss, s.Retry.MaxRetries, s.Retry.Delays = "", true, 5000, topologytest.Durations(t, "1s")
 		},

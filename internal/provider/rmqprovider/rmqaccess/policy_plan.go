@@ -188,7 +188,8 @@ func (r *policyResource) checkRisks(
 		risks, err = r.plannedRisks(ctx, client.View(), step, diags)
 		risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
 			isRemoved := r.Runtime.Claims.DestroysQueue(step.vhost, risk.Queue) ||
-				r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), rmqchange.Destroys|rmqchange.Leaves)
+				r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange),
+					rmqchange.Destroys|rmqchange.RenamesFrom)
 			if isRemoved && risk.Kind == impact.Discards {
 				exemptQueues = append(exemptQueues, risk.Queue)
 			}

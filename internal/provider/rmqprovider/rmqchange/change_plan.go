@@ -40,7 +40,7 @@ func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnos
 		rt.Claims.Add(tfutil.ObjectKey("queue", c.VHost, s.To), Recreates)
 	}
 	removedBindings := c.removedBindings()
-	rt.PlanUnbinds(c.VHost, removedBindings, Leaves)
+	rt.PlanUnbinds(c.VHost, removedBindings, RenamesFrom)
 	switch {
 	case err != nil && len(steps) > 0:
 		rt.WarnUnchecked(diags, err)
@@ -263,7 +263,7 @@ func (rt *Runtime) WarnOfDuplicates(
 	rt.FollowRoutes(ctx, vhost, &diag.Diagnostics{}, func(m *routes.Map, settings routes.SettingsOf) {
 		for _, b := range newBindings {
 			otherQueues := slices.DeleteFunc(m.DuplicateReceivers(b, settings, toFailureQueue), func(queue string) bool {
-				return slices.Contains(oldQueues, queue) || rt.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), Leaves)
+				return slices.Contains(oldQueues, queue) || rt.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), RenamesFrom)
 			})
 			if len(otherQueues) > 0 {
 				diags.AddWarning(fmt.Sprintf("Queue %q will get duplicates", b.Destination),

@@ -18,12 +18,12 @@ type Claim = tfutil.Claim
 
 // The actions that a plan can claim. See [tfutil.Claim].
 const (
-	Creates   = tfutil.Creates
-	Keeps     = tfutil.Keeps
-	Destroys  = tfutil.Destroys
-	Leaves    = tfutil.Leaves
-	takesOver = tfutil.Takes   // a rename with adopt_existing
-	ensures   = tfutil.Ensures // a convention's exchange, or an object with adopt_existing
+	Creates     = tfutil.Creates
+	Keeps       = tfutil.Keeps
+	Destroys    = tfutil.Destroys
+	RenamesFrom = tfutil.RenamesFrom
+	takesOver   = tfutil.RenamesTo // a rename with adopt_existing
+	ensures     = tfutil.Ensures   // a convention's exchange, or an object with adopt_existing
 	// adoptable means that the resource has adopt_existing, and the queue's arguments match the plan.
 	adoptable = tfutil.Uses << 1
 	// Recreates means that the queue is recreated with different arguments.
@@ -48,7 +48,7 @@ func newClaims() *Claims { return &Claims{topicsByTarget: map[string]string{}} }
 // DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
 // counts as the queue that was being migrated.
 func (c *Claims) DestroysQueue(vhost, name string) bool {
-	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|Leaves)
+	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|RenamesFrom)
 }
 
 // MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A destroy
@@ -99,7 +99,7 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 			delete(oldObjects, o)
 			o.refuseConflict(rt.Claims.Add(o.Key(), Keeps), Creates|Destroys, diags)
 		case adopts && len(before) > 0 && o.renameConflict() != 0:
-			o.refuseConflict(rt.Claims.Add(o.Key(), ensures|takesOver), Destroys|Leaves, diags)
+			o.refuseConflict(rt.Claims.Add(o.Key(), ensures|takesOver), Destroys|RenamesFrom, diags)
 		case adopts:
 			rt.Claims.Add(o.Key(), ensures)
 		default:
@@ -109,7 +109,7 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 	for o := range oldObjects {
 		if len(after) > 0 {
 			rt.Claims.LeavesAny.Store(true)
-			earlierClaims := rt.Claims.Add(o.Key(), Leaves)
+			earlierClaims := rt.Claims.Add(o.Key(), RenamesFrom)
 			if o.renameConflict() != 0 {
 				o.refuseConflict(earlierClaims, Creates|takesOver, diags)
 			}
@@ -124,7 +124,7 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 // rename may outlast the apply, so no other resource can take its name.
 func (o Object) renameConflict() Claim {
 	if o.Kind == "queue" || o.Kind == "exchange" {
-		return Leaves
+		return RenamesFrom
 	}
 	return 0
 }

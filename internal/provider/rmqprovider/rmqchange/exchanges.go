@@ -16,7 +16,7 @@ import (
 // RemovesUser reports whether the plan destroys or renames an object that uses an exchange.
 func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
 	isRemoved := func(kind, name string) bool {
-		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|Leaves)
+		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|RenamesFrom)
 	}
 	b := user.Binding
 	if b == nil {

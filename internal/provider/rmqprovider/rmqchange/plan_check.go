@@ -271,7 +271,7 @@ func (p PlannedResource) checkExchanges(
 		live, err := view.Exchange(ctx, p.VHost, e.Name)
 		switch {
 		case errors.Is(err, rmqadmin.ErrNotFound) ||
-			rt.Claims.Has(tfutil.ObjectKey("exchange", p.VHost, e.Name), Leaves|Destroys):
+			rt.Claims.Has(tfutil.ObjectKey("exchange", p.VHost, e.Name), RenamesFrom|Destroys):
 		case err != nil:
 			return err
 		default:
