@@ -59,7 +59,8 @@ func (s *session) isFull(p *partition) bool {
 	if !s.sequenced {
 		return false
 	}
-	maxListBytes := max(minListBytes, p.member.metadataLimit*3/4-otherBytes) // before base64
+	// The metadata is encoded in base64, so only three quarters of its limit are usable.
+	maxListBytes := max(minListBytes, p.member.metadataLimit*3/4-otherBytes)
 	exceedsShare := func(used, total, limit int) bool {
 		return total >= limit/2 && used >= limit/2/len(p.member.partitions)
 	}
@@ -69,9 +70,9 @@ func (s *session) isFull(p *partition) bool {
 				exceedsShare(p.unsettled.bytes, s.unsettled.bytes, consumer.MaxWaitingBytes))
 }
 
-// isPaused reports whether a partition is full because of failures. Consumer lag can fill it too, but then its other
-// keys still run.
-func (s *session) isPaused(p *partition) bool {
+// isBlockedByFailures reports whether a partition is full because of failures. Consumer lag can fill it too, but
+// then its other keys still run.
+func (s *session) isBlockedByFailures(p *partition) bool {
 	return p.backlog.failedCount >= max(1, p.running) && len(p.buffer) > 0 && s.isFull(p)
 }
 

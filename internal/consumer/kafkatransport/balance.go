@@ -12,7 +12,8 @@ import (
 // run.
 func (m *member) balancers(serverSide bool) kgo.Opt {
 	sticky := kgo.CooperativeStickyBalancer()
-	if !serverSide { // the client uses KIP-848 only with a balancer of its own
+	// For KIP-848, leave the balancer unwrapped: franz-go uses that protocol only with its built-in balancers.
+	if !serverSide {
 		sticky = perTopicBalancer{sticky}
 	}
 	return kgo.Balancers(sticky, &eagerBalancer{GroupBalancer: kgo.RoundRobinBalancer(), m: m})
@@ -81,7 +82,9 @@ func (b *eagerBalancer) MemberBalancer(members []kmsg.JoinGroupResponseMember,
 func (b *eagerBalancer) Balance(group *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoSyncAssignment {
 	plan := planOf(b.GroupBalancer, group, topics)
 	group.EachMember(func(_ *kmsg.JoinGroupResponseMember, meta *kmsg.ConsumerMemberMetadata) {
-		if len(meta.UserData) == 0 { // it is another client, which would not ask for the second round
+		if len(meta.UserData) == 0 {
+			// This member uses another client library, which would not ask for the second round. Ignore the partitions
+			// that it lists, so that they move in this round.
 			meta.OwnedPartitions = nil
 		}
 	})

@@ -167,7 +167,8 @@ func (b *Broker) reportDeleted(p *partition, n int64) {
 // since.
 func (b *Broker) warnNoOffset(p *partition, f *kgo.FetchPartition) {
 	first, work := f.Records[0], b.cfg.Manifest.WorkQueue.Kafka
-	if work.Existing && p.topic == work.Topic && first.Timestamp.Before(b.openedAt) { // else the partition was just added
+	// Do not warn if the first record is newer than this consumer, because the partition was then just added.
+	if work.Existing && p.topic == work.Topic && first.Timestamp.Before(b.openedAt) {
 		b.log.Warn("the group has no offset, so it reads the partition from its first record, whatever start_at says; "+
 			"offsets expire when a group is idle for offsets.retention.minutes; to skip these records, stop the "+
 			"consumers and reset the group's offsets", "group", p.group, "partition", p.number,
@@ -222,7 +223,7 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 		}
 	}
 	for _, p := range s.ready {
-		if s.isPaused(p) && running < b.settings.Workers {
+		if s.isBlockedByFailures(p) && running < b.settings.Workers {
 			reportDegraded("partition %d of %q is paused, because %d messages wait for a retry or behind one with their key; "+
 				"check why the first ones fail", p.number, p.topic, p.unsettled.count)
 		}

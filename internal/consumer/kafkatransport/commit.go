@@ -40,7 +40,8 @@ func (m *member) commitRegularly() {
 			s.fail(err)
 		} else if err != nil {
 			s.b.log.Debug("a commit failed; will try again", "group", m.group, "error", err)
-			_ = sleep.For(s.lifetime, commitInterval) // the next select sees the end
+			// Ignore the error: if the session has ended, the next select returns.
+			_ = sleep.For(s.lifetime, commitInterval)
 		}
 	}
 }
@@ -124,7 +125,9 @@ func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error)
 	byPartition, offsets := map[topicPartition]encodedSnapshot{}, map[string]map[int32]kgo.EpochOffset{}
 	for _, x := range snapshots {
 		metadata, omittedOffsets := x.state.Encode(m.metadataLimit)
-		if omittedOffsets > 0 && !m.s.b.isWorkQueue { // for dead letters, the settled offsets matter more than retry counts
+		if omittedOffsets > 0 && !m.s.b.isWorkQueue {
+			// The state does not fit, so encode it without retry counts. For dead letters, the settled offsets matter
+			// more.
 			metadata, omittedOffsets = x.state.WithoutHistory().Encode(m.metadataLimit)
 		}
 		byPartition[topicPartition{x.topic, x.number}] = encodedSnapshot{x, metadata, omittedOffsets}

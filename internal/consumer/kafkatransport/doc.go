@@ -19,5 +19,6 @@
 //
 // A partition's first commit marks it as open, and a clean handover clears the mark. An owner that finds the mark
 // tracks the records that the previous owner may have reached: it commits each handler call before the call begins. A
-// record that crashes the process thus collects a count, by which the engine isolates and finally dead-letters it.
+// record that crashes the process thus builds up a crash count, by which the engine isolates and finally dead-letters
+// it.
 package kafkatransport

@@ -81,7 +81,8 @@ func kindOf(err error) error {
 
 // BindError says why a Kafka topic cannot be used.
 func (cfg Config) BindError(topic string, err error) error {
-	if errors.Is(err, context.Canceled) { // that says nothing about the broker
+	if errors.Is(err, context.Canceled) {
+		// Return no BindError, because a cancellation says nothing about the broker.
 		return fmt.Errorf("binding to queue %q: %w", topic, err)
 	}
 	e := &redeliver.BindError{

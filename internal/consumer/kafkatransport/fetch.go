@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// fetchMaxWait also bounds how long a resumed partition waits for the open fetch of others.
+	// fetchMaxWait is how long the broker may keep a fetch open. It also bounds the delay of a resumed partition, which
+	// must wait for the open fetch of the other partitions.
 	fetchMaxWait  = 500 * time.Millisecond
 	fetchMaxBytes = 16 << 20
 	// maxPollInterval is the longest time between two polls. A backlog in one partition thus delays no other.
@@ -125,7 +126,8 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 	case isSessionError && !kafkaapi.IsDenied(f.Err) && !kafkaapi.IsCredentials(f.Err):
 		s.b.log.Warn("the consumer has lost its partitions, and rejoins its group", "group", m.group, "error", f.Err)
 		s.change(func() {
-			if len(m.partitions) == 0 { // else it has already rejoined
+			// If the member has partitions again, it has already rejoined and the error is out of date.
+			if len(m.partitions) == 0 {
 				m.joinFailure.recordResult(f.Err)
 			}
 		})
@@ -133,7 +135,8 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 	case isSessionError:
 		s.fail(fmt.Errorf("group %q: %w", m.group, f.Err))
 	case s.b.isOptionalAndMissing(topic, f.Err): // watch reports it
-	default: // the client may never fetch this partition again
+	default:
+		// End the session, because the client may never fetch this partition again.
 		s.fail(fmt.Errorf("fetching partition %d of %q: %w", f.Partition, topic, f.Err))
 	}
 	return len(f.Records) > 0

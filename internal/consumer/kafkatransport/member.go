@@ -82,8 +82,10 @@ func (m *member) join(serverSide bool) error {
 	defer close(m.clientReady)
 	opts, err := m.s.b.cfg.withDefaults(
 		m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
-		kgo.MetadataMaxAge(watchInterval),  // added partitions wait that long
-		kgo.HeartbeatInterval(time.Second), // the partitions of a member that has left wait that long
+		// The client notices added partitions only when it refreshes its metadata.
+		kgo.MetadataMaxAge(watchInterval),
+		// The partitions of a member that has left are reassigned only after the next heartbeat.
+		kgo.HeartbeatInterval(time.Second),
 	).Opts()
 	if err != nil {
 		return err
@@ -93,7 +95,7 @@ func (m *member) join(serverSide bool) error {
 	m.client, err = kgo.NewClient(append(opts,
 		kgo.WithContext(ctx), kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(m.topics()...), kgo.DisableAutoCommit(),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		// A transaction's marker has an offset, and the commit must pass it.
+		// Keep control records, because a transaction's marker has an offset, and the commit must advance past it.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.OnPartitionsAssigned(m.onJoined), kgo.OnOffsetsFetched(m.onOffsetsFetched),
 		kgo.OnPartitionsRevoked(m.onRevoked), kgo.OnPartitionsLost(m.onLost),
@@ -116,7 +118,9 @@ func (m *member) onJoined(context.Context, *kgo.Client, map[string][]int32) {
 func (m *member) onOffsetsFetched(_ context.Context, _ *kgo.Client, response *kmsg.OffsetFetchResponse) error {
 	var endPoll func()
 	m.s.change(func() { endPoll = m.endPoll })
-	endPoll() // it may hold records of an earlier assignment, which would make the partition skip earlier offsets
+	// End the current poll first. It may have records of an earlier assignment, which would make the new partition skip
+	// earlier offsets.
+	endPoll()
 	var newPartitions []*partition
 	for _, t := range response.Groups[0].Topics {
 		src, known := m.sources[m.nameOf(t.Topic, t.TopicID)]
@@ -125,7 +129,8 @@ func (m *member) onOffsetsFetched(_ context.Context, _ *kgo.Client, response *km
 			return errRecreated
 		}
 		for _, commit := range t.Partitions {
-			if commit.ErrorCode == 0 { // else the next poll has the error
+			// Skip a partition that has an error. The next poll reports that error.
+			if commit.ErrorCode == 0 {
 				newPartitions = append(newPartitions,
 					newPartition(src, commit.Partition, commit.Offset, *cmp.Or(commit.Metadata, new(""))))
 			}
@@ -186,6 +191,7 @@ func (m *member) onLost(_ context.Context, _ *kgo.Client, topics map[string][]in
 		}
 		m.endCommit()
 	})
+	// Wait until the cancelled commit has returned.
 	m.commitLock <- struct{}{}
 	<-m.commitLock
 }

@@ -143,7 +143,8 @@ func (p *partition) add(f *kgo.FetchPartition, now time.Time) (deletedOffsets in
 	deletedOffsets = p.skipTo(min(first, f.LogStartOffset))
 	p.buffer = slices.Grow(p.buffer, len(f.Records))
 	for _, r := range f.Records {
-		if p.end < r.Offset && p.end < p.priorState.Mark { // compaction removes records too
+		if p.end < r.Offset && p.end < p.priorState.Mark {
+			// Count the unsettled offsets in the gap before this record as deleted. Compaction leaves such gaps.
 			deletedOffsets += p.priorState.Count(p.end, min(r.Offset, p.priorState.Mark))
 		}
 		p.end = r.Offset + 1
@@ -161,7 +162,8 @@ func (p *partition) dueOf(r *kgo.Record, now time.Time) int64 {
 		return 0
 	}
 	due := max(r.Timestamp.Add(p.delay).UnixMilli(), record.SpringDue(r))
-	return min(due, now.Add(p.delay).UnixMilli()) + 1 // a timestamp is rounded down
+	// Add a millisecond, because timestamps are rounded down.
+	return min(due, now.Add(p.delay).UnixMilli()) + 1
 }
 
 // skipTo continues at the start of the log, if that is further on. It returns how many unsettled offsets it passes.
@@ -263,7 +265,8 @@ func (e *entry) detach() {
 	e.record, e.isDetached = &r, true
 }
 
-// state returns the state to commit. The last commit of a clean handover charges no running handler with a crash.
+// state returns the state to commit. It adds a crash to each tracked record whose handler is running, in case the
+// process dies before the next commit. The last commit of a clean handover (isFinal) adds none.
 func (p *partition) state(isFinal bool) progress.State {
 	s := progress.State{Open: !isFinal || p.next < p.trackCrashesTo}
 	for e := p.entries.succ; e != &p.entries; e = e.succ {

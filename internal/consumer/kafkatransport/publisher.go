@@ -37,7 +37,9 @@ func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redel
 	}
 	// If a hold topic is missing, the retry can wait in the consumer at once.
 	holdOptions := []kgo.Opt{kgo.UnknownTopicRetries(0)}
-	if settings.Prefetch == 0 && settings.MaxHeld == 0 && !settings.NoPrefetch { // else new records wait for each copy
+	// Linger only with the default prefetch window. In a fixed or small window, new records wait for each copy's
+	// confirm, so lingering would slow them down.
+	if settings.Prefetch == 0 && settings.MaxHeld == 0 && !settings.NoPrefetch {
 		holdOptions = append(holdOptions, kgo.ProducerLinger(holdLinger))
 	}
 	for _, hold := range cfg.Manifest.HoldQueues {
@@ -74,10 +76,11 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 		return
 	}
 	r := e.record
-	e.member.s.countCopy(1)
+	e.member.s.addPendingCopies(1)
 	p.producers[topic].produce(recordCopy, func(err error) {
-		defer e.member.s.countCopy(-1)
-		if isTooLarge(err) && !isHold { // without our headers it is no larger than the original
+		defer e.member.s.addPendingCopies(-1)
+		if isTooLarge(err) && !isHold {
+			// Write the record again without our headers. It is then no larger than the original.
 			err = p.producers[topic].produceAlone(&kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers})
 		}
 		switch {

@@ -128,7 +128,8 @@ func (s *session) takeBatch() error {
 	b.entries, b.next, b.takenAt = b.entries[:0], 0, time.Now()
 	for ; ; e = s.take() {
 		e.deliveredAt = b.takenAt
-		if !e.isDetached && (e.isRedelivery || e.delay > 0 || s.sequenced) { // it may wait before any call
+		if !e.isDetached && (e.isRedelivery || e.delay > 0 || s.sequenced) {
+			// Copy the record out of its fetch's memory, because it may wait a long time before its first handler call.
 			e.detach()
 		}
 		b.entries = append(b.entries, e)
@@ -167,8 +168,8 @@ func (s *session) mayTake() bool {
 
 func (s *session) inWindow() int { return s.unsettled.count - min(s.pendingCopies, s.maxExemptCopies) }
 
-// countCopy notes that a copy was sent (1), or that its write has ended (-1).
-func (s *session) countCopy(delta int) {
+// addPendingCopies notes that a copy was sent (1), or that its write has ended (-1).
+func (s *session) addPendingCopies(delta int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pendingCopies += delta
@@ -191,7 +192,7 @@ func (s *session) take() *entry {
 	if s.sequenced {
 		e.reserve()
 	}
-	s.countUnsettled(e, 1)
+	s.addUnsettled(e, 1)
 	if len(p.buffer) == 0 || p.delay > 0 {
 		s.dequeue(p)
 		s.enqueue(p)
@@ -204,7 +205,7 @@ func (s *session) take() *entry {
 	return e
 }
 
-func (s *session) countUnsettled(e *entry, delta int) {
+func (s *session) addUnsettled(e *entry, delta int) {
 	size := delta * sizeOf(e.record)
 	s.unsettled.add(delta, size)
 	e.unsettled.add(delta, size)
@@ -245,7 +246,8 @@ func signal(c chan struct{}) {
 
 func entryOf(d *consumer.Delivery) *entry { return d.Entry.(*entry) }
 
-// Begin implements consumer.Journal. It waits for a commit if a crash would otherwise leave no trace.
+// Begin implements consumer.Journal. It waits for a commit if the next owner could not otherwise detect a crash: the
+// partition is not yet marked as open, or the record's handler calls are tracked.
 func (s *session) Begin(ctx context.Context, d *consumer.Delivery) error {
 	e := entryOf(d)
 	s.mu.Lock()
@@ -298,7 +300,8 @@ func (s *session) Wait(d *consumer.Delivery, retries int, due time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := progress.History{Retries: retries, Due: due}
-	if !e.isRunning.Load() { // no call has shown that it is harmless
+	if !e.isRunning.Load() {
+		// Keep the crash count, because no handler call has returned to show that the record is harmless.
 		h.Crashes = e.history.Crashes
 	}
 	e.history = h
@@ -326,7 +329,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	}
 	e.unlink()
 	e.release()
-	s.countUnsettled(e, -1)
+	s.addUnsettled(e, -1)
 	if s.inWindow() <= s.refillAt {
 		s.receivable.Signal()
 	}
@@ -340,10 +343,13 @@ func (s *session) Resize(w consumer.Window) {
 		s.window = w.Capacity + w.Held
 		s.maxWindow = max(s.maxWindow, s.window)
 		s.refillAt, s.maxExemptCopies = s.window-1, 0
-		if w.Slack > 0 { // else the window is fixed, or deliberately small
+		// Let records with a pending copy exceed the window only if it has slack. Without slack it is fixed, or
+		// deliberately small.
+		if w.Slack > 0 {
 			s.maxExemptCopies = maxPendingCopies
 		}
-		if w.Slack > 0 && w.Held == 0 { // else waiting messages may keep the window above that
+		// Refill in bursts only if no message waits. Waiting messages could keep inWindow() above a lower refillAt.
+		if w.Slack > 0 && w.Held == 0 {
 			s.refillAt -= min(burst, max(0, w.Capacity-s.b.settings.Workers)/2)
 		}
 	})

@@ -101,6 +101,7 @@ func (s *session) readRetention(ctx context.Context, client *kgo.Client) {
 		configs[c.Key] = c.MaybeValue()
 	}
 	if configs[kafkatopology.CleanupPolicy] == "compact" {
+		// A topic that is only compacted deletes nothing by age, so ignore its retention settings.
 		clear(configs)
 	}
 	s.retention.Store(int64(kafkatopology.RetentionOf(configs)))
