@@ -52,7 +52,8 @@ func (p Publisher) check(ctx context.Context, target *topology.ManifestTarget) e
 	if settings[natstopology.Retention] == natstopology.RetentionInterest && stream.State.Consumers == 0 {
 		return settingsError{fmt.Sprintf("stream %q drops every message, because it has interest retention and no consumer", name)}
 	}
-	// This tests the permission. The stream refuses the message, because no stream can have that name.
+	// Test the publish permission with a message that is never stored: it expects the stream ".", which is not a valid
+	// name.
 	err = p.publish(ctx, name, &nats.Msg{Subject: target.RoutingKey, Header: nats.Header{natstopology.HeaderExpectedStream: {"."}}})
 	if hasCode(err, codeWrongStream) || isTooLarge(err) {
 		return nil

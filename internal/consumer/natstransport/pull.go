@@ -48,7 +48,9 @@ func (s *session) pull() {
 	} else if (s.pendingMsgs+free)*s.largestSize > pullBytes {
 		return // large messages come one request at a time
 	} else if now.Sub(s.exactAt) > 2*pullExpires {
-		return // the open requests end first, so that a lost request does not shrink the window permanently
+		// Let the open requests end first, so that pendingMsgs is exact again. A lost request would otherwise shrink
+		// the window permanently.
+		return
 	}
 	limits := s.b.state.Load()
 	bytes := max(pullBytes, 2*s.conn.MaxPayload())

@@ -71,7 +71,7 @@ func classify(err error) error {
 	err = fmt.Errorf("%w: %w", kind, err)
 	apiErr, isAPIError := errors.AsType[*jetstream.APIError](err)
 	if errors.Is(kind, redeliver.ErrUnreachable) || isAPIError && apiErr.Code != statusBadRequest {
-		// such as a full stream
+		// The server is unreachable, or has refused the message for a reason that may pass, such as a full stream.
 		return publisher.TemporaryError{Err: err}
 	}
 	return err

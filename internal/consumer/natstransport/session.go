@@ -23,7 +23,8 @@ type session struct {
 	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
 	endLifetime context.CancelCauseFunc
 
-	// leases has the lock for the fields below. It also signals the last confirmation.
+	// leases has the lock for the fields below. Its condition variable also tells Close when the last settlement is
+	// confirmed.
 	leases *leases.Table[int64, delivery]
 	// Only attach changes these three.
 	conn    *natsapi.Share
@@ -51,7 +52,7 @@ var (
 	_ consumer.Retainer = (*session)(nil)
 )
 
-// The replies to a session's requests have subjects of the form INBOX, kind, number.
+// The reply subjects of a session's requests consist of its inbox, one of these kinds, and a number.
 const (
 	kindPull      = ".p."
 	kindSettle    = ".c.s"
@@ -103,7 +104,8 @@ func (s *session) maintain() {
 			})
 		case <-s.lifetime.Done():
 			s.change(s.abandon)
-			s.conn.Close() // an ended session attaches no other connection
+			// s.conn needs no lock here, because an ended session attaches no other connection.
+			s.conn.Close()
 			return
 		}
 	}

@@ -136,7 +136,8 @@ func (s *session) dropSettlement(reply string) {
 
 // onConfirmation takes the server's answer to a settlement or a heartbeat.
 func (s *session) onConfirmation(m *nats.Msg) {
-	if m.Header.Get(natstopology.HeaderStatus) != "" { // the consumer has no leader
+	if m.Header.Get(natstopology.HeaderStatus) != "" {
+		// A status is not a confirmation. It means that the durable consumer has no leader.
 		return
 	}
 	s.leases.Lock()

@@ -26,7 +26,8 @@ var connections shared.Pool[*pooledConn]
 type pooledConn struct {
 	conn     *natsapi.Conn
 	capacity int
-	// status has an element once conn is closed. Asking conn would wait for a write that hangs.
+	// status has an element once conn is closed. Fits checks it instead of conn.IsClosed, which would block while a
+	// write hangs.
 	status chan nats.Status
 }
 
@@ -47,7 +48,8 @@ func (cfg Config) dial(ctx context.Context, capacity int) (*natsapi.Share, error
 		o.AllowReconnect, o.RetryOnFailedConnect = false, false
 		return nil
 	}
-	c.Inbox = "" // each share has its own
+	// Dial without the inbox prefix, because each share of the connection gets its own inbox.
+	c.Inbox = ""
 	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{noReconnect})
 	p, release, err := connections.Get(ctx, key, func(ctx context.Context) (*pooledConn, error) {
 		conn, err := natsapi.Dial(ctx, c)
