@@ -38,7 +38,7 @@ type Broker struct {
 
 	mu sync.Mutex
 	// unreleased has the settlements that ended sessions could not send.
-	unreleased []*takeLeftovers
+	unreleased []*leftoverSettlements
 	// warnings are reasons for degraded health, by their subject.
 	warnings map[string]healthWarning
 }

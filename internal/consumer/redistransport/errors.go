@@ -51,7 +51,8 @@ func kindOf(err error) error {
 
 // BindError says why a queue cannot be used.
 func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
-	if errors.Is(err, context.Canceled) { // that says nothing about the server
+	if errors.Is(err, context.Canceled) {
+		// Return no BindError, because a cancellation says nothing about the server.
 		return fmt.Errorf("binding to queue %q: %w", queue.Name, err)
 	}
 	e := &redeliver.BindError{Kind: kindOf(err), Topic: cfg.Manifest.Topic, Queue: queue.Name, Stream: queue.Redis.Stream, Address: cfg.address(), Err: err}

@@ -80,7 +80,8 @@ func entriesOf(list []any) []entry {
 // have expired.
 func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
 	var lease time.Duration
-	if s.mayHaveExpired { // only the loop uses it
+	// mayHaveExpired needs no lock, because only the session's loop uses it.
+	if s.mayHaveExpired {
 		lease = s.b.leaseDuration()
 	}
 	q := s.b.queue.Redis
@@ -121,7 +122,8 @@ func (s *session) watch() {
 		s.mayHaveUnread = true
 		s.leases.Unlock()
 		signal(s.wake)
-		if err != nil { // the loop's read finds out whether the failure lasts
+		if err != nil {
+			// Pause before waiting again. The loop was just woken, and its read finds out whether the failure lasts.
 			_ = sleep.For(s.lifetime, retryDelay)
 		}
 	}

@@ -70,7 +70,8 @@ func (cfg Config) key() *shared.Key {
 		}
 	case *redis.Client:
 		return &shared.Key{Objects: []shared.Identity{shared.Pointer(client)}}
-	default: // it may spread keys over servers
+	default:
+		// Share nothing, because any other kind of client may spread keys over several servers.
 		return nil
 	}
 }

@@ -87,13 +87,17 @@ func (s *session) sendCopy(ctx context.Context, pipe redis.Pipeliner, x settleme
 	m.Headers = redistopology.CopyHeaders(s.b.queue.Name, m.Headers, x.copy.set)
 	fields, err := m.Encode(q.BodyField)
 	count := x.Data.count
-	if x.Data.isDeleted { // only the loop changes it
+	// A count of 0 tells move.lua that the entry is no longer pending. isDeleted needs no lock, because only the
+	// session's loop changes it.
+	if x.Data.isDeleted {
 		count = 0
 	}
 	switch {
 	case err != nil:
 		return redis.NewCmdResult(nil, fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err))
-	case len(fields) > maxFields: // the engine acks the original after the reply
+	case len(fields) > maxFields:
+		// The copy has too many fields for a script, so add it with a plain XADD. The engine acks the original after
+		// the reply.
 		return pipe.Do(ctx, appendTexts([]any{"xadd", x.copy.stream, "nomkstream", "*"}, fields)...)
 	default:
 		return pipe.Eval(ctx, moveLua, []string{q.Stream, x.copy.stream}, appendTexts([]any{q.Group, s.owner, x.Key, count}, fields)...)

@@ -16,7 +16,7 @@ import (
 const (
 	// peekInterval is how soon a resting session notices the retries and requeues of other consumers.
 	peekInterval = 1250 * time.Millisecond
-	// maxRest is the longest time without a sweep, which shows the consumer as active.
+	// maxRest is the longest time without a sweep. Sweeps keep the consumer listed as active in its group.
 	maxRest = redistopology.ActiveWithin * 5 / 6
 )
 

@@ -49,7 +49,9 @@ var _ publisher.Transport = (*Sender)(nil)
 // message before it is confirmed.
 func OpenSender(ctx context.Context, cfg Config, replicas int) (*Sender, error) {
 	s, queue := &Sender{link: link{cfg: cfg}, replicas: replicas}, cfg.Manifest.WorkQueue
-	if replicas == 0 { // WAIT would block a connection that other topics need
+	// Share the client with other topics only if no WAIT is needed, because WAIT would block a connection that they
+	// need.
+	if replicas == 0 {
 		s.key = cfg.key()
 	}
 	err := s.connect(ctx)
@@ -148,7 +150,8 @@ func (s *Sender) add(ctx context.Context, args []any) (results []any, err error)
 		return nil, err
 	}
 	wait := []any{"wait", s.replicas, replicaTimeout.Milliseconds()}
-	if s.isLagging { // otherwise every resend would add a duplicate
+	if s.isLagging {
+		// Check that the replicas have caught up before adding anything. Otherwise every resend would add a duplicate.
 		if n, err := master.Do(ctx, wait...).Int(); err == nil && n < s.replicas {
 			return nil, s.replicaError(n)
 		}
@@ -200,7 +203,9 @@ func (s *Sender) classify(err error) error {
 	case errors.Is(kind, redeliver.ErrPermission), errors.Is(kind, redeliver.ErrCredentials):
 		return fmt.Errorf("%w: %w", kind, err)
 	case errors.Is(kind, redeliver.ErrRefused), errors.Is(err, redeliver.ErrUnconfirmed):
-	case op == nil || op.Op != "dial" || s.conn.Cluster: // a cluster's client may have sent it before
+	case op == nil || op.Op != "dial" || s.conn.Cluster:
+		// The server may have the message. Only a failed dial rules that out, and not on a cluster, whose client may
+		// have sent the message in an earlier attempt.
 		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
 	}
 	return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", kind, err)} // such as a failover or full memory

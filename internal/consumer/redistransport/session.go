@@ -50,7 +50,7 @@ var (
 )
 
 func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {
-	// The name ends with the lease, which claim.lua reads.
+	// The consumer's name ends with its lease duration in milliseconds, which claim.lua reads.
 	owner := fmt.Sprintf("%s%s-%d", redistopology.ConsumerPrefix, rand.Text(), b.leaseDuration().Milliseconds())
 	s := &session{
 		b: b, owner: owner, loopDone: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}, 1),
@@ -127,7 +127,8 @@ var errClosed = errors.New("the session is closed")
 func (s *session) Close(ctx context.Context) error {
 	s.endLifetime(errClosed)
 	done := make(chan error, 1)
-	go func() { // a request in transit ignores its context
+	// Wait for the loop in a goroutine, because a request in transit ignores its context and could outlast ctx.
+	go func() {
 		<-s.loopDone
 		r := s.takeLeftovers()
 		s.unsentAcks.Store(r.countAcks())

@@ -25,7 +25,8 @@ const (
 	verbCopy
 )
 
-// settlement is a change to a pending entry. Sending it twice does no harm, because the script checks owner and count.
+// settlement is a change to a pending entry. Sending it twice does no harm, because the script checks the entry's owner
+// and delivery count.
 type settlement struct {
 	*lease
 	verb verb
@@ -37,7 +38,8 @@ type settlement struct {
 func (x settlement) isCopy() bool    { return x.verb == verbCopy }
 func (x settlement) isRequeue() bool { return x.verb == verbRetry || x.verb == verbHandBack }
 
-// action encodes the settlement for settle.lua.
+// action encodes the settlement for settle.lua. A requeue is a delay in milliseconds, after "+" if the delivery counts
+// as a retry and after "=" if it does not.
 func (x settlement) action() any {
 	switch x.verb {
 	case verbAck:
@@ -47,7 +49,8 @@ func (x settlement) action() any {
 	}
 	var delay int64
 	if remaining := time.Until(x.due); remaining > 0 {
-		delay = remaining.Milliseconds() + 2 // this and the server's clock are rounded down
+		// Add 2 ms so that the entry is never early: both this delay and the server's clock are rounded down.
+		delay = remaining.Milliseconds() + 2
 	}
 	if x.verb == verbHandBack {
 		return "=" + strconv.FormatInt(delay, 10)
@@ -137,6 +140,8 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 			s.claimAt = x.due
 		}
 	}
+	// The indexes start at 1. A negative index marks a deleted entry, and a positive index an entry that this consumer
+	// no longer owns.
 	for _, index := range failedIndexes {
 		switch x := batch[max(index, -index)-1]; {
 		case index < 0:
@@ -144,7 +149,9 @@ func (s *session) finishSettle(ctx context.Context, batch []settlement, reply *r
 		case x.Data.isMoved, x.Data.isDeleted:
 		case x.verb == verbRenew:
 			s.lose(x.lease)
-		case s.outage.Load() == nil: // otherwise an attempt whose reply was lost may have settled it
+		case s.outage.Load() == nil:
+			// Count a lost lease only outside an outage. In an outage, an earlier request whose reply was lost may have
+			// settled the entry.
 			s.b.leasesLost.Add(1)
 		}
 	}
@@ -161,13 +168,13 @@ func deletedWhileWaiting(batch []settlement, failedIndexes []int64) (ids []strin
 	return ids
 }
 
-// takeLeftovers has the settlements that an ended session has not sent yet.
-type takeLeftovers struct {
+// leftoverSettlements has the settlements that an ended session has not sent yet.
+type leftoverSettlements struct {
 	owner string
 	queue []settlement
 }
 
-func (r *takeLeftovers) countAcks() (n int64) {
+func (r *leftoverSettlements) countAcks() (n int64) {
 	for _, x := range r.queue {
 		if x.verb == verbAck {
 			n++
@@ -177,10 +184,10 @@ func (r *takeLeftovers) countAcks() (n int64) {
 }
 
 // takeLeftovers empties a session whose loop has returned. An entry spends a retry if its handler has run.
-func (s *session) takeLeftovers() *takeLeftovers {
+func (s *session) takeLeftovers() *leftoverSettlements {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	r := &takeLeftovers{owner: s.owner}
+	r := &leftoverSettlements{owner: s.owner}
 	for _, x := range s.queue {
 		if x.isCopy() {
 			go x.copy.done(redeliver.ErrLeaseLost)
@@ -201,7 +208,7 @@ func (s *session) takeLeftovers() *takeLeftovers {
 
 // release sends a session's last settlements. It then requeues any other entries that its consumer owns, such as
 // entries whose reply was lost.
-func (b *Broker) release(ctx context.Context, r *takeLeftovers) error {
+func (b *Broker) release(ctx context.Context, r *leftoverSettlements) error {
 	for len(r.queue) > 0 {
 		batch := r.queue[:min(len(r.queue), maxBatch)]
 		failedIndexes, err := settleScript.Run(ctx, b.conn, b.keys(), b.settleArgs(r.owner, 0, batch)...).Int64Slice()
@@ -237,7 +244,7 @@ func (b *Broker) releaseLeftovers(ctx context.Context) (err error) {
 }
 
 // releaseLater saves an ended session's settlements for the next periodic sweep.
-func (b *Broker) releaseLater(r *takeLeftovers) {
+func (b *Broker) releaseLater(r *leftoverSettlements) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unreleased = append(b.unreleased, r)

@@ -35,7 +35,8 @@ type schedule struct {
 	// lastWasClaim is true if the last fetch was a claim. Reads and claims alternate, so that neither starves the
 	// other.
 	lastWasClaim bool
-	// isScriptLoaded is true if the server has cached settle.lua. Without it, a turn would read before it has settled.
+	// isScriptLoaded is true if the server has cached settle.lua. Until then a turn sends the script's source: an
+	// EVALSHA would fail, and the read in the same pipeline would run before the settlements.
 	isScriptLoaded bool
 	overlap        overlap
 }
@@ -43,8 +44,8 @@ type schedule struct {
 // turn is one iteration of the session's loop. It settles a batch, and may fetch entries and do periodic work.
 type turn struct {
 	settlements []settlement
-	// maxPending is how many pending entries the consumer has at most before the turn, or 0 if a lost reply may have
-	// had more.
+	// maxPending is how many pending entries the consumer has at most before the turn. It is 0 if that is unknown,
+	// because a lost reply may have delivered more entries.
 	maxPending int
 	// fetchLimit is how many entries to fetch, by a claim or a read.
 	fetchLimit               int

@@ -111,7 +111,9 @@ func (w *watcher) run(r *blockingRead, block time.Duration) {
 		}
 	}
 	w.reads = slices.DeleteFunc(w.reads, func(other *blockingRead) bool { return other == r })
-	time.AfterFunc(linger, func() { // the streams that woke are often idle again by then, which saves a read
+	// Start the next read after a short pause. The streams that had entries are often idle again by then, so one read
+	// covers them too.
+	time.AfterFunc(linger, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.ensureRead()
