@@ -43,9 +43,9 @@ type ackBatcher struct {
 	mu sync.Mutex
 	// head and tail are the unsettled deliveries, in order.
 	head, tail *consumer.Delivery
-	// boundaryTag is the last delivery tag of earlier consumers, and prefetch is the present consumer's prefetch.
-	// currentCount counts its unsettled deliveries, and heldCount counts how many of them are held. unsettled counts
-	// the unsettled deliveries of all consumers.
+	// A resize replaces the channel's AMQP consumer. boundaryTag is the last delivery tag of the earlier consumers, and
+	// prefetch is the present consumer's prefetch. currentCount counts its unsettled deliveries, and heldCount counts
+	// how many of them are held. unsettled counts the unsettled deliveries of all consumers.
 	boundaryTag                                  uint64
 	prefetch, currentCount, heldCount, unsettled int
 	// freshTags and agedTags are the tags to ack. The tags in agedTags have already skipped a flush.

@@ -65,7 +65,9 @@ func (s *session) activate(next *channel) {
 	if old == nil {
 		return
 	}
-	go func() { // the broker requeues the messages of a channel that it closes, so the session cannot go on
+	// End the session if the broker closes the retired channel while it has unacked messages, because the broker
+	// requeues them.
+	go func() {
 		if reply := <-old.closes; reply != nil && old.acks.len() > 0 {
 			s.retiredErr.CompareAndSwap(nil, reply)
 			s.abandon()
@@ -85,7 +87,8 @@ func (s *session) closeIfDone(c *channel) {
 		s.channels = slices.Delete(s.channels, i, i+1)
 	}
 	s.mu.Unlock()
-	if i >= 0 { // the flush can block, so it holds no lock that abandon needs
+	if i >= 0 {
+		// Flush the acks outside s.mu, because the flush can block and abandon needs that lock.
 		s.unsent.Add(int64(c.acks.close(true)))
 		time.AfterFunc(closeRetiredAfter, func() { s.closeChannel(c) })
 	}
@@ -109,7 +112,8 @@ func (s *session) closeChannel(c *channel) {
 	}
 }
 
-// closeChannels closes the newest channel first. That has the consumer, which would get the others' messages.
+// closeChannels closes all channels, the newest first. The newest has the consumer, which would otherwise receive the
+// messages that closing the other channels requeues.
 func (s *session) closeChannels() {
 	for {
 		s.consumerMu.Lock() // a consumer that is starting may add a channel

@@ -39,7 +39,8 @@ func (b *Broker) dialError(address string, err error) error {
 		credentialsErr *amqp.CredentialsError
 	)
 	switch {
-	case errors.Is(err, context.Canceled): // that says nothing about the broker
+	case errors.Is(err, context.Canceled):
+		// Return no BindError, because a cancellation says nothing about the broker.
 		return fmt.Errorf("connecting to %s: %w", address, err)
 	case errors.Is(err, amqp091.ErrSASL):
 		return b.bindError(redeliver.ErrCredentials, address,
@@ -150,8 +151,8 @@ func lostError(reply *amqp091.Error) error {
 	}
 	switch {
 	case reply.Code == amqp091.PreconditionFailed && strings.Contains(reply.Reason, "timed out"):
-		// Before RabbitMQ 4.3: "delivery acknowledgement on channel 1 timed out". The text tells it from an unknown delivery
-		// tag, which has the same code; only the log entry depends on it.
+		// Before RabbitMQ 4.3 the reply is "delivery acknowledgement on channel 1 timed out". Only its text
+		// distinguishes it from an unknown delivery tag, which has the same code.
 		return &consumer.LostError{Reason: consumer.LostConsumerTimeout, Err: amqp.FormatReply(reply)}
 	case reply.Code == amqp091.NotFound,
 		reply.Code == amqp091.InternalError && strings.Contains(withoutSpaces(reply.Reason), "{shutdown,delete}"):
@@ -164,5 +165,5 @@ func lostError(reply *amqp091.Error) error {
 	}
 }
 
-// withoutSpaces undoes the broker's wrapping of an Erlang term.
+// withoutSpaces removes the line breaks and spaces with which the broker formats a long Erlang term.
 func withoutSpaces(s string) string { return strings.Join(strings.Fields(s), "") }

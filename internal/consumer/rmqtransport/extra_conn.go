@@ -14,8 +14,8 @@ const (
 	// extraChannels is how many channels an extra connection keeps. It opens channelHeadroom more and closes them
 	// again, so that a channel limit leaves capacity for the user's other connections.
 	extraChannels, channelHeadroom = 16, 8
-	// maxExtraConns bounds the extra connections of a sharedConn. One long wait keeps its channel open, however few
-	// messages wait.
+	// maxExtraConns bounds the extra connections of a sharedConn. The limit on waiting messages does not bound them,
+	// because a single message with a long delay keeps its channel open.
 	maxExtraConns = 8
 	// extraDialBackoff is how long sessions stay on their channels after the broker has refused an extra connection.
 	extraDialBackoff = 10 * time.Minute
@@ -32,9 +32,9 @@ type extraConn struct {
 	openCount     int
 }
 
-// spareChannel returns an unused channel, or nil. It opens the next extra connection in the background, before that is
-// needed.
-func (s *session) spareChannel(prefetch int) (c *channel) {
+// takeSpareChannel returns an unused channel, or nil. It opens the next extra connection in the background, before
+// that is needed.
+func (s *session) takeSpareChannel(prefetch int) (c *channel) {
 	if s.hasEnded.Load() {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// AwaitMigration implements consumer.MigrationWatcher. A migration diverts new messages first, so a session that
-// receives deliveries does not poll.
+// AwaitMigration implements consumer.MigrationWatcher. It polls the queue's consumer count, which a migration varies as
+// a signal. A migration diverts new messages first, so a session that receives deliveries does not poll.
 func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bool {
 	for s.watchesMigration && !s.stopped.Load() {
 		last := s.lastTag.Load()
@@ -33,7 +33,7 @@ func (s *session) countConsumers() int {
 	if s.stopped.Load() || s.isReplacing.Load() {
 		return 0
 	}
-	// Stop and replace wait for the lock.
+	// Abandon the session if the broker does not answer, because Stop and replace wait for consumerMu.
 	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
 	queue, _ := s.active.Load().ch.QueueDeclarePassive(s.queue, true, false, false, false, nil) // Receive reports errors
 	return queue.Consumers

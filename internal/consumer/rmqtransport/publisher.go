@@ -50,7 +50,8 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 	p.rejectForbidden.Store(false)
 	checkedExchanges := make(map[string]bool)
 	for _, target := range targets {
-		// The dead-letter route needs no permission, and its exchange may route a probe back to the work queue.
+		// Do not probe the dead-letter route: the consumer works without permission for it, and its exchange may route
+		// a probe back to the work queue.
 		if checkedExchanges[target.Exchange] || target.Name == p.broker.cfg.RejectQueue {
 			continue
 		}
@@ -86,9 +87,11 @@ func (p *Publisher) publishAsReject(c consumer.Copy, done func(error)) {
 	if cfg.RejectKeepsKey {
 		target.RoutingKey = c.Message.RoutingKey
 	}
-	// The broker also routes a reject by the keys in CC, which a copy does not have.
+	// Publish no copy if the message has a CC header: the broker also routes a reject by those keys, and a copy does
+	// not have them.
 	hasCC := cfg.RejectKeepsKey && c.Message.Headers[topology.HeaderCC] != nil
-	// An alarm ends only if consumers keep draining, so a dead letter does not wait for that.
+	// While an alarm blocks publishing, reject a dead letter instead of waiting to copy it. The alarm ends only if
+	// consumers keep draining their queues.
 	_, blocked := p.out.Blocked()
 	if p.rejectForbidden.Load() || hasCC || blocked && cfg.LoopQueue == "" {
 		go done(consumer.ErrNoRejectCopy)

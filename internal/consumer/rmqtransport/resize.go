@@ -23,10 +23,10 @@ const (
 	maxPrefetch = 65535
 )
 
-// Resize implements consumer.Session. An AMQP consumer keeps its prefetch, so a new consumer replaces it. The new
+// Resize implements consumer.Session. An AMQP consumer's prefetch cannot change, so a new consumer replaces it. The new
 // consumer gets a new channel if many messages wait on the old channel: RabbitMQ searches a channel's unacked messages
-// for every ack. The old consumer is cancelled. Otherwise a lost connection would deliver one channel's messages to the
-// next, and count each time.
+// for every ack. The old consumer is cancelled. Otherwise, when the connection is lost, the broker would redeliver each
+// closing channel's messages to the next channel, and raise their delivery count each time.
 //
 // A quorum queue requeues, and counts, the deliveries in transit to a cancelled consumer. So a consumer is replaced
 // only while its window is full and nothing can be on its way. [session.mayReplace] has the exception.
@@ -42,12 +42,15 @@ func (s *session) wantedPrefetch() int {
 		return 0
 	}
 	prefetch, currentCount := s.active.Load().acks.usage()
-	waiting, earlierCount := w.Held, s.unsettled()-currentCount // earlier consumers' deliveries use none of this prefetch
+	// capacity is the present prefetch, less the messages that wait for a delay. The deliveries of earlier consumers
+	// use none of this prefetch, so they are added back.
+	waiting, earlierCount := w.Held, s.unsettled()-currentCount
 	capacity := prefetch - (waiting - earlierCount)
 	switch {
 	case w.Exact && capacity >= w.Capacity && min(capacity, prefetch) <= w.Capacity+w.Slack:
 		return 0
-	case w.Exact: // only the free capacity: the consumer is replaced again once more is free
+	case w.Exact:
+		// Ask only for the capacity that is unused now. The consumer is replaced again when more workers are idle.
 		return max(1, min(w.Capacity, w.Capacity+waiting-earlierCount-currentCount)+w.Slack)
 	case capacity >= w.Capacity && min(capacity, prefetch) <= 2*(w.Capacity+w.Slack):
 		return 0
@@ -72,7 +75,8 @@ func (s *session) replaceIfNeeded(shouldFill bool) {
 	}
 	if c := s.active.Load(); !s.isReplacing.Load() && (shouldFill || s.mayReplace(c)) && !s.isReplacing.Swap(true) {
 		c = s.active.Load()
-		c.acks.sendMu.Lock() // before the caller can settle anything
+		// Hold back acks from here on, before the caller can settle another delivery. replace unlocks sendMu.
+		c.acks.sendMu.Lock()
 		go s.replace(c)
 	}
 }
@@ -112,13 +116,15 @@ func (s *session) replace(c *channel) {
 		c.acks.sendMu.Unlock()
 		return
 	}
-	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop() // a queue without a leader never answers
-	// On the loss of a channel, a quorum queue takes back the deliveries of its consumers in the order of their tags.
+	// Abandon the session after a timeout, because a queue without a leader never answers.
+	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
+	// Pad the number so that the consumer tags sort by age. On the loss of a channel, a quorum queue requeues the
+	// deliveries of its consumers in the order of their consumer tags.
 	tag := fmt.Sprintf("%s%05d", consumerTag, s.successors.Add(1))
 	next := successor{channel: c, prefetch: prefetch, err: s.cancel()}
 	c.acks.sendMu.Unlock()
 	if w := s.window.Load(); w.Held-(s.unsettled()-c.acks.len()) >= maxWaitingPerChannel {
-		if spare := s.spareChannel(prefetch); spare != nil {
+		if spare := s.takeSpareChannel(prefetch); spare != nil {
 			next.channel = spare
 		}
 	}

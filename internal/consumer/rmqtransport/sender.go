@@ -60,11 +60,13 @@ func sendError(route topology.Destination, err error) error {
 			redeliver.ErrPermission, err, topology.AccessPublisher, topology.AccessDelayedPublisher)
 	case errors.Is(err, amqp.ErrUnsendable):
 		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
-	case errors.Is(err, amqp.ErrNacked): // a resend would duplicate the message in the other queues that it is routed to
+	case errors.Is(err, amqp.ErrNacked):
+		// Do not resend, because that would duplicate the message in the other queues that it is routed to.
 		return fmt.Errorf("%w: %w", redeliver.ErrRefused, err)
 	case errors.Is(err, amqp.ErrNotConnected):
 		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnreachable, err)}
-	case amqp.ReplyCode(err) == amqp091.PreconditionFailed: // one message closed the channel and would again
+	case amqp.ReplyCode(err) == amqp091.PreconditionFailed:
+		// Do not resend: one of the channel's messages made the broker close it, and would do so again.
 		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)
 	default:
 		return publisher.TemporaryError{Err: fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)}

@@ -166,7 +166,8 @@ func (s *session) subscribe(version string, prefetch int) error {
 	if findErr != nil && amqp.ReplyCode(findErr) != amqp091.AccessRefused {
 		return findErr
 	}
-	if b.cfg.LoopQueue != "" { // without it the broker would drop every retry
+	if b.cfg.LoopQueue != "" {
+		// Require the loop's hold queue, because without it the broker would drop every retry.
 		if _, err := conn.FindQueue(b.cfg.LoopQueue); amqp.ReplyCode(err) == amqp091.NotFound {
 			return err // the broker's reply names the queue
 		}
@@ -209,9 +210,8 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 	return deliveries, err
 }
 
-// Receive implements consumer.Session. A cancelled consumer's buffered
-// deliveries are void, because the broker has them again; the client library
-// tells of the cancel before it ends the deliveries.
+// Receive implements consumer.Session. If the broker cancels the consumer, Receive discards the buffered deliveries,
+// because the broker has requeued them. The client library reports the cancel before it ends the deliveries.
 func (s *session) Receive(d *consumer.Delivery) error {
 	delivery := s.deliveries.Next()
 	for delivery == nil && s.switchCount < s.successors.Load() {
@@ -308,13 +308,16 @@ func (s *session) Diagnose(err error) error {
 		return s.diagnoseCancel()
 	}
 	code := amqp.ReplyCode(err)
-	// The next topic that exceeds the channel limit would end it again.
+	// If a channel limit closed the shared connection, give the next session its own connection. Otherwise the next
+	// topic that exceeds the limit would end that session too.
 	s.broker.needsOwnConn.Store(code == amqp091.NotAllowed)
 	// If a quorum queue is deleted while its consumer is replaced, the broker fails or answers out of turn.
 	if (code == amqp091.InternalError || code == amqp091.CommandInvalid) && !s.stopped.Load() {
 		if findErr := s.recheckQueue(); amqp.ReplyCode(findErr) == amqp091.NotFound {
 			return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: findErr}
-		} else if lost != nil && s.sharedConn.sessions.Load() > 1 { // it was another topic's queue
+		} else if lost != nil && s.sharedConn.sessions.Load() > 1 {
+			// Our queue was not found missing, so assume that another topic's queue made the broker close the shared
+			// connection.
 			lost.Reason = consumer.LostConnection
 		}
 	}
@@ -363,7 +366,9 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	c, tag := s.channelOf(d.Tag), d.Tag
 	defer func() {
 		s.settledCount.Add(1)
-		if tag <= s.boundaryTag.Load() { // from an earlier consumer, so no new delivery replaces it
+		if tag <= s.boundaryTag.Load() {
+			// The delivery came from an earlier consumer, so the broker sends no new delivery in its place. Check
+			// whether the window must be resized for that.
 			s.closeIfDone(c)
 			s.replaceIfNeeded(false)
 		}
@@ -402,7 +407,8 @@ func (s *session) Stop(ctx context.Context) error {
 		s.consumerMu.Lock()
 		defer s.consumerMu.Unlock()
 		err := s.cancel()
-		// A quorum queue commits the cancel, and its settlements may take as long.
+		// Extend the grace period if the cancel was slow. A quorum queue commits a cancel to its log like a settlement,
+		// so the settlements may take as long.
 		if grace := s.grace.Load(); grace > 0 {
 			s.grace.Store(max(grace, 4*int64(time.Since(startedAt))))
 		}
