@@ -28,7 +28,8 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 		return nil, err
 	}
 	s := newSession(b, prefetch)
-	// Like later polls, this poll is not cancelled, unless it hangs: see [Broker.pollWait].
+	// Like later polls, this poll is not cancelled when ctx ends, because SQS may still hide messages for a cancelled
+	// poll. Cancel it only if it still hangs 2*firstPollWait later.
 	pollCtx, stopPolling := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopPolling()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(2*firstPollWait, stopPolling) })()

@@ -15,7 +15,8 @@ import (
 // bindError says why a request that a consumer needs failed, and what
 // infrastructure has to provide. action is the request's IAM action.
 func (b *Broker) bindError(queue topology.ManifestQueue, action string, err error) error {
-	if errors.Is(err, context.Canceled) { // that says nothing about the service
+	if errors.Is(err, context.Canceled) {
+		// Return no BindError, because a cancellation says nothing about the service.
 		return fmt.Errorf("subscribing to queue %q: %w", queue.Name, err)
 	}
 	e := &redeliver.BindError{

@@ -94,7 +94,8 @@ func (s *session) lose(l *lease) {
 				lostLeases = append(lostLeases, other)
 			}
 		}
-		slices.SortFunc(lostLeases, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) }) // last first: see Close
+		// Release the newest message first, so that SQS delivers no message before the first of its group.
+		slices.SortFunc(lostLeases, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
 	}
 	for _, l := range lostLeases {
 		if s.leases[l.tag] == nil {
@@ -136,26 +137,28 @@ func (s *session) extendLeases() {
 		case <-s.extendCtx.Done():
 			return
 		}
-		for batch := range slices.Chunk(s.due(time.Now()), sqsapi.BatchMax) {
+		for batch := range slices.Chunk(s.claimDueLeases(time.Now()), sqsapi.BatchMax) {
 			go s.renew(batch)
 		}
 	}
 }
 
-// due drops expired leases, and returns the leases that are due for an extension. It fills the last batch with leases
-// that are due soon.
-func (s *session) due(now time.Time) []*lease {
+// claimDueLeases drops expired leases. It marks the leases that are due for an extension as renewing, and returns them.
+// It fills the last batch with leases that are due soon.
+func (s *session) claimDueLeases(now time.Time) []*lease {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var due, dueSoon []*lease
 	classify := func(l *lease) {
 		switch {
 		case !l.isUsable(now):
-			if s.leases[l.tag] != nil { // else it was settled, and its deletion comes too late
+			// Skip the expired lease of an acked message: it has no handler to cancel, although its delete comes too
+			// late.
+			if s.leases[l.tag] != nil {
 				s.lose(l)
 			}
 		case l.isRenewing || s.extension(l, now) <= l.expiresAt.Sub(now)+s.checkInterval():
-			// being extended, or at its maximum
+			// The lease is already being extended, or has reached SQS's maximum of 12 hours.
 		case !now.Before(l.renewAt):
 			due = append(due, l)
 		case l.renewAt.Sub(now) < s.b.visibility/(2*renewDivisor):
@@ -239,9 +242,12 @@ func (s *session) renew(leases []*lease) {
 			s.extend(l, now, extensions[i])
 		} else if err := sqsapi.EntryError(f); sqsapi.IsRetryableEntry(f) {
 			s.b.recordFailure(&s.b.settleFailures, err)
-		} else if s.ackedLeases[l.tag] == nil { // else it may be deleted by now
+		} else if s.ackedLeases[l.tag] == nil {
+			// The failure is permanent, so the lease is lost. It is ignored for an acked message, which may be deleted
+			// by now.
 			s.b.cfg.Log.Warn("could not extend a message's visibility timeout", "message_id", l.id(), "error", err)
-			l.expiresAt = time.Time{} // its handle is of no use
+			// Expire the lease first, so that lose does not use its invalid receipt handle.
+			l.expiresAt = time.Time{}
 			s.lose(l)
 		}
 	}

@@ -180,7 +180,7 @@ func (s *session) admit(messages []types.Message) (newLeases []*lease) {
 		s.extend(l, now, s.b.visibility)
 		s.leases[l.tag] = l
 		s.b.leaseCount.Add(1)
-		l.awaitsRedrive = s.b.redrives.has(l.id(), l.receiveCount, now)
+		l.awaitsRedrive = s.b.redrives.refresh(l.id(), l.receiveCount, now)
 		if l.awaitsRedrive {
 			redriveLeases = append(redriveLeases, l)
 		} else {

@@ -56,9 +56,9 @@ func (b *pendingRedrives) add(id string, receives int64, now time.Time) {
 	}
 }
 
-// has reports whether a message is remembered. If its receive count has not grown since it was last seen, the message
-// was moved and replayed, and must be handled again.
-func (b *pendingRedrives) has(id string, receives int64, now time.Time) bool {
+// refresh reports whether a message is remembered, and updates its entry. If its receive count has not grown since it
+// was last seen, the message was moved and replayed, so it is forgotten and must be handled again.
+func (b *pendingRedrives) refresh(id string, receives int64, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.ids[id]

@@ -97,7 +97,8 @@ func (s *Sender) sendError(err error) error {
 	}
 	queueErr := fmt.Errorf("queue %q: %w", s.target.Name, sqsapi.ServiceError(err))
 	response, hasResponse := errors.AsType[*awshttp.ResponseError](err)
-	// The SDK knows only some codes as the client's fault.
+	// Treat every HTTP 400 except throttling as a refusal, because the SDK marks only some error codes as the client's
+	// fault.
 	isRefused := hasResponse && response.HTTPStatusCode() == http.StatusBadRequest && !sqsapi.Throttled(err)
 	switch {
 	case sqsapi.IsQueueMissing(err):

@@ -175,8 +175,8 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 // Unsent implements consumer.Batcher.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
-// Stop implements consumer.Session. It waits for the open polls. It cancels a poll that hangs while there is still time
-// to release the messages.
+// Stop implements consumer.Session. It waits for the open polls. It cancels them after two thirds of ctx's remaining
+// time, which leaves time to release the messages.
 func (s *session) Stop(ctx context.Context) error {
 	s.stopNewPolls()
 	if deadline, ok := ctx.Deadline(); ok {
