@@ -33,8 +33,8 @@ type kafka struct {
 type kafkaRecord struct {
 	partition, retries int
 	waitsUntil         time.Time
-	// tracksCrashes is true once a session has been lost while handling the record. The record's handler calls are
-	// counted from then on.
+	// tracksCrashes is true once a session has been lost while handling the record. Each further such loss raises the
+	// record's delivery count.
 	tracksCrashes bool
 }
 
@@ -157,7 +157,8 @@ func (q *kafka) assign(p int) bool {
 		return true
 	}
 	for m, d := range q.deliveries[p] {
-		if d.isRunning || old.endErr != nil { // lose requeues the records of a lost session
+		// Skip the records of running handlers. Skip those of a lost session too, because [kafka.lose] requeues them.
+		if d.isRunning || old.endErr != nil {
 			continue
 		}
 		d.isLost.Store(true)
@@ -258,7 +259,7 @@ func (s kafkaSession) Settle(d *consumer.Delivery, verb consumer.Verb, after tim
 	return s.settle(d, verb, after)
 }
 
-// Close implements consumer.Session. A clean handover counts no handler call.
+// Close implements consumer.Session. A clean handover does not count running handler calls as crashes.
 func (s kafkaSession) Close(ctx context.Context) error {
 	s.lock()
 	for _, m := range s.unsettled {

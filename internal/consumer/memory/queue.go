@@ -78,7 +78,7 @@ func newQueue(b *Broker, kind string, spec topology.ManifestQueue) *queue {
 	return q
 }
 
-// schedule schedules do for the time due. It removes m from waiting and unroutable just before do runs.
+// schedule calls the function do at the time due. It first removes m from waiting and unroutable.
 func (q *queue) schedule(due time.Time, m *message, do func()) {
 	q.events[m] = q.broker.clock.at(due, func() {
 		q.broker.mu.Lock()

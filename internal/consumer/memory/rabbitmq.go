@@ -147,7 +147,8 @@ func (r *rabbitMQ) watchTimeout(s *session) {
 			return
 		}
 		for _, m := range s.lose(&consumer.LostError{Reason: consumer.LostConsumerTimeout}) {
-			r.requeue(m, byNack) // 4.3 does not count it
+			// RabbitMQ 4.3 does not raise the delivery count after a consumer timeout, so treat it as a nack.
+			r.requeue(m, byNack)
 		}
 		r.dispatch()
 	})
@@ -225,7 +226,8 @@ func (r *rabbitMQ) deadLetter(m *message, reason string) {
 		return
 	}
 	for _, target := range targets {
-		dead := *m // a copy for each, though there is one target in every topology of the contract
+		// Give each target a separate copy, although the topologies that we create have only one target.
+		dead := *m
 		dead.recordDeath(redeliver.Death{
 			Queue: r.name, Reason: reason, Exchange: m.Exchange, RoutingKeys: []string{m.RoutingKey}, Time: r.broker.clock.Now().Truncate(time.Second),
 		}, r.version, r.quorum && target.kind == rmqtopology.Quorum)

@@ -23,7 +23,9 @@ func (r *rabbitMQ) accept(m redeliver.Message) (*message, error) {
 		return nil, err
 	}
 	m.Headers = headers
-	if !r.broker.clock.isRealTime { // a simulation shares its large bodies
+	// Do not copy the body on a real-time broker, because the simulations that use it share large bodies among
+	// messages.
+	if !r.broker.clock.isRealTime {
 		m.Body = bytes.Clone(m.Body)
 	}
 	m.Topic, m.RetryCount, m.Redelivered, m.FirstSeen = "", 0, false, time.Time{} // AMQP does not carry these

@@ -120,7 +120,8 @@ func (s *session) settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 		return s.endErr
 	}
 	m, ok := s.unsettled[d.Tag]
-	if !ok { // as a real broker does
+	if !ok {
+		// A real broker also closes the channel if a delivery tag is unknown.
 		s.end(&consumer.LostError{Reason: consumer.LostChannel, Err: fmt.Errorf("unknown delivery tag %d", d.Tag)})
 		return s.endErr
 	}
@@ -185,6 +186,7 @@ func (s *session) lose(reason error) []*message {
 	if s.endErr != nil {
 		return nil
 	}
+	// The lost session counts as one activity until Close, and the discarded inbox no longer counts.
 	s.client.activity.add(1 - len(s.inbox))
 	s.endErr, s.inbox = reason, nil
 	s.endLifetime()

@@ -47,7 +47,8 @@ func (q *sqs) enqueue(m *message) {
 	if m.count > 0 {
 		delay = 0
 	}
-	if m.count == 0 || q.fifo { // a standard queue's message keeps the time at which it was sent when it is moved
+	// Set the sent time of a new message. A redrive resets it on a FIFO queue, and keeps it on a standard queue.
+	if m.count == 0 || q.fifo {
 		m.sentAt = q.broker.clock.Now()
 	}
 	m.expiresAt = m.sentAt.Add(q.retention)
@@ -87,9 +88,12 @@ func (q *sqs) receive(s *session) bool {
 		switch {
 		case !s.client.rejectedMessages[m]:
 			s.deliver(m)
-		case q.broker.queues[q.deadQueue] == nil: // no dead-letter queue: it is redelivered for ever, so add a delay
+		case q.broker.queues[q.deadQueue] == nil:
+			// The message was rejected, but there is no dead-letter queue, so it is redelivered forever. Hide it for a
+			// while to avoid a busy loop.
 			q.hide(m, q.visibility)
-		default: // its consumer made it visible again at once, for the redrive policy to move it
+		default:
+			// The message was rejected. Its consumer makes it visible again at once, until the redrive policy moves it.
 			q.insert(m)
 		}
 	}
