@@ -63,8 +63,8 @@ const (
 	// The last quarter before a deadline, and at most maxReserve, is reserved for settling.
 	reserveDivisor = 4
 	maxReserve     = 3 * time.Second
-	// pauseDivisor limits how long lanes are postponed: at most 1/pauseDivisor of the time for handlers. A lane is a
-	// list of messages that must be handled in order.
+	// pauseDivisor limits how long [batch.split] postpones lanes: at most 1/pauseDivisor of the time for handlers. A
+	// lane is a list of messages that must be handled in order.
 	pauseDivisor = 4
 	// defaultBatchTimeout replaces the deadline of a context that has none.
 	defaultBatchTimeout = 15 * time.Minute
@@ -128,7 +128,9 @@ func (b *Batches) Handle(ctx context.Context, batchSession BatchSession) (finish
 	remaining := time.Until(r.deadline) - reserve/10
 	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, closeTimeout))
 	defer cancel()
-	if r.returnCtx.Err() != nil { // the call may outlast its deadline, and then returns nothing
+	if r.returnCtx.Err() != nil {
+		// A handler may hang, so this call may miss its deadline and never report finishedIDs. Send the acks to the
+		// broker now.
 		batchSession.Flush(closeCtx)
 	}
 	_ = batchSession.Close(closeCtx) // the session logs what it could not settle
@@ -184,7 +186,8 @@ func (b *Batches) lanesOf(s *session) (lanes [][]*task) {
 		c.counters.delivered.Add(1)
 		c.completeMessage(&t.Message)
 		if i, ok := index[t.Message.RoutingKey]; ok && c.policy().Sequenced {
-			lanes[i] = append(lanes[i], t) // its retry count is 0: it spent its earlier deliveries behind the first one
+			// Leave its retry count at 0: its earlier deliveries were spent waiting behind the lane's first message.
+			lanes[i] = append(lanes[i], t)
 			continue
 		}
 		t.setRetries(c.policy().RetryCount(&t.Delivery))

@@ -34,7 +34,8 @@ func (r *batch) run(lane []*task, hasWorker bool) (finishedIDs []string) {
 		if !r.settle(t, a) || a.Fate.waits() {
 			break
 		}
-		if a.Verb != VerbDeadLetter { // else the broker still has to move it
+		// A message with VerbDeadLetter must not be deleted, because the broker has yet to move it.
+		if a.Verb != VerbDeadLetter {
 			finishedIDs = append(finishedIDs, t.Message.ID)
 		}
 		if l.isHung {
@@ -106,7 +107,8 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 			t.setRetries(a.RetryCount)
 			continue
 		case wantsHold && brokerRetries >= l.policy().MaxRetries && !l.policy().PublishFinal && l.policy().NativeDeadLetter:
-			// The broker would dead-letter it after a requeue, and its successors with it.
+			// After a requeue, the broker would dead-letter this message and its successors. Decide again with the
+			// broker's retry count, so that only this message fails.
 			f.RetryCount = brokerRetries
 			a = l.policy().Decide(f, o)
 		case wantsHold:
@@ -125,7 +127,8 @@ func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 // canWait reports whether a wait takes at most half of the time left.
 func (l *batchLane) canWait(d time.Duration) bool { return d <= time.Until(l.cutoff)/2 }
 
-// wait waits without a worker. Afterwards the lane has a worker again, unless no handler may start any more.
+// wait releases the lane's worker and sleeps for d. It then acquires a worker again, unless no handler may start any
+// more.
 func (l *batchLane) wait(d time.Duration) {
 	l.releaseWorker()
 	if sleep.For(l.handleCtx, d) == nil {
@@ -159,7 +162,8 @@ func (l *batchLane) outcome(t *task) (o redeliver.Outcome, ok bool) {
 		return o, false
 	case l.handleCtx.Err() == nil || panicked || !mayBeInterrupted:
 		return o, true
-	case time.Since(startedAt) < l.cutoff.Sub(l.startedAt)/2: // other messages used most of the time
+	case time.Since(startedAt) < l.cutoff.Sub(l.startedAt)/2:
+		// The handler got less than half of the batch's time, so requeue the message instead of reporting a timeout.
 		l.handBack(t, errNoTimeLeft, 0)
 		return o, false
 	case !isRetry:

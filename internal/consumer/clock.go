@@ -16,8 +16,8 @@ func (systemClock) Now() time.Time { return time.Now() }
 
 func (systemClock) AfterFunc(d time.Duration, f func()) func() bool { return time.AfterFunc(d, f).Stop }
 
-// activity is [Options].Moving. It counts the goroutines that can progress without the clock: each busy worker, and the
-// goroutine that subscribes. A goroutine is counted before it is woken, so the sum is zero only if all are idle.
+// activity is [Options].OnActivity. It counts the goroutines that can progress without the clock: each busy worker, and
+// the goroutine that subscribes. A goroutine is counted before it is woken, so the sum is zero only if all are idle.
 type activity func(change int)
 
 func (a activity) add(change int) {

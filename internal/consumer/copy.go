@@ -45,7 +45,8 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 		setReason(msgCopy.Set, h, t, a, c.manifest.WorkQueue.Name, now)
 		msgCopy.Unset = append(msgCopy.Unset, c.manifest.Convention.ErrorDetails()...)
 	}
-	// The convention's header keeps the queue of the first failure, which may not be this work queue.
+	// Record this work queue in HeaderFailedIn if the convention's header cannot name it, or to replace an older value.
+	// The convention's header keeps the queue of the first failure, which may be another queue.
 	firstQueue := topology.HeaderText(t.Message.Headers[h.OriginalQueue])
 	if !a.Fate.waits() && (h.OriginalQueue == "" || firstQueue != "" && firstQueue != c.manifest.WorkQueue.Name ||
 		t.Message.Headers[topology.HeaderFailedIn] != nil) {

@@ -40,7 +40,8 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 		d.DeathCount += min(death.Count, math.MaxInt64-d.DeathCount)
 	}
 	f := rmqtopology.LatestFailure(m.Headers, m.Body, h)
-	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok { // no copy has it, so the redrive came last
+	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok {
+		// Our copies never have this header, so the latest failure was a move by the broker's redrive policy.
 		headerError := topology.HeaderText(m.Headers[h.Error])
 		retryError := topology.RetryError(topology.WithBodyStamps(m.Headers, m.Body))
 		f.Failure = topology.Failure{Error: cmp.Or(headerError, retryError), Origin: f.Origin}

@@ -14,7 +14,7 @@ import (
 type Facts struct {
 	// RetryCount is how often the message was retried, clamped.
 	RetryCount int
-	// Count is [Delivery].Count.
+	// Count is how often the broker says the message was delivered before. See [Delivery].Count.
 	Count int64
 	// MessageID selects the shard of a hold queue.
 	MessageID string
@@ -143,7 +143,9 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	if p.NeverGivesUp && o.Kind() != redeliver.OutcomeAck {
 		a := Action{Fate: FateRetried, Verb: VerbAgain, RetryCount: f.RetryCount + 1, Reason: o.Err()}
 		count := f.RetryCount
-		if errors.Is(o.Err(), errOtherTopic) { // it is for another consumer, if there is one
+		if errors.Is(o.Err(), errOtherTopic) {
+			// Leave the message to the other topic's consumer, if there is one: wait longer, and requeue it if that is
+			// safe.
 			count = max(count, otherTopicTier)
 			if p.CanRequeue {
 				a.Verb = VerbHandBack
@@ -161,7 +163,9 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 	case redeliver.OutcomeReject:
 		return p.finalAction(CauseRejected, o.Err())
 	case redeliver.OutcomePark:
-		if p.Parked != nil { // if sequenced, the key stays blocked until the copy is confirmed, even between attempts
+		if p.Parked != nil {
+			// On a sequenced topic, the key stays blocked until the copy is confirmed, even between attempts to publish
+			// it.
 			return Action{Fate: FateParked, Verb: VerbPublish, Target: p.Parked, Reason: o.Err(), Cause: CauseUnreadable}
 		}
 		return p.finalAction(CauseUnreadable, o.Err())
@@ -169,7 +173,8 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		switch {
 		case p.Sequenced:
 			o = redeliver.RetryAfter(o.Delay(), redeliver.ErrSequencedDefer)
-		case p.DeferCounts() && f.RetryCount >= p.MaxRetries: // its next delivery would be one too many
+		case p.DeferCounts() && f.RetryCount >= p.MaxRetries:
+			// The broker counts a deferral as a retry, and no retry is left.
 			return p.finalAction(CauseExhausted, redeliver.ErrDeferCounts)
 		default:
 			return p.withinRetention(f, p.wait(f, o, Action{Fate: FateDeferred, RetryCount: f.RetryCount}, 0))
@@ -243,7 +248,8 @@ const maxCopyTries = 50
 // A message that waits to be published again is requeued when the consumer timeout is near.
 func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	isUnpublishable := errors.Is(publishErr, ErrUnpublishable)
-	// Once the route was missing or has refused a copy, only a confirmed copy shows that it works again.
+	// wouldDrop is true if the broker might drop a rejected message. Once the dead-letter route was missing or has
+	// refused a copy, assume that it is broken until a copy is confirmed.
 	wouldDrop := p.DropsDeadLetters &&
 		(a.PublishFailures > 0 || errors.Is(publishErr, ErrNoQueue) || errors.Is(publishErr, redeliver.ErrRefused))
 	switch {
@@ -262,7 +268,9 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	case !a.Fate.waits():
 		a.PublishFailures++
 		delay := p.delay(f.RetryCount, f.Random)
-		if p.DeliveryLimit > 0 { // only this copy can save the message, so it does not wait out a long tier
+		if p.DeliveryLimit > 0 {
+			// The broker does not dead-letter by itself, so only this copy can save the message. Try again after 1 to
+			// 32 seconds, even if the tier's delay is longer.
 			delay = min(delay, time.Second<<min(a.PublishFailures-1, 5))
 		}
 		if p.Retention > 0 && p.NativeDeadLetter && (a.PublishFailures >= maxCopyTries || delay > p.remainingHold(f)) {
@@ -270,7 +278,7 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 		}
 		return p.hold(f, a, delay)
 	case !isUnpublishable && !errors.Is(publishErr, ErrNoQueue) && a.RequestedDelay > p.remainingHold(f):
-		// only a copy can wait that long
+		// The requested delay is too long to wait in this process, so publish the copy again after a.Delay.
 		return p.hold(f, a, a.Delay)
 	default:
 		a.Target, a.Hops = nil, false
@@ -278,7 +286,7 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	}
 }
 
-// remainingHold is how much longer a delivery can be held.
+// remainingHold is how much longer a delivery can stay unacked before the consumer timeout is near.
 func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.UnackedFor) }
 
 // wait decides where and how long a message waits. It uses the delay that o requests, or else the tier for count. A
@@ -289,7 +297,9 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	if len(p.HoldTiers) == 0 && (p.DelayStep > 0 || p.StoresRetryState) {
 		requestedDelay = min(requestedDelay, p.MaxUnacked)
 	}
-	if p.Sequenced && p.NativeLimit > 0 && f.Count > p.NativeLimit/2 { // long waits spend its successors' deliveries
+	if p.Sequenced && p.NativeLimit > 0 && f.Count > p.NativeLimit/2 {
+		// Half of the delivery limit is used, so cap the wait at the tier's delay. A long wait renews the session,
+		// which costs the message's successors a delivery too.
 		requestedDelay = min(requestedDelay, p.delay(count, f.Random))
 	}
 	waitsInBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
@@ -297,7 +307,7 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 	case requestedDelay > 0 && len(p.HoldTiers) > 0 && (requestedDelay >= p.HoldFrom || requestedDelay > remaining):
 		return p.viaHoldQueue(f, requestedDelay, a)
 	case p.Strategy == topology.DeadLetterLoop && a.Fate == FateRetried && requestedDelay-p.Delays[0] <= remaining:
-		// The hold queue's delay follows the wait here.
+		// The hold queue always adds its fixed delay, so wait in this process only for the rest of the requested delay.
 		a.Verb, a.Target = VerbPublish, p.RejectTarget
 		a.Hold, a.Delay = max(0, requestedDelay-p.Delays[0]), max(requestedDelay, p.Delays[0])
 		return a
@@ -377,9 +387,12 @@ func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
 	if remaining := p.remainingHold(f); delay > remaining {
 		a.Hold, a.Delay, a.IsEarly, a.RemainingDelay = remaining, remaining, true, delay-remaining
 		switch {
-		case p.Sequenced: // by itself, it would come back behind its successors
+		case p.Sequenced:
+			// Renew the whole session. If it were requeued alone, the message would come back behind its successors.
 			a.Verb = VerbRenew
-		case a.Verb != VerbRequeue: // a retry that the broker counts goes back anyway, only earlier
+		case a.Verb != VerbRequeue:
+			// Requeue the message uncounted. VerbRequeue is kept, because that retry was going to be requeued and
+			// counted anyway.
 			a.Verb = VerbHandBack
 		}
 	}

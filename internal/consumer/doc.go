@@ -40,7 +40,7 @@
 // cancelled. A settlement can reach only the session that its delivery came from.
 //
 // Amazon SQS, NATS and Redis can also take back a single message. Their sessions are a [Leaser], and the owner of such
-// a task drops it. Kafka takes back whole partitions, and counts nothing. Its sessions are also a [Journal].
+// a task drops it. Kafka takes back whole partitions, and does not count deliveries. Its sessions are also a [Journal].
 //
 // # What this package must not do
 //

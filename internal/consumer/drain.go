@@ -71,7 +71,8 @@ func (c *Consumer) drain() error {
 		c.workers.Wait()
 		c.pendingCopies.Wait()
 		if s := c.current; s != nil {
-			c.requeueAll(s, redeliver.ErrDraining, nil) // a wait that ended in between made its task ready
+			// Requeue the tasks that were kept for the workers but never started, or that became ready meanwhile.
+			c.requeueAll(s, redeliver.ErrDraining, nil)
 		}
 		close(finished)
 	}()

@@ -216,12 +216,14 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 		}
 	}
 	if p.StoresRetryState && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		cfg.MaxHeld = redeliver.DefaultMaxWaiting // this window does not grow, and a wide one costs only memory
+		// Start with the maximum, because this prefetch window cannot grow, and a large window costs only memory.
+		cfg.MaxHeld = redeliver.DefaultMaxWaiting
 	}
 	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld)
 	}
-	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 { // a batch frees many workers at once
+	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
+		// Prefetch extra messages, because many workers become idle at once when a batch ends.
 		cfg.Prefetch = min(cfg.Workers+maxSlack, math.MaxUint16)
 	}
 	cfg = cfg.WithDefaults()
@@ -319,7 +321,9 @@ func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
 	if targets := c.policy().Targets(); len(targets) > 0 && !c.paused {
 		err := c.publisher.Check(ctx, targets)
-		if errors.Is(err, redeliver.ErrExchangeNotFound) { // an edit may have removed the hold queues; retries wait here
+		if errors.Is(err, redeliver.ErrExchangeNotFound) {
+			// A change of the topic may have removed the hold queues. Check the other targets alone, because retries
+			// can wait in this process instead.
 			withoutHolds := *c.policy()
 			withoutHolds.HoldTiers = nil
 			err = c.publisher.Check(ctx, withoutHolds.Targets())
@@ -433,8 +437,7 @@ func (c *Consumer) Resume() { c.scheduler.change(func(time.Time) { c.scheduler.p
 // had not failed.
 func (c *Consumer) ResetSequence(key string) bool { return c.lanes != nil && c.lanes.reset(key) }
 
-// onClose calls do when Close is called. The returned function stops
-// waiting for that.
+// onClose calls callback when Close is called. The returned function stops waiting for that.
 func (c *Consumer) onClose(callback func()) (stop func()) {
 	quit, stopped := make(chan struct{}), make(chan struct{})
 	go func() {

@@ -42,7 +42,8 @@ func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, 
 	if f.current, err = openAll(ctx, f.optionsFor(f.Manifest())); err != nil {
 		return nil, err
 	}
-	f.options.Config.WaitForBroker = 0 // the next poll tries again
+	// Only the first open waits for the broker. If opening for a later manifest fails, the next poll tries again.
+	f.options.Config.WaitForBroker = 0
 	return f, nil
 }
 
@@ -99,7 +100,8 @@ func (f *Follower) start(ctx context.Context) {
 	shardsCtx, stop := context.WithCancel(ctx)
 	f.stopCurrent = stop
 	for _, e := range s.engines {
-		e.health.setPhase("") // otherwise health would be down until the goroutine runs
+		// Mark the engine as running now. Otherwise health would be down until the goroutine below starts.
+		e.health.setPhase("")
 	}
 	f.runs.Go(func() {
 		defer stop()
@@ -114,7 +116,9 @@ func (f *Follower) start(ctx context.Context) {
 			f.drainedStats = f.drainedStats.Add(CountersOf(s.Stats()))
 		}
 		switch {
-		case err == nil, ctx.Err() == nil: // an engine logs its own unfinished messages
+		case err == nil, ctx.Err() == nil:
+			// Ignore the error of replaced shards while Run continues. Their engines have logged the unfinished
+			// messages.
 		case f.result == nil:
 			f.result = err
 		default:

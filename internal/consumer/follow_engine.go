@@ -13,7 +13,8 @@ func (c *Consumer) policy() *Policy { return c.currentPolicy.Load() }
 // setPolicy applies the delays and retry limits of a new manifest. Waiting messages keep their counts and due times.
 func (c *Consumer) setPolicy(o Options) {
 	p, old := o.policy(), c.policy()
-	p.RejectTarget, p.DeadLetter, p.Parked = old.RejectTarget, old.DeadLetter, old.Parked // pending actions point to these
+	// Keep the old targets, because pending actions point to them and targets are compared by pointer.
+	p.RejectTarget, p.DeadLetter, p.Parked = old.RejectTarget, old.DeadLetter, old.Parked
 	if limiter, ok := c.transport.(RetryLimiter); ok {
 		limiter.SetRetryLimit(o.Manifest)
 	}
@@ -25,7 +26,7 @@ func (c *Consumer) setPolicy(o Options) {
 	})
 	s.staleCheck.mu.Lock()
 	defer s.staleCheck.mu.Unlock()
-	// These findings contradicted the old manifest.
+	// Forget how the queue contradicted the old manifest. It may match the new manifest.
 	s.staleCheck.failedToCount, s.staleCheck.failedToDelay, s.staleCheck.requeues = false, false, nil
 	s.policy.Store(nil)
 	c.health.markStale("")

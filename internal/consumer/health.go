@@ -113,9 +113,9 @@ func (v *healthState) markHealthy(queue string) {
 	}
 }
 
-// isMissing reports whether a hold queue is known to be missing. If a check is due, it returns false once, so that one
-// message tests the queue.
-func (v *healthState) isMissing(queue string, now time.Time) bool {
+// shouldSkipMissing reports whether a hold queue is known to be missing. If a check is due, it returns false once,
+// so that one message tests the queue.
+func (v *healthState) shouldSkipMissing(queue string, now time.Time) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	recheckAt, isKnown := v.missingQueues[queue]
@@ -257,7 +257,8 @@ func (c *Consumer) intakeHealth(now time.Time, reportDegraded func(format string
 			in.lastProgress.Format(time.RFC3339), in.workers)
 	}
 	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > stuckLimit+in.batchWait }
-	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) { // it blocks free workers too
+	// A hung batch also blocks idle workers, so report it even if not all workers are busy.
+	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) {
 		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
 	}
 	if t := in.suspects.running; in.suspects.isolates(t) {

@@ -30,7 +30,8 @@ type intake struct {
 	requeuesFreely bool
 	// noPrefetch is Config.NoPrefetch.
 	noPrefetch bool
-	// batchWait is Config.Batch.Wait. handlerTime includes it, but a shutdown does not wait.
+	// batchWait is Config.Batch.Wait. handlerTime includes it. A shutdown subtracts it, because batches then start
+	// without waiting to fill.
 	batchWait time.Duration
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
@@ -72,8 +73,11 @@ type intake struct {
 func (in *intake) setPolicy(p *Policy, queueRetries int) {
 	in.policy, in.suspects.policy, in.lastRetryCount = p, p, math.MaxInt
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
-		in.lastRetryCount = queueRetries // the broker dead-letters the next delivery
-		if !p.PublishFinal {             // else the queue has spare deliveries
+		// A message with this retry count is on its last delivery: the broker dead-letters it after a requeue.
+		in.lastRetryCount = queueRetries
+		// If the consumer publishes dead letters itself, the queue's limit has spare deliveries, so retries never bring
+		// a message near it.
+		if !p.PublishFinal {
 			in.suspects.nearLimitCount = int64(max(2, queueRetries-1))
 		}
 	}
@@ -87,7 +91,9 @@ func (in *intake) add(t *task, now time.Time) {
 		in.ready.push(t)
 	case t.isSuspect:
 		in.suspects.add(t, now)
-		if in.suspects.len() > in.prefetch { // one crash cannot affect that many messages
+		if in.suspects.len() > in.prefetch {
+			// One crash cannot affect more messages than were prefetched, so retries must explain their delivery
+			// counts.
 			in.releaseRetriedSuspects(now)
 		}
 	case in.outage.active && !in.runsInOutage(t):
@@ -103,7 +109,7 @@ func (in *intake) postpone(t *task) {
 	in.postponed.add(&heldTask{task: t, due: t.queuedAt.Add(in.outage.MaxDelay / time.Duration(attemptsLeft))})
 }
 
-// startsImmediately reports whether tasks start in order, as soon as a worker is free. The time does not matter then.
+// startsImmediately reports whether tasks start in order, as soon as a worker is free, so that no start needs a timer.
 func (in *intake) startsImmediately() bool {
 	return !in.outage.active && !in.stopping && in.rateLimit.rate == 0 && in.suspects.len() == 0
 }
@@ -133,8 +139,8 @@ func (in *intake) planNext() (from source, at time.Time) {
 			at = u.nextProbeAt
 		}
 	}
-	// With a window of one, the other tasks soon run out, so they go before the suspects. A crash would cost each of
-	// them a delivery.
+	// Pick a suspect if it is due, or if no other task can start sooner. But while the window is one delivery, run the
+	// other tasks first: they soon run out, and a crash would cost each of them a delivery.
 	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil {
 		isDue := !s.startAt.After(in.lastProgress) && (!in.isResizable || !s.wantsSingleDelivery())
 		if from == fromNone || isDue || s.startAt.Before(at) {
@@ -196,6 +202,8 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	if o.Kind() == redeliver.OutcomeRetry {
 		in.releaseRetriedSuspects(now)
 	}
+	// If this outcome ends an outage, release the postponed retries. If it begins an outage, postpone the ready
+	// retries.
 	switch wasInOutage := in.outage.active; {
 	case in.policy.NeverGivesUp, in.stopping:
 	case in.outage.observe(t, *o, firstFailed, now) == wasInOutage:
@@ -210,8 +218,9 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	}
 }
 
-// runsInOutage reports whether a task may run during an outage: it is a first attempt, and not the last. A single lost
-// delivery may not have been an attempt.
+// runsInOutage reports whether a task may run during an outage: it is a first attempt, and not the last. A redelivery
+// with a retry count of 1 that this process has not tried also qualifies, because its first delivery may have been lost
+// before any handler saw it.
 func (in *intake) runsInOutage(t *task) bool {
 	retries, maxRetries := t.retries(), in.policy.MaxRetries
 	return retries == 0 && maxRetries > 0 || retries == 1 && maxRetries > 2 && t.Message.Redelivered && !t.wasAttempted
@@ -235,7 +244,9 @@ func (in *intake) runsInShutdown(t *task, now time.Time) bool {
 		return true
 	}
 	expectedTime := max(0, in.handlerTime-in.batchWait)
-	if in.policy.Polls() && t.Received.After(in.stoppedAt) { // an open poll took it from the other replicas
+	if in.policy.Polls() && t.Received.After(in.stoppedAt) {
+		// A poll that was still open received the message during the shutdown, and so kept it from the other instances.
+		// Handle it if it can start soon and finish before the handlers are cancelled.
 		isStalled := in.busy >= in.workers && now.Sub(in.lastProgress) >= bufferTime
 		return !isStalled && now.Add(expectedTime).Before(in.cancelAt) &&
 			!in.paused && in.rateLimit.next.Sub(now) < bufferTime && !in.suspects.isolates(t)

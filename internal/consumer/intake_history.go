@@ -82,9 +82,9 @@ func (in *intake) hungCalls(s *session, now time.Time) (hungCalls []hungCall) {
 	return hungCalls
 }
 
-// recordHang counts a hang as a failure. Later calls get a deadline, so that another consumer timeout does not cost the
-// other messages a delivery. A timeout that is shorter than the manifest's may have been a cancel for another reason,
-// so it has to happen twice.
+// recordHang counts a hang as a failed attempt. Later calls for the message get a deadline, so that another consumer
+// timeout does not cost the other messages a delivery. If the session ended before the manifest's consumer timeout, the
+// broker may have cancelled it for another reason, so only a second such hang is counted.
 func (in *intake) recordHang(h hungCall) {
 	r := in.history.findOrCreate(h.key)
 	if h.deliveryAge >= in.policy.MaxUnacked || r.hasHung {

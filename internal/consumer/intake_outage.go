@@ -10,7 +10,8 @@ import (
 const (
 	// initialProbePause is the first pause between two retries in an outage. It doubles up to Outage.MaxPause.
 	initialProbePause = 100 * time.Millisecond
-	// lastAttemptPause bounds the pause after a first attempt that is also the last.
+	// lastAttemptPause bounds the pause after a failed probe that was a first attempt. This happens on a topic without
+	// retries.
 	lastAttemptPause = 500 * time.Millisecond
 	// logOutageAfter is how long nothing must have succeeded before an outage is logged. Light traffic has shorter
 	// gaps.
@@ -58,12 +59,14 @@ func (u *outage) observe(t *task, o redeliver.Outcome, firstFailedAt, now time.T
 			clear(u.failedKeys)
 			u.failedTime, u.failedCalls, u.lastError, u.active, u.nextProbeAt = 0, 0, nil, false, time.Time{}
 		}
-	case kind == redeliver.OutcomeDefer, kind == redeliver.OutcomeRetry && o.Err() == nil: // the message only waits
+	case kind == redeliver.OutcomeDefer, kind == redeliver.OutcomeRetry && o.Err() == nil:
+		// The handler only asked for a delay, which is neither a success nor a failure.
 	case kind != redeliver.OutcomeRetry || errors.Is(o.Err(), redeliver.ErrPermanent):
 		u.recordFailedCall(o.Err(), now) // an invalid message says nothing about the handler's dependencies
 	case !u.active:
 		u.recordFailedCall(o.Err(), now)
-		if u.lastSuccessAt.Sub(firstFailedAt) < u.MaxDelay { // else it has long failed while other messages succeed
+		// Ignore a message that has kept failing for MaxDelay while other messages succeeded.
+		if u.lastSuccessAt.Sub(firstFailedAt) < u.MaxDelay {
 			u.countTowardsOutage(t, now)
 		}
 	default:
@@ -102,6 +105,8 @@ func (u *outage) countTowardsOutage(t *task, now time.Time) {
 	}
 	u.failedKeys[key] = struct{}{}
 	u.failedTime += now.Sub(t.startedAt)
+	// An outage begins when After different messages have failed. Fewer suffice if their failures are slow, unless the
+	// application has raised After above its default.
 	failsSlowly := len(u.failedKeys) >= min(u.After, max(2, u.workers)) &&
 		u.failedTime >= time.Duration(u.workers)*failedTimePerWorker
 	if len(u.failedKeys) < u.After && (!failsSlowly || u.After > redeliver.DefaultOutageAfter) {

@@ -43,7 +43,8 @@ type suspects struct {
 
 // classify decides whether a new delivery is a suspect. A message that this process has already handled is not.
 func (s *suspects) classify(t *task, u *outage) {
-	// In an outage that outlasts the consumer timeout, the other instances requeue their retries.
+	// In an outage that outlasts the consumer timeout, the other instances requeue their retries. A high delivery count
+	// is then no sign of a crash.
 	mayBeRequeued := u.active && t.Received.Sub(u.failingSince) > s.policy.MaxUnacked
 	isNearLimit := s.nearLimitCount > 0 && t.Count >= s.nearLimitCount && t.Received.Sub(s.retrySeenAt) > degradedFor
 	t.isSuspect = t.Message.Redelivered && !t.wasAttempted && !mayBeRequeued && !s.policy.NeverGivesUp &&
@@ -83,6 +84,7 @@ func (s *suspects) add(t *task, now time.Time) {
 // the crashing message after at most two crashes. If no delivery is spare, the message with fewer deliveries left goes
 // first.
 func (s *suspects) start() *task {
+	// The rank is the message's key, with all bits inverted if its delivery count is odd.
 	rank := func(t *task) uint64 { return t.key() ^ -uint64(t.Count&1) } //nolint:gosec // 0 or 1
 	s.running = slices.MinFunc(s.waiting, func(a, b *task) int {
 		if a.Count != b.Count && !s.isolates(a) && !s.isolates(b) {

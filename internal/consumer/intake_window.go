@@ -49,6 +49,7 @@ func (in *intake) resizeBuffer(minSize int) {
 	if rate := in.rateLimit.rate; rate > 0 {
 		n = int(min(float64(n), rate*bufferTime.Seconds()))
 	}
+	// Round n down to a power of two.
 	in.buffer.size = 1 << bits.Len(uint(n)) >> 1 //nolint:gosec // n is not negative
 }
 
@@ -94,10 +95,13 @@ func (in *intake) window() Window {
 	if in.isAdaptive {
 		size := in.buffer.size
 		w = Window{Capacity: in.workers, Held: in.waitingCapacity(), Exact: size < in.workers}
-		if !in.noPrefetch { // a large pool has some slack, or the transport would resize for each message
+		if !in.noPrefetch {
+			// Give a large worker pool some slack even without a buffer. Otherwise the transport would resize for each
+			// message.
 			w.Capacity, w.Slack, w.Exact = min(in.prefetch, in.workers+size), max(size, min(in.workers/16, maxSlack)), size == 0
 		}
-		if rate := in.rateLimit.rate; rate > 0 && rate < float64(in.workers) { // idle workers could not start more
+		if rate := in.rateLimit.rate; rate > 0 && rate < float64(in.workers) {
+			// The rate limit keeps workers idle, so ask only for the messages that can start within bufferTime.
 			w.Capacity, w.Slack, w.Exact = min(w.Capacity, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
 		w.Capacity += in.outageCapacity()
@@ -115,8 +119,9 @@ func (in *intake) window() Window {
 	return w
 }
 
-// outageCapacity returns the extra capacity that lets new messages overtake retries in an outage. A worker does not
-// wait for a delivery. So if retries are slow, its next new message must have arrived before it is free.
+// outageCapacity returns the extra capacity that lets new messages overtake retries in an outage. An idle worker takes
+// a retry rather than wait for a delivery. So if retries are slow, a new message must already be prefetched when the
+// worker becomes idle.
 func (in *intake) outageCapacity() int {
 	n := min(1, in.outage.probes)
 	if in.handlerTime >= bufferTime && in.policy.MaxRetries > 0 && !in.noPrefetch {
@@ -128,7 +133,9 @@ func (in *intake) outageCapacity() int {
 // waiting counts the messages that wait for something other than a worker, and the bytes of their bodies.
 func (in *intake) waiting() (n, bytes int) {
 	n, bytes = in.held.len(), in.held.bytes
-	if in.policy.MaxRetries > 0 { // else no first attempt could overtake them
+	// Include postponed tasks, so that the window grows and new messages overtake them. On a topic without retries, new
+	// messages would be postponed too.
+	if in.policy.MaxRetries > 0 {
 		n, bytes = n+in.postponed.len(), bytes+in.postponed.bytes
 	}
 	if !in.suspects.wantsSingleDelivery() {

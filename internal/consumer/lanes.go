@@ -70,7 +70,9 @@ func (l *lanes) enter(t *task, key string) bool {
 	}
 	t.lane = keyLane
 	if saved, ok := l.savedRetries[key]; ok {
-		delete(l.savedRetries, key) // it is the first of its key to come again, unless another consumer has settled it
+		// Only the key's first delivery in the new session can be the saved message. Compare them, because another
+		// consumer may have settled that message meanwhile.
+		delete(l.savedRetries, key)
 		if t.Message.Redelivered && saved.id == t.Message.ID && saved.size == len(t.Message.Body) {
 			t.setRetries(max(t.retries(), saved.count))
 		}

@@ -25,7 +25,8 @@ func (c *Consumer) completeMessage(m *redeliver.Message) {
 
 // idOf returns a message's id: the property, or else the header that the shove library sets.
 func idOf(m *redeliver.Message) string {
-	const maxIDLength = 255 // a copy has the id as a property
+	// Ignore a longer id, because a copy carries the id in an AMQP property, which is limited to 255 bytes.
+	const maxIDLength = 255
 	if m.ID == "" {
 		if id := topology.HeaderText(m.Headers[topology.HeaderMessageID]); len(id) <= maxIDLength {
 			return id

@@ -28,8 +28,8 @@ type Policy struct {
 	Queue string
 	// MaxRetries is the number of Retry outcomes that are honoured.
 	MaxRetries int
-	// Delays are the tiers, shortest first. Under broker_delayed, which has none, the broker waits DelayMin for every
-	// retry, up to DelayMax.
+	// Delays are the delays of the retry tiers, shortest first. Under broker_delayed, which has no tiers, the broker
+	// waits DelayMin times the number of the retry, up to DelayMax.
 	Delays             []time.Duration
 	DelayMin, DelayMax time.Duration
 	// HoldTiers are the hold queues of each tier. It is empty unless the strategy republishes.
@@ -121,6 +121,7 @@ func DeadPolicy(m topology.Manifest, capabilities topology.Capabilities) Policy 
 		Jitter: topology.DefaultJitter, Headers: m.Headers,
 	}
 	if m.DeadLetter != nil && !capabilities.StoresRetryState {
+		// Assume RabbitMQ 4, whose quorum queues have a delivery limit by default.
 		p.CanRequeue = rmqtopology.DeliveriesOf(m.DeadLetter.ManifestQueue).Check("4") == nil
 	}
 	for pause := initialDeadPause; pause < maxDeadPause; pause *= 2 {
@@ -200,8 +201,8 @@ func (p *Policy) lostDeliveries(d *Delivery) int64 {
 		return d.Count
 	}
 	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
-		// Retries do not requeue here, but deploys and replaced sessions do. Only deliveries near the limit suggest a
-		// crash.
+		// Retries do not requeue here, but deploys and replaced sessions do, and they raise d.Count without a crash. So
+		// count only the deliveries within DeliveryHeadroom of the queue's limit.
 		return d.Count - max(0, p.NativeLimit-topology.DeliveryHeadroom)
 	}
 	return d.Count - int64(p.MaxRetries)

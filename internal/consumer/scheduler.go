@@ -173,7 +173,7 @@ func (q *scheduler) setSession(s *session) {
 // push adds a task that is due for its handler.
 func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now) }) }
 
-// pushNew is [intake.applyHistory] and push for the first delivery of a message.
+// pushNew is a faster push for the first delivery of a message, which needs no lookup in the history.
 func (q *scheduler) pushNew(t *task) {
 	q.mu.Lock()
 	if q.isSteady() {
@@ -249,9 +249,12 @@ func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 		switch {
 		case q.closed:
 			result = holdClosed
-		case t.session.hasEnded.Load(): // set before the session's tasks are removed, so no task is added later
+		case t.session.hasEnded.Load():
+			// hasEnded is set before the session's tasks are removed, so this check keeps a task from being added after
+			// that.
 			result = holdEnded
-		case t.session.journal != nil && t.isLost(): // likewise for a revoked delivery
+		case t.session.journal != nil && t.isLost():
+			// Likewise, a delivery is marked as lost before the revoked tasks are removed.
 			result = holdRevoked
 		default:
 			blocking := q.held.len()-q.held.blocking >= limit
@@ -265,7 +268,8 @@ func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 	return result
 }
 
-// close ends the waits, and lets the workers return once they have nothing to finish.
+// close stops the timer of the held tasks, and lets the workers return once they have nothing to finish. It waits for a
+// running call of onDue or onReview.
 func (q *scheduler) close() {
 	q.change(func(time.Time) { q.closed = true })
 	q.workAvailable.Broadcast()

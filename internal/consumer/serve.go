@@ -31,7 +31,8 @@ const (
 func (c *Consumer) startSession(s Session) {
 	c.sessionCount++
 	c.current = newSession(s, c.sessionCount, c.clock.Now())
-	if c.handlerCtx != nil { // else Run does it
+	// Before Run there is no handler context yet, so Run derives the first session's context.
+	if c.handlerCtx != nil {
 		c.current.deriveHandlerContext(c.handlerCtx)
 	}
 	c.scheduler.setSession(c.current)
@@ -84,7 +85,8 @@ func (c *Consumer) dropRevoked() {
 
 // endReceiving records why a session stopped delivering, and closes s.receiveDone.
 func (c *Consumer) endReceiving(s *session, err error) {
-	if _, lost := errors.AsType[*LostError](err); lost || !errors.Is(err, io.EOF) { // a closed connection causes io.EOF too
+	// Only a plain io.EOF is a clean stop. A LostError can wrap io.EOF too, if the connection was closed.
+	if _, lost := errors.AsType[*LostError](err); lost || !errors.Is(err, io.EOF) {
 		var hangs []hungCall
 		c.scheduler.change(func(now time.Time) { hangs = c.scheduler.hungCalls(s, now) })
 		s.end()
@@ -140,7 +142,9 @@ func (c *Consumer) admit(t *task) {
 		c.log.Warn("the message may have crashed a consumer, so it is isolated", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
 	if waitLeft > c.policy().MaxUnacked && c.policy().limitsRequeues(t.session.Session) {
-		waitLeft = c.policy().MaxUnacked / 4 * 3 // another requeue would spend a delivery without an attempt
+		// Shorten the wait so that it ends before the consumer timeout. Another requeue would spend a delivery without
+		// an attempt.
+		waitLeft = c.policy().MaxUnacked / 4 * 3
 	}
 	if waitLeft > 0 {
 		t.Due = c.clock.Now().Add(waitLeft)
@@ -156,7 +160,8 @@ func (c *Consumer) admit(t *task) {
 			return
 		}
 		if !c.lanes.enter(t, key) {
-			c.scheduler.change(func(time.Time) {}) // grows the window for the waiting task
+			// An empty transition recomputes the window, which grows for the task that now waits in its lane.
+			c.scheduler.change(func(time.Time) {})
 			return
 		}
 	}
@@ -174,7 +179,8 @@ func (c *Consumer) serve(ctx context.Context) error {
 			}
 			return nil
 		}
-		if !c.current.isRenewed.Load() { // else renew has counted the activity
+		// Mark this goroutine as active while it reconnects. For a renewed session, renew has already done that.
+		if !c.current.isRenewed.Load() {
 			c.activity.add(1)
 		}
 		if c.clock.Now().Sub(c.current.startedAt) >= stableAfter {
@@ -221,7 +227,8 @@ func (c *Consumer) awaitSessionEnd(ctx context.Context, s *session) bool {
 		case <-s.receiveDone:
 			return true
 		case <-renewRequested:
-			renewRequested = nil   // once
+			// A closed channel is always ready, so stop selecting on it.
+			renewRequested = nil
 			c.closeInBackground(s) // this makes Receive return
 		case <-ticker.C:
 			c.requeueLate(s)

@@ -45,7 +45,8 @@ func (c *Consumer) facts(t *task) Facts {
 	return f
 }
 
-// begin counts an action and starts its wait. If limit tasks are already held, the task blocks a worker.
+// begin records a retry, deferral or hop in the stats, and starts the action's wait. If limit tasks are already held,
+// the task blocks a worker.
 func (c *Consumer) begin(t *task, a Action, limit int) {
 	if a.Fate.waits() {
 		c.noteWait(t, a)
@@ -63,7 +64,9 @@ func (c *Consumer) hold(t *task, a Action, limit int) {
 		holder.Hold(&t.Delivery)
 	}
 	if journal := t.session.journal; journal != nil {
-		if a.Verb == VerbPublish { // the next consumer would have to call the handler again
+		if a.Verb == VerbPublish {
+			// The journal cannot store a pending copy, so the next consumer would have to call the handler again. Store
+			// the current retry count and no due time.
 			journal.Wait(&t.Delivery, t.retries(), time.Time{})
 		} else {
 			journal.Wait(&t.Delivery, a.RetryCount, c.clock.Now().Add(a.Hold+a.RemainingDelay))
@@ -179,7 +182,9 @@ func (c *Consumer) nextInLane(t *task, a Action) {
 // requeue, the rest of the wait happens there, so that the next restart does not requeue the message again.
 func (c *Consumer) requeue(t *task, reason error, waitLeft time.Duration) {
 	if c.policy().Sequenced && !t.session.hasEnded.Load() && !t.isLost() {
-		return // it would come back behind its successors; closing the session requeues them all, in order
+		// Leave the message unsettled. Requeued alone, it would come back behind its successors. Closing the session
+		// requeues them all, in order.
+		return
 	}
 	if !c.policy().delaysRequeue() {
 		waitLeft = 0
@@ -207,7 +212,7 @@ func (c *Consumer) publish(t *task, a Action) {
 	if a.RequestedDelay > 0 && a.DueAt.IsZero() {
 		a.DueAt = now.Add(a.RequestedDelay)
 	}
-	if a.Fate.waits() && c.policy().republishes() && c.health.isMissing(a.Target.Name, now) {
+	if a.Fate.waits() && c.policy().republishes() && c.health.shouldSkipMissing(a.Target.Name, now) {
 		c.handleCopyFailure(t, a, ErrNoQueue)
 		return
 	}

@@ -12,7 +12,8 @@ import (
 const maxRequeues = 4096
 
 // staleCheck notices that the work queue no longer does what the manifest says, because it was changed while the
-// consumer ran. It compares a redelivery with the requeue before it. The consumer then waits or counts by itself.
+// consumer ran. It compares a redelivery with the requeue before it. After a mismatch, the consumer delays or counts
+// retries itself.
 type staleCheck struct {
 	mu       sync.Mutex
 	seed     maphash.Seed
@@ -57,7 +58,8 @@ func (c *Consumer) recordRequeue(t *task, a Action) {
 	if c.policyOf(t).Strategy == topology.BrokerDelayed {
 		next.delay = a.Delay - a.Hold
 	} else if count != 1 {
-		return // a queue that counts nothing shows it at the first retry
+		// Record only the first retry, which is enough to detect a queue that does not count deliveries.
+		return
 	}
 	key := s.key(&t.Delivery, count)
 	s.mu.Lock()
@@ -80,6 +82,8 @@ func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 	last, found := s.requeues[key]
 	failedToCount := false
 	if !found && t.Count == 0 && t.Message.Headers[topology.HeaderAcquiredCount] == nil {
+		// The redelivery has no delivery count. If it was expected back with a count of 1, the queue did not count the
+		// requeue.
 		key.count = 1
 		last, found = s.requeues[key]
 		failedToCount = found

@@ -50,7 +50,8 @@ type Window struct {
 	Held int
 	// Slack is how many extra deliveries a transport may prefetch while messages wait, if resizing is slow.
 	Slack int
-	// Exact is true if handlers may be slow, so that a delivery beyond Slack would wait long for a worker.
+	// Exact tells the transport to prefetch at most Slack deliveries beyond Capacity plus Held. It is set if handlers
+	// may be slow, because a further delivery would wait long for a worker.
 	Exact bool
 	// Paused is true if a polling transport must not start another poll.
 	Paused bool
@@ -99,7 +100,7 @@ type Leaser interface {
 }
 
 // Journal is a session that stores the history of unsettled messages, for the consumer that gets them next. Its broker
-// has the capability Journals (Kafka). It is a [Leaser] whose Lost takes no lock, and its Receive may return
+// has the capability StoresRetryState (Kafka). It is a [Leaser] whose Lost takes no lock, and its Receive may return
 // [ErrRevoked].
 type Journal interface {
 	// Begin comes before each call of the handler, and may wait for the broker. If the process ends before Wait or

@@ -16,13 +16,17 @@ func (c *Consumer) work(worker int) {
 	var current *task
 	defer func() {
 		if current == nil {
-			if c.cfg.Batch.Size == 0 { // with batches, a replacement engine could then exceed Batch.Concurrency
+			// Let the engine that replaces this engine start a worker. With batches it must wait until this engine has
+			// ended, or both together could exceed Batch.Concurrency.
+			if c.cfg.Batch.Size == 0 {
 				c.workerHandoff.workerDone <- struct{}{}
 			}
 			c.workers.Done()
 			return
 		}
-		go func() { // the handler has called runtime.Goexit, as testing's FailNow does
+		// The handler has called runtime.Goexit, as testing's FailNow does. Retry its message, and continue this worker
+		// on a new goroutine.
+		go func() {
 			err := &redeliver.PanicError{}
 			c.counters.panicked.Add(1)
 			c.log.Error("the handler ended its goroutine; the message will be retried", messageAttrs(current, "error", err)...)
@@ -124,7 +128,9 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 	if c.cfg.Batch.Size > 0 { // the timeout applies to the batch handler's call, not to the wait for a full batch
 		timeout = 0
 	}
-	if t.hangTimeout > 0 { // the consumer timeout runs from the delivery
+	if t.hangTimeout > 0 {
+		// The consumer timeout runs from the delivery, so subtract the time that the task has waited. Leave the handler
+		// at least a sixteenth of the limit.
 		remaining := max(t.hangTimeout-t.startedAt.Sub(t.Received), t.hangTimeout/16)
 		timeout = min(cmp.Or(timeout, remaining), remaining)
 	}

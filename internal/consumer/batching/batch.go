@@ -125,7 +125,7 @@ func (h *Host) openBatch(s *Sink) *batch {
 	return b
 }
 
-// Flush ends the wait of all present and future batches.
+// Flush makes all present and future batches run without waiting for more members.
 func (h *Host) Flush() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -49,7 +49,7 @@ type Table[K comparable, M any] struct {
 	// arrivals[next:] are the leases that Next has not returned yet.
 	arrivals []*Lease[K, M]
 	next     int
-	// lastTag is the last tag.
+	// lastTag is the tag of the newest lease.
 	lastTag uint64
 	window  consumer.Window
 }
