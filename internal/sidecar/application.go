@@ -92,12 +92,15 @@ func validPort(port string) bool {
 // String is the URL without its path and query, which may hold a secret.
 func (a *application) String() string { return a.url.Scheme + "://" + a.url.Host }
 
-// probeWithin returns the result of a probe that has ended within maxAge, so that topics share their probes.
+// probeWithin returns the result of a probe that has ended within maxAge, and probes if there is none. Topics thus
+// share their probes.
 func (a *application) probeWithin(ctx context.Context, maxAge time.Duration) error {
 	cutoff := time.Now().Add(-maxAge)
 	a.probeMu.Lock()
 	defer a.probeMu.Unlock()
-	if !a.probedAt.After(cutoff) || maxAge == 0 && a.probeErr == nil { // a success may precede the caller's failure
+	// With a maxAge of 0, reuse only a failure. A probe that succeeded while this call waited for the lock may have
+	// begun before the caller's request failed.
+	if !a.probedAt.After(cutoff) || maxAge == 0 && a.probeErr == nil {
 		err := a.probe(ctx)
 		if ctx.Err() != nil {
 			return err

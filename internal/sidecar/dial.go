@@ -31,15 +31,16 @@ func newDialer(cfg Config) *dialer {
 // dial connects within probeTimeout.
 //
 // A server's listen backlog may be shorter than the number of workers: Python's is 5. Handshakes that compete for its
-// last slot can end half open, and their requests time out without reaching the server. So local dials take turns, and
-// are repeated sooner than the second that the kernel waits after a full backlog.
+// last slot can end half open, and their requests time out without reaching the server. So local dials run one at a
+// time, and are retried before the kernel's one-second SYN retransmission.
 func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if d.socket != "" {
 		network, address = "unix", d.socket
 	}
-	netDialer := net.Dialer{KeepAlive: -1} // every request has a deadline
+	// Disable TCP keep-alives, because every request has a deadline.
+	netDialer := net.Dialer{KeepAlive: -1}
 	if d.dialLock == nil {
 		return netDialer.DialContext(ctx, network, address)
 	}
@@ -51,7 +52,8 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	for netDialer.Timeout = initialDialTimeout; ; netDialer.Timeout *= 2 {
 		deadline := time.Now().Add(netDialer.Timeout)
 		conn, err := netDialer.DialContext(ctx, network, address)
-		// The error is that of the host's first address, so it can hide a timeout. A Unix socket fails at once.
+		// Detect a timeout by the clock: if the host has several addresses, the error is that of the first, and can
+		// hide a timeout. A Unix socket with a full backlog fails at once, with EAGAIN.
 		isBacklogFull := time.Now().After(deadline) || errors.Is(err, syscall.EAGAIN)
 		if err == nil || !isBacklogFull || sleep.For(ctx, time.Until(deadline)) != nil {
 			return conn, err

@@ -10,8 +10,8 @@ import (
 // against a placeholder page's 2xx. X-Request-Id would prove nothing, because proxies copy it into answers themselves.
 const requestIDHeader = "Redeliver-Request-Id"
 
-// checkID returns an error if an answer may not be the application's. Error pages have no id, so a status that cannot
-// lose the message needs no id.
+// checkID returns an error if an answer may not be the application's. Error pages have no id, so it requires the id
+// only for an ack, and for a reject or park that is set by a header or has no dead-letter queue.
 func (s *Sidecar) checkID(r response, o redeliver.Outcome) error {
 	isFinal := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
 	needsID := o.Kind() == redeliver.OutcomeAck || isFinal && (r.outcome != "" || s.policy.Load().DeadLetter == nil)

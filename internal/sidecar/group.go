@@ -22,7 +22,8 @@ func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.AdaptsConcurrency { // one busy topic leaves a request slot for each other topic
+	if cfg.AdaptsConcurrency {
+		// Start with one extra request slot for each further topic, so that one busy topic cannot use all slots.
 		app.limiter.limit = cfg.Consumer.Workers + len(manifests) - 1
 	}
 	g := make(Group, len(manifests))

@@ -30,7 +30,8 @@ var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 //
 // A restart, or a crash that one message causes, interrupts every open request. Each interrupted request is sent once
 // more while no other request starts, and only that second result counts. So a message uses up an attempt only for a
-// crash that it caused. A request that is still open has outlived the interruption, and is not waited for.
+// crash that it caused. A resend does not wait for requests that are still open, because they survived the
+// interruption.
 func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
 	if err := s.decode(m); err != nil {
 		return redeliver.Park(err)
@@ -70,8 +71,9 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	}
 }
 
-// awaitTurn waits for the limiter. A shutdown ends the wait, except on a broker that is polled: its open polls still
-// bring messages, and a release would cost each of them an attempt.
+// awaitTurn waits for a request slot from the limiter. A shutdown ends the wait, except on a broker that is polled
+// (SQS): its open polls still bring messages, and a release would cost each of them an attempt. There, a message that
+// arrives during the shutdown waits up to maxQueueWait, and a message without retries left waits until ctx ends.
 func (s *Sidecar) awaitTurn(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) bool {
 	switch {
 	case !s.policy.Load().Polls():
@@ -93,7 +95,8 @@ func (s *Sidecar) resend(
 ) (redeliver.Outcome, result) {
 	s.app.resends.sendMu.Lock()
 	defer s.app.resends.sendMu.Unlock()
-	if isClosed(closing) || !s.checkReady(ctx, 0) { // another topic's resend may have crashed the application
+	// Probe again, because another topic's resend may have crashed the application.
+	if isClosed(closing) || !s.checkReady(ctx, 0) {
 		return notAttempted, resultUnsent
 	}
 	s.app.client.closeIdle()

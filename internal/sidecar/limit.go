@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// minLimit lets one request overtake another, which shows that the server handles several at once.
+// minLimit is the lowest limit. With two open requests, one can overtake the other, which shows that the server handles
+// several at once.
 const minLimit = 2
 
-// limiter adapts the number of concurrent requests to the server's capacity. Requests in the server's queue cannot be
-// taken back at a shutdown, so they would run twice.
+// limiter adapts the number of concurrent requests to the server's capacity. It keeps the server's queue short: a
+// request that waits there cannot be withdrawn at a shutdown, so its message would be handled twice.
 type limiter struct {
 	// maxQueueWait is how long a request may wait in that queue.
 	maxQueueWait time.Duration

@@ -71,6 +71,8 @@ func (q *serverQueue) remove(t *timing, wasAnswered bool) time.Duration {
 	}
 	q.openRequests = slices.DeleteFunc(q.openRequests, func(other *timing) bool { return other == t })
 	for _, other := range q.openRequests {
+		// If t was answered before an earlier request, it has overtaken that request. A later request may have been
+		// queued behind t, so it may have started only now.
 		switch isEarlier := t.sentAt.Sub(other.sentAt) > reorderWindow; {
 		case isEarlier && wasAnswered:
 			other.wasOvertaken, t.hasOvertaken = true, true

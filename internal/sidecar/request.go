@@ -95,7 +95,9 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 			underscoreNames = append(underscoreNames, name)
 		}
 	}
-	for _, name := range underscoreNames { // gunicorn and nginx drop these
+	// Also send each header whose name has underscores under a name with dashes, because gunicorn and nginx drop the
+	// former.
+	for _, name := range underscoreNames {
 		dashName := http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
 		if h.header[dashName] == nil && !s.cfg.KeepUnderscores {
 			h.add(dashName, h.header[name]...)
@@ -105,7 +107,7 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 		h.set("Redeliver-Headers-Omitted", strconv.Itoa(h.omittedCount))
 	}
 	if s.signingKey != nil {
-		// A dot would make the signed text ambiguous.
+		// Escape the dots in the id, because dots separate the parts of the signed text.
 		h.sign(s.signingKey, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
 	}
 	return h.header

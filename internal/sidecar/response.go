@@ -75,7 +75,8 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 		return redeliver.Ack()
 	}
 	err, delay := s.statusError(r), min(retryAfter(r.retryAfter, time.Now()), s.maxDelay())
-	// If a deferral spends a retry, a 429 is a failure, so that the consumer slows down before the backlog runs out.
+	// If a deferral spends a retry, treat a 429 as a failure. The consumer then detects an outage and slows down,
+	// before the whole backlog has used up its retries.
 	canDefer := !s.policy.Load().DeferCounts() && !s.policy.Load().Sequenced
 	switch {
 	case r.outcome == "reject", byStatus && slices.Contains(s.cfg.RejectOn, r.status):

@@ -251,7 +251,8 @@ func (s *Sidecar) watch(ctx context.Context, c Consumer) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			// A busy application may be too slow for a probe, and its responses show better whether it is up.
+			// Probe only an idle application. A busy application may be too slow for a probe, and its responses show
+			// better whether it is up.
 			if s.app.queue.isIdleFor(probeInterval) {
 				s.checkReady(ctx, probeInterval/2)
 			}

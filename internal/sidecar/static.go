@@ -43,7 +43,9 @@ func secretsOf(appURL *url.URL, headers []Header) []string {
 	secrets := strings.FieldsFunc(appURL.RawQuery, func(r rune) bool { return r == '&' })
 	for _, h := range headers {
 		if h.Secret {
-			secrets = append(secrets, strings.Fields(h.Value)...) // an error page may quote a token without its scheme
+			// Redact each word separately, because an error page may quote a token without its scheme, such as
+			// "Bearer".
+			secrets = append(secrets, strings.Fields(h.Value)...)
 		}
 	}
 	return secrets

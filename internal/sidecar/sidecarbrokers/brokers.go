@@ -87,7 +87,8 @@ func rabbitMQFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manif
 		cfg.URL = u.String()
 	case *amqp091.PlainAuth:
 		u, _ := url.Parse(settings.URL)
-		u.User = url.User(auth.Username) // errors name the URL's user
+		// Put the user into the URL, because errors take the user's name from there.
+		u.User = url.User(auth.Username)
 		cfg.URL = u.String()
 		cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
 			login, err := settings.SASL()
