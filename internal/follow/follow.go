@@ -19,7 +19,8 @@ type Poller struct {
 
 // Start returns a poller that uses the newest valid version of a manifest.
 func Start(ctx context.Context, m redeliver.Manifest) *Poller {
-	m, _ = m.Latest(ctx) // the first poll reports the error
+	// If the read fails, Latest returns the last valid version, and the first poll reports the error.
+	m, _ = m.Latest(ctx)
 	p := &Poller{}
 	p.current.Store(&m)
 	return p

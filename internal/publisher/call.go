@@ -131,7 +131,8 @@ func (c *call) sendNext(ctx context.Context) {
 	e.inFlight = true
 	c.inFlight++
 	c.p.transport.Send(e.msg, e.route, func(err error) {
-		c.p.observe(err) // also after the call has returned
+		// Update health in this callback, so that results also count if Publish has already returned.
+		c.p.observe(err)
 		c.results <- result{e, err}
 	})
 }

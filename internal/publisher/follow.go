@@ -61,7 +61,8 @@ func (f *follower) apply(ctx context.Context, m redeliver.Manifest) error {
 func (f *follower) Publish(ctx context.Context, msgs ...redeliver.Outgoing) error {
 	f.mu.Lock()
 	p := f.current
-	isOpen := p.beginCall() // before p can be replaced and closed
+	// Register the call under the lock, before p can be replaced and closed.
+	isOpen := p.beginCall()
 	f.mu.Unlock()
 	return p.publish(ctx, isOpen, msgs)
 }

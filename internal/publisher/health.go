@@ -23,7 +23,8 @@ type failure struct {
 func (p *Publisher) observe(err error) {
 	last := p.failure.Load()
 	switch {
-	case errors.Is(err, redeliver.ErrInvalidMessage): // the message's fault
+	case errors.Is(err, redeliver.ErrInvalidMessage):
+		// An invalid message says nothing about the publisher's health.
 	case err != nil:
 		now := p.now()
 		next := &failure{err: err, firstAt: now, lastAt: now}

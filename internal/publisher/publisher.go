@@ -129,7 +129,8 @@ func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 		CorrelationID: out.CorrelationID, ReplyTo: out.ReplyTo, Priority: out.Priority,
 	}
 	for name, value := range e.msg.Headers {
-		if n, ok := value.(int); ok { // so that the received type does not depend on the value
+		// Send every int as an int64, so that the received type does not depend on the value.
+		if n, ok := value.(int); ok {
 			e.msg.Headers[name] = int64(n)
 		}
 	}
