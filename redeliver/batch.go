@@ -44,6 +44,7 @@ func (c Config) withBatchDefaults() Config {
 	b.Wait, b.Concurrency = cmp.Or(b.Wait, DefaultBatchWait), cmp.Or(b.Concurrency, 1)
 	if c.Workers == 0 {
 		c.Workers = b.Size * b.Concurrency
+		// Add workers that fill the next batch while the others run, if the prefetch limit allows that.
 		withNextBatch := c.Workers + b.Size
 		if !c.NoPrefetch && withNextBatch <= cmp.Or(c.Prefetch, maxPrefetch-DefaultMaxHeld)-c.MaxHeld {
 			c.Workers = withNextBatch

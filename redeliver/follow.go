@@ -94,7 +94,8 @@ func (f *feed) poll(ctx context.Context) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now := time.Now(); !f.isReading && !now.Before(f.nextReadAt) {
-		// The margin lets a caller that ticks at the interval read each time.
+		// Allow the next read a tenth of the interval early, so that a caller that ticks at the interval reads each
+		// time.
 		f.isReading, f.readDone, f.nextReadAt = true, make(chan struct{}), now.Add(f.interval-f.interval/10)
 		go f.read(context.WithoutCancel(ctx))
 	}
@@ -129,7 +130,8 @@ func (f *feed) accept(text []byte) error {
 		return fmt.Errorf("the new manifest has its topic %s, not %s; restore it, or restart the service to move it",
 			newLocation, oldLocation)
 	}
-	if !isFirst && next.Topic() != f.latest.Topic() { // the handler could ack messages that it does not understand
+	if !isFirst && next.Topic() != f.latest.Topic() {
+		// Refuse another topic, because the handler could ack messages that it does not understand.
 		return fmt.Errorf("the new manifest is for topic %q, not %q; restore it, or restart the service after a rename",
 			next.Topic(), f.latest.Topic())
 	}

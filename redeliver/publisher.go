@@ -39,6 +39,7 @@ func PublisherHealth(p Publisher) HealthReporter {
 	if reporter, ok := p.(HealthReporter); ok {
 		return reporter
 	}
+	// An empty group always reports ok.
 	return NewGroup()
 }
 

@@ -60,8 +60,8 @@ type Stats struct {
 	// SessionsLost counts the subscriptions that ended unexpectedly, and Reconnects those that were restored.
 	SessionsLost, Reconnects uint64
 
-	// LeasesLost counts the messages that may have gone to another consumer while this one had them (Amazon SQS). Their
-	// outcomes are in Dropped.
+	// LeasesLost counts the messages that may have gone to another consumer while this one had them. Their outcomes are
+	// in Dropped. It is 0 on RabbitMQ.
 	LeasesLost uint64
 	// Throttled counts the requests that were throttled, and RequestsFailed those that failed for another reason. Both
 	// are retried. On NATS and Redis, a lost connection that the consumer outlasts counts as one failed request.

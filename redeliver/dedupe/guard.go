@@ -75,7 +75,8 @@ func (c *call) run(
 			c.release(ctx)
 		}
 	}()
-	if ctx.Err() != nil { // the store has used up the handler's time
+	if ctx.Err() != nil {
+		// The context ended while the key was being claimed, so do not call the handler.
 		return redeliver.Outcome{}, false
 	}
 	outcome := c.next.Handle(claimCtx, &msg)
@@ -117,7 +118,8 @@ func (c *call) keepRenewing(ctx context.Context, expiresAt time.Time) (_ context
 	}()
 	return claimCtx, func() {
 		close(stopping)
-		<-stopped // a renewal after the release would claim the key again
+		// Wait for a running renewal. After the release, it would claim the key again.
+		<-stopped
 		expiry.Stop()
 		cancel(nil)
 	}

@@ -60,8 +60,8 @@ type Config struct {
 	// kgo.Balancers. kgo.ServerSideBalancer selects the consumer group protocol of KIP-848. The library overrides
 	// options for acks, isolation and start offsets. Do not set a group, topics, a transactional id or automatic commits.
 	//
-	// Defaults to classic groups and a heartbeat every second. The balancer is cooperative-sticky, or range or
-	// roundrobin while another member needs that.
+	// Defaults to classic groups and a heartbeat every second. The balancer is cooperative-sticky, or roundrobin while
+	// another member needs that.
 	Options []kgo.Opt
 }
 
@@ -95,7 +95,7 @@ func (cfg Config) transportConfig() (kafkatransport.Config, error) {
 
 // Consumer consumes one topic as a member of its group. Its methods may be called from several goroutines.
 type Consumer struct {
-	shards *consumer.Follower
+	follower *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
@@ -147,11 +147,11 @@ func (cfg Config) open(ctx context.Context, transportCfg kafkatransport.Config, 
 		return kafkatransport.NewBroker(transportCfg, queue, o.Config),
 			kafkatransport.NewPublisher(transportCfg, targets, o.Config), nil
 	}
-	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
+	follower, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{shards}, nil
+	return &Consumer{follower}, nil
 }
 
 // Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
@@ -159,28 +159,28 @@ func (cfg Config) open(ctx context.Context, transportCfg kafkatransport.Config, 
 //
 // It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
 // in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
-func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
+func (c *Consumer) Run(ctx context.Context) error { return c.follower.Run(ctx) }
 
 // Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
 // and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
-func (c *Consumer) Close() error { return c.shards.Close() }
+func (c *Consumer) Close() error { return c.follower.Close() }
 
 // Stats reads the consumer's counters.
-func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
+func (c *Consumer) Stats() redeliver.Stats { return c.follower.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
-func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+func (c *Consumer) Health() redeliver.Health { return c.follower.Health() }
 
 // Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
-func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
+func (c *Consumer) Manifest() redeliver.Manifest { return c.follower.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue. The consumer keeps
 // its partitions, so no other consumer handles them meanwhile.
-func (c *Consumer) Pause() { c.shards.Pause() }
+func (c *Consumer) Pause() { c.follower.Pause() }
 
 // Resume ends a pause.
-func (c *Consumer) Resume() { c.shards.Resume() }
+func (c *Consumer) Resume() { c.follower.Resume() }
 
 // ResetSequence lets the messages of a key be handled again after one of them failed permanently under
 // redeliver.FailAll. It returns false if the key has not failed.
-func (c *Consumer) ResetSequence(key string) bool { return c.shards.ResetSequence(key) }
+func (c *Consumer) ResetSequence(key string) bool { return c.follower.ResetSequence(key) }

@@ -45,7 +45,7 @@
 //
 // # Dead letters
 //
-// All in-sync replicas confirm a dead letter before the group passes its original. It has the original's key, value and
-// headers, a new timestamp, the error, and the headers x-redeliver-original-topic, -partition, -offset and -group. If
-// Kafka refuses it, the original stays unsettled, and the consumer tries again.
+// All in-sync replicas confirm a dead letter before its original is committed as settled. The dead letter has the
+// original's key, value and headers, a new timestamp, the error, and the headers x-redeliver-original-topic,
+// -partition, -offset and -group. If Kafka refuses it, the original stays unsettled, and the consumer tries again.
 package kafka

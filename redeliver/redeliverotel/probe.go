@@ -62,7 +62,8 @@ func (p *probe) Begin(ctx context.Context, msg *redeliver.Message) context.Conte
 func (p *probe) End(ctx context.Context, msg *redeliver.Message, o redeliver.Outcome, elapsed time.Duration) {
 	errType := errorType(o)
 	if p.metrics != nil {
-		p.series.record(ctx, elapsed, o.Kind(), errType) // first, because an exemplar may refer to the span
+		// Record the duration before the span ends, because an exemplar may refer to the span.
+		p.series.record(ctx, elapsed, o.Kind(), errType)
 	}
 	if p.tracer == nil {
 		return

@@ -107,13 +107,14 @@ func (cfg Config) transportConfig() (redistransport.Config, error) {
 
 // Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
 type Consumer struct {
-	shards *consumer.Follower
+	follower *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
-// Open connects, checks the streams, the consumer group and the permissions, and subscribes. It tries once. It returns
-// a *redeliver.BindError that says what the infrastructure must provide, or a configuration error.
+// Open connects, checks the streams, the consumer group and the permissions, and subscribes. It tries once, unless
+// cfg.Consumer.WaitForBroker is set. It returns a *redeliver.BindError that says what the infrastructure must provide,
+// or a configuration error.
 //
 // After Open, the server may deliver messages, which wait in this process until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. The context applies only to opening.
@@ -160,11 +161,11 @@ func (cfg Config) open(ctx context.Context, transportCfg redistransport.Config, 
 		broker := redistransport.NewBroker(transportCfg, queue, o.Config)
 		return broker, broker, nil // broker is also the publisher, whose Close ends the connection
 	}
-	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
+	follower, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{shards}, nil
+	return &Consumer{follower}, nil
 }
 
 // Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:
@@ -172,24 +173,24 @@ func (cfg Config) open(ctx context.Context, transportCfg redistransport.Config, 
 //
 // It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
 // in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
-func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
+func (c *Consumer) Run(ctx context.Context) error { return c.follower.Run(ctx) }
 
 // Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
 // and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
-func (c *Consumer) Close() error { return c.shards.Close() }
+func (c *Consumer) Close() error { return c.follower.Close() }
 
 // Stats reads the consumer's counters.
-func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
+func (c *Consumer) Stats() redeliver.Stats { return c.follower.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
-func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+func (c *Consumer) Health() redeliver.Health { return c.follower.Health() }
 
 // Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
-func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
+func (c *Consumer) Manifest() redeliver.Manifest { return c.follower.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
 // messages wait in this process.
-func (c *Consumer) Pause() { c.shards.Pause() }
+func (c *Consumer) Pause() { c.follower.Pause() }
 
 // Resume ends a pause.
-func (c *Consumer) Resume() { c.shards.Resume() }
+func (c *Consumer) Resume() { c.follower.Resume() }

@@ -30,9 +30,10 @@
 //
 // # Retries
 //
-// A retried or deferred message stays pending in the group for up to 30 days, and survives a restart. The retry count is the
-// entry's delivery count. A deferral or a shutdown spends none. A crash spends one retry of each message that the consumer
-// had. After max_retries + 10 deliveries, a message is dead-lettered without calling the handler, which ends a crash loop.
+// A retried or deferred message stays pending in the group for up to 30 days, and survives a restart. The retry count
+// is the entry's delivery count. A deferral or a shutdown spends no retry. A crash spends one retry of each message
+// that the consumer had. After max_retries + 10 deliveries, a message is dead-lettered without calling the handler,
+// which ends a crash loop.
 //
 // The consumer renews the leases of its messages, so a handler may run longer than the topic's lease. If it cannot renew
 // one in time, the handler's context is cancelled with redeliver.ErrLeaseLost as its cause, and its outcome is dropped.
@@ -44,7 +45,8 @@
 //
 // # Trimming
 //
-// Consumers delete the oldest entries of the topic's own stream once every group has acked them. Behind a waiting retry
-// they delete entries as they ack them, unless the stream has another group or keep_acked is set. An existing stream is never
-// trimmed. If another client deletes a pending entry, the consumer logs the message as lost, and health is degraded.
+// Consumers delete the oldest entries of the topic's own stream once every group has acked them. A waiting retry blocks
+// that trimming, so they delete later entries as they ack them, unless the stream has another group or keep_acked is
+// set. An existing stream, which the topic did not create, is never trimmed. If another client deletes a pending entry,
+// the consumer logs the message as lost, and health is degraded.
 package redis

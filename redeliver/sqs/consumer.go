@@ -64,14 +64,15 @@ type Config struct {
 // Consumer consumes one topic's work queue. Its methods may be called from
 // several goroutines.
 type Consumer struct {
-	shards *consumer.Follower
+	follower *consumer.Follower
 }
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
-// Open checks what the manifest needs and makes the first receive. It tries once and does not wait for missing queues
-// or permissions. It returns a *redeliver.BindError that says what the infrastructure must provide, or a configuration
-// error. If only sqs:SendMessage is denied, it logs an error, and the redrive policy moves failed messages.
+// Open checks what the manifest needs and makes the first receive. It tries once, unless cfg.Consumer.WaitForBroker is
+// set, and does not wait for missing queues or permissions. It returns a *redeliver.BindError that says what the
+// infrastructure must provide, or a configuration error. If only sqs:SendMessage is denied, it logs an error, and the
+// redrive policy moves failed messages.
 //
 // After Open, up to Prefetch messages are received and wait in this process until [Consumer.Run] is called. Call Run or
 // [Consumer.Close] soon. Each of those messages has used one receive, so if the consumer is closed without running, SQS
@@ -139,11 +140,11 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 		}
 		return broker, sqstransport.NewPublisher(broker), nil
 	}
-	shards, err := consumer.Follow(ctx, cfg.Manifest, o)
+	follower, err := consumer.Follow(ctx, cfg.Manifest, o)
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{shards}, nil
+	return &Consumer{follower}, nil
 }
 
 // client returns the configured client, or else creates a client.
@@ -159,28 +160,28 @@ func (cfg Config) client(ctx context.Context, doc topology.Manifest) (*sqs.Clien
 //
 // It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
 // in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
-func (c *Consumer) Run(ctx context.Context) error { return c.shards.Run(ctx) }
+func (c *Consumer) Run(ctx context.Context) error { return c.follower.Run(ctx) }
 
 // Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
 // and more than once. Do not call it from a handler: it would wait for that handler until the drain timeout.
-func (c *Consumer) Close() error { return c.shards.Close() }
+func (c *Consumer) Close() error { return c.follower.Close() }
 
 // Stats reads the consumer's counters.
-func (c *Consumer) Stats() redeliver.Stats { return c.shards.Stats() }
+func (c *Consumer) Stats() redeliver.Stats { return c.follower.Stats() }
 
 // Health returns the consumer's health, for readiness probes and operators: see redeliver.Health.
-func (c *Consumer) Health() redeliver.Health { return c.shards.Health() }
+func (c *Consumer) Health() redeliver.Health { return c.follower.Health() }
 
 // Manifest returns the manifest in use. It changes only if it is followed: see redeliver.FollowManifest.
-func (c *Consumer) Manifest() redeliver.Manifest { return c.shards.Manifest() }
+func (c *Consumer) Manifest() redeliver.Manifest { return c.follower.Manifest() }
 
 // Pause stops passing messages to the handler until [Consumer.Resume]. Running handlers continue, and up to Prefetch
 // messages wait in this process. For a pause of more than a few minutes, close the consumer instead.
-func (c *Consumer) Pause() { c.shards.Pause() }
+func (c *Consumer) Pause() { c.follower.Pause() }
 
 // Resume ends a pause.
-func (c *Consumer) Resume() { c.shards.Resume() }
+func (c *Consumer) Resume() { c.follower.Resume() }
 
 // ResetSequence resumes handling a FIFO message group after one of its messages failed permanently under
 // redeliver.FailAll. It returns false if the group has not failed in this process.
-func (c *Consumer) ResetSequence(group string) bool { return c.shards.ResetSequence(group) }
+func (c *Consumer) ResetSequence(group string) bool { return c.follower.ResetSequence(group) }

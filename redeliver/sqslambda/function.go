@@ -164,7 +164,8 @@ func (f *Function) Handle(ctx context.Context, event events.SQSEvent) (events.SQ
 	}
 	for _, record := range event.Records {
 		if !skipIDs[record.MessageId] {
-			skipIDs[record.MessageId] = true // a standard queue can deliver a message twice in one batch
+			// List each id only once, because a standard queue can deliver a message twice in one batch.
+			skipIDs[record.MessageId] = true
 			failure := events.SQSBatchItemFailure{ItemIdentifier: record.MessageId}
 			response.BatchItemFailures = append(response.BatchItemFailures, failure)
 		}
