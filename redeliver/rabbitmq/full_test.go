@@ -17,7 +17,7 @@ import (
 )
 
 // TestBrokerFull: another application's messages fill the broker's memory until it blocks publishers. Acknowledgements
-// pass then and copies wait, until those messages are consumed: the alarm ends by itself.
+// still pass, and retries wait in the consumer. After the alarm, retries use the hold queues again.
 func TestBrokerFull(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
@@ -48,8 +48,10 @@ func TestBrokerFull(t *testing.T) {
 	}
 	bulk.drain()
 	for _, tr := range trials {
+		tr.feed()
+		tr.wait(func() (bool, string) { return tr.live.Stats().Republished > 0, "no retry has reached a hold queue" })
 		tr.end()
-		if s := tr.live.Stats(); s.SessionsLost != 0 || s.Republished == 0 {
+		if s := tr.live.Stats(); s.SessionsLost != 0 {
 			t.Errorf("%+v", s)
 		}
 	}
