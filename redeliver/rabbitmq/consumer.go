@@ -192,7 +192,8 @@ func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (
 		RejectKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
 		URL:            cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
-		Quorum: queue.Type == rmqtopology.Quorum, SingleActive: m.Sequence != nil, AckEach: cfg.Consumer.AckEach,
+		Quorum: queue.Type == rmqtopology.Quorum, AckEach: cfg.Consumer.AckEach,
+		SingleActive: queue.Arguments[rmqtopology.ArgSingleActiveConsumer] == true,
 		OnBlocked: func(reason string, blocked bool) {
 			if blocked {
 				log.Warn("the broker blocks publishing: copies wait, and acknowledgements continue", "reason", reason)

@@ -168,6 +168,26 @@ func TestSingleActiveConsumerStaysActive(t *testing.T) {
 	}
 }
 
+// A standby gets nothing from a queue with a backlog. That must not look like a consumer that has lost its queue.
+func TestStandbyKeepsItsSubscription(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	w := newWorld(t, func(s *rmqtopology.Spec) {
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgSingleActiveConsumer: true}}
+	})
+	handle := func(context.Context, *redeliver.Message) redeliver.Outcome {
+		time.Sleep(time.Second)
+		return redeliver.Ack()
+	}
+	cfg := redeliver.Config{Workers: 1, Prefetch: 1}
+	active, standby := w.consume(cfg, handle), w.consume(cfg, handle)
+	w.publish(ids(26)...) // the backlog outlasts two checks of the idle standby
+	active.await(redeliver.EventAcked, 26)
+	if s := standby.Stats(); s.SessionsLost > 0 {
+		t.Errorf("the standby resubscribed: %s", standby.log.String())
+	}
+}
+
 // Slow handlers prefetch nothing, so instances that start later get their share.
 func TestSlowHandlersPrefetchNothing(t *testing.T) {
 	t.Parallel()
