@@ -1,6 +1,6 @@
 package rmqtopology
 
-// The arguments of the contract, by AMQP name.
+// The queue arguments that this package computes, by AMQP name.
 const (
 	ArgQueueType            = "x-queue-type"
 	ArgMessageTTL           = "x-message-ttl"

@@ -46,12 +46,18 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	}
 	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
 	c.DropsDeadLetters = m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once"
-	if m.Convention == topology.Custom { // a policy may set the exchange, and the exchange may route elsewhere
+	// For a custom topic, trust the manifest's Final mode instead of the argument: a policy may set the dead-letter
+	// exchange, and the exchange may not route to the dead-letter queue.
+	if m.Convention == topology.Custom {
 		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
 	}
-	if m.Retry.Strategy == topology.DeadLetterLoop { // x-death has the retry count, and a rejected message comes back
+	// In a dead-letter loop, the retry count comes from x-death and not from the delivery count. A rejected message
+	// comes back, so only an ack discards it.
+	if m.Retry.Strategy == topology.DeadLetterLoop {
 		c.Counts, c.DiscardByAck = topology.CountsNothing, true
-		c.DeliveryLimit = c.NativeLimit // at its limit, the broker would send a message into the loop
+		// The consumer enforces the delivery limit, because the broker would dead-letter the message into the loop
+		// again.
+		c.DeliveryLimit = c.NativeLimit
 	}
 	c.FixedWindow = m.WorkQueue.Arguments[ArgSingleActiveConsumer] == true
 	maxPriority, _ := m.WorkQueue.Arguments[ArgMaxPriority].(int64)

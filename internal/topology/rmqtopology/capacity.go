@@ -63,7 +63,9 @@ func (q Queue) withoutOwnPolicy(policies []Policy) []Policy {
 // Shortfall explains why a queue's messages no longer fit if its capacity changes from before to c. It returns "" if
 // they fit.
 func (c Capacity) Shortfall(before Capacity, messages int64) string {
-	startsDropping := before.RejectsWhenFull && !c.RejectsWhenFull // a queue that refuses may hold more than its limit
+	// A reject-publish queue may have more messages than its limit. Switching it to drop-head drops that excess, even
+	// if the limit stays the same.
+	startsDropping := before.RejectsWhenFull && !c.RejectsWhenFull
 	switch exceedsLimit := messages > c.Messages && (c.Messages < before.Messages || startsDropping); {
 	case exceedsLimit && c.RejectsWhenFull:
 		return fmt.Sprintf("with %s = %d the queue would reject some of them", ArgMaxLength, c.Messages)

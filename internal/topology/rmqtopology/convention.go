@@ -22,7 +22,7 @@ type scheme struct {
 	// noLadderReason says why a ladder (a set of hold queues, in which retries wait) is refused. It is empty if ladders
 	// are allowed.
 	noLadderReason string
-	// sharded: is true if the hold queue of a delay may be split into several queues with staggered delays.
+	// allowsJitterShards is true if the hold queue of a delay may be split into several queues with staggered delays.
 	allowsJitterShards bool
 	// shardExchange names the exchange that spreads a sequenced topic over its shards, and shard names each shard. Both
 	// are nil if a sequenced topic has one work queue.
@@ -47,7 +47,7 @@ type scheme struct {
 	// holdType and failureQueueType are the types of hold queues and of dead-letter and parked queues. An empty
 	// failureQueueType means the work queue's type.
 	holdType, failureQueueType topology.QueueType
-	// hasUnlimitedDLQ: is true if, on RabbitMQ 4, the convention's library gives a new quorum dead-letter queue the
+	// hasUnlimitedDLQ is true if, on RabbitMQ 4, the convention's library gives a new quorum dead-letter queue the
 	// delivery limit -1.
 	hasUnlimitedDLQ bool
 	// maxPriority is the default of x-max-priority on the work queue.

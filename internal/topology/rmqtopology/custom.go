@@ -114,7 +114,8 @@ func RejectsTo(m topology.Manifest) string {
 // message's own routing key replaces the target's.
 //
 // If a policy sets the route, the manifest does not name it. Retries under dead_letter_loop then use the default
-// exchange. A dead letter is rejected, because a copy could miss other queues on that route.
+// exchange. For dead letters the result is then nil, so consumers reject them: a copy sent directly to the dead-letter
+// queue would miss any other queues on the policy's route.
 func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
 	exchange, hasExchange := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
 	var target topology.ManifestTarget

@@ -110,7 +110,8 @@ func RecordReject(set, headers map[string]any, queue, expiration string, route t
 // Rejections is how often a message was rejected from a queue, according to its x-death.
 func Rejections(headers map[string]any, queue string) int64 {
 	if _, hasDeath := headers[topology.HeaderDeath]; !hasDeath {
-		return 0 // history that was saved by a move does not count
+		// Deaths would fall back to the history from before an operator moved the message. Ignore that history.
+		return 0
 	}
 	for _, d := range Deaths(headers) {
 		if d.Queue == queue && d.Reason == "rejected" {
@@ -122,8 +123,8 @@ func Rejections(headers map[string]any, queue string) int64 {
 
 // DeliveryCount returns the number of earlier deliveries from a message's headers. A value that is not a number counts
 // as 0. The header is ignored on a first delivery: a shovel may have copied it from a dead letter, or a publisher
-// forged it. A quorum queue of 4.3 keeps such a header after a nack, so there the result is capped by the queue's own
-// count of all deliveries.
+// forged it. A quorum queue of RabbitMQ 4.3 keeps such a header after a nack. So if quorum43 is true, the result is
+// capped at x-acquired-count, in which the queue counts all deliveries.
 func DeliveryCount(headers map[string]any, redelivered, quorum43 bool) int64 {
 	if !redelivered {
 		return 0

@@ -28,8 +28,7 @@ type Deliveries struct {
 	// Policies are the vhost's policies. Policy names the policy that the broker reports for the queue.
 	Policies []Policy
 	Policy   string
-	// Unstated: is true if the manifest does not state the queue's type. The queue is then treated as a quorum
-	// queue.
+	// Unstated is true if the manifest does not state the queue's type. The queue is then treated as a quorum queue.
 	Unstated bool
 }
 
@@ -93,7 +92,7 @@ func (d Deliveries) DeadLetters() bool { return d.Setting(ArgDeadLetterExchange)
 // if the limit is high enough, or if the queue has a dead-letter exchange of its own.
 func (d Deliveries) Warning(version string) string {
 	q := d.Queue
-	if !q.keepsFailures() || d.Check(version) == nil || d.DeadLetters() {
+	if !q.isFailureQueue() || d.Check(version) == nil || d.DeadLetters() {
 		return ""
 	}
 	limit, _ := d.Limit(version)
@@ -135,8 +134,8 @@ func (d Deliveries) advice(version string) string {
 
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// keepsFailures reports whether the queue is a dead-letter or parked queue.
-func (q Queue) keepsFailures() bool {
+// isFailureQueue reports whether the queue is a dead-letter or parked queue.
+func (q Queue) isFailureQueue() bool {
 	return q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
 }
 

@@ -71,6 +71,7 @@ func (q Queue) isUnstated(c topology.Convention, d topology.Difference, live Liv
 		return false
 	}
 	value, isArgument := live.Arguments[d.Key]
+	// An additional live argument is unstated if the queue's resource would accept it in extra_arguments.
 	_, err := Spec{Extra: map[topology.Role]topology.Arguments{q.Role: {d.Key: value}}}.extraArguments(q.Role)
 	return isArgument && err == nil
 }

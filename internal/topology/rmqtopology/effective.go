@@ -88,15 +88,16 @@ var unsupportedSettings = map[topology.QueueType][]string{
 
 // matches reports whether the policy can apply to the queue. known is false if its pattern cannot be evaluated.
 func (p Policy) matches(q Queue) (matches, known bool) {
-	if p.ownerQueue != "" && p.ownerQueue != q.Name { // first, because every queue of a vhost may have its own policy
+	// Rule out other queues' own policies first. This check is cheap, and a vhost may have one such policy per queue.
+	if p.ownerQueue != "" && p.ownerQueue != q.Name {
 		return false, true
 	}
-	ownType := string(q.Type) + "_queues"
+	applyToType := string(q.Type) + "_queues"
 	if q.Type == "stream" {
-		ownType = "streams"
+		applyToType = "streams"
 	}
 	switch p.ApplyTo {
-	case "all", "queues", "", ownType:
+	case "all", "queues", "", applyToType:
 	default:
 		return false, true
 	}
@@ -259,7 +260,7 @@ func (q Queue) Contradictions(effects []Effect) []Effect {
 		case e.Key == ArgOverflow && e.Argument == "":
 			// Dropping is already the default, and a full queue that rejects new messages loses nothing.
 		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
-		case e.Key == ArgDeliveryLimit && e.Argument == "" && q.keepsFailures() && isHighLimit(e.Effective):
+		case e.Key == ArgDeliveryLimit && e.Argument == "" && q.isFailureQueue() && isHighLimit(e.Effective):
 			// This is the fix that [Deliveries.Warning] recommends.
 		case e.Key == ArgDeadLetterKey && q.Settings()[ArgDeadLetterExchange] == nil &&
 			!hasEffect(effects, ArgDeadLetterExchange):

@@ -29,7 +29,9 @@ func LatestFailure(headers map[string]any, body []byte, h topology.Headers) Fail
 	byFramework, hasFrameworkFailure := topology.FrameworkFailure(headers)
 	if _, hasFailedIn := headers[topology.HeaderFailedIn]; hasFailedIn &&
 		byConvention.Error == "" && byConvention.At.IsZero() {
-		byFramework.Queue = byConvention.Queue // a move on Amazon SQS records the origin alone
+		// A move on Amazon SQS adds HeaderFailedIn without an error or a time. The header then names the queue of the
+		// framework's failure, and is not a separate failure.
+		byFramework.Queue = byConvention.Queue
 	}
 	var f Failure
 	switch {
@@ -59,7 +61,9 @@ func conventionFailure(headers map[string]any, h topology.Headers) topology.Fail
 	text := func(name string) string { return topology.LastHeaderText(headers[name]) }
 	f := topology.Failure{Cause: text(topology.HeaderCause), Error: text(h.Error)}
 	f.Queue = text(topology.HeaderFailedIn)
-	if isCurrent := f.Queue != "" && f.Cause != ""; !isCurrent && h.OriginalQueue != "" { // a replay removes the cause
+	// A replay removes the cause header, so HeaderFailedIn without a cause may be left from an earlier failure. Unless
+	// both are present, prefer the convention's header for the original queue.
+	if isCurrent := f.Queue != "" && f.Cause != ""; !isCurrent && h.OriginalQueue != "" {
 		f.Queue = cmp.Or(text(h.OriginalQueue), f.Queue)
 	}
 	if at := text(h.LastFailedAt); at != "" {
@@ -104,7 +108,8 @@ func brokerOrigin(deaths []Death, recordedQueue string) topology.Origin {
 }
 
 // completeFrom fills in the origin of a consumer's failure from an x-death entry of the same queue. If the consumer
-// named no queue and an expiry followed that entry, it assumes a dead-letter loop.
+// named no queue and an expiry followed that entry, it assumes that the message came back through a hold queue and
+// failed in the entry's queue again.
 func (f *Failure) completeFrom(deaths []Death) {
 	at := slices.IndexFunc(deaths, Death.isFailure)
 	if at < 0 {

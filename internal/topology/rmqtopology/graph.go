@@ -55,7 +55,9 @@ func drawPublishers(g *topology.Graph, m topology.Manifest, work, details []stri
 // drawRetries draws where a retried message waits.
 func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
 	waitLabel, resumeLabel := "waits here "+topology.JoinDurations(m.Retry.Delays), "then back to the queue"
-	if m.WorkQueue.Type == Classic || m.Sequence != nil { // no broker count, or ordered: retries stay in the consumer
+	// The consumer retries without a requeue on a classic queue, which does not count deliveries, and in a sequenced
+	// topic, whose order a requeue would change.
+	if m.WorkQueue.Type == Classic || m.Sequence != nil {
 		resumeLabel = "then handled again"
 	}
 	drawReturn := func(label string) {
@@ -115,7 +117,8 @@ func drawRetries(g *topology.Graph, m topology.Manifest, work []string, consumer
 // drawFailureQueues draws where a message goes if it is not retried.
 func drawFailureQueues(g *topology.Graph, m topology.Manifest, work []string, consumer string) {
 	switch {
-	case m.DeadLetter == nil && m.Discovery != nil: // its dead letters may go to another work queue
+	case m.DeadLetter == nil && m.Discovery != nil:
+		// Draw no "discarded" node: a discovered queue may dead-letter to another work queue.
 	case m.DeadLetter == nil:
 		discardNode := g.Node("discarded", "", topology.ShapeRound, "gone")
 		if m.Retry.Strategy == topology.DeadLetterLoop {
@@ -184,7 +187,8 @@ func argumentDetails(q topology.ManifestQueue, omitKeys ...string) []string {
 // permissionDetails returns a role's permission patterns, except those that allow nothing.
 func permissionDetails(m topology.Manifest, role topology.AccessRole) []string {
 	set, err := Permissions(m, role)
-	if err != nil || m.Discovery != nil { // they depend on the retry strategy
+	// Show no permissions for a discovered topic. They depend on the retry strategy, which discovery only guesses.
+	if err != nil || m.Discovery != nil {
 		return nil
 	}
 	var details []string

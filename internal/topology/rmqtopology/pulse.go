@@ -18,7 +18,8 @@ const (
 	PulsePoll = 500 * time.Millisecond
 	// PulseStep is how long the migration keeps each count.
 	PulseStep = 600 * time.Millisecond
-	// ArgReleases is a consumer argument. It says that the consumer keeps no waiting message during a pulse.
+	// ArgReleases is a consumer argument. It says that the consumer responds to a pulse by requeuing the messages that
+	// wait in it.
 	ArgReleases = "x-redeliver-releases"
 )
 
@@ -36,6 +37,7 @@ func (d *PulseDetector) Observe(consumers int) bool {
 	if low == 0 || high-low != PulseConsumers { // a queue without a leader reports 0 consumers
 		return false
 	}
+	// Keep only the readings that equal low or high, and collapse repeats. N remaining readings mean N-1 changes.
 	levels := slices.DeleteFunc(slices.Clone(d.counts), func(n int) bool { return n != low && n != high })
 	return len(slices.Compact(levels)) > pulseSteps
 }

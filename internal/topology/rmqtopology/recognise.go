@@ -120,7 +120,8 @@ func (id Identity) Unrecognised(queues []Queue, refs []HoldRef) []string {
 			out = append(out, q.Name)
 		}
 	}
-	slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }) // by number
+	// Sort shorter names first, so that the number 2 comes before 10.
+	slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
 	return out
 }
 

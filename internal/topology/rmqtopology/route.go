@@ -104,7 +104,8 @@ func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destinatio
 	var tiers []*topology.ManifestHoldQueue
 	var delays []time.Duration
 	for i, q := range m.HoldQueues {
-		if q.Shard == 0 { // other shards have jitter
+		// Use only shard 0 of each tier. It has the exact delay, whereas the other shards' delays include jitter.
+		if q.Shard == 0 {
 			tiers, delays = append(tiers, &m.HoldQueues[i]), append(delays, time.Duration(q.Delay))
 		}
 	}
@@ -122,6 +123,7 @@ func holdRoute(m *topology.Manifest, p topology.Publishing) (topology.Destinatio
 	case p.Delay > maxDelay:
 		return topology.Destination{}, fmt.Errorf("%w of %s: use at most 366 days", topology.ErrUnsupportedDelay, p.Delay)
 	default:
+		// Round up to a whole millisecond, so that the message is never due early.
 		p.Headers[topology.HeaderNotBefore] = p.Due.Add(time.Millisecond - 1).UnixMilli()
 	}
 	to := m.HoldTarget(*hold)

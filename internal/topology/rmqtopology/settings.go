@@ -233,7 +233,9 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 		switch key {
 		case policyName, policyPattern, policyApplyTo, policyPriority:
 			if d.Want == "" || d.Live == "" {
-				continue // the whole policy is missing or unexpected, and its settings explain the effect
+				// The whole policy is missing or unexpected. Skip its properties, because the differences in its
+				// settings already explain the effect.
+				continue
 			}
 			d.Explanation = propertyMeaning[key]
 		default:

@@ -28,7 +28,8 @@ func shardTTL(delay time.Duration, shard, shards int, factor float64) int64 {
 	}
 	multiplier := 1 + factor
 	if shards > 2 {
-		// The conversion prevents a fused multiply-add, which would round differently on some processors.
+		// Spread the shards from 1 on evenly between 1-factor and 1+factor. The outer float64 conversion prevents a
+		// fused multiply-add, which would round differently on some processors.
 		multiplier = 1 + float64(factor*(-1+2*float64(shard-1)/float64(shards-2)))
 	}
 	return max(1, int64(math.Floor(float64(ms)*multiplier)))

@@ -84,8 +84,7 @@ func (s Spec) queueType() topology.QueueType {
 	return s.QueueType
 }
 
-// ConsumerTimeout is how long the broker lets a consumer hold one of the
-// topic's messages.
+// ConsumerTimeout is how long the broker lets a consumer keep one of the topic's messages unacked.
 func (s Spec) ConsumerTimeout() time.Duration {
 	if extra, err := s.extraArguments(topology.RoleWork); err == nil {
 		if ms, ok := extra[ArgConsumerTimeout].(int64); ok {

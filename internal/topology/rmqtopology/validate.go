@@ -234,22 +234,22 @@ func normaliseForDeclare(args topology.Arguments) (topology.Arguments, error) {
 		return nil, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(normalised)) {
-		if holdsNull(normalised[key]) {
+		if containsNull(normalised[key]) {
 			return nil, fmt.Errorf("argument %q is or contains null, which RabbitMQ refuses; leave it out", key)
 		}
 	}
 	return normalised, nil
 }
 
-func holdsNull(value any) bool {
+func containsNull(value any) bool {
 	switch v := value.(type) {
 	case nil:
 		return true
 	case []any:
-		return slices.ContainsFunc(v, holdsNull)
+		return slices.ContainsFunc(v, containsNull)
 	case map[string]any:
 		for _, element := range v {
-			if holdsNull(element) {
+			if containsNull(element) {
 				return true
 			}
 		}

@@ -136,7 +136,7 @@ func (s Spec) validateInPlaceWaits() error {
 	return nil
 }
 
-// waitsInPlace reports whether a consumer holds a message for this delay.
+// waitsInPlace reports whether a retry with this delay waits unacked in the consumer.
 func (s Spec) waitsInPlace(delay time.Duration) bool {
 	return s.Retry.StrategyOrDefault() == topology.InPlace || s.Retry.StrategyOrDefault() == topology.Hybrid && delay < s.Retry.HoldFromOrDefault()
 }
@@ -187,7 +187,9 @@ func (s Spec) validateLimits() error {
 		switch limit, hasLimit := extra[ArgDeliveryLimit].(int64); {
 		case limit > 0:
 			s.DeliveryLimit = int(limit)
-		case hasLimit: // the broker's version decides what it means
+		case hasLimit:
+			// Do not compare a limit of 0 or less with max_retries, because its meaning depends on the broker's
+			// version.
 			brokerCountsRetries = false
 		}
 	}

@@ -165,7 +165,9 @@ func (v *VHost) Topic(name string) Topic {
 		t.Spec, t.Holds = withHolds, holds
 		t.Retry.Strategy, t.Retry.MaxRetries = strategy, topology.DefaultMaxRetries
 	} else if t.AllowMessageLoss && v.settings[name][rmqtopology.ArgConsumerTimeout] == nil {
-		withRetries := t // otherwise the first failure would discard a message
+		// Without a dead-letter queue, the first failure would discard a message. So add in-place retries if they are
+		// valid.
+		withRetries := t
 		withRetries.Retry.MaxRetries, withRetries.Retry.Delays = topology.DefaultMaxRetries, delaysWithoutDeadLetters
 		if withRetries.Validate() == nil {
 			return withRetries

@@ -37,7 +37,8 @@ func (v *VHost) findFailureQueues(names []string) {
 			continue
 		}
 		f := failureQueues{parked: parked[name]}
-		if !v.Cycles(name) && v.loopHolds[name] == "" { // a queue in a cycle holds live work
+		// Pick a dead-letter target only outside a cycle. In a cycle, the targets have messages that will be retried.
+		if !v.Cycles(name) && v.loopHolds[name] == "" {
 			f.deadLetter = v.pickDeadLetterQueue(name, v.deadLetterTargets(name))
 		}
 		if f.deadLetter == "" && !v.hasFailureName(name) && !v.hints[name].Hold {
@@ -51,7 +52,8 @@ func (v *VHost) findFailureQueues(names []string) {
 	}
 	for _, name := range names {
 		f := v.failures[name]
-		// A queue that has its own dead-letter route is probably consumed.
+		// A target with a dead-letter route of its own is probably a work queue. Give it the dead-letter role only if
+		// its name suggests failures.
 		if _, hasRoute := v.Route(f.deadLetter); v.hasFailureName(f.deadLetter) || !hasRoute {
 			v.assignRole(f.deadLetter, topology.RoleDeadLetter)
 		}

@@ -38,7 +38,9 @@ func (v *VHost) loopsThrough(work, hold string) bool {
 	if v.ttl(hold) == 0 || v.Unmanageable(hold) != "" {
 		return false
 	}
-	if v.ttl(work) > 0 { // either could be the hold queue
+	// If both queues have a TTL, either could be the hold queue. Prefer the queue with a typical hold queue name, and
+	// then the queue with the shorter TTL.
+	if v.ttl(work) > 0 {
 		workHasHoldName, holdHasHoldName := v.hints[work].Hold, v.hints[hold].Hold
 		if workHasHoldName && !holdHasHoldName || workHasHoldName == holdHasHoldName && v.ttl(work) <= v.ttl(hold) {
 			return false

@@ -12,7 +12,8 @@ import (
 )
 
 // checkUnusedQueues finds work queues without a dead-letter route, although a queue with a matching name is bound to a
-// dead-letter exchange. A queue without such a binding is not evidence: consumers publish their failures to it.
+// dead-letter exchange. A matching queue without such a binding is ignored, because consumers probably publish their
+// failures to it directly.
 func (v *vhost) checkUnusedQueues() {
 	unusedByStem, stemHasRoute := map[string]rmqtopology.Binding{}, map[string]bool{}
 	for _, q := range v.queues {

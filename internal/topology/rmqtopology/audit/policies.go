@@ -102,7 +102,8 @@ func (v *vhost) matchingPolicies(q *queue) []rmqtopology.Policy {
 func (q *queue) lacks(key string) bool {
 	switch key {
 	case keyDeadLetterExchange:
-		return !q.hasRoute && !q.isDLQ // a policy without it is the usual way to exempt dead-letter queues
+		// Do not report a dead-letter queue: a higher-priority policy without this key is the usual way to exempt it.
+		return !q.hasRoute && !q.isDLQ
 	case "dead-letter-routing-key", "dead-letter-strategy":
 		return q.hasRoute && q.settings["x-"+key] == nil && q.Arguments[rmqtopology.ArgDeadLetterExchange] == nil
 	case "message-ttl", "max-length", "max-length-bytes", "overflow", "delivery-limit":

@@ -85,6 +85,8 @@ func (v *vhost) findHoldQueues() {
 		if q.hints.Hold || q.hints.Failure {
 			continue
 		}
+		// Another queue in q's loop is a hold queue if its messages expire sooner than q's, or if it has neither a TTL
+		// nor consumers.
 		for _, step := range q.loop {
 			switch {
 			case step == q:

@@ -25,7 +25,8 @@ func (v *vhost) findUnroutableKey(q *queue) *routes.Key {
 		// Hold and dead-letter queues get their keys from other queues, not from publishers.
 		return q.unroutableForwardedKey
 	case q.hints.Hold && q.unroutableKey.IsWildcard && !v.routes.DeadLetters(q.Name, q.route).IsEmpty():
-		// consumers publish to a hold queue with the original key, which routes to the work queue
+		// Ignore the example key of the wildcard binding. Consumers publish to a hold queue with the message's original
+		// key, which routes back to the work queue.
 		return q.unroutableForwardedKey
 	}
 	return q.unroutableKey
@@ -67,7 +68,7 @@ func (v *vhost) checkHoldReturn(q *queue) {
 	expires, hasExpiry := q.settings[rmqtopology.ArgExpires].(int64)
 	switch key := v.findUnroutableKey(q); {
 	case !q.hasRoute:
-		// Only the name suggests a hold queue.
+		// This is only a warning, because nothing but its name suggests that the queue is a hold queue.
 		severity, outcome, cause = topology.SeverityWarning, "discarded when they expire", "it has no dead-letter exchange"
 		fix = "Set a dead-letter exchange and routing key that reach the work queue."
 	case !q.hasTTL:

@@ -90,7 +90,9 @@ func (t *trace) follow(q *queue, key routes.Key, path []*queue, hasOutsideCopy b
 		}
 		switch {
 		case t.steps == maxSteps:
-		case next == t.origin && next.route.KeepsKey && key != t.key: // its next failure takes another route
+		case next == t.origin && next.route.KeepsKey && key != t.key:
+			// The message is back with a different routing key, so its next failure takes another route. Follow that
+			// too.
 			t.steps, t.key = t.steps+1, key
 			t.follow(next, key, nil, hasOutsideCopy)
 		case next != t.origin && next.forwardsAfterDelay() && !slices.Contains(path, next):

@@ -47,7 +47,7 @@ func (v *valueParser) boolean(key string, t scalar, fallback bool) bool {
 func (v *valueParser) integer(key string, t scalar) int64 {
 	parsed, _ := topology.ParseCanonical(map[string]string{key: strings.TrimSpace(string(t))})
 	n, ok := parsed[key].(int64)
-	// "60.000" is 60 in some countries and 60,000 in others.
+	// Refuse three decimal places, because "60.000" is 60 in some countries and 60,000 in others.
 	if _, fraction, _ := strings.Cut(string(t), "."); !ok || len(fraction) == 3 {
 		v.fail("%q is %q: write a whole number without separators or units", key, t)
 	}
@@ -63,6 +63,7 @@ func (v *valueParser) convertNumbers(table topology.Arguments, prefix string) {
 		case string:
 			table[key] = v.integer(key, scalar(value))
 		case float64:
+			// Valid integers were decoded as int64, so this call only records the error.
 			v.integer(key, scalar(topology.CanonicalJSON(value)))
 		}
 	}

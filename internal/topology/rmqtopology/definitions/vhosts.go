@@ -41,6 +41,7 @@ func (f file) snapshots() ([]Snapshot, error) {
 func (f file) byVHost() map[string]*file {
 	parts := f.split(f.OriginalVHost)
 	if parts[""] != nil && len(parts) == 2 {
+		// The keys are "" and the only vhost's name, so the larger key is that name.
 		return f.split(slices.Max(slices.Collect(maps.Keys(parts))))
 	}
 	if len(parts) == 0 {

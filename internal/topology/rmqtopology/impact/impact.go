@@ -183,7 +183,9 @@ func (o object) risks(change Change, concurrent []Change, compare func(before, a
 			}
 		}
 		for i, next := range changes {
-			if appliedMask&(1<<i) != 0 || i > 0 && appliedMask&1 == 0 { // steps before this change are checked separately
+			// Skip a change that is already made. Also skip concurrent changes until changes[0], the change under
+			// review, is made: such steps are checked when those changes are reviewed.
+			if appliedMask&(1<<i) != 0 || i > 0 && appliedMask&1 == 0 {
 				continue
 			}
 			for _, r := range o.stepRisks(policies, next, compare) {

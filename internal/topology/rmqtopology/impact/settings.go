@@ -114,7 +114,8 @@ func storedMessageRisks(before, after settings) []Risk {
 	if after.limit(rmqtopology.ArgExpires) < before.limit(rmqtopology.ArgExpires) {
 		add(rmqtopology.ArgExpires, 0, "can delete")
 	}
-	// A classic queue applies a new limit before a new overflow (measured on 3.10 and 4.3).
+	// A queue that rejects publishes when full drops no stored messages. The exception is a classic queue that only now
+	// starts to reject: it applies the new limit before the new overflow mode (measured on 3.10 and 4.3).
 	if after.rejectsWhenFull() && (before.rejectsWhenFull() || after.Type == rmqtopology.Quorum) {
 		return risks
 	}
@@ -147,7 +148,8 @@ func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
 	if routeChanged && hasRoute && a.Routes.DeadLetters(after.Name, route).IsEmpty() {
 		return describeUnroutable(route)
 	}
-	for _, key := range append(a.keys(after.Name), after.Name) { // a replay publishes by name
+	// Also try the queue's name, which is the routing key of a replayed message.
+	for _, key := range append(a.keys(after.Name), after.Name) {
 		switch {
 		case !routeChanged || !a.reachesOtherQueue(before, key) || a.reachesOtherQueue(after, key):
 		case hasRoute && route.KeepsKey:
@@ -244,7 +246,7 @@ func (a *analysis) deadLetters(s settings, key string) routes.Reached {
 	return a.Routes.Publish(route.Exchange, routes.Message{Key: key, AnyHeaders: true})
 }
 
-// maxMessages reports whether a dead letter with this routing key can reach another queue.
+// reachesOtherQueue reports whether a dead letter with this routing key can reach another queue.
 func (a *analysis) reachesOtherQueue(s settings, key string) bool {
 	reached := a.deadLetters(s, key)
 	return slices.ContainsFunc(
@@ -264,7 +266,9 @@ func (a *analysis) cycle(s settings, forwards func(settings) bool) []string {
 		}
 		return nil
 	}, s.Name)
-	if len(cycle) < 2 { // a copy that returns directly is no loss
+	// Ignore a queue that dead-letters directly to itself. Dropping that copy loses nothing if another queue gets the
+	// message too.
+	if len(cycle) < 2 {
 		return nil
 	}
 	return cycle
@@ -298,7 +302,8 @@ func (a *analysis) compareExchange(e routes.Exchange, from, to rmqtopology.Polic
 		risk.Problem = fmt.Sprintf("exchange %q sends unroutable messages to exchange %q, which reaches no queue",
 			e.Name, after)
 		risk.Fix = bindFix
-		if !reaches(before) { // it has always discarded them
+		// This is no new loss if the exchange already discarded unroutable messages before the change.
+		if !reaches(before) {
 			risk.Kind = Surprise
 		}
 	case !hasAlternate && reaches(before):

@@ -70,6 +70,7 @@ func expectedHoldQueue(
 		shard, _ = strconv.Atoi(name[match[2]:match[3]])
 		rest = name[:match[0]]
 	}
+	// The name ends in a delay, as in "orders-hold-5s", or in a tier number from 1, as in "orders.retry.2".
 	rest = rest[strings.LastIndexAny(rest, "-.")+1:]
 	delay, err := topology.ParseDuration(rest)
 	if n, atoiErr := strconv.Atoi(rest); atoiErr == nil && n > 0 {

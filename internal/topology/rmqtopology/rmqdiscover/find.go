@@ -153,7 +153,9 @@ func (v *Index) Topics(conventions []topology.Convention, group string, keep fun
 		}
 		return strings.Compare(a.Topic, b.Topic)
 	})
-	holds := map[string]bool{} // a drifted hold queue may look like another convention's work queue
+	// Collect the queues that are named like a topic's hold queues, and skip topics with those names below. A hold
+	// queue whose arguments have drifted may look like another convention's work queue.
+	holds := map[string]bool{}
 	for _, r := range all {
 		for _, q := range v.withPrefix(r.Topic) {
 			if _, _, ok := expectedHoldQueue(r, q.Name, time.Second); ok {

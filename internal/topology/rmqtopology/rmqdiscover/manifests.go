@@ -58,7 +58,8 @@ func (f *finder) conventionTopics() []topology.Manifest {
 		}
 		m.Discovery = &topology.Discovery{}
 		for _, q := range rmqtopology.ObjectsOf(m).Queues {
-			// The dead-letter key of a topic can name any queue.
+			// A dead-letter routing key can name any queue, even a work queue. So assign the dead-letter role only to a
+			// queue that has the convention's name and is not known as a work queue.
 			if q.Role != topology.RoleDeadLetter || q.Name == t.DeadLetterQueueName() && f.roles[q.Name] != topology.RoleWork {
 				f.roles[q.Name] = q.Role
 			}
@@ -68,8 +69,8 @@ func (f *finder) conventionTopics() []topology.Manifest {
 	return topics
 }
 
-// role returns a queue's role. It is stricter than an import: a queue that shows signs of live work is a work queue,
-// unless its name says otherwise.
+// role returns a queue's role. It is stricter than an import: an apparent dead-letter queue that is in use, or is bound
+// to a publishers' exchange, is a work queue unless its name suggests failures.
 func (f *finder) role(name string) topology.Role {
 	if role, ok := f.roles[name]; ok {
 		return role
@@ -98,7 +99,9 @@ func (f *finder) inUse(name string) bool {
 func (f *finder) customTopic(name string) topology.Manifest {
 	t := f.custom.Topic(name)
 	m, err := t.Manifest()
-	if err != nil { // the broker accepts queues that the provider would refuse to create
+	if err != nil {
+		// Build the manifest without validation, because the broker accepts queues that the provider would refuse to
+		// create.
 		m = f.emptyManifest()
 		m.Topic, m.WorkQueue, m.DeadLetter, m.Parked = name, f.queue(name), f.target(t.DeadLetterQueue), f.target(t.ParkedQueue)
 		m.Retry.Strategy = t.Retry.StrategyOrDefault()
@@ -116,7 +119,8 @@ func (f *finder) customTopic(name string) topology.Manifest {
 	route, hasRoute := f.custom.Route(name)
 	if _, exists := f.queues[route.Key]; hasRoute && route.Exchange == "" && !exists &&
 		m.DeadLetter == nil && !definitions.HintsOf(name).Hold {
-		m.DeadLetter = f.target(route.Key) // so that status reports it as missing
+		// List the nonexistent dead-letter queue, so that the status command reports it as missing.
+		m.DeadLetter = f.target(route.Key)
 	}
 	return m
 }
@@ -139,7 +143,9 @@ func (f *finder) finish(m *topology.Manifest) {
 
 func (f *finder) standaloneManifest(name string) topology.Manifest {
 	m := f.emptyManifest().Standalone(f.role(name), f.queue(name))
-	if f.inUse(name) && f.hasPublisherBinding(name) { // such as "video-dl"
+	// Mark the role as a guess if the queue is in use and has publishers. It may be a work queue whose name only looks
+	// like a dead-letter queue's, such as "video-dl" for downloads.
+	if f.inUse(name) && f.hasPublisherBinding(name) {
 		m.Discovery.ByName, m.Discovery.InUse = []string{name}, true
 	}
 	if len(m.HoldQueues) > 0 {

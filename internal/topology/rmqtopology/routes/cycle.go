@@ -10,7 +10,9 @@ func (m *Map) Cycle(settings SettingsOf, queue string) []string {
 	search = func(path []string) []string {
 		last := path[len(path)-1]
 		route, hasRoute := RouteOf(settings(last))
-		if !hasRoute || route.Exchange == "" && route.KeepsKey { // then each message names its own queue
+		// Stop if there is no route, or if the default exchange routes by the original key. The target queue then
+		// differs for each message.
+		if !hasRoute || route.Exchange == "" && route.KeepsKey {
 			return nil
 		}
 		reached := m.DeadLetters(last, route)

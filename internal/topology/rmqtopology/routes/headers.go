@@ -22,6 +22,7 @@ func headersMatch(arguments, headers topology.Arguments) bool {
 		have, found := headers[key]
 		// An argument without a value only requires that the header exists.
 		matches := found && (want == nil || topology.CanonicalValue(have) == topology.CanonicalValue(want))
+		// The first match decides for "any", and the first mismatch decides for "all".
 		if matches == matchAny {
 			return matchAny
 		}

@@ -46,10 +46,10 @@ func (m *Map) Policies(name string) []rmqtopology.Policy {
 	return out
 }
 
-// Settings returns the arguments of a queue as they apply under the vhost's policies. live names the policy that the
-// broker applies, or is "". Callers must not change the result.
-func (m *Map) Settings(q rmqtopology.Queue, live string) topology.Arguments {
-	effects := q.Effects(m.Policies(q.Name), live)
+// Settings returns the arguments of a queue as they apply under the vhost's policies. livePolicy names the policy that
+// the broker applies, or is "". Callers must not change the result.
+func (m *Map) Settings(q rmqtopology.Queue, livePolicy string) topology.Arguments {
+	effects := q.Effects(m.Policies(q.Name), livePolicy)
 	if len(effects) == 0 {
 		return q.Settings()
 	}

@@ -64,7 +64,9 @@ func (o *objects) routeRejects(m topology.Manifest) (keys []string) {
 	switch {
 	case to == "":
 		return nil
-	case !hasExchange: // production has a policy, and an argument would be drift
+	case !hasExchange:
+		// In production a policy must set the dead-letter exchange. Use a policy here too, because an argument that the
+		// manifest lacks would be reported as drift.
 		exchange, keys = work.Name+".dev-rejected", append(keys, to)
 		route := topology.Arguments{rmqtopology.ArgDeadLetterExchange: exchange, rmqtopology.ArgDeadLetterKey: keys[0]}
 		work.Policy = rmqtopology.Queue{Name: work.Name, Type: work.Type, Arguments: route}.ViaPolicy().Policy
