@@ -18,7 +18,9 @@ func SpecOf(id Identity, live Attributes) Spec {
 	case hasRedrive:
 		_, s.DeadLetterQueue, _ = ParseARN(arn)
 		s.Retry.MaxRetries = count - 1
-	default: // SQS redelivers until the retention ends, so a consumer must not discard sooner
+	default:
+		// Without a redrive policy, SQS redelivers a message until the retention ends. Allow as many retries, so that a
+		// consumer does not discard it sooner.
 		s.Retry.MaxRetries = live.retriesInRetention(s.Retry.Jitter)
 	}
 	if s.Retry.MaxRetries > 0 {
@@ -27,7 +29,8 @@ func SpecOf(id Identity, live Attributes) Spec {
 	return s
 }
 
-// retriesInRetention is how many visibility timeouts fit into the retention, or on a FIFO queue into one receive.
+// retriesInRetention is how many visibility timeouts fit into the retention, and on a FIFO queue also into
+// [MaxRetryDelay], because all retries there share one receive.
 func (a Attributes) retriesInRetention(jitter float64) int {
 	maxWait := topology.MaxWaitAge(a.Retention()) - a.Delay() - time.Second
 	if a.FIFO() {
@@ -58,7 +61,8 @@ func (id Identity) settingsOf(live Attributes, role topology.Role) QueueSettings
 	if !id.Custom() {
 		return SettingsOf(live, role)
 	}
-	q := SettingsOf(live, topology.RoleWork) // AWS's defaults
+	// Custom queues of every role have AWS's defaults, which are the defaults of RoleWork.
+	q := SettingsOf(live, topology.RoleWork)
 	q.ZeroVisibility = live.VisibilityTimeout() == 0
 	return q
 }

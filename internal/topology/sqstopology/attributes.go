@@ -56,7 +56,9 @@ func (s Spec) Attributes() (Attributes, error) {
 	}
 	attributes := s.attributes(s.FIFO, DefaultRetention)
 	if s.Custom() {
-		delete(attributes, AttrRedriveAllowPolicy) // the queue may be another topic's dead-letter queue
+		// Leave the redrive-allow policy unmanaged, because a custom work queue may also be another topic's dead-letter
+		// queue.
+		delete(attributes, AttrRedriveAllowPolicy)
 	}
 	if count := s.MaxReceiveCount(); count > 0 {
 		if !s.HasLocation() {
@@ -255,9 +257,11 @@ func (a Attributes) Retention() time.Duration { return a.seconds(AttrRetention) 
 // Delay is how long a sent message waits before it is received for the first time.
 func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 
-// RedeliveryDelay returns how long a received message stays invisible if no consumer settles it. The result is capped
-// so that this many retries fit into the retention and, on a FIFO queue, into one receive.
+// RedeliveryDelay returns a retry delay that imitates SQS's own redelivery: the visibility timeout, or
+// [DefaultVisibilityTimeout] if that is longer. The result is capped so that this many retries fit into the retention
+// and, on a FIFO queue, into one receive.
 func (a Attributes) RedeliveryDelay(retries int, jitter float64) time.Duration {
+	// MaxRetryDelay limits one receive. On a FIFO queue all retries share a receive; otherwise each retry has its own.
 	totalWait := float64(MaxRetryDelay)
 	if !a.FIFO() {
 		totalWait *= float64(retries)

@@ -178,7 +178,9 @@ func DiffAttributes(want, have Attributes) []Difference {
 	var out []Difference
 	for _, name := range slices.Sorted(maps.Keys(defaults)) {
 		if wanted[name] == live[name] || (slices.Contains(fifoOnly, name) || name == AttrKMSReuse) && (wanted[name] == "" || live[name] == "") {
-			continue // already reported as a difference in the queue type or the KMS key
+			// Skip equal values. Also skip a FIFO or KMS reuse attribute that one side lacks, because the difference in
+			// the queue type or the KMS key already covers it.
+			continue
 		}
 		out = append(out, Difference{Key: name, Want: wanted[name], Have: live[name], Explanation: explain(name, wanted[name], live[name])})
 	}

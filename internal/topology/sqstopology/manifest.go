@@ -161,7 +161,8 @@ func draw(g *topology.Graph, m topology.Manifest, _ []string) {
 			topology.JoinDurations(m.Retry.Delays), resumeLabel, m.Retry.MaxRetries))
 	}
 	switch {
-	case m.DeadLetter == nil && m.Discovery != nil: // it may redrive to another work queue
+	case m.DeadLetter == nil && m.Discovery != nil:
+		// Draw no "discarded" node: a discovered queue may redrive to another work queue.
 	case m.DeadLetter == nil:
 		g.Edge(consumer, g.Node("discarded", "", topology.ShapeRound, "gone"), "rejected or retries spent, deleted")
 	default:

@@ -85,7 +85,7 @@ func canonicalElement(key string, value any) (any, error) {
 	case "Action", "NotAction":
 		return textSet(value, canonicalAction)
 	case "Resource", "NotResource":
-		return textSet(value, identity)
+		return textSet(value, unchanged)
 	case "Principal", "NotPrincipal":
 		return canonicalPrincipal(value)
 	case "Condition":
@@ -95,7 +95,7 @@ func canonicalElement(key string, value any) (any, error) {
 	}
 }
 
-func identity(text string) string { return text }
+func unchanged(text string) string { return text }
 
 // textSet converts a string or a list of strings to a sorted list without duplicates.
 func textSet(value any, canonical func(string) string) (any, error) {

@@ -6,7 +6,7 @@ import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
 const shoveReceives = 10
 
 // MayUseShove reports whether a topic's messages may carry shove's retry count. A discovered topic has the same names
-// under both conventions, so its redrive policy decides.
+// under the redeliver and shove conventions, so it is taken for shove's if its maxReceiveCount is shoveReceives.
 func MayUseShove(m topology.Manifest) bool {
 	return m.Convention == topology.Shove || m.Discovery != nil && MaxReceiveCount(m) == shoveReceives
 }

@@ -43,7 +43,8 @@ func (s Spec) Warnings() []Warning {
 	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
 		deferClause := "Defer, "
 		if s.FIFO {
-			deferClause = "" // waits in the same receive, as a retry does
+			// Do not mention Defer: on a FIFO queue a deferral, like a retry, waits without another receive.
+			deferClause = ""
 		}
 		out = append(out, Warning{
 			WarnFewReceives, "Every receive counts as a retry",

@@ -149,6 +149,7 @@ func (v *Region) assignCustomDeadLetters(all []foundTopic) {
 		}
 	}
 	for i := range all {
+		// Remove a dead-letter queue that is named after this topic but was assigned to another topic.
 		if t := &all[i]; cmp.Or(owner[t.deadLetter], t) != t {
 			t.deadLetter = ""
 		}

@@ -25,7 +25,9 @@ func (v *Region) Manifests() []topology.Manifest {
 		}
 	}
 	names := slices.Sorted(maps.Keys(v.Queues))
-	for _, name := range names { // import treats a dead-letter queue with its own redrive policy as a topic
+	// customResources treats every queue with a redrive policy as a work queue. Change that role to dead-letter if the
+	// queue is also a redrive target and is named like a dead-letter queue.
+	for _, name := range names {
 		if target := v.Target(name); roles[target] == topology.RoleWork && deadLetterName.MatchString(target) {
 			roles[target] = topology.RoleDeadLetter
 		}
@@ -45,7 +47,8 @@ func (v *Region) manifest(name string, id sqstopology.Identity, roles map[string
 	s := v.workQueue(id).Spec
 	s.Endpoint = strings.TrimSuffix(v.URLs[name], "/"+id.Account+"/"+name)
 	m, err := s.Manifest()
-	if err != nil { // SQS accepts queues that the provider would refuse to create
+	if err != nil {
+		// Build the manifest without validation, because SQS accepts queues that the provider would refuse to create.
 		m = emptyManifest(id.Convention)
 		m.Topic, m.WorkQueue = id.Topic, v.queue(name)
 		m.WorkQueue.Attributes = topology.SQSAttributes(v.Queues[name].Managed().NonEmpty())

@@ -36,7 +36,7 @@ func (v *Region) Resources(conventions []topology.Convention, group string) [][]
 			groups = append(groups, parts)
 		}
 	}
-	// A topic keeps its convention only if its dead-letter queue does.
+	// Drop each topic whose dead-letter queue matched no convention. Its queues can then be described as custom queues.
 	matchedQueues := queuesOf(groups)
 	groups = slices.DeleteFunc(groups, func(parts []Resource) bool {
 		target := parts[len(parts)-1].Spec.DeadLetterQueue
