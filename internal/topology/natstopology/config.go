@@ -95,7 +95,8 @@ func IsDefault(s topology.JetStreamSettings, name string) bool {
 	return s[name] != "" && s[name] == cmp.Or(defaults.StreamSettings[name], defaults.ConsumerSettings[name])
 }
 
-// Number returns a field as the server applies it; 0 if it sets no limit.
+// Number returns a numeric field, or 0 if it sets no limit. For a capped setting it returns the lowered value that the
+// server applies.
 func (c Config) Number(name string) int64 { return max(0, decode[int64](c[name])) }
 
 // MaxBatch is the most messages that one pull request may ask a consumer for; 0 is no limit.
@@ -108,7 +109,8 @@ func (c Config) ConsumerLimits() Config { return decode[Config](c["consumer_limi
 func (c Config) WithSubjects(subjects ...string) Config {
 	out := maps.Clone(c)
 	out[Subjects] = encode(subjects)
-	delete(out, SubjectTransform) // it must match a subject
+	// Drop the transform, because its source must match one of the stream's subjects.
+	delete(out, SubjectTransform)
 	return out
 }
 

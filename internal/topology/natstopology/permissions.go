@@ -67,10 +67,13 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	default:
 		return g, fmt.Errorf("role %q does not exist on NATS, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
 	}
+	// The publish permissions are incomplete if the topic names no subjects, or if some were removed above.
 	if len(subjects) < max(1, len(work.Subjects)) && role != topology.AccessConsumer && role != topology.AccessConfirmingConsumer {
 		g.Notes = append(g.Notes, fmt.Sprintf("Also allow publishing to the subjects of stream %q, which the topic does not name.", work.Stream))
 	}
-	for _, subject := range publish { // a server of the domain itself checks the subject without the domain
+	// With a domain, allow each API subject both with and without it. A server inside the domain checks the permission
+	// against the subject without the domain.
+	for _, subject := range publish {
 		if operation, ok := strings.CutPrefix(subject, APIPrefix("")); ok && work.Domain != "" {
 			publish = append(publish, APIPrefix(work.Domain)+operation)
 		}

@@ -189,10 +189,12 @@ func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 		}
 		out.SetNote(capNotePrefix+name, "")
 	}
-	delete(out, "discard_new_per_subject") // it needs max_msgs_per_subject
+	// The server accepts this flag only together with max_msgs_per_subject, which no spec sets.
+	delete(out, "discard_new_per_subject")
 	if _, hasFilters := o[FilterSubjects]; hasFilters {
 		delete(out, filterSubjectOld)
-		out[MaxAckPending] = kindLimit.write(cmp.Or(settings[MaxAckPending], "-1")) // omitted is 1,000
+		// Write "no limit" as -1, because the server defaults an omitted max_ack_pending to 1,000.
+		out[MaxAckPending] = kindLimit.write(cmp.Or(settings[MaxAckPending], "-1"))
 	}
 	return out
 }

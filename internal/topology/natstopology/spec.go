@@ -22,7 +22,7 @@ const (
 	DefaultDuplicateWindow = 2 * time.Minute
 	// DefaultMaxAckPending is far above the server's 1,000, because every waiting retry counts as pending.
 	DefaultMaxAckPending = 100_000
-	// MaxDelay is the longest delay of a retry, and how long a consumer may hold a message.
+	// MaxDelay is the longest delay of a retry, and how long a consumer may keep a message unacked.
 	MaxDelay = 30 * topology.Day
 )
 
@@ -150,7 +150,8 @@ func (s Spec) Queue() topology.JetStreamQueue {
 	}
 	out.ConsumerSettings = consumerSettings(cmp.Or(s.AckWait, DefaultAckWait), cmp.Or(s.MaxAckPending, DefaultMaxAckPending), cmp.Or(s.DeliverPolicy, DeliverAll), filter)
 	if backOff := decode[[]time.Duration](kindDurations.write(s.Extra[BackOff])); backOff[0] > 0 {
-		out.ConsumerSettings[AckWait] = durationText(backOff[0]) // the server overrides ack_wait too
+		// The server replaces ack_wait with the first backoff delay, so expect that value.
+		out.ConsumerSettings[AckWait] = durationText(backOff[0])
 	}
 	for name, value := range s.Extra {
 		if isRedundant(out.ConsumerSettings, name, value) {

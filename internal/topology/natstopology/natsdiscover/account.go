@@ -37,6 +37,7 @@ type Consumer struct {
 
 // Role infers the stream's role from its name and subject.
 func (s Stream) Role() topology.Role {
+	// Without a topic, the derived names are just the suffixes.
 	var suffixes topology.Names
 	switch {
 	case s.Settings[natstopology.Subjects] != s.Name:
@@ -95,6 +96,7 @@ func (a Account) Topics() []Topic {
 	}
 	for i := range topics {
 		t := &topics[i]
+		// If the name is ambiguous, use STREAM-CONSUMER, and append underscores until that is unique.
 		if nameCounts[t.Name] > 1 && !t.OwnsStream() {
 			for t.Name = t.Stream.Name + "-" + t.Consumer.Name; nameCounts[t.Name] > 0; {
 				t.Name += "_"

@@ -27,7 +27,8 @@ func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
 	if ackWait >= natstopology.MinAckWait && live[natstopology.BackOff] == "" {
 		s.AckWait = omitDefault(ackWait, natstopology.DefaultAckWait)
 	}
-	s.Extra[natstopology.BackOff] = live[natstopology.BackOff] // it implies ack_wait
+	// Set backoff before computing the settings, because its first delay determines ack_wait.
+	s.Extra[natstopology.BackOff] = live[natstopology.BackOff]
 	computed := s.Queue().ConsumerSettings
 	for _, name := range natstopology.ExtraSettings() {
 		if live[name] != computed[name] {
@@ -77,7 +78,8 @@ func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
 		s.ExistingStream, s.Subjects = t.Stream.Name, natstopology.ListOf(live, natstopology.FilterSubjects)
 	}
 	want := s.Queue().ConsumerSettings
-	live[natstopology.DeliverPolicy] = want[natstopology.DeliverPolicy] // it applies only to a new consumer
+	// Ignore a different deliver_policy, which matters only when a consumer is created.
+	live[natstopology.DeliverPolicy] = want[natstopology.DeliverPolicy]
 	return s, cmp.Or(checkUnchanged(natstopology.Consumer, want, live), s.Validate())
 }
 
