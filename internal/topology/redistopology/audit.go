@@ -95,7 +95,8 @@ func AuditStream(s Stream, trimmingGroup string) (out []topology.Finding) {
 			fmt.Sprintf("has lost pending messages (at least %d), because the stream was trimmed before they were acked", g.Trimmed),
 			"Remove MAXLEN from XADD and XTRIM, and trim only below the oldest pending entry.")
 		severity := topology.SeverityError
-		if g.NeverRead() { // it may be newer than the trimming
+		// Only warn about a group that has never read anything. It may have been created after the stream was trimmed.
+		if g.NeverRead() {
 			severity = topology.SeverityWarning
 		}
 		add(g.Missed > 0, RuleUnreadTrimmed, severity,

@@ -34,8 +34,8 @@ type Group struct {
 	LastDeliveredID string
 	// Active counts the consumers that were seen within [ActiveWithin], or within their lease if they have entries.
 	Active int
-	// Overdue: is true if some waiting retries should have been checked [ActiveWithin] ago, and no consumer has
-	// checked them.
+	// Overdue is true if some waiting retries should have been checked [ActiveWithin] ago, and no consumer has checked
+	// them.
 	Overdue bool
 	// Missed is a lower bound of the entries that were trimmed before the group read them. MaybeMissed takes its place
 	// if the server's counters can be stale.

@@ -25,7 +25,8 @@ const (
 	MaxDelay = 30 * topology.Day
 )
 
-// WaitingPrefix starts the name of every consumer that owns waiting entries instead of handling them.
+// WaitingPrefix starts the names of the placeholder consumers in a group. An entry stays pending under such a consumer
+// while it waits for its retry.
 const WaitingPrefix = "redeliver-waiting"
 
 // Conventions lists the conventions that exist on Redis, the default first.

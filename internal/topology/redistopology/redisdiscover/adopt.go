@@ -10,12 +10,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// untrimmedAge is the age from which an acked entry shows that no consumer trims its stream.
+// untrimmedAge is the threshold for detecting trimming: if a stream still has an acked entry of this age, no consumer
+// trims it.
 const untrimmedAge = time.Hour
 
-// ownsStream reports whether consumers evidently trim the stream already. Only then may a configuration enable
+// isAlreadyTrimmed reports whether consumers evidently trim the stream already. Only then may a configuration enable
 // trimming.
-func (t Topic) ownsStream(now time.Time) bool {
+func (t Topic) isAlreadyTrimmed(now time.Time) bool {
 	s := t.Stream
 	return t.Topic == s.Name && t.Convention == topology.Redeliver && len(s.Groups) == 1 && t.Group == string(topology.Redeliver) &&
 		(!s.Groups[0].AckedFirst || now.Sub(redistopology.AddedAt(s.FirstID)) < untrimmedAge)
@@ -33,13 +34,14 @@ func (t Topic) Spec(now time.Time, isCluster bool) (redistopology.Spec, error) {
 	if t.Convention.HasParkedQueue() {
 		s.ParkedQueue = t.ParkedQueue
 	}
-	if !t.ownsStream(now) {
+	if !t.isAlreadyTrimmed(now) {
 		s.ExistingStream = t.Stream.Name
 	}
 	if s.DeadLetterQueue == "" {
 		id := s.Identity
 		if isCluster {
-			id.Convention = topology.Redeliver // its names have a hash tag
+			// Use the redeliver convention's name, whose hash tag puts the new queue into the work stream's slot.
+			id.Convention = topology.Redeliver
 		}
 		s.DeadLetterQueue = id.FailureKey(topology.RoleDeadLetter)
 	}

@@ -26,6 +26,7 @@ func (d Database) Stream(key string) (s redistopology.Stream, found bool) {
 
 // RoleOf infers a stream's role from its key.
 func RoleOf(key string) topology.Role {
+	// Without a topic, the derived names are just the suffixes.
 	switch suffixes := (topology.Names{}); {
 	case strings.HasSuffix(key, suffixes.DeadLetterQueue()):
 		return topology.RoleDeadLetter
@@ -93,6 +94,7 @@ func (d Database) Topics() []Topic {
 		}
 	}
 	for i, t := range topics {
+		// If the name is ambiguous or empty, use STREAM-GROUP, and append underscores until that is unique.
 		if name := t.Topic; nameCounts[name] > 1 && name != t.Stream.Name || name == "" {
 			for name = t.Stream.Name + "-" + t.Group; nameCounts[name] > 0; {
 				name += "_"
