@@ -74,14 +74,14 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	if use.Role == "" {
 		return f.list
 	}
-	holdsCopies, retention := use.Role != topology.RoleWork || use.Source.Name != "", RetentionOf(t.Configs)
+	storesCopies, retention := use.Role != topology.RoleWork || use.Source.Name != "", RetentionOf(t.Configs)
 	f.add(Deletes(t.Configs) && Limit(t.Configs[RetentionBytes]) < math.MaxInt64, RuleSizeLimit, topology.SeverityWarning,
 		fmt.Sprintf("%s deletes the oldest records of a partition at %s bytes, even if they are unread.", subject,
 			t.Configs[RetentionBytes]), "Set "+RetentionBytes+" to -1.")
-	f.add(holdsCopies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
+	f.add(storesCopies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
 		subject+" holds failed records, but keeps only the last one of each key and refuses those without a key.",
 		"Set "+CleanupPolicy+" to delete.")
-	f.add(holdsCopies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
+	f.add(storesCopies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
 		fmt.Sprintf("%s deletes failed records after %s, even if they are unread.", subject,
 			topology.FormatDuration(retention)),
 		"Set "+RetentionMs+" to -1, or alert on its depth well within that time.")

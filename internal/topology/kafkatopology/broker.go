@@ -38,7 +38,8 @@ func capabilities(_ topology.Manifest, role topology.Role) topology.Capabilities
 		StoresRetryState: true, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
 	}
 	if role == topology.RoleWork {
-		c.DeliveryLimit = topology.DeliveryHeadroom // only crashes count
+		// MaxRetries is not added, because on Kafka only redeliveries after a crash count towards this limit.
+		c.DeliveryLimit = topology.DeliveryHeadroom
 	}
 	return c
 }
@@ -62,13 +63,16 @@ func draw(g *topology.Graph, m topology.Manifest, details []string) {
 	work := g.Node(q.Topic, "work queue", topology.ShapeQueue, "work", "group "+q.Group)
 	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, "")
 	if len(m.HoldQueues) > 0 {
-		m.Retry.MaxRetries = 0 // no retry returns to the work queue
+		// Keep DrawInPlace from drawing a retry edge to the work queue. Consumers read retries directly from the hold
+		// queues.
+		m.Retry.MaxRetries = 0
 	}
 	consumer := g.DrawInPlace(m, work, details)
 	for _, hold := range m.HoldQueues {
 		node := g.Node(hold.Name, topology.RoleHold.Text(), topology.ShapeQueue, "hold")
 		g.Edge(consumer, node, "retry")
-		label := "when due" // a discovered name may not tell the delay
+		// The delay is 0 (unknown) if the hold queue was discovered and its name includes no delay.
+		label := "when due"
 		if hold.Delay > 0 {
 			label = "after " + hold.Delay.String()
 		}

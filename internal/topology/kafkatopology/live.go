@@ -49,7 +49,9 @@ type Commit struct {
 
 // Consumes reports whether a running member of the group reads a topic.
 func (g Group) Consumes(topic string) bool {
-	if g.Members > 0 && len(g.Subscribed) == 0 { // a rebalance hides the subscriptions
+	// During a rebalance Kafka reports members without their subscriptions, so infer the answer from the committed
+	// offsets.
+	if g.Members > 0 && len(g.Subscribed) == 0 {
 		return len(g.Commits[topic]) > 0
 	}
 	return slices.Contains(g.Subscribed, topic)

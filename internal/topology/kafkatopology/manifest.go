@@ -131,7 +131,9 @@ func validateManifest(m topology.Manifest) error {
 		}
 		m.HoldQueues, m.Retry.Strategy = nil, topology.InPlace
 	}
-	m.Sequence = nil // the remaining rules apply to all stream-based brokers
+	// ValidateStream has the rules of all stream-based brokers, and refuses sequences and hold queues. Both were
+	// checked above, so they are removed from this copy of m.
+	m.Sequence = nil
 	return m.ValidateStream("Kafka", topicOf)
 }
 

@@ -90,6 +90,8 @@ func (id Identity) FindDelays(topics []string) (delays []time.Duration) {
 			text += "ms"
 		}
 		delay, err := topology.ParseDuration(text)
+		// Derive the name from the parsed delay and compare it. Pass two delays, because Spring's names include the
+		// delay only if there are several.
 		if name, _ := id.holdTopicAndGroup(0, []time.Duration{delay, delay}); err == nil && name == topic {
 			delays = append(delays, delay)
 		}

@@ -20,7 +20,9 @@ func queueOf(m topology.Manifest, o topology.Origin) string {
 	readers := readersOf(topics, o)
 	if base, suffix := topology.Spring.SplitDerived(o.Stream); strings.HasPrefix(suffix, "-retry") &&
 		!slices.ContainsFunc(readers, func(t topology.Manifest) bool { return len(FailureQueues(t)) > 0 }) {
-		o.Stream, o.Group = base, strings.TrimSuffix(o.Group, suffix) // Spring's retry topics and groups share the suffix
+		// The record failed in one of Spring's retry topics. Strip the suffix, which that topic and its group share, to
+		// get the work topic and the work group.
+		o.Stream, o.Group = base, strings.TrimSuffix(o.Group, suffix)
 		readers = readersOf(topics, o)
 	}
 	if o.Group == "" { // keep only the groups that share a dead-letter or parked queue with m
@@ -34,6 +36,8 @@ func queueOf(m topology.Manifest, o topology.Origin) string {
 	}
 	hasOriginName := func(t topology.Manifest) bool { return t.WorkQueue.Name == o.Stream }
 	replaysToAllGroups := func(t topology.Manifest) bool { return hasOriginName(t) && ReplayTarget(t) == o.Stream }
+	// No single reader was found. Return the Kafka topic's plain name only if it cannot select the wrong group: either
+	// no work queue has that name, or that work queue replays to the work topic, which all groups read.
 	if o.Group == "" && !slices.ContainsFunc(topics, hasOriginName) ||
 		slices.ContainsFunc(topics[1:], replaysToAllGroups) {
 		return o.Stream

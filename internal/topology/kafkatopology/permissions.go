@@ -43,7 +43,8 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 			allow(ResourceTopic, q.Topic, OperationRead)
 			allow(ResourceGroup, q.Group, OperationRead)
 		}
-		allow(ResourceTopic, work.Topic, OperationDescribeConfigs) // for its retention
+		// Consumers read the work topic's configs to learn its retention.
+		allow(ResourceTopic, work.Topic, OperationDescribeConfigs)
 		for _, q := range m.HoldQueues {
 			allow(ResourceTopic, q.Kafka.Topic, OperationWrite)
 		}
@@ -59,7 +60,8 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 		}
 		allow(ResourceTopic, ReplayTarget(m), OperationWrite)
 		for _, q := range FailureQueues(m) {
-			allow(ResourceTopic, q.Topic, OperationRead, OperationDescribeConfigs, OperationWrite) // an import writes
+			// Write is needed to import messages into the queue.
+			allow(ResourceTopic, q.Topic, OperationRead, OperationDescribeConfigs, OperationWrite)
 			allow(ResourceGroup, q.Group, OperationRead)
 		}
 	default:
@@ -69,7 +71,8 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 	return acls, nil
 }
 
-// ReplayTarget is the Kafka topic that receives a topic's replays. Every group reads the work topic.
+// ReplayTarget is the Kafka topic that receives a topic's replays: the group's replay topic if it has one, or else the
+// work topic, in which every group sees them.
 func ReplayTarget(m topology.Manifest) string {
 	if replay := m.WorkQueue.Kafka.ReplayTopic; replay != "" {
 		return replay

@@ -46,7 +46,7 @@ type TopicOptions struct {
 	ReplicationFactor int16
 	// Retention is [Forever] or positive.
 	Retention time.Duration
-	// MaxMessageBytes is the work topic's limit, also in the options of a derived topic.
+	// MaxMessageBytes is always the work topic's limit. For a derived topic, [HeaderBytes] is added to it.
 	MaxMessageBytes int
 	// ExtraConfigs are further topic configs.
 	ExtraConfigs map[string]string
@@ -143,7 +143,8 @@ func (s Spec) Queue() topology.KafkaQueue {
 		q.ReplayTopic = replay.Topic
 	}
 	_, q.Draining = s.Holds()
-	// AllowMessageLoss alone must not change the manifests of earlier releases.
+	// Set AcceptsSizeLimits only if a size limit is in use. If AllowMessageLoss alone set it, the manifests that
+	// earlier releases wrote would change.
 	q.AcceptsSizeLimits = s.AllowMessageLoss &&
 		(s.AcknowledgesSizeLimit || len(Losses(s.ExtraConfigs))+len(Losses(s.ReplayConfigs)) > 0)
 	return q
@@ -228,5 +229,6 @@ func RetentionOf(configs map[string]string) time.Duration {
 	if err != nil || !Deletes(configs) || ms < 0 || ms > topology.MaxDelay.Milliseconds() {
 		return 0
 	}
+	// Return retention.ms = 0 as 1 ns, because a result of 0 means no limit.
 	return max(1, time.Duration(ms)*time.Millisecond)
 }

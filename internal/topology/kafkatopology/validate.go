@@ -170,7 +170,8 @@ func (s Spec) validateRetry() error {
 			return fmt.Errorf("topic %q is sequenced, and a hold queue would let later records of a key pass: use the "+
 				"strategy %q", s.Topic, topology.InPlace)
 		}
-		r.Strategy = topology.InPlace // the other rules are the same
+		// Reuse ValidateInPlace: apart from the strategy, its rules apply to republishing too.
+		r.Strategy = topology.InPlace
 		return cmp.Or(r.ValidateInPlace(s.Topic, "Kafka"), Ladder{Identity: s.Identity, Delays: r.Delays}.Validate())
 	default:
 		return fmt.Errorf("retry.strategy %q does not exist on Kafka: use %q or %q",

@@ -27,6 +27,7 @@ func nonDefaultOptions(
 		case kafkatopology.KeyPartitions:
 			o.Partitions = live.Partitions
 		case kafkatopology.MaxMessageBytes:
+			// The provider adds headerBytes to the option (0 for a work topic), so subtract it from the live limit.
 			headerBytes := kafkatopology.Limit(d.Want) - kafkatopology.DefaultMaxMessageBytes
 			o.MaxMessageBytes = int(max(0, kafkatopology.Limit(d.Live)-headerBytes))
 		case kafkatopology.RetentionMs:
@@ -67,7 +68,8 @@ func (f Found) FailureQueue(name string) (kafkatopology.FailureQueue, error) {
 		q.Names = f.Topics[owner].Names
 	}
 	if q.Convention == topology.Spring || q.QueueName() != name {
-		q.ConsumerGroup = "" // the groups share it
+		// The queue's name does not include the consumer group, so all groups share the queue.
+		q.ConsumerGroup = ""
 	}
 	for _, c := range kafkatopology.Conventions() {
 		suffix := kafkatopology.Identity{Names: topology.Names{Convention: c}}.FailureTopic(q.Role)

@@ -117,7 +117,9 @@ func newFinder(c kafkatopology.Cluster) *finder {
 			hold.Delay = delayOf(holdMatch[2])
 			f.holds[holdMatch[1]] = append(f.holds[holdMatch[1]], hold)
 		case springMatch != nil:
-			if f.firstExisting(springMatch[1]+"-retry-0") == "" { // otherwise the numbers count attempts
+			// Read the number in the name as milliseconds, unless a "-retry-0" topic shows that the topics are numbered
+			// by attempt.
+			if f.firstExisting(springMatch[1]+"-retry-0") == "" {
 				hold.Delay = delayOf(springMatch[2] + "ms")
 			}
 			f.springHolds[springMatch[1]] = append(f.springHolds[springMatch[1]], hold)
@@ -170,7 +172,8 @@ func (f *finder) addGroups(name string) {
 		}
 	}
 	if len(unlinkedTopics) == 1 && unlinkedTopics[0].Replay == "" && !f.usedNames[name] {
-		// no other group can own the topic's queues
+		// Exactly one group has no queues named after it. Give it the queues that are named after the Kafka topic
+		// alone, because they can belong to no other group.
 		id := kafkatopology.Identity{Names: topology.Names{Topic: name}}
 		if t := f.link(id, unlinkedTopics[0].Group()); t.DeadLetterQueue != "" {
 			*unlinkedTopics[0], unlinkedTopics, f.usedNames[name] = t, nil, true
@@ -307,8 +310,11 @@ func (f *finder) addUnstarted(queue string) {
 	baseName := baseNameOf(queue)
 	if base, found := strings.CutSuffix(queue, topology.Names{}.DeadLetterQueue()); found &&
 		len(f.groupsByTopic[base]) == 0 {
-		baseName = f.firstExisting(base) // only a hold or replay topic shows that the name contains a group
+		// For a dead-letter queue, accept the base name only if it is an existing Kafka topic. Only a hold or replay
+		// topic is enough evidence to read a name as TOPIC-GROUP.
+		baseName = f.firstExisting(base)
 	}
+	// Split baseName into the longest existing Kafka topic and the consumer group that follows it.
 	name := baseName
 	for name != "" && f.firstExisting(name) == "" {
 		name = name[:max(0, strings.LastIndex(name, "-"))]
