@@ -9,7 +9,8 @@ const (
 	AccessConsumer AccessRole = "consumer"
 	// AccessPublisher sends messages to the topic.
 	AccessPublisher AccessRole = "publisher"
-	// AccessConfirmingConsumer also publishes a confirmed copy in place of a reject that RabbitMQ could drop.
+	// AccessConfirmingConsumer is a consumer that publishes its dead letters itself, with publisher confirms, if
+	// RabbitMQ could drop a rejected message.
 	AccessConfirmingConsumer AccessRole = "confirming_consumer"
 	// AccessDelayedPublisher also sends messages with a delay. On RabbitMQ that needs write permission for the hold queues.
 	AccessDelayedPublisher AccessRole = "delayed_publisher"

@@ -16,8 +16,9 @@ type Capabilities struct {
 	DelayStep time.Duration
 	// Defers says where a deferred message waits.
 	Defers DeferMode
-	// DeliveryLimit is the number of deliveries after which the consumer dead-letters a message unhandled, because the broker
-	// would redeliver it forever. It is 0 if the broker ends a crash loop by itself.
+	// DeliveryLimit is the number of deliveries after which the consumer dead-letters a message without calling the
+	// handler. Otherwise a message that crashes its consumer would be redelivered forever. It is 0 if the broker ends
+	// such a crash loop by itself.
 	DeliveryLimit int64
 	// NativeLimit is the number of deliveries after which the broker dead-letters a message that was only requeued; 0 if none.
 	NativeLimit int64
@@ -36,7 +37,8 @@ type Capabilities struct {
 	// StopKeepsOrder is true if, after a consumer stops receiving, no other consumer gets the messages that follow
 	// its unacked messages.
 	StopKeepsOrder bool
-	// FixedWindow is true if the prefetch count cannot change, because another consumer would take over the queue.
+	// FixedWindow is true if the prefetch count cannot change. A change needs a new subscription, and on a queue with a
+	// single active consumer, another consumer would then take over.
 	FixedWindow bool
 	// ReceiveBatch is how many messages one request returns at most; 0 if the broker fills a prefetch of any size.
 	ReceiveBatch int
@@ -53,7 +55,7 @@ type CountMode uint8
 
 // The count modes.
 const (
-	// CountsNothing: the retry count is lost with the delivery, unless a copy carries it.
+	// CountsNothing: the broker counts no deliveries, so a retry count survives only in a header of a republished copy.
 	CountsNothing CountMode = iota
 	// CountsRequeues: a delivery counts if it is requeued as failed, or if its connection is lost.
 	CountsRequeues

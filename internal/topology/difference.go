@@ -5,8 +5,7 @@ import (
 	"slices"
 )
 
-// Meaning classifies a difference between the contract (the topology computed from configuration) and the live
-// broker.
+// Meaning classifies a difference between the topology computed from configuration and the live broker.
 type Meaning string
 
 // The meanings.
@@ -18,8 +17,8 @@ const (
 	EqualInEffect Meaning = "equal_in_effect"
 	// NotStated: the manifest omits the setting, because a resource other than the topic sets it. Nothing to repair.
 	NotStated Meaning = "not_stated"
-	// UnknownArgument: the broker has an argument that the contract does not compute and this package does not know.
-	// Its effect on messages is unknown.
+	// UnknownArgument: the broker has an argument that is not in the computed topology, and that this package does not
+	// know. Its effect on messages is unknown.
 	UnknownArgument Meaning = "unknown_argument"
 )
 

@@ -13,10 +13,10 @@ type Discovery struct {
 	// queue is evidently a work queue, and is never scanned for dead letters. With WholeQueue, InUse describes a
 	// queue in ByName.
 	InUse bool
-	// WholeQueue: is true if the manifest represents a dead-letter or parked queue, and owns all messages in that
-	// queue.
+	// WholeQueue is true if the manifest represents a single queue rather than a topic. It then covers all messages in
+	// that queue, whichever topic they failed in.
 	WholeQueue bool
-	// Topics are the topics that those messages can be replayed to.
+	// Topics are the topics that the messages of a WholeQueue manifest can be replayed to.
 	Topics []Manifest
 	// Router is nil on a broker without exchanges.
 	Router Router
@@ -71,7 +71,9 @@ func (m Manifest) Standalone(role Role, q ManifestQueue) Manifest {
 	if m.Discovery != nil {
 		standalone.Discovery.Router = m.Discovery.Router
 	}
-	if q.URL != "" { // the targets of a move are addressed relative to the work queue
+	// On SQS, the addresses of the queues that messages move to are derived from the work queue's. So keep a nameless
+	// work queue with the prefixes of the URL and the ARN.
+	if q.URL != "" {
 		standalone.WorkQueue = ManifestQueue{URL: q.URL[:len(q.URL)-len(q.Name)], ARN: q.ARN[:len(q.ARN)-len(q.Name)]}
 	}
 	switch target := (&ManifestTarget{ManifestQueue: q, RoutingKey: q.Name}); role {

@@ -88,8 +88,8 @@ func (g *Graph) Edge(from, to, label string) {
 	}
 }
 
-// DrawInPlace draws the consumer of a topic whose retries wait in the work queue, and whose failed messages it publishes.
-// It returns the consumer's node.
+// DrawInPlace draws a consumer that leaves retries in the work queue, and publishes failed messages to the dead-letter
+// and parked queues. work is the id of the work queue's node. It returns the id of the consumer's node.
 func (g *Graph) DrawInPlace(m Manifest, work string, details []string) string {
 	consumer := g.Node("consumer", "", ShapeRound, "client", details...)
 	g.Edge(work, consumer, "")

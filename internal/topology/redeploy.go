@@ -35,6 +35,8 @@ func (b Brokers) Redeploy(before, after Manifest) Redeploy {
 	oldView, newView := b.consumerView(before), b.consumerView(after)
 	problemsAfter, problemsBefore := oldView.problemsOn(newView), newView.problemsOn(oldView)
 	var lines []string
+	// If neither manifest works both before and after the apply, consumers would have to stop. Avoid the stop if the
+	// old manifest's only problem is its hold queues, because consumers can then keep their retries in memory.
 	withoutHolds := oldView
 	withoutHolds.HoldQueues = nil
 	if len(problemsAfter) > 0 && len(problemsBefore) > 0 && len(withoutHolds.problemsOn(newView)) == 0 {
@@ -114,7 +116,9 @@ func (b Brokers) SameSubscription(before, after Manifest) bool {
 	subscriptionKey := func(m Manifest) string {
 		v := b.consumerView(m)
 		v.Retry, v.DeliveryLimit, v.Redeliveries = ManifestRetry{Strategy: m.Retry.Strategy}, 0, 0
-		if m.Retry.Strategy == DeadLetterLoop { // the queue's arguments route its retries
+		// In a dead-letter loop the work queue's arguments route the retries, so compare the fingerprint, which covers
+		// them.
+		if m.Retry.Strategy == DeadLetterLoop {
 			return fmt.Sprint(m.Fingerprint, v.settings())
 		}
 		return fmt.Sprint(m.Topic, m.Convention, v.sources(), v.settings())
@@ -193,7 +197,8 @@ func (v consumerView) settings() string {
 	if v.Counts == CountsDeliveries {
 		redeliveryLimit = v.Redeliveries
 	}
-	v.NativeLimit = 0 // it affects only messages that are about to reach that limit
+	// Ignore NativeLimit: a change affects only messages that are about to reach that limit.
+	v.NativeLimit = 0
 	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, redeliveryLimit, v.Lease,
 		v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)
 }

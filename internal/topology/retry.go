@@ -115,8 +115,8 @@ func DefaultDeliveryLimit(maxRetries int) int {
 	return 0
 }
 
-// InPlaceBound is how long a consumer may hold a delivery in place: three quarters of the consumer timeout, which
-// leaves a quarter for time spent in the client's buffer.
+// InPlaceBound is how long a consumer may keep a delivery unacked while it waits for its retry: three quarters of the
+// consumer timeout, which leaves a quarter for time spent in the client's buffer.
 func InPlaceBound(consumerTimeout time.Duration) time.Duration { return consumerTimeout / 4 * 3 }
 
 // StrategyOrDefault returns Strategy, or [InPlace] if it is empty.

@@ -10,7 +10,8 @@ import (
 // This file has the rules that stream-based brokers share. On these brokers a retry waits in the stream, later messages
 // overtake it, and the consumer publishes dead letters.
 
-// StreamManifest completes a manifest that has its names, queues, retry policy and headers.
+// StreamManifest fills in a manifest's version, default convention, Final and Park modes, and fingerprint. The caller
+// must have set its names, queues, retry policy and headers.
 func StreamManifest(m Manifest) Manifest {
 	m.Version, m.Convention, m.Final, m.Park = ManifestVersion, m.Convention.OrDefault(), FinalBroker, ParkReject
 	if m.DeadLetter != nil {

@@ -48,7 +48,7 @@ func WithBodyStamps(headers map[string]any, body []byte) map[string]any {
 	return merged
 }
 
-// ErrSymfonyStamp refuses the replay of a message for which [HasSymfonyStamp] holds.
+// ErrSymfonyStamp refuses the replay of a message for which [HasSymfonyStamp] is true.
 var ErrSymfonyStamp = errors.New("the message has a SentToFailureTransportStamp that a replay cannot remove, so " +
 	"Symfony would discard it if it failed again: use messenger:failed:retry, or accept that loss (--accept-loss)")
 
