@@ -90,7 +90,7 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) exp
 			case count >= retryLimit:
 				e.stats.Exhausted++
 				deadLetterOrDiscard()
-			// In-place retries neither write nor trust the header.
+			// The first-seen header counts only with hold queues: in-place retries neither write nor trust it.
 			case s.hasOldTimestamp, s.hasOldFirstSeen && v.hasHoldQueues():
 				e.stats.TooOld++
 				deadLetterOrDiscard()

@@ -26,7 +26,8 @@ func faultScenes() []scene {
 		{name: "session lost while held", skip: func(v variant) bool {
 			return v.strategy != topology.InPlace && v.strategy != topology.Hybrid
 		}, configure: func(s *rmqtopology.Spec) {
-			s.Retry.Delays = []time.Duration{50 * time.Second, time.Minute} // longer than a session takes to be lost
+			// Use long delays, so that the message is still waiting when the session is lost.
+			s.Retry.Delays = []time.Duration{50 * time.Second, time.Minute}
 			if len(s.HoldDelays) > 0 {
 				s.HoldDelays, s.Retry.HoldFrom = s.Retry.Delays, 55*time.Second
 			}
@@ -91,20 +92,22 @@ func deadLetterQueueMissing(w *world) {
 	if publishesCopy {
 		want.stats.SetAsideFailed = 1
 		want.stats.SetAsideFailures = map[string]uint64{w.manifest.DeadLetter.Name: 1}
-		w.checkSetAside(&got, w.manifest.DeadLetter.Name)
+		w.checkSetAsideFailures(&got, w.manifest.DeadLetter.Name)
 	}
 	w.checkStats(got, want.stats)
 	switch {
 	case waitsForQueue:
 		w.awaitMessages(w.manifest.DeadLetter, []string{"a"})
-	case isAtLeastOnce && w.Exact(): // a real broker looks for the queue after three minutes
+	case isAtLeastOnce && w.Exact():
+		// Check the arrival only on the simulated clock, because a real broker retries the dead-lettering only after
+		// three minutes.
 		w.Restore(w.manifest.DeadLetter.Name)
 		w.awaitMessages(w.manifest.DeadLetter, []string{"a"})
 	}
 }
 
-// checkSetAside is checkAtLeast for the failures to dead-letter or park messages in a queue.
-func (w *world) checkSetAside(got *redeliver.Stats, queue string) {
+// checkSetAsideFailures is checkAtLeast for the failures to dead-letter or park messages in a queue.
+func (w *world) checkSetAsideFailures(got *redeliver.Stats, queue string) {
 	w.t.Helper()
 	if got.SetAsideFailures[queue] != got.SetAsideFailed {
 		w.t.Errorf("failures by queue %v, want %d in %q", got.SetAsideFailures, got.SetAsideFailed, queue)
@@ -138,7 +141,7 @@ func parkedQueueMissing(w *world) {
 	w.closeAndCheckEmpty(c)
 	got := c.Stats()
 	want.stats.SetAsideFailed, want.stats.SetAsideFailures = 1, map[string]uint64{w.manifest.Parked.Name: 1}
-	w.checkSetAside(&got, w.manifest.Parked.Name)
+	w.checkSetAsideFailures(&got, w.manifest.Parked.Name)
 	w.checkStats(got, want.stats)
 }
 

@@ -24,7 +24,8 @@ func storedProgressScenes() []scene {
 func recordHeaderStories(doc topology.Manifest) []story {
 	all := textHeaderStories(doc)
 	if len(doc.HoldQueues) > 0 {
-		delete(all[0].headers, doc.Headers.RetryCount) // the stories share the map
+		// Remove the forged retry count. One delete is enough, because all stories share the header map.
+		delete(all[0].headers, doc.Headers.RetryCount)
 	}
 	return all
 }

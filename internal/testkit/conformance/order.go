@@ -35,8 +35,10 @@ func orderScenes() []scene {
 			story{id: "a2", key: "a", outcomes: outcomeList(ack)},
 			story{id: "b1", key: "b", outcomes: outcomeList(ack)})
 		w.checkOrder("a1", "a1", "a1", "a2")
-		if w.Exact() { // else b1 may be published when a1's retries are over
-			w.checkOrder("b1", "a2") // another key does not wait
+		// Check that another key does not wait for a1. This needs the simulated clock: on a real broker, a1's retries
+		// may be over before b1 is published.
+		if w.Exact() {
+			w.checkOrder("b1", "a2")
 		}
 	})
 	addSequenced("skip", redeliver.SkipFailed, func(w *world, cfg redeliver.Config) {

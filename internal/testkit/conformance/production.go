@@ -25,8 +25,8 @@ func productionScenes() []scene {
 	}
 }
 
-// cannotAccumulateRetries reports whether retries cannot pile up in the consumer. Either it holds no more waiting
-// messages than it has workers, or its prefetch window cannot grow without reordering them.
+// cannotAccumulateRetries reports whether retries cannot pile up in the consumer. Either no more messages wait in it
+// than it has workers, or it cannot prefetch more without reordering them.
 func cannotAccumulateRetries(v variant) bool {
 	spec := v.spec()
 	return spec.Sequenced || v.fifo || spec.Retry.Strategy == topology.BrokerDelayed
@@ -64,7 +64,8 @@ func healthyAmongFailing(w *world) {
 
 func disableRetries(s *rmqtopology.Spec) { s.Retry.MaxRetries, s.Retry.Delays = 0, nil }
 
-// restart stops a consumer that holds prefetched messages, for which a redelivery would exceed the retry limit.
+// restart stops a consumer that has prefetched messages, on a topic without retries. It checks that the next consumer
+// handles them all, although their redelivery exceeds the retry limit.
 func restart(w *world) {
 	const messages = 40
 	for i := range messages {

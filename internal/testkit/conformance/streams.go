@@ -20,7 +20,7 @@ func streamScenes() []scene {
 		{name: "deferrals spend no retries", run: deferredOften},
 		{name: "deferred messages block no others", run: healthyAmongDeferred},
 		{
-			name: "a crash loop ends", skip: func(v variant) bool { return v.hasFreeRequeue }, configure: disableRetries,
+			name: "a crash loop ends", skip: func(v variant) bool { return v.hasUncountedRequeue }, configure: disableRetries,
 			run: crashLoop,
 		},
 	}

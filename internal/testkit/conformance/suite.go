@@ -132,7 +132,7 @@ func RunRedis(t *testing.T, open, openModel OpenRedis) {
 		all = all[:1]
 	}
 	for _, v := range all {
-		v.brokerStories, v.hasFreeRequeue = textHeaderStories, true
+		v.brokerStories, v.hasUncountedRequeue = textHeaderStories, true
 		scenes := slices.Concat(outcomeScenes(), productionScenes(), causeScenes(), streamScenes(), missingStreamScenes())
 		v.run(t, scenes, func(t *testing.T, common rmqtopology.Spec) fixture {
 			t.Helper()
@@ -150,7 +150,8 @@ func RunKafka(t *testing.T, open, openModel OpenKafka) {
 			continue
 		}
 		openModel := openModel
-		if v.convention == topology.Spring { // the model has no binary headers
+		// Skip the comparison with the in-memory broker, which does not support Spring's binary headers.
+		if v.convention == topology.Spring {
 			openModel = nil
 		}
 		v.brokerStories = recordHeaderStories

@@ -28,8 +28,8 @@ type variant struct {
 	fifo          bool
 	// usesExistingStream means that the topic is bound to a stream that is managed elsewhere.
 	usesExistingStream bool
-	// hasFreeRequeue means that a deferral or a shutdown does not raise the delivery count.
-	hasFreeRequeue bool
+	// hasUncountedRequeue means that a deferral or a shutdown does not raise the delivery count.
+	hasUncountedRequeue bool
 	// brokerStories returns the stories that are specific to this broker. assignsIDs means that the broker assigns its
 	// own message ids.
 	brokerStories func(doc topology.Manifest) []story
@@ -59,13 +59,14 @@ func variants() []variant {
 }
 
 func sqsVariants() []variant {
-	const second = 500 * time.Millisecond // makes the delays whole seconds, as SQS requires
+	// The tiers' delays are even multiples of the unit, so they become whole seconds, as SQS requires.
+	const unit = 500 * time.Millisecond
 	return []variant{
-		{name: "standard/redrive", deadLetterVia: sqstopology.ViaRedrive, unit: second},
-		{name: "standard/send", deadLetterVia: sqstopology.ViaSend, unit: second},
-		{name: "standard/shove", deadLetterVia: sqstopology.ViaRedrive, unit: second, convention: topology.Shove},
-		{name: "fifo/redrive", deadLetterVia: sqstopology.ViaRedrive, unit: second, fifo: true},
-		{name: "fifo/send", deadLetterVia: sqstopology.ViaSend, unit: second, fifo: true},
+		{name: "standard/redrive", deadLetterVia: sqstopology.ViaRedrive, unit: unit},
+		{name: "standard/send", deadLetterVia: sqstopology.ViaSend, unit: unit},
+		{name: "standard/shove", deadLetterVia: sqstopology.ViaRedrive, unit: unit, convention: topology.Shove},
+		{name: "fifo/redrive", deadLetterVia: sqstopology.ViaRedrive, unit: unit, fifo: true},
+		{name: "fifo/send", deadLetterVia: sqstopology.ViaSend, unit: unit, fifo: true},
 	}
 }
 
@@ -147,8 +148,9 @@ func (v variant) sqsSpec(common rmqtopology.Spec) sqstopology.Spec {
 
 // natsSpec is a topic on NATS JetStream.
 func (v variant) natsSpec(common rmqtopology.Spec) natstopology.Spec {
+	// AckWait is long enough that it never expires during a test case.
 	s := natstopology.Spec{
-		Names: topology.Names{Topic: common.Topic, Convention: v.convention}, AckWait: 5 * time.Minute, // no lease ends in a scene
+		Names: topology.Names{Topic: common.Topic, Convention: v.convention}, AckWait: 5 * time.Minute,
 		DeadLetterQueue: common.DeadLetterQueue, ParkedQueue: common.ParkedQueue, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry,
 	}
 	s.Retry.LastDelayRepeats = false
@@ -160,15 +162,17 @@ func (v variant) natsSpec(common rmqtopology.Spec) natstopology.Spec {
 
 // redisSpec is a topic on Redis Streams.
 func (v variant) redisSpec(common rmqtopology.Spec) redistopology.Spec {
+	// The lease is long enough that it never expires during a test case.
 	s := redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: common.Topic, Convention: v.convention}},
-		Lease:    5 * time.Minute, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry, // no lease ends in a scene
+		Lease:    5 * time.Minute, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry,
 	}
 	s.Retry.LastDelayRepeats = false
 	if v.usesExistingStream {
 		s.ExistingStream = "events"
 	}
-	// A cluster refuses shove's keys.
+	// Always use the redeliver convention's keys for the dead-letter and parked queues. shove's keys have no hash tag,
+	// so a Redis cluster would refuse to move messages to them.
 	hashTagged := redistopology.Identity{Names: topology.Names{Topic: s.Topic}, ExistingStream: s.ExistingStream}
 	if common.DeadLetterQueue != "" {
 		s.DeadLetterQueue = hashTagged.FailureKey(topology.RoleDeadLetter)

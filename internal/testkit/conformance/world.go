@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// eventTimeout bounds the wait for an event that needs no time to pass.
+// eventTimeout bounds the wait for an event that occurs without advancing the broker's clock.
 const eventTimeout = 30 * time.Second
 
 // world is one topic on one broker, with the calls and events observed during a test case. Each test message is
@@ -132,7 +132,7 @@ func (w *world) countEvents(kind redeliver.EventKind) int {
 	return n
 }
 
-// awaitEvent waits for an event that comes without time passing.
+// awaitEvent waits for an event without advancing the broker's clock.
 func (w *world) awaitEvent(kind redeliver.EventKind) {
 	w.t.Helper()
 	timeout := time.After(eventTimeout)
@@ -274,7 +274,9 @@ func (w *world) check(s story, want expectation) {
 // checkStats compares the counters.
 func (w *world) checkStats(got, want redeliver.Stats) {
 	w.t.Helper()
-	if !w.Exact() && want.Hopped > 0 { // the busier a broker is, the fewer hops fit into a delay
+	// On a real broker, treat the expected hops through hold queues as an upper bound. A busy broker takes longer for
+	// each hop, so a delay ends after fewer hops.
+	if !w.Exact() && want.Hopped > 0 {
 		if got.Hopped > want.Hopped {
 			w.t.Errorf("%d hops, want at most %d", got.Hopped, want.Hopped)
 		}
