@@ -19,7 +19,7 @@ type Broker interface {
 	Publish(msgs ...redeliver.Message) error
 	// Open opens a consumer with connections of its own.
 	Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error)
-	// Failed returns the dead letters that it has not returned before, or all of them.
+	// Failed returns at least the dead letters that are new since its last call. It may repeat earlier dead letters.
 	Failed() ([]redeliver.Message, error)
 	Counts() Counts
 }
@@ -136,7 +136,8 @@ func (r *run) supervise(index int) {
 			r.mu.Lock()
 			p.instance, p.freeSince, r.processes[index] = instance, r.now(), p
 			r.mu.Unlock()
-			_ = instance.Run(ctx) // a handler that hangs is a DrainError
+			// Ignore the error: Run returns a DrainError if a handler hangs, which scenarios cause on purpose.
+			_ = instance.Run(ctx)
 			p.exit()
 		}
 		stop()
@@ -318,7 +319,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// fixedCounts has the brokers whose exceptions do not depend on the topic.
+// fixedCounts has the [Counts] of every broker except RabbitMQ, on which they depend on the queue type and strategy.
 var fixedCounts = map[string]Counts{
 	"sqs":   {Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true, LateLosses: true},
 	"nats":  {Losses: 1, Shutdowns: 1},
@@ -326,7 +327,7 @@ var fixedCounts = map[string]Counts{
 	"kafka": {Partitions: true},
 }
 
-// CountsOf returns the exceptions of a scenario's topic.
+// CountsOf returns the [Counts] of a scenario's topic: the events that its broker counts as a delivery.
 func CountsOf(s Scenario) Counts {
 	if counts, ok := fixedCounts[s.Topic.Broker]; ok {
 		counts.NoHeadroom = counts.NoHeadroom && s.Topic.DeadLetterVia != "send"

@@ -34,15 +34,16 @@ type earlyCall struct {
 
 // recordIfEarly records a starting call if its message's wait is not over. r.mu is held.
 func (r *run) recordIfEarly(e *entry, now time.Duration) {
-	// Only the process that requeued the message knows the rest of its wait.
+	// Allow an early call if the message was requeued near the consumer timeout and another instance may have received
+	// it. Only the process that requeued it knows the rest of its wait.
 	mayHaveChangedProcess := e.timeouts > 0 && r.Instances > 1
 	if now-e.lastCallEnd < e.minWait-r.slack/100 && !mayHaveChangedProcess {
 		r.earlyCalls = append(r.earlyCalls, earlyCall{*e, now})
 	}
 }
 
-// judgeEarly checks that no retry comes early (C3). The end of a session may keep an outcome from the broker, and ends
-// a wait inside the consumer.
+// judgeEarly checks that no retry comes early (C3). An early call is allowed if a session ended around that time: the
+// handler's outcome may not have reached the broker, and a message that waited in the consumer is redelivered at once.
 func (r *run) judgeEarly(e earlyCall) {
 	margin := time.Second + e.HandlerTime + r.slack/2
 	from, to := e.lastCallEnd-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
@@ -151,18 +152,23 @@ func (r *run) judgeDeadLetter(e *entry) {
 		r.recordViolation("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
 	}
 	counts := r.broker.Counts()
-	// A shutdown that cannot finish a handler counts as a lost connection. So does the consumer timeout of a neighbour,
-	// which is another message in the same consumer.
+	// If a dead process can still receive a message, also count the losses from before the message was published.
 	if counts.LateLosses {
 		e.faultsAtPublish.losses = 0
 	}
 	losses := e.faultsAtDeadLetter.losses - e.faultsAtPublish.losses
 	shutdowns := e.faultsAtDeadLetter.shutdowns - e.faultsAtPublish.shutdowns
+	// faultCost is the number of deliveries that injected faults may have cost the message. A shutdown that has to
+	// abandon a handler costs as much as a lost connection.
 	faultCost := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptionCost(counts))
 	isSlow := func(b Burst) bool { return b.HandlerTime >= 2*time.Second || b.Delay >= 15*time.Minute }
 	if slices.ContainsFunc(r.Bursts, isSlow) {
-		faultCost += e.timeouts * counts.Shutdowns // there was no time to try it before the consumer timeout
+		// With slow handlers or long delays, the message may have been requeued untried near the consumer timeout. Each
+		// such requeue costs as much as a shutdown.
+		faultCost += e.timeouts * counts.Shutdowns
 	}
+	// neighbourCost is the number of deliveries that other messages in the same consumer may have cost it, by crashing
+	// the process or by hanging until the consumer timeout. Each such event costs as much as a lost connection.
 	neighbourCost := (e.faultsAtDeadLetter.crashes - e.faultsAtPublish.crashes) * counts.Losses
 	if r.hasKind(Hangs, Deaf) {
 		neighbourCost += (e.faultsAtDeadLetter.timeouts - e.faultsAtPublish.timeouts) * counts.Losses
@@ -172,7 +178,9 @@ func (r *run) judgeDeadLetter(e *entry) {
 		r.recordViolation("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
 	case e.failures > 0:
 	case counts.NoHeadroom && (r.hasKind(Bad, Flaky, Asks) || r.outageEnd > 0) && faultCost+neighbourCost > limit:
-	case counts.NoHeadroom && faultCost+min(neighbourCost, 3) > limit: // too few deliveries remain to isolate it twice
+	case counts.NoHeadroom && faultCost+min(neighbourCost, 3) > limit:
+		// This is allowed: the broker leaves too few deliveries for the consumer to isolate the message (handle it
+		// alone) twice.
 	case faultCost < limit+topology.DeliveryHeadroom-deliveriesBeforeIsolation:
 		r.recordViolation("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
 	}
@@ -213,7 +221,8 @@ func (r *run) judgeFlow() {
 		if e.Kind != Healthy || !lastOfBurst || waitingBytes > maxBodyBytes/2 || interrupted {
 			continue
 		}
-		// While some messages succeed, retries are work like any other.
+		// Add up the time spent on retries while the message waited. It extends the limit only if some calls succeeded
+		// meanwhile or the scenario has deferrals, because retries are then ordinary work.
 		var retryTime time.Duration
 		succeeded := false
 		for _, c := range r.calls {
@@ -227,7 +236,8 @@ func (r *run) judgeFlow() {
 		if !succeeded && !r.hasKind(Defers) {
 			retryTime = 0
 		}
-		// One worker of an instance may be busy with a retry, and one instance may have prefetched the message.
+		// Divide the work by the workers of a single instance, which may have prefetched the message. Subtract one
+		// worker, which may be busy with a retry.
 		limit := (workTime+retryTime)/(redeliver.DefaultWorkers-1) + 3*longestCall + healthyGrace + r.slack
 		if waited := e.firstCallStart - e.publishedAt; waited > limit {
 			r.recordViolation("C4", "a healthy message waited too long", "%s waited %s, and the limit is %s",

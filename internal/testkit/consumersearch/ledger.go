@@ -60,6 +60,8 @@ func (r *run) publish(b Burst) error {
 		e := &entry{
 			Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), publishedAt: r.now(), faultsAtPublish: r.faultCounts,
 		}
+		// Treat shutdowns in progress as later than the publish, because a stopping consumer can still receive the
+		// message.
 		e.faultsAtPublish.shutdowns -= r.activeShutdowns
 		r.entries, r.byID[e.id] = append(r.entries, e), e
 		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
@@ -77,7 +79,8 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	r := p.run
 	e, start := p.beginCall(m)
 	if e == nil {
-		<-p.exited // its connections are cut then, so the outcome does not reach the broker
+		// The process is exiting. Wait until its connections are cut, so that the outcome does not reach the broker.
+		<-p.exited
 		return redeliver.Defer()
 	}
 	workTimer, cancelled := time.NewTimer(e.HandlerTime), ctx.Done()
@@ -116,7 +119,9 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	if e.minWait > 0 && m.RetryCount < r.maxRetries() {
 		e.dueAt = r.now() + r.longestDelay(e, outcome)
 	} else if outcome.Kind() == redeliver.OutcomeRetry {
-		e.minWait = 0 // on its way to the dead-letter queue, SQS may deliver it to another instance
+		// Require no delay after the last failure: SQS may deliver the message to another instance before
+		// dead-lettering it.
+		e.minWait = 0
 	}
 	r.calls = append(r.calls, call{start: start, end: r.now(), isFirst: start == e.firstCallStart, isAcked: e.isAcked})
 	switch outcome.Kind() {

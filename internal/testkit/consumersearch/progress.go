@@ -26,10 +26,13 @@ func (r *run) longestDelay(e *entry, o redeliver.Outcome) time.Duration {
 	case topic.DelayMax > 0:
 		return o.Delay() + topic.DelayMax
 	case o.Delay() == 0:
-		return e.minWait*3/2 + time.Second // the other end of the jitter, and SQS rounds up
+		// With jitter a wait is 80% to 120% of the delay, so the longest is 1.5 times minWait. Add a second, because
+		// SQS rounds up.
+		return e.minWait*3/2 + time.Second
 	case cmp.Or(topic.Strategy, "in_place") == "in_place":
 		return o.Delay()
-	default: // it is rounded up to a hold queue's delay
+	default:
+		// A requested delay is rounded up to a hold queue's delay, which adds at most the longest tier.
 		return o.Delay() + slices.Max(topic.Delays)
 	}
 }
@@ -76,21 +79,27 @@ func (r *run) canShare() bool {
 		return false
 	case r.Topic.Strategy == "broker_delayed" && r.shutdowns > 0: // the broker delays a shutdown's requeues too
 		return false
-	case r.shutdowns*r.broker.Counts().Shutdowns >= r.maxRetries()+3: // that many requeues look like crashes
+	case r.shutdowns*r.broker.Counts().Shutdowns >= r.maxRetries()+3:
+		// After that many counted requeues, consumers suspect the messages of causing crashes, and handle them one at a
+		// time.
 		return false
 	case r.Instances == 1:
 		return true
-	case r.lastAllFailing > 0: // each instance keeps its retries, and one new message
+	case r.lastAllFailing > 0:
+		// While every call fails, each instance keeps its retries and one new message, so other instances cannot take
+		// them.
 		return false
 	case r.broker.Counts().Partitions, r.hasFixedWindow(): // a partition or shard has one consumer
 		return false
-	default: // a consumer keeps the messages prefetched for quick handlers, if a requeue counts as a delivery
-		return quickMessages <= 3 && r.activeShutdowns == 0 || r.requeuesFreely()
+	default:
+		// If a requeue counts as a delivery, a consumer does not requeue the messages that it prefetched while its
+		// handlers were quick, so other instances cannot take them.
+		return quickMessages <= 3 && r.activeShutdowns == 0 || r.isRequeueHarmless()
 	}
 }
 
-// requeuesFreely reports whether a requeue neither counts as a delivery nor delays the message.
-func (r *run) requeuesFreely() bool {
+// isRequeueHarmless reports whether a requeue neither counts as a delivery nor delays the message.
+func (r *run) isRequeueHarmless() bool {
 	return r.Version == "" && r.broker.Counts().Shutdowns == 0 || r.Topic.QueueType == "classic" ||
 		r.Version == "4.3" && r.Topic.Strategy != "broker_delayed"
 }
@@ -100,7 +109,7 @@ func (r *run) mayWait(e *entry) bool {
 	counts := r.broker.Counts()
 	// A message stays in its process if only that process knows its retry count, or if a requeue counts as a delivery.
 	staysInProcess := r.Topic.QueueType == "classic" || r.areHoldQueuesRemoved || r.Topic.Sequenced ||
-		!r.requeuesFreely() && e.Kind == Defers
+		!r.isRequeueHarmless() && e.Kind == Defers
 	deliveries := e.calls + r.shutdowns*counts.Shutdowns
 	mayBeIsolated := counts.NoHeadroom && deliveries >= max(1, r.maxRetries()-1) && r.Instances+r.shutdowns > 1
 	return staysInProcess && r.Instances > 1 && deliveries > 0 || mayBeIsolated ||

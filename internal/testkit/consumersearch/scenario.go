@@ -175,6 +175,7 @@ func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
 
 // pick draws each value about equally often. rapid's own choice prefers the first values.
 func pick[T any](t *rapid.T, values ...T) T {
+	// Multiplicative (Fibonacci) hashing spreads rapid's mostly small numbers evenly over the high bits.
 	const mix = 0x9E3779B97F4A7C15
 	n := (rapid.Uint64().Draw(t, "") + 1) * mix
 	return values[(n>>33)%uint64(len(values))]
@@ -217,7 +218,8 @@ func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 		b.Times, b.Delay = pick(t, 1, 2), pick(t, scale.Delays...)
 	case Crashes:
 		b.N = 1
-		if s.Topic.QueueType == "classic" { // a classic queue counts no deliveries, so the crashes never end
+		// Use a rejected message instead on a classic queue. It counts no deliveries, so the crashes would never end.
+		if s.Topic.QueueType == "classic" {
 			b.Kind = Invalid
 		}
 	case Hangs, Deaf:
@@ -226,7 +228,8 @@ func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 			b.Kind = Bad
 		}
 	case Bad:
-		// The retries of such messages run one at a time once nothing else succeeds.
+		// Limit the burst's size to keep the run short: once nothing else succeeds, the retries of such messages run
+		// one at a time.
 		b.N = min(b.N, int(time.Hour/b.HandlerTime))
 		if !scale.Virtual {
 			b.N = min(b.N, 5)
