@@ -61,10 +61,12 @@ func Run(t *testing.T, s Setup) {
 		publishErr := make(chan error, 1)
 		go func() { publishErr <- s.Publisher.Publish(t.Context(), batch(round)...) }()
 		f.await("a consumer acks", func() bool { return len(f.ackedIDs()) > acksBefore })
+		// Inject the faults at equal intervals: n faults divide the rounds into n+1 parts.
 		if len(faults) > 0 && (round+1)%(rounds/(len(s.Faults)+1)) == 0 {
 			faults[0]()
 			faults = faults[1:]
 		}
+		// Kill the oldest running consumer, and start a replacement.
 		f.processes[len(f.processes)-consumers].Stop(os.Kill)
 		f.start()
 		f.check(<-publishErr)
