@@ -16,7 +16,7 @@ import (
 func streamScenes() []scene {
 	return []scene{
 		{name: "session lost while handled", run: sessionLostDuringHandler},
-		{name: "a restart gives up no message that was not tried", configure: disableRetries, run: restart},
+		{name: "a restart dead-letters no unhandled message", configure: disableRetries, run: restart},
 		{name: "deferrals spend no retries", run: deferredOften},
 		{name: "deferred messages block no others", run: healthyAmongDeferred},
 		{

@@ -43,6 +43,9 @@ func (d Deliveries) Limit(version string) (limit int64, limited bool) {
 		return 0, false
 	}
 	limit, hasLimit := d.Queue.Settings()[ArgDeliveryLimit].(int64)
+	if limit < 0 && strings.HasPrefix(version, "3.") {
+		return 0, true // no policy raises it
+	}
 	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
 		if n, err := strconv.ParseInt(e.Effective, 10, 64); e.Key == ArgDeliveryLimit && err == nil {
 			limit, hasLimit = n, true

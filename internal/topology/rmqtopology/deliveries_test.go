@@ -31,3 +31,36 @@ func TestDeliveryLimitWarning(t *testing.T) {
 		}
 	}
 }
+
+// The expected limits were measured on RabbitMQ 3.10 and 4.3.
+func TestALimitOverridesUnlimited(t *testing.T) {
+	t.Parallel()
+	limit := func(key string, n int64) topology.Arguments {
+		if n == 0 {
+			return nil
+		}
+		return topology.Arguments{key: n}
+	}
+	for _, test := range []struct {
+		version                          string
+		argument, policy, operator, want int64
+	}{
+		{"4.3.6", -1, 3, 0, 3},
+		{"4.3.6", 3, -1, 0, 3},
+		{"4.3.6", 0, -1, 3, 3},
+		{"4.3.6", 0, 3, -1, 3},
+		{"4.3.6", -1, 0, 3, 3},
+		{"3.10.8", -1, 3, 0, 0},
+	} {
+		d := Deliveries{
+			Queue: Queue{Name: "q", Type: Quorum, Arguments: limit(ArgDeliveryLimit, test.argument)},
+			Policies: []Policy{
+				{Name: "p", Definition: limit("delivery-limit", test.policy)},
+				{Name: "o", Definition: limit("delivery-limit", test.operator), Operator: true},
+			},
+		}
+		if got, isLimited := d.Limit(test.version); got != test.want || !isLimited || d.Check(test.version) == nil {
+			t.Errorf("%+v: the limit is %d, %t", test, got, isLimited)
+		}
+	}
+}

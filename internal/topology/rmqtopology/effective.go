@@ -242,11 +242,12 @@ func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 	return out
 }
 
-// isLower reports whether a is a smaller number than b. Any number is lower than a value that is not a number.
+// isLower reports whether a is a stricter limit than b. A negative number means unlimited. Any number is lower than
+// a value that is not a number.
 func isLower(a, b any) bool {
 	x, isNumber := a.(int64)
 	y, isNumberToo := b.(int64)
-	return isNumber && (!isNumberToo || x < y)
+	return isNumber && (!isNumberToo || x >= 0 && (y < 0 || x < y))
 }
 
 // Contradictions returns the effects that make the queue handle messages differently than its arguments specify. A
