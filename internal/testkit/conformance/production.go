@@ -19,7 +19,7 @@ func productionScenes() []scene {
 		{name: "failing messages keep nobody back", skip: cannotAccumulateRetries, run: healthyAmongFailing},
 		{name: "an outage spends few retries", configure: lengthenDelays, run: outage},
 		{
-			name: "a restart gives up no message that was not tried",
+			name: "a restart dead-letters no unhandled message",
 			skip: func(v variant) bool { return v.deadLetterVia == "" }, configure: disableRetries, run: restart,
 		},
 	}
