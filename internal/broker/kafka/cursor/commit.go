@@ -74,8 +74,8 @@ func (c *committer) commit(ctx context.Context, commits []Commit) error {
 	return nil
 }
 
-// PreventExpiry stores the commits of a group's members again, so that they do not expire. It does nothing while the
-// group has members.
+// PreventExpiry commits a group's current offsets again with a century of retention, because the commits that its
+// consumers made would expire. It does nothing while the group has members.
 func PreventExpiry(ctx context.Context, cfg kafkaapi.Config, q topology.KafkaQueue) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()

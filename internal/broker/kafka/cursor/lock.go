@@ -108,7 +108,8 @@ func (l *Lock) join(ctx context.Context, protocol string, timeout time.Duration)
 	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{l.queue.Topic}}
 	join := kmsg.JoinGroupRequest{
 		Group: l.queue.Group, MemberID: l.memberID, SessionTimeoutMillis: millis, RebalanceTimeoutMillis: millis,
-		ProtocolType: "consumer", // Kafka's own tools show the offsets of no other type
+		// Kafka's command-line tools show a group's offsets only if its protocol type is "consumer".
+		ProtocolType: "consumer",
 		Protocols:    []kmsg.JoinGroupRequestProtocol{{Name: protocol, Metadata: subscription.AppendTo(nil)}},
 	}
 	joinResponse, err := join.RequestWith(ctx, l.client)
@@ -119,10 +120,13 @@ func (l *Lock) join(ctx context.Context, protocol string, timeout time.Duration)
 		return err
 	}
 	l.memberID, l.generation = joinResponse.MemberID, joinResponse.Generation
-	if joinResponse.LeaderID != l.memberID { // a KIP-848 group admits any member, and has no leader
+	// The only member of a classic group is its leader. Treat any other result as a refused join: a KIP-848 group
+	// admits any member, and has no leader.
+	if joinResponse.LeaderID != l.memberID {
 		return kerr.InconsistentGroupProtocol
 	}
-	// With user data, Kafka does not convert the group for a consumer of the KIP-848 protocol, and refuses that consumer.
+	// Put user data into the assignment to keep KIP-848 consumers out. Kafka then cannot convert the group to their
+	// protocol, and refuses them.
 	assignment := kmsg.ConsumerMemberAssignment{UserData: []byte(protocol)}
 	sync := kmsg.SyncGroupRequest{
 		Group: l.queue.Group, MemberID: l.memberID, Generation: l.generation,
