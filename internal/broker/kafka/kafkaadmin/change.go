@@ -19,7 +19,7 @@ type Queues struct {
 	SizedBy string
 }
 
-// Source is a Kafka topic whose records the resource must not leave without a reader.
+// Source is a Kafka topic that consumers read. A change must not leave its unread records without a reader.
 type Source struct {
 	// Group reads the topic. It is "" if the resource does not know its readers.
 	Topic, Group string

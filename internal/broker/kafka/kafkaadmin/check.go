@@ -115,7 +115,8 @@ func (c *checker) readers(topic string) []kafkatopology.Group {
 		source.Group = kafkatopology.CursorGroup(topic)
 	}
 	isOwn := func(g kafkatopology.Group) bool { return g.Name == source.Group }
-	// A former group has handed its position over, unless it still runs.
+	// Ignore a group that the resource used earlier, unless it still has members. Its offsets were copied to the
+	// current group.
 	readers = slices.DeleteFunc(readers, func(g kafkatopology.Group) bool {
 		return !isOwn(g) && source.Group != "" && g.Members == 0 && slices.Contains(c.FormerGroups, g.Name)
 	})
@@ -125,7 +126,7 @@ func (c *checker) readers(topic string) []kafkatopology.Group {
 	return readers
 }
 
-// countUnsettled counts the offsets before end that a group has not settled.
+// countUnsettled counts the offsets that a group has not finished, up to the offset in end for each partition.
 func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (n int64) {
 	for partition := range t.Partitions {
 		from, commit := g.Position(t, partition), g.Commits[t.Name][partition]
@@ -221,8 +222,8 @@ func (c *checker) checkTopics(ctx context.Context) error {
 	return nil
 }
 
-// isFromInterruptedUpdate reports whether an interrupted update may have created a Kafka topic. Kafka has no place for
-// an owner's mark, so the topic must have the wanted settings and never have had a record.
+// isFromInterruptedUpdate reports whether an interrupted update may have created a Kafka topic. Kafka cannot record who
+// created a topic, so this is assumed if the topic has the wanted settings and never had a record.
 func (c *checker) isFromInterruptedUpdate(q topology.KafkaQueue, live kafkatopology.Topic) bool {
 	return len(c.From.Topics) > 0 && !c.Replace && slices.Max(live.End) == 0 && live.Configs != nil &&
 		len(kafkatopology.Diff(q, live)) == 0
@@ -263,7 +264,8 @@ func (c *checker) checkPartitionsAndReplicas(
 	return nil
 }
 
-// checkConfigs collects the configs that differ, and checks lower limits.
+// checkConfigs plans a request for the configs that differ, and checks whether a lower size limit or a shorter
+// retention would lose records.
 func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live kafkatopology.Topic) error {
 	var alterations []kadm.AlterConfig
 	for _, d := range kafkatopology.Diff(topology.KafkaQueue{Configs: q.Configs}, live) {
@@ -291,9 +293,9 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 	return errors.Join(c.checkRunningRetries(ctx, live, retention), c.checkRetention(ctx, live, retention))
 }
 
-// checkLargeRecords finds unread records that were accepted under a higher size limit. Queues that are sized by the
-// lower limit could not take their copies. Running consumers always have unread records, and lose none of them, so that
-// case is only a note.
+// checkLargeRecords finds unread records that were accepted under a higher size limit. Their copies may not fit into
+// the topics whose limits derive from the lower limit, so they are reported as a loss. If consumers are running, they
+// are only a note: such consumers always have unread records, and lose none of them.
 func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) error {
 	s, _ := c.From.source(t.Name)
 	if c.FailureQueue || s.Group == "" {

@@ -45,10 +45,13 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 	case isKept:
 		c.planHandover(t, c.cluster.Groups[s.Group], c.cluster.Groups[newSource.Group])
 	case c.Deletes() && slices.Contains(c.RemovedTopics(), s.Topic): // checkRemovedTopics has reported it
-	case c.Applying && c.FailureQueue: // dead letters keep arriving, and the retired topic keeps them
+	case c.Applying && c.FailureQueue:
+		// Do not fail an apply over unread dead letters. They keep arriving after the plan, and stay in the old Kafka
+		// topic, which is not deleted.
 	case s.Group == "":
-		// A ladder (the resource that owns the retry topics) does not know its topic's former groups. A group counts as
-		// former if it has no consumers and another group is ahead of it.
+		// The resource is a failure queue or a ladder (a set of retry topics), so check every group that reads the
+		// topic. For a ladder, skip the groups that are no longer used. A ladder does not know them, so assume that a
+		// group is unused if it has no consumers and another group is ahead of it.
 		readers := c.readers(s.Topic)
 		for _, g := range readers {
 			isAhead := func(other kafkatopology.Group) bool {
@@ -64,8 +67,8 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 	return nil
 }
 
-// describeUse describes a group's unread records or, if expectsRecords is true, its running consumers. It returns "" if
-// the group has neither.
+// describeUse describes a group's unread records or, if expectsRecords is true, its running consumers. In the second
+// case it also increments RunningConsumerLosses. It returns "" if the group has neither.
 func (c *checker) describeUse(t kafkatopology.Topic, g kafkatopology.Group, expectsRecords bool) string {
 	text := c.describeUnread(t, g, t.End)
 	if text == "" && expectsRecords && g.Members > 0 && (len(g.Subscribed) == 0 || g.Consumes(t.Name)) {

@@ -53,7 +53,8 @@ func ReadTopics(ctx context.Context, client *kgo.Client, names ...string) (map[s
 	return topics, err
 }
 
-// withoutCache makes kadm ask a broker instead of the client's cache of metadata.
+// withoutCache makes kadm ask a broker instead of the client's cache of metadata. That is a side effect of requesting
+// the authorized operations.
 func withoutCache(ctx context.Context) context.Context { return kadm.WithAuthorizedOps(ctx) }
 
 // ReadSettings reads topics without their offsets. Without names, it reads all topics.
@@ -87,7 +88,8 @@ func readSettings(ctx context.Context, client *kgo.Client, names []string) (map[
 	if len(topics) == 0 {
 		return topics, nil
 	}
-	response, err := request.RequestWith(ctx, client) // kadm would stop at the first topic that is denied
+	// Send the request directly, because kadm would stop at the first topic that an ACL denies.
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return nil, requestError("reading the configs of", "topics", names, "DescribeConfigs", err)
 	}
@@ -152,7 +154,9 @@ func offsetsOf(topics map[string]kafkatopology.Topic, listing kadm.ListedOffsets
 // ReadAllGroups reads the consumer groups that the user may describe.
 func ReadAllGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatopology.Group, error) {
 	groups, err := readListedGroups(ctx, client)
-	if kafkaapi.IsDenied(err) && groups != nil { // Describe on the cluster lists every group
+	// Ignore the groups that an ACL denies. With Describe on the cluster, Kafka also lists groups that the user may not
+	// read.
+	if kafkaapi.IsDenied(err) && groups != nil {
 		err = nil
 	}
 	return groups, err

@@ -93,7 +93,9 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 	for _, d := range kafkatopology.Losses(live.Configs) {
 		isAcceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold &&
 			v.manifest.WorkQueue.Kafka.AcceptsSizeLimits
-		if isAcceptable || isWork && len(q.Configs) == 0 { // its owner may want this
+		// Only warn if the manifest accepts size limits or does not manage the work topic's configs. The setting may
+		// then be intended.
+		if isAcceptable || isWork && len(q.Configs) == 0 {
 			v.warn(q, d)
 		} else {
 			add(d)

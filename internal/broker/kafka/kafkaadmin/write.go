@@ -28,8 +28,8 @@ type writeRequest struct {
 	isApplied func(kafkatopology.Topic) bool
 }
 
-// run sends the request until Kafka's answer is final. A request that timed out may have been carried out, and Kafka
-// then refuses its repetition.
+// run sends the request until Kafka's answer is final. A request that timed out may have been carried out. After a
+// timeout, the answer that the topic or the partitions already exist therefore counts as success.
 func (w writeRequest) run(ctx context.Context, adm *kadm.Client, dryRun bool) error {
 	timedOut := false
 	return kafkaapi.Retry(ctx, func() error {
@@ -129,7 +129,9 @@ func alterRequest(topic string, configs []kadm.AlterConfig) writeRequest {
 func commitRequest(group string, offsets kadm.Offsets) writeRequest {
 	return writeRequest{send: func(ctx context.Context, adm *kadm.Client, dryRun bool) error {
 		toCommit := offsets
-		if dryRun { // Kafka checks the permissions first, and then stores nothing for a partition that does not exist
+		// A commit has no dry run, so commit to a partition that does not exist. Kafka checks the permissions, and then
+		// stores nothing.
+		if dryRun {
 			toCommit = nil
 			for topic := range offsets {
 				toCommit.AddOffset(topic, math.MaxInt32, 0, -1)
@@ -146,7 +148,8 @@ func commitRequest(group string, offsets kadm.Offsets) writeRequest {
 // topic could not be deleted. If a request fails before that, Write deletes the topics that it has created, unless they
 // already have records.
 func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (isWritten bool, err error) {
-	// An interruption must not leave a topic that is missing from the Terraform state.
+	// Ignore cancellation but keep the deadline, so that an interruption leaves no topic that is missing from the
+	// Terraform state.
 	deadline, hasDeadline := ctx.Deadline()
 	ctx = context.WithoutCancel(ctx)
 	if hasDeadline {
@@ -173,7 +176,7 @@ func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (isWritt
 	return true, err
 }
 
-// deleteUnused deletes new topics, unless a publisher has already found them.
+// deleteUnused deletes new topics, unless they already have records.
 func deleteUnused(ctx context.Context, client *kgo.Client, names []string) error {
 	for _, name := range names {
 		awaitApplied(ctx, client, name, func(t kafkatopology.Topic) bool { return t.Partitions > 0 })
@@ -200,8 +203,9 @@ func deleteTopics(ctx context.Context, client *kgo.Client, names []string) error
 	return nil
 }
 
-// awaitApplied waits until the brokers show a write, which the controller confirms first. Each read asks the next
-// broker. The write is made in any case, so a failure only ends the wait.
+// awaitApplied waits until the brokers show a write, because the controller confirms it before they do. Each read asks
+// the next broker, so it needs as many successful reads in a row as there are brokers. It gives up silently after a
+// timeout, because the write has already succeeded.
 func awaitApplied(ctx context.Context, client *kgo.Client, topic string, isApplied func(kafkatopology.Topic) bool) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
