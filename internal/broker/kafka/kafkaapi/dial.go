@@ -36,7 +36,7 @@ func Dial(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, e
 	return client, nil
 }
 
-// offsetsByName makes Kafka name the topics of a group's offsets. Later versions of the request return ids. The client
+// offsetsByName limits OffsetFetch to version 9, which identifies topics by name. Later versions return ids. The client
 // looks the ids up in a cache that concurrent requests prune, and then reports a live topic as missing.
 func offsetsByName() kgo.Opt {
 	versions := kversion.Stable()
@@ -66,7 +66,8 @@ func (cfg Config) probe(ctx context.Context, client *kgo.Client) error {
 			brokers, addresses = append(brokers, client.Broker(int(b.NodeID))), append(addresses, address)
 		}
 	}
-	// A timeout proves nothing here: the client may have spent the time on a bootstrap server that is down.
+	// Check that an advertised address is reachable. Ignore a timeout, because the client may have spent the time on a
+	// bootstrap server that is down.
 	if _, err := firstMetadata(timeoutCtx, brokers); err != nil && timeoutCtx.Err() == nil {
 		return fmt.Errorf("the cluster sends clients to %s: %w; check the brokers' advertised.listeners",
 			strings.Join(addresses, ","), err)
@@ -80,7 +81,7 @@ func firstMetadata(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataRe
 	answers, failures := make(chan *kmsg.MetadataResponse, len(brokers)), make(chan error, len(brokers))
 	for _, broker := range brokers {
 		go func() {
-			// Canceling a request would break a connection that the client uses.
+			// Let the request outlive ctx, because canceling it would break a connection that the client uses.
 			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
 			if answer, err := request.RequestWith(context.WithoutCancel(ctx), broker); err != nil {
 				failures <- err

@@ -13,7 +13,7 @@ import (
 func IsRetriable(err error) bool { return kerr.IsRetriable(err) && !IsMissing(err) }
 
 // Retry repeats a request while its error [IsRetriable], for at most [RequestTimeout]. The client retries failed
-// connections itself, but only some of these answers. If the context ends, the error is Kafka's last answer.
+// connections itself, but only some of Kafka's retriable errors. If the context ends, the error is Kafka's last answer.
 func Retry(ctx context.Context, send func() error) error {
 	err := send()
 	deadline := time.Now().Add(RequestTimeout)
