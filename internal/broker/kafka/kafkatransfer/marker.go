@@ -90,7 +90,8 @@ func (m *cursorWriter) stateAfter(records []*kgo.Record) progress.State {
 func (m *cursorWriter) countFitting(records []*kgo.Record) int {
 	for n := len(records); n > 0; n-- {
 		state, limit := m.stateAfter(records[:n]), m.metadataLimit-reservedMetadata
-		if state.Offset() > records[n-1].Offset { // nothing was skipped
+		// If no earlier record is skipped, the reserved space may be used too.
+		if state.Offset() > records[n-1].Offset {
 			limit = progress.MaxMetadata
 		}
 		if len(encode(state)) <= max(0, limit) {
@@ -164,8 +165,8 @@ func (m *cursorWriter) explain(err error) error {
 	return fmt.Errorf("committing the offsets of group %q: %w", m.Group, err)
 }
 
-// withoutHistory copies a state without the retry counts of a handler of dead letters, which would take the space of
-// skipped records.
+// withoutHistory copies a state without the retry counts that a consumer of dead letters has stored. That leaves more
+// metadata space to list skipped records.
 func withoutHistory(state progress.State) (stripped progress.State) {
 	from := int64(0)
 	for _, r := range state.Unsettled {
@@ -176,7 +177,8 @@ func withoutHistory(state progress.State) (stripped progress.State) {
 	return stripped
 }
 
-// encode returns the complete metadata of a state, however long it is. An offset alone needs none.
+// encode returns the complete metadata of a state, however long it is. It is empty if no record was skipped, because
+// the committed offset then describes the whole state.
 func encode(state progress.State) string {
 	if len(state.Unsettled) == 0 {
 		return ""

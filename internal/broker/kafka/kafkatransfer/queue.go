@@ -28,7 +28,9 @@ type queue struct {
 // which must not consume.
 func Open(client *kgo.Client, m topology.Manifest, source topology.ManifestQueue) transfer.Queue[*kgo.Record] {
 	q := queue{client, m, *source.Kafka}
-	if m.Discovery != nil { // a discovered manifest may name the consumers' own group, whose offsets must not move
+	// Use the dedicated cursor group. A manifest that was inferred from the cluster may name the consumers' group,
+	// whose offsets must not move.
+	if m.Discovery != nil {
 		q.source.Group = kafkatopology.CursorGroup(q.source.Topic)
 	}
 	return q

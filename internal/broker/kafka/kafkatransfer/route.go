@@ -22,7 +22,7 @@ var ErrUnconfirmed = errors.New("the broker did not confirm the request")
 const (
 	// maxBatchBytes is below Kafka's limit for a request.
 	maxBatchBytes = 96 << 20
-	// recordOverhead is more than a record and its batch need beside the key, the value and the headers.
+	// recordOverhead is an upper bound on the bytes that a record and its batch add to the key, value and headers.
 	recordOverhead = 128
 )
 
@@ -44,7 +44,8 @@ type Route struct {
 func newRoute(baseClient *kgo.Client, t Target, maxBytes int, warnings []string) (*Route, error) {
 	producer, err := kgo.NewClient(append(slices.Clone(baseClient.Opts()),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation(),
-		// The target's limit applies after compression. Every client can read gzip.
+		// Let the broker enforce the target's size limit, because it applies after compression. Compress with gzip,
+		// which every client can read.
 		kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.ProducerBatchCompression(kgo.GzipCompression()),
 	)...)
 	if err != nil {
@@ -61,7 +62,8 @@ func (r *Route) Close() { r.producer.Close() }
 func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
 	for len(records) > 0 {
 		var copies []*kgo.Record
-		// Kafka refuses a whole batch, so a record that may be too large goes alone.
+		// Fill a batch up to the size limit. Send a larger record alone, because Kafka would refuse the whole batch
+		// with it.
 		for size := 0; len(copies) < len(records); {
 			next := r.copyOf(records[len(copies)])
 			size += sizeOf(next)
@@ -83,7 +85,8 @@ func (r *Route) produce(ctx context.Context, copies []*kgo.Record) []error {
 	ctx, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
 	defer cancel()
 	errs := make([]error, len(copies))
-	for _, result := range r.producer.ProduceSync(ctx, copies...) { // in the order of the answers
+	// The results come in the order of the broker's answers, so look up the index of each record.
+	for _, result := range r.producer.ProduceSync(ctx, copies...) {
 		if result.Err != nil {
 			errs[slices.Index(copies, result.Record)] = r.explain(result.Err)
 		}
@@ -106,7 +109,8 @@ func (r *Route) copyOf(original *kgo.Record) *kgo.Record {
 func sizeOf(r *kgo.Record) int {
 	size := recordOverhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value) + 10 // and their two lengths
+		// The lengths of the key and the value are varints of up to five bytes each.
+		size += len(h.Key) + len(h.Value) + 10
 	}
 	return size
 }

@@ -98,7 +98,8 @@ func (r *run) move(ctx context.Context, records []*kgo.Record) error {
 	case r.route == nil:
 		return cmp.Or(r.markDone(ctx, records), fullErr)
 	}
-	if err := r.cursor.lock.Check(ctx); err != nil { // another run may have these records by now
+	// Check the lock before copying. If it was lost, another run may be copying the same records.
+	if err := r.cursor.lock.Check(ctx); err != nil {
 		return fmt.Errorf("checking group %q: %w", r.source.Group, err)
 	}
 	var copiedRecords []*kgo.Record
@@ -113,7 +114,8 @@ func (r *run) move(ctx context.Context, records []*kgo.Record) error {
 			fatalErr = cmp.Or(fatalErr, err)
 		}
 	}
-	if n := r.cursor.countFitting(copiedRecords); n < len(copiedRecords) { // the failures need space too
+	// Check the space again, because the cursor must now list the failed records as skipped too.
+	if n := r.cursor.countFitting(copiedRecords); n < len(copiedRecords) {
 		r.fail(errCursorFull, true, copiedRecords[n:]...)
 		copiedRecords, fullErr = copiedRecords[:n], errCursorFull
 	}

@@ -23,7 +23,8 @@ import (
 type Target struct {
 	// Topic is the Kafka topic.
 	Topic string
-	// Work is the work queue that the copies are for, if Topic is its replay topic, or its work topic in a replay.
+	// Work is the work queue that will consume the copies. It is set if Topic is that queue's replay topic, or if a
+	// replay writes directly to its work topic.
 	Work *topology.KafkaQueue
 	// Discovered says that the manifest was inferred from the cluster, so only their names link Work to Topic.
 	Discovered bool
@@ -224,13 +225,15 @@ func subscriptions(ctx context.Context, adm *kadm.Client, groups ...string) (map
 			err = cmp.Or(err, group.Err)
 		}
 		for _, member := range group.Members {
-			if metadata, ok := member.Join.AsConsumer(); ok && len(metadata.Topics) > 0 { // none during a rebalance
+			// A member lists no topics during a rebalance.
+			if metadata, ok := member.Join.AsConsumer(); ok && len(metadata.Topics) > 0 {
 				topics[name] = append(topics[name], metadata.Topics...)
 			}
 		}
 	}
 	if len(nonClassicNames) > 0 {
-		consumerGroups, _ := adm.DescribeConsumerGroups(ctx, nonClassicNames...) // a broker may lack this protocol
+		// Ignore the error, because the broker may not support the KIP-848 consumer protocol.
+		consumerGroups, _ := adm.DescribeConsumerGroups(ctx, nonClassicNames...)
 		for name, group := range consumerGroups {
 			for _, member := range group.Members {
 				topics[name] = slices.Concat(topics[name], member.SubscribedTopics, member.TargetAssignment.Topics())
