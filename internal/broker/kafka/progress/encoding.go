@@ -93,8 +93,8 @@ func appendRun(b []byte, r Run, end, due int64) ([]byte, int64) {
 }
 
 // Decode returns the state of a commit. ok is false if the metadata is another client's, damaged or for another offset.
-// All offsets from the committed offset on are then unsettled. A negative offset, which Kafka reports for no commit, is
-// 0.
+// All offsets from the committed offset on are then unsettled. A negative offset, which Kafka reports if there is no
+// commit, is treated as 0.
 func Decode(offset int64, metadata string) (s State, ok bool) {
 	fallback := State{Mark: max(0, offset)}
 	encoded, ok := strings.CutPrefix(metadata, prefix)
