@@ -39,6 +39,7 @@ func decodeNumber(b []byte, width int) (int64, bool) {
 
 func encodeNumber(n int64, width int) []byte {
 	if width == 0 {
+		// Find the fewest bytes that represent n with its sign bit.
 		for width = 1; n>>(8*width-1) != n>>63; width++ {
 		}
 	}
