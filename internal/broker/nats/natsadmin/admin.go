@@ -128,8 +128,8 @@ func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLo
 }
 
 // drainAndDelete deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream is
-// first closed: its subjects are removed, so that it accepts no message after the count. The subjects are restored if
-// the stream is not deleted.
+// first closed: its subjects are removed, so that no message can arrive between the check that it is empty and the
+// delete. The subjects are restored if the stream is not deleted.
 func (w *writer) drainAndDelete(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
 	live, err := w.conn.Stream(ctx, q.Stream)
 	if err != nil {
@@ -139,7 +139,8 @@ func (w *writer) drainAndDelete(ctx context.Context, q topology.JetStreamQueue, 
 		return w.deleteEmptyStream(ctx, q.Stream)
 	}
 	openConfig := live.Config
-	if natstopology.IsClosed(q.Stream, live.Settings()) { // by an earlier attempt
+	// If an earlier attempt left the stream closed, take the subjects to restore from the queue's settings.
+	if natstopology.IsClosed(q.Stream, live.Settings()) {
 		openConfig = openConfig.WithSubjects(natstopology.ListOf(q.StreamSettings, natstopology.Subjects)...)
 	}
 	err = w.writeStream(ctx, update, q.Stream, openConfig.WithSubjects(natstopology.DeletingSubject(q.Stream)))

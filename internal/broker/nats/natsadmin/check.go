@@ -230,7 +230,9 @@ func (c *checker) checkLimits(live liveQueue) {
 				natstopology.DurationOf(stream.Settings(), d.Key)
 			isLowered := oldMaxAge == 0 || newMaxAge < oldMaxAge
 			if isLowered && live.consumer != nil {
-				list := &c.Notes // only a delay that a handler chose can be too long
+				// Report a loss if the configured retries can outlast the new max_age. Otherwise add only a note,
+				// because only a delay that a handler chose can be too long.
+				list := &c.Notes
 				if c.FormerWait > topology.MaxWaitAge(newMaxAge)-age {
 					list = &c.Losses
 				}
@@ -247,7 +249,7 @@ func (c *checker) checkLimits(live liveQueue) {
 // checkSubjects finds the messages whose subjects the stream or the consumer's filter would no longer have.
 func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if !c.To.Existing {
-		n, err := countDropped(ctx, c.conn, c.To.Stream,
+		n, err := countExcluded(ctx, c.conn, c.To.Stream,
 			natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
 		appendIf(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
 			"if they fail, replay them with --routing-key.", c.To.Stream, plural.Messages(n))
@@ -256,7 +258,7 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if live.consumer == nil || live.consumer.Backlog() == 0 {
 		return nil
 	}
-	n, err := countDropped(ctx, c.conn, c.To.Stream, live.consumer.Filter(),
+	n, err := countExcluded(ctx, c.conn, c.To.Stream, live.consumer.Filter(),
 		natstopology.FilterOf(c.To.ConsumerSettings),
 		live.consumer.Position())
 	appendIf(&c.Losses, n > 0,

@@ -115,7 +115,8 @@ const (
 )
 
 // refusalOf splits the result of a probe (a deliberately invalid create request) into the server's refusal, which may
-// be empty, and any other error. A user who may not write cannot probe.
+// be empty, and any other error. A permission error is ignored, so the probe finds nothing for a user who may not
+// write.
 func refusalOf(err error) (jetstream.APIError, error) {
 	if refusal, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return *refusal, nil
@@ -150,8 +151,9 @@ func (c *checker) probeStream(ctx context.Context, oldSettings topology.JetStrea
 	return otherErr
 }
 
-// probeConsumer compares the consumer's settings with their limits. It asks for the server's own limit in the manner of
-// [checker.probeStream], which needs some stream that exists.
+// probeConsumer compares the consumer's settings with their limits. Like [checker.probeStream], it learns the server's
+// limit from an invalid create request. That request must name an existing stream, so any other stream is used if the
+// queue has none yet.
 func (c *checker) probeConsumer(ctx context.Context, live liveQueue, accountLimit int64) error {
 	to, stream := *c.To, live.stream
 	if stream != nil {

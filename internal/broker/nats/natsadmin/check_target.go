@@ -82,7 +82,8 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 	to := *c.To
 	replicas := natstopology.LimitOf(to.StreamSettings, natstopology.Replicas)
-	// With a JetStream domain, the connection may end at a server that stores nothing.
+	// Check that the cluster has enough servers for the replicas. Skip this with a JetStream domain, because the
+	// connected server may not belong to the cluster that stores the stream.
 	if c.conn.Domain == "" && (live.stream == nil || replicas > live.stream.Config.Number(natstopology.Replicas)) {
 		appendIf(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
 			"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream,

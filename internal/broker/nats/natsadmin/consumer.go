@@ -47,7 +47,8 @@ func (w *writer) replaceConsumer(
 ) (natsapi.Consumer, error) {
 	old, base := *live.consumer, live.consumer.Config
 	if old.Settings()[natstopology.DeliverSubject] != "" {
-		base = nil // the other fields of a push consumer are invalid too
+		// Copy nothing from a push consumer, because its other fields are invalid for a pull consumer too.
+		base = nil
 	}
 	config := natstopology.Consumer.Write(base, to.ConsumerSettings)
 	config.SetNote(natstopology.Replacing, stateName)
@@ -55,7 +56,8 @@ func (w *writer) replaceConsumer(
 	var err error
 	switch {
 	case live.hasRetention(natstopology.RetentionWorkQueue):
-		// A work queue allows no second consumer, and keeps its messages while it has no consumer.
+		// Delete the old consumer first, and restore it if the create fails. A work queue allows no second consumer,
+		// and keeps its messages while it has no consumer.
 		config.StartAt(0)
 		if err = w.deleteConsumer(ctx, to.Stream, old.Name); err != nil {
 			break
@@ -64,7 +66,8 @@ func (w *writer) replaceConsumer(
 			err = errors.Join(err, w.writeConsumer(ctx, create, to.Stream, old.Name, old.Config))
 		}
 	case old.Name == to.Consumer:
-		// A temporary consumer keeps the position, and the messages of an interest stream, while the name is free.
+		// To reuse the name, hand over to a temporary consumer and back. The temporary consumer keeps the position, and
+		// stops an interest stream from dropping its messages.
 		temporaryName := fmt.Sprintf("redeliver-%08x", crc32.ChecksumIEEE([]byte(old.Name)))
 		if err = w.handOver(ctx, to.Stream, old.Name, temporaryName, config); err == nil {
 			err = w.handOver(ctx, to.Stream, temporaryName, to.Consumer, config)

@@ -30,7 +30,8 @@ func FindStream(ctx context.Context, conn *natsapi.Conn, name, owner string) (na
 	return stream, readErr
 }
 
-// FindConsumer is [FindStream] for a consumer. It leaves an unfinished replacement to the next update.
+// FindConsumer is [FindStream] for a consumer. It ignores the consumers of an interrupted replacement, which the next
+// update finishes.
 func FindConsumer(ctx context.Context, conn *natsapi.Conn, stream, name, owner string) (natsapi.Consumer, error) {
 	consumer, readErr := conn.Consumer(ctx, stream, name)
 	if !errors.Is(readErr, jetstream.ErrConsumerNotFound) || owner == "" {

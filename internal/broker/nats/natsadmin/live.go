@@ -47,6 +47,8 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *natsapi.Conn, q topolo
 	if err == nil {
 		l.consumer = &consumer
 	}
+	// Search for leftovers of an interrupted replacement only if the consumer is missing or is marked as being
+	// replaced.
 	if ignoreMissing(err) != nil || err == nil && consumer.Config.Note(natstopology.Replacing) == "" ||
 		l.stream.State.Consumers == 0 {
 		return ignoreMissing(err)
@@ -58,7 +60,8 @@ func (l *liveQueue) readConsumers(ctx context.Context, c *natsapi.Conn, q topolo
 	if l.consumer == nil && len(l.leftoverConsumers) > 0 {
 		l.consumer, l.leftoverConsumers = &l.leftoverConsumers[0], l.leftoverConsumers[1:]
 	}
-	if natsapi.IsDenied(err) && l.consumer == nil { // creating a consumer needs no permission to list the others
+	// Ignore a denied listing if the consumer is missing, so that creating it needs no permission to list the others.
+	if natsapi.IsDenied(err) && l.consumer == nil {
 		return nil
 	}
 	return err
@@ -93,12 +96,13 @@ func (l liveQueue) compareConsumer(
 		}), err
 }
 
-// maxLookups bounds the subjects whose last message countDropped reads. It counts all messages of any further subjects.
+// maxLookups bounds the subjects whose last message countExcluded reads. It counts all messages of any further
+// subjects.
 const maxLookups = 256
 
-// countDropped counts a stream's messages whose subjects match oldPatterns but not newPatterns. It leaves out the
+// countExcluded counts a stream's messages whose subjects match oldPatterns but not newPatterns. It leaves out the
 // subjects that have no message at or after a position.
-func countDropped(
+func countExcluded(
 	ctx context.Context, c *natsapi.Conn, stream string, oldPatterns, newPatterns []string, position uint64,
 ) (dropped uint64, err error) {
 	counts, err := c.Subjects(ctx, stream, slices.DeleteFunc(oldPatterns, func(pattern string) bool {

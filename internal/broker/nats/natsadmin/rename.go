@@ -79,7 +79,8 @@ func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) e
 	}
 	verb, base := update, live.Config
 	if err != nil {
-		verb, base = create, old.Config // for its placement, compression and description
+		// Base the new stream on the old config, to keep its placement, compression and description.
+		verb, base = create, old.Config
 	}
 	config := natstopology.Stream.Write(base, withoutSizeLimit(to.StreamSettings))
 	config.SetNote(natstopology.RenamedFrom, from.Stream)
@@ -107,15 +108,15 @@ func (w *writer) undoRename(ctx context.Context, live liveQueue, to topology.Jet
 	}, name, func() error { return nil })
 }
 
-// withoutSizeLimit lets a stream take copies, which are larger than their originals by some headers.
+// withoutSizeLimit removes the limit on a message's size, because a move adds headers to each message.
 func withoutSizeLimit(stream topology.JetStreamSettings) topology.JetStreamSettings {
 	out := maps.Clone(stream)
 	delete(out, natstopology.MaxMessageSize)
 	return out
 }
 
-// mergeStream moves a stream's messages to another stream, calls finish, and deletes the source stream. The source
-// accepts publishes until only its newest messages are left.
+// mergeStream moves a stream's messages to another stream, calls finish, and deletes the source stream. It moves in two
+// passes: the backlog while the source still accepts publishes, and the rest after the source's subjects are removed.
 func (w *writer) mergeStream(ctx context.Context, from topology.JetStreamQueue, to string, finish func() error) error {
 	if err := w.move(w.callerCtx, from.Stream, to); err != nil { //nolint:contextcheck // this step may be interrupted
 		return err
