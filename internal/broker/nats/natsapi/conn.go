@@ -151,7 +151,8 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	return c, nil
 }
 
-// recordCallbackErrors keeps the errors of credentials callbacks. The client reports only why its last address failed.
+// recordCallbackErrors keeps the errors of credentials callbacks. The client may hide them, because it reports only the
+// error of the last server that it tried.
 func (c *Conn) recordCallbackErrors(o *nats.Options) error {
 	if jwt := o.UserJWT; jwt != nil {
 		o.UserJWT = func() (string, error) {
@@ -199,11 +200,14 @@ func (c *Conn) chainErrorHandler(o *nats.Options) error {
 		if match := violationPattern.FindStringSubmatch(err.Error()); match != nil {
 			subject, _ := strconv.Unquote(match[2])
 			permissionErr := &PermissionError{Subject: subject, Subscribe: !strings.EqualFold(match[1], "publish")}
-			if permissionErr.Subscribe { // the rest of an inbox is random
+			// Report the inbox prefix with a wildcard, because the rest of the subject is random.
+			if permissionErr.Subscribe {
 				permissionErr.Subject = cmp.Or(conn.Opts.InboxPrefix, "_INBOX") + ".>"
 			}
 			if operation, ok := strings.CutPrefix(subject, natstopology.APIPrefix("")); ok {
-				permissionErr.Subject = c.API(operation) // a server removes its own domain before it checks a subject
+				// Put the JetStream domain back into the subject. A server removes its domain before it checks
+				// permissions.
+				permissionErr.Subject = c.API(operation)
 			}
 			c.notifyDenied(permissionErr)
 			c.notifySharesDenied(subject, permissionErr)

@@ -38,8 +38,8 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 }
 
 // ComparableSettings returns a consumer's live settings, adjusted for a comparison with want. The deliver policy, and
-// an inactive_threshold that the stream imposes, do not count as drift. CountStranded messages (see
-// [Conn.CountStranded]) count as drift, unless want sets max_deliver.
+// an inactive_threshold that the stream imposes, do not count as drift. Stranded messages (see [Conn.CountStranded])
+// count as drift, unless want sets max_deliver.
 func (c *Conn) ComparableSettings(
 	ctx context.Context, stream Stream, consumer Consumer, want topology.JetStreamSettings,
 ) (topology.JetStreamSettings, error) {
@@ -67,7 +67,9 @@ func (c *Conn) CountStranded(ctx context.Context, stream Stream, consumer Consum
 		return 0, nil
 	}
 	minCount := uint64(math.MaxUint64)
-	for sample := 0; sample < 3 && minCount > 0; sample++ { // the server deletes a message shortly after its ack
+	// Take the lowest of three samples. The server deletes a message shortly after its ack, and until then the message
+	// looks stranded.
+	for sample := 0; sample < 3 && minCount > 0; sample++ {
 		if err := sleep.For(ctx, time.Duration(sample)*100*time.Millisecond); err != nil {
 			return 0, err
 		}
@@ -105,5 +107,6 @@ func (c *Conn) countOutsideBacklog(ctx context.Context, stream, name string) (ui
 	if !hasFilter {
 		matchCount = after.State.Msgs
 	}
+	// Subtract the backlog, and the messages that arrived during these reads, which the backlog may not include.
 	return matchCount - min(matchCount, consumer.Backlog()+after.State.LastSeq-before.State.LastSeq), err
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Share is the handle of one consumer or publisher on a shared connection. It has its own subscriptions and its own
-// inbox prefix, because permissions keep the replies of topics apart.
+// inbox prefix, because NATS permissions grant each topic a separate prefix for its replies.
 type Share struct {
 	*Conn
 	// Inbox is unique, and begins the subjects of all the share's subscriptions. INBOX.r.* is reserved for replies to
@@ -96,7 +96,8 @@ func (s *Share) PublishMsg(msg *nats.Msg) error {
 	default:
 	}
 	err := s.parent.PublishMsg(msg)
-	if _, isNetErr := errors.AsType[net.Error](err); isNetErr { // a part of the message may have been written
+	// Close the connection after a network error, because a part of the message may have been written.
+	if _, isNetErr := errors.AsType[net.Error](err); isNetErr {
 		s.parent.Close()
 	}
 	return err
