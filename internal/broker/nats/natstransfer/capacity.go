@@ -99,8 +99,9 @@ func (r *Route) countFitting(state targetState, copies []*nats.Msg) int {
 // storeOverhead bounds the bytes that a stream adds to each message.
 const storeOverhead = 40
 
-// countRemoved counts the messages that left the stream while it stored a batch.
-func (r *Route) countRemoved(before targetState, storedCount int) {
+// recordRemovals counts the messages that left the stream while it stored a batch. It adds them to evictedCount if no
+// consumer needed them, or else to lostCount. It sets countErr instead if acks may have removed them.
+func (r *Route) recordRemovals(before targetState, storedCount int) {
 	after, err := r.readState()
 	if err != nil {
 		r.countErr = err

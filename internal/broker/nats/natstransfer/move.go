@@ -76,7 +76,8 @@ func (r *run) open(ctx context.Context) error {
 		conn: r.Conn, stream: r.Source, nextSeq: max(1, stream.State.FirstSeq), lastSeq: stream.State.LastSeq,
 		batchSize: Window,
 	}
-	if stream.State.Bytes > maxReadBytes { // until the size of its messages is known
+	// In a large stream, start with one message for each read, until the size of its messages is known.
+	if stream.State.Bytes > maxReadBytes {
 		r.source.batchSize = 1
 	}
 	if r.DryRun && r.Target.Stream == "" {

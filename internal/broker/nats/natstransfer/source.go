@@ -61,6 +61,7 @@ func (s *source) read(n int) ([]*Message, error) {
 			messages, s.nextSeq = append(messages, m), stored.Sequence+1
 		}
 	}
+	// Next time, ask for about twice as many messages as this read found, within Window and maxReadBytes.
 	s.batchSize = uint64(max(1, min(Window, 2*len(messages)+1, maxReadBytes/(s.maxMessageSize+1))))
 	return messages, nil
 }

@@ -23,8 +23,8 @@ type Target struct {
 	Stream string
 	// Consumer must receive every copy. Set it if the target is a topic.
 	Consumer string
-	// Redirect sends a message whose original subject is not the target's to the target's only subject. It is implied if
-	// there is no Consumer.
+	// Redirect publishes a copy to the target's only subject if the target does not receive the original subject. It is
+	// implied if there is no Consumer.
 	Redirect bool
 	// Subject replaces the original subject of each message.
 	Subject string
@@ -104,7 +104,8 @@ func sourcesOf(stream natsapi.Stream) (names []string) {
 
 func (r *Route) readConsumers(ctx context.Context) error {
 	var consumers []natsapi.Consumer
-	// In a work queue, a subject has at most one consumer.
+	// List the consumers that may also receive the copies. Skip this for a work queue, in which a subject has at most
+	// one consumer.
 	if r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue {
 		consumers, r.listErr = r.conn.Consumers(ctx, r.Stream)
 	}
@@ -244,7 +245,8 @@ func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
 	return out, nil
 }
 
-// countReplay counts a replay in a header. A copy that is too large with the header goes without it.
+// countReplay increments the replay count in a copy's header. It removes that header if the copy would be too large
+// with it.
 func (r *Route) countReplay(out *nats.Msg) {
 	n := topology.Replays(out.Header.Get(topology.HeaderReplays)) + 1
 	out.Header.Set(topology.HeaderReplays, strconv.Itoa(int(n)))
@@ -258,6 +260,7 @@ func (r *Route) countReplay(out *nats.Msg) {
 // for which the stream would delete a needed message.
 func (r *Route) Publish(copies []*nats.Msg) []error {
 	errs, storedCount := make([]error, len(copies)), 0
+	// Read the stream's state first if losses must be counted, or if any load at all could make it delete old messages.
 	if r.AcceptLoss || r.wouldEvict(Load{math.MaxUint64, math.MaxUint64}) {
 		before, err := r.readState()
 		copies = copies[:r.countFitting(before, copies)]
@@ -268,11 +271,13 @@ func (r *Route) Publish(copies []*nats.Msg) []error {
 			errs[i] = fmt.Errorf("publishing to stream %q: %w", r.Stream, cmp.Or(err, ErrFull))
 		}
 		if r.AcceptLoss && len(copies) > 0 {
-			defer func() { r.countRemoved(before, storedCount) }()
+			defer func() { r.recordRemovals(before, storedCount) }()
 		}
 	}
 	for i, a := range pipeline(r.conn, copies) {
-		if a.err == nil && (a.Stream != r.Stream || a.Sequence == 0) { // a cluster can report a duplicate that it has not stored
+		// Treat an ack from another stream, or without a sequence, as a failure. A cluster can report a duplicate that
+		// it has not stored.
+		if a.err == nil && (a.Stream != r.Stream || a.Sequence == 0) {
 			a.err = errors.New("the stream did not store the message; try again after its duplicate window")
 		}
 		if a.err != nil {
