@@ -83,7 +83,8 @@ func (b *bufferedConn) writeBuffer() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.err = err
-	if cap(data) <= 2*maxBufferedBytes { // a frame can be as large as the broker allows: such a buffer is not kept
+	// Reuse the buffer, unless a large frame has grown it.
+	if cap(data) <= 2*maxBufferedBytes {
 		b.spareBuffer = data
 	}
 	b.stateChanged.Broadcast()

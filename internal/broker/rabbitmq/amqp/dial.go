@@ -141,7 +141,8 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	var firstErr error
 	for i, u := range b.urls {
 		timeout := time.Duration(math.MaxInt64)
-		if deadline, ok := ctx.Deadline(); ok { // an unresponsive node must leave time for the other nodes
+		// Divide the remaining time among the remaining nodes, so that an unresponsive node cannot use it all.
+		if deadline, ok := ctx.Deadline(); ok {
 			timeout = min(timeout, time.Until(deadline)/time.Duration(len(b.urls)-i))
 		}
 		conn, err := b.dialNode(ctx, u, purpose, timeout)

@@ -32,7 +32,7 @@ type pendingMessage struct {
 type publishResult struct {
 	done      func(error)
 	err       error
-	waitStart time.Time // from outgoing.since
+	waitStart time.Time // from pendingMessage.waitStart
 }
 
 // finish appends the message's result to results. Only the first call has an effect.
@@ -177,7 +177,7 @@ func (l *lane) next() (*link, *pendingMessage) {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
 	for {
-		lnk := l.freeLink()
+		lnk := l.availableLink()
 		switch {
 		case l.p.isClosed:
 			return nil, nil
@@ -194,7 +194,9 @@ func (l *lane) next() (*link, *pendingMessage) {
 			pending := l.queue.pop()
 			limit := lnk.conn.Config.FrameSize
 			if limit > 0 && pending.size > limit && topology.DropDetails(pending.msg.Headers) {
-				pending.size, _ = headerSize(l.exchange, pending.key, &pending.msg) // Publish has checked the rest
+				// Measure again without the dropped headers. This cannot fail, because Publish has validated the
+				// message.
+				pending.size, _ = headerSize(l.exchange, pending.key, &pending.msg)
 			}
 			if limit > 0 && pending.size > limit {
 				results := pending.finish(nil, &TooLargeError{msg: &pending.msg, Size: pending.size, Max: limit})
@@ -217,9 +219,9 @@ func (l *lane) mustWait(lnk *link) bool {
 	return lnk.inFlight.n > 0 && len(l.queue.head.msg.Body) > l.safeSize || lnk.hasUntestedSize()
 }
 
-// freeLink returns a link with capacity for a message, or nil. It stays on one link until that is full, because
+// availableLink returns a link with capacity for a message, or nil. It stays on one link until that is full, because
 // alternating channels for each message is no faster than one channel (measured on 3.10). The publisher's lock is held.
-func (l *lane) freeLink() *link {
+func (l *lane) availableLink() *link {
 	l.links = slices.DeleteFunc(l.links, func(lnk *link) bool { return lnk.ch.IsClosed() })
 	if len(l.links) > 1 && l.links[0].inFlight.n >= l.window {
 		slices.SortFunc(l.links, func(a, b *link) int { return a.inFlight.n - b.inFlight.n })
@@ -268,7 +270,8 @@ func (l *lane) openExtraLink() {
 		l.isOpeningLink = false
 		switch {
 		case err != nil:
-		case l.p.isClosed, l.window < l.p.opts.Window: // a smaller window means that a confirm timed out meanwhile
+		case l.p.isClosed, l.window < l.p.opts.Window:
+			// Discard the channel. A window below the configured size means that a confirm timed out meanwhile.
 			go ch.Close()
 		default:
 			l.addLink(conn, ch)
@@ -348,7 +351,8 @@ func (l *lane) open() bool {
 		// The next call dials.
 	case openErr != nil:
 		results = l.queue.failAll(nil, l.p.startBackoff(openErr))
-	case ch == nil: // next waits for the end of the alarm
+	case ch == nil:
+		// A resource alarm blocks the connection, so no channel was opened. lane.next waits until it ends.
 	default:
 		l.p.dialFailures = 0
 		l.addLink(conn, ch)
@@ -409,7 +413,9 @@ func (l *lane) expire(results []publishResult, now time.Time) []publishResult {
 		return true
 	})
 	if now.Sub(l.lastConfirmAt) < l.p.timeout || slices.ContainsFunc(l.links, (*link).hasUntestedSize) {
-		return results // the lane makes progress, or waits for a large message, which has its own timeout
+		// Do not time out queued messages while confirms arrive, or while they wait behind a large message, which has
+		// its own timeout.
+		return results
 	}
 	for l.queue.n > 0 && now.Sub(l.queue.head.waitStart) >= l.p.timeout {
 		pending := l.queue.pop()

@@ -179,7 +179,8 @@ func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publ
 	}
 	closes := ch.NotifyClose(make(chan *amqp091.Error, 1))
 	defer func() {
-		go ch.Close() // a broker that blocks publishers answers only after it unblocks them
+		// Close in the background, because a broker that blocks publishers answers only after it unblocks them.
+		go ch.Close()
 	}()
 	confirm, err := ch.PublishWithDeferredConfirm(exchange, "redeliver-probe-"+rand.Text(), true, false, msg)
 	if err != nil {
@@ -222,7 +223,9 @@ func (p *Publisher) Close(ctx context.Context) error {
 	go func() {
 		defer close(done)
 		reportResults(results)
-		if !blocked { // on a shared connection, the channels close when the alarm ends
+		// Do not wait for the lanes during a resource alarm. On a shared connection, their channels close only when the
+		// alarm ends.
+		if !blocked {
 			p.goroutines.Wait()
 		}
 	}()

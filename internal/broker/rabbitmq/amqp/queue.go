@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// SettleGrace is how long a channel stays open after its last settlement (an ack, nack or reject), at least, on a
-// quorum queue. The broker's channel process sends the queue 32 settlements at a time, keeps the others until those are
+// SettleGrace is the minimum time to keep a channel open after its last settlement (an ack, nack or reject) on a quorum
+// queue. The broker's channel process sends the queue 32 settlements at a time, keeps the others until those are
 // committed, and forgets them when it is closed: if a close directly followed 500 acks, 1 to 93% were lost on 3.10, 4.0
 // and 4.3 alike, and none after 20 ms. Nothing in the protocol tells when they are committed.
 const SettleGrace = 100 * time.Millisecond

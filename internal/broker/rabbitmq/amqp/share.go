@@ -55,9 +55,9 @@ func (c *Conn) trackState() {
 				close(c.state.Swap(&connState{blocking: b, changeSignal: make(chan struct{})}).changeSignal)
 			case reply := <-closes:
 				close(c.state.Swap(&connState{closeReply: reply}).changeSignal)
-				// amqp091-go closes the socket only when it has every channel's lock, and a write to a broken network
-				// holds such a lock for a quarter of an hour. The delay lets a buffered connection.close-ok be written
-				// first.
+				// Close the socket here, after a delay. amqp091-go closes it only when it has every channel's lock, and
+				// a write to a broken network holds such a lock for a quarter of an hour. The delay lets a buffered
+				// connection.close-ok be written first.
 				time.AfterFunc(flushTimeout, c.Abandon)
 				return
 			}

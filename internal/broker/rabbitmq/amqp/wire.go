@@ -125,7 +125,8 @@ func (w *wire) nextFrame() error {
 	kind, channel := head[0], binary.BigEndian.Uint16(head[1:])
 	size := frameOverhead + int64(binary.BigEndian.Uint32(head[3:]))
 	msg := w.partialMessages[channel]
-	if msg == nil && (kind != frameMethod || channel == 0) { // this includes data that is not AMQP
+	// Pass on a frame that cannot start or continue a message. This includes data that is not AMQP.
+	if msg == nil && (kind != frameMethod || channel == 0) {
 		w.passThroughBytes = size
 		return nil
 	}
@@ -144,7 +145,8 @@ func (w *wire) nextFrame() error {
 	default:
 		err = w.handleContent(channel, msg, kind, payload)
 	}
-	if err != nil { // skipping the frame could lose a message: a later multiple ack would cover it
+	// End the connection. Skipping the frame could lose a message, because a later multiple ack would cover it.
+	if err != nil {
 		return fmt.Errorf("reading a frame of type %d and %d bytes on channel %d: %w", kind, size, channel, err)
 	}
 	if len(w.pending) == 0 && size > int64(bufferedBytes) {
