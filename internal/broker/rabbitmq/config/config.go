@@ -152,7 +152,8 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 		}
 		cfg.MaxRetries = n
 		if n == 0 {
-			cfg.MaxRetries = -1 // the client's zero value is its default
+			// Disable retries with -1, because the client takes 0 to mean its default.
+			cfg.MaxRetries = -1
 		}
 		return nil
 	})
@@ -198,7 +199,8 @@ func ReadSecret(name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the file cannot be read: %w", err)
 	}
-	if text, err := topology.DecodeText(content); err == nil { // a password need not be text
+	// Keep the raw bytes if they cannot be decoded, because a password need not be text.
+	if text, err := topology.DecodeText(content); err == nil {
 		content = text
 	}
 	return strings.TrimRight(string(content), "\r\n"), nil
