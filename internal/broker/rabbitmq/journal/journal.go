@@ -202,7 +202,8 @@ func (j *Journal) Save(ctx context.Context) error {
 		if !isDenied {
 			j.records[name] = err == nil
 		}
-		// The plan checks the permissions for a rename. Other steps still work without a record, within this run.
+		// Ignore a denied record, because the step still works within this run. A move or a rename does need its
+		// record, and the plan has checked the permissions for it.
 		if err != nil && (!isDenied || s.Kind == Move || s.Kind == Rename) {
 			saveErr = errors.Join(saveErr, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
 		}

@@ -15,7 +15,7 @@ type Kind string
 // The kinds of steps.
 const (
 	// NewQueue and NewExchange say that To belongs to the resource whose Terraform state has From. They are saved
-	// before To is created, so that an interrupted apply can take it over. They never run.
+	// before To is created, so that the next apply can adopt To after an interruption. They never run.
 	NewQueue    Kind = "new_queue"
 	NewExchange Kind = "new_exchange"
 	// Update gives the hold queue From, in which retries wait, new settings.

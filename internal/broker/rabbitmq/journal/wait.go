@@ -123,7 +123,9 @@ func (j *Journal) WillUnbind(b rmqtopology.Binding) bool {
 func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind Step) (Wait, error) {
 	b := *unbind.Binding
 	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renameBinding(b).Key() != b.Key() }) {
-		return Wait{Blocked: true}, nil // without it, the old exchange would accept messages and drop them
+		// Keep the binding until the rename deletes the old exchange, which would otherwise accept messages and drop
+		// them.
+		return Wait{Blocked: true}, nil
 	}
 	pendingBindings, err := PendingBindings(ctx, view, j.vhost,
 		j.Steps(func(s Step) bool { return s.To == b.Destination }))
