@@ -43,7 +43,9 @@ func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) tim
 		wait = shortWatchTime
 	}
 	if live, _ := d.Client.Queue(ctx, d.VHost, d.queue); live.Type == rmqtopology.Quorum && hasConsumers {
-		return wait / 3 // the watch goes on while the delete waits 5 to 10 s for a new count
+		// Shorten the wait, because the watch continues while the delete waits 5 to 10 s for the quorum queue to
+		// refresh its message count.
+		return wait / 3
 	}
 	return wait
 }

@@ -61,14 +61,16 @@ func (m *run) checkBytes(ctx context.Context) error {
 		return err
 	}
 	read := m.Client.View().Backlog
-	if m.From != "" { // the renamed queue has no consumers yet, so waiting retries fill it too
+	// In a rename, also count the unacked messages that wait for a retry. The new queue has no consumers yet, so they
+	// fill it too.
+	if m.From != "" {
 		read = m.Client.View().NonEmptyQueues
 	}
 	backlog, err := read(ctx, m.VHost, []string{m.oldName()})
 	if len(backlog) == 0 {
 		return err
 	}
-	if d, err := m.estimateDemand(ctx, true); err != nil || fits(d.bytes, c.Bytes) {
+	if d, err := m.estimateDemand(ctx, true); err != nil || fitsWithMargin(d.bytes, c.Bytes) {
 		return err
 	}
 	return refusef("with %s = %d%s %w: drain it first, or set %s = \"reject-publish\"",
@@ -99,7 +101,7 @@ func (m *run) readCapacity(ctx context.Context, q rmqtopology.Queue) error {
 }
 
 // awaitMessageCapacity waits until the target has capacity, and returns how many messages fit; 0 means all. A full
-// queue that drops its oldest messages still confirms new ones, so it must be counted.
+// queue that drops its oldest messages still confirms new ones, so the free capacity is computed from its depth.
 func (m *run) awaitMessageCapacity(ctx context.Context, from string) (int, error) {
 	if from == m.Queue.Name || !m.mustWaitForCapacity(m.capacity) {
 		return 0, nil
@@ -120,7 +122,7 @@ func (m *run) awaitMessageCapacity(ctx context.Context, from string) (int, error
 }
 
 // awaitByteCapacity waits until the target has capacity, and returns how many bytes to move; 0 means all. It returns
-// half of the free bytes, because publishers use it too and the next count takes seconds.
+// half of the free bytes, because publishers fill the queue too and measuring it again takes seconds.
 func (m *run) awaitByteCapacity(ctx context.Context, from string) (int64, error) {
 	c := m.capacity
 	if from == m.Queue.Name || c.Bytes == rmqtopology.Unlimited || c.RejectsWhenFull || m.AllowOverflow {

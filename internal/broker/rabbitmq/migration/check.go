@@ -78,7 +78,8 @@ func Check(ctx context.Context, o Options, live rmqadmin.LiveQueue) error {
 	if check(ctx, live) == nil {
 		return nil
 	}
-	m.reader = liveReader{o.Client} // the view may be stale
+	// Repeat a failed check against the broker, because the cached view may be stale.
+	m.reader = liveReader{o.Client}
 	return check(ctx, live)
 }
 
@@ -168,7 +169,7 @@ func (m *run) idleRequirement(ctx context.Context, live rmqadmin.LiveQueue) (rea
 	switch {
 	case m.Ordered, live.Arguments[singleActiveArg] == true, m.Queue.Arguments[singleActiveArg] == true:
 		return "a migration would break its message order", "", nil
-	// An old hold queue needs no move, because its messages expire and are dead-lettered.
+	// Without AMQP no message can be moved. A renamed hold queue is exempt, because its messages leave by expiring.
 	case m.broker == nil && !m.ReadOnly && (m.From == "" || m.Queue.Role != topology.RoleHold):
 		return "moving messages needs AMQP", ", or set the provider's rabbitmq.amqp_endpoints", nil
 	}
@@ -207,7 +208,8 @@ func (m *run) checkSources(ctx context.Context) error {
 	isWorkQueue := m.Queue.Role == topology.RoleWork
 	for _, source := range slices.Concat(sources, m.PlannedSources) {
 		usage, err := m.describeUsage(ctx, source.Queue, !source.AtLeastOnce && (isWorkQueue || source.Expires))
-		if usage == "" && err == nil && isWorkQueue && !source.AtLeastOnce { // the queue's consumers can fill the source
+		// The source is idle now. Also check the work queue for consumers, which can publish retries to the source.
+		if usage == "" && err == nil && isWorkQueue && !source.AtLeastOnce {
 			usage, err = m.describeUsage(ctx, m.Queue.Name, false)
 		}
 		if err != nil {

@@ -16,7 +16,8 @@ const (
 	expectedPause          = 30 * time.Second
 	expectedTimePerMessage = time.Millisecond
 	expectedSize           = 16 << 10
-	// A moved message is delivered again only after an interruption, or if its target is full.
+	// expectedDeliveries is how often the temporary queue delivers one message. A message is delivered again only after
+	// an interruption, or if its target is full.
 	expectedDeliveries = 3
 	// expectedResumeDelay is how soon the next apply follows a killed one.
 	expectedResumeDelay = 24 * time.Hour
@@ -28,8 +29,8 @@ type demand struct {
 	duration        time.Duration
 }
 
-// fits reports whether n leaves a quarter of the limit free.
-func fits(n, limit int64) bool { return n <= limit-limit/4 }
+// fitsWithMargin reports whether n leaves a quarter of the limit free.
+func fitsWithMargin(n, limit int64) bool { return n <= limit-limit/4 }
 
 // estimateDemand returns the demand of the stored messages, and of those that arrive at the current rate. Counting the
 // bytes of a backlog takes seconds, so that is optional.
@@ -58,7 +59,7 @@ func (m *run) estimateDemand(ctx context.Context, withBytes bool) (demand, error
 	return d, ctx.Err()
 }
 
-// averageSize returns the size of a queue's messages by its statistics, or 0.
+// averageSize returns the average size of a queue's messages according to its statistics, or 0.
 func (m *run) averageSize(ctx context.Context, queue string) int64 {
 	live, err := m.Client.Queue(ctx, m.VHost, queue)
 	if err != nil || live.Messages == nil || *live.Messages == 0 {
@@ -90,12 +91,14 @@ func (m *run) tempQueueRisk(ctx context.Context, d demand) (string, error) {
 		rmqtopology.ArgExpires:        expectedResumeDelay.Milliseconds(),
 		rmqtopology.ArgDeliveryLimit:  expectedDeliveries,
 	}
-	if d.messages > m.Queue.PlannedCapacity(policies).Messages { // each wait for capacity requeues messages
+	// If the messages do not fit into the new queue, expect up to one redelivery for each of them, because every wait
+	// for capacity requeues the prefetched messages.
+	if d.messages > m.Queue.PlannedCapacity(policies).Messages {
 		needs[rmqtopology.ArgDeliveryLimit] = max(expectedDeliveries, d.messages)
 	}
 	for _, e := range m.names.Queue.PossibleEffects(policies) {
 		limit, parseErr := strconv.ParseInt(e.Effective, 10, 64)
-		if need, isLimit := needs[e.Key]; isLimit && parseErr == nil && !fits(need, limit) {
+		if need, isLimit := needs[e.Key]; isLimit && parseErr == nil && !fitsWithMargin(need, limit) {
 			return fmt.Sprintf("the migration keeps about %d messages for %s in queue %q, for which %s sets %s = %d",
 				d.messages, d.duration.Round(time.Second), m.names.Queue.Name, e.Policy, rmqtopology.PolicyKey(e.Key), limit), nil
 		}

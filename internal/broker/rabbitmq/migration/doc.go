@@ -60,8 +60,8 @@
 // # Guarantees
 //
 // A message that is published through an exchange is neither lost nor duplicated, wherever a run is killed. A kill or a
-// lost connection can duplicate up to [transfer.DefaultPrefetch] messages that were being moved. A client that rebinds
-// the queue during a run causes duplicates until the run sees the binding.
+// lost connection can duplicate up to [rmqtransfer.DefaultPrefetch] messages that were being moved. A client that
+// rebinds the queue during a run causes duplicates until the run sees the binding.
 //
 // Messages keep their order if there are no publishers or consumers. A message published while the switch changes can
 // overtake the last moved ones. After a rollback, moved messages return behind the others.

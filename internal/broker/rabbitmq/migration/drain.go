@@ -77,7 +77,9 @@ func (d *drain) retryUntilDeleted(ctx context.Context) error {
 			return err
 		}
 		depth := notEmpty.Depths[0]
-		if d.broker == nil && (d.queue != d.oldName() || d.Queue.Role != topology.RoleHold) { // a hold queue drains itself
+		// Without AMQP the messages cannot be moved, so fail. Keep waiting only for an old hold queue, whose messages
+		// leave by expiring.
+		if d.broker == nil && (d.queue != d.oldName() || d.Queue.Role != topology.RoleHold) {
 			return fmt.Errorf("%s, and %w", depth, ErrNoAMQP)
 		}
 		if depth.Unacknowledged > 0 || d.backlogText != "" {
@@ -163,7 +165,8 @@ func (d *drain) checkAbort(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := d.forwardErr.Load(); err != nil { // consumers would take the messages that arrive by name
+	// Abort if forwarding has failed. Messages that arrive by name would then go to consumers and not be noticed.
+	if err := d.forwardErr.Load(); err != nil {
 		return fmt.Errorf("watching queue %q for new messages: %w", d.queue, *err)
 	}
 	return d.checkByName()

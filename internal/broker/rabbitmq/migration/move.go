@@ -41,7 +41,8 @@ func (m *run) moveMost(ctx context.Context, queue string, watch watchFunc) error
 			return err
 		}
 		if r.Left <= maxLeftAtSwitch || previousLeft >= 0 && r.Left > previousLeft/2 {
-			// After the switch, the remaining messages compete with publishers for capacity.
+			// Stop only if the remaining messages fit into the target. After the switch, they compete with publishers
+			// for its capacity.
 			if freeSlots, err := m.awaitMessageCapacity(ctx, queue); err != nil || freeSlots == 0 || r.Left <= freeSlots {
 				return err
 			}
@@ -61,7 +62,8 @@ func (m *run) move(ctx context.Context, queue string, watch watchFunc) (transfer
 	for remaining := r.Found - r.Moved; err == nil && isFull && remaining > 0; remaining -= r.Moved {
 		if r.Moved > 0 {
 			lastMoveAt = time.Now()
-		} else if err := m.waitForCapacity(ctx, int64(remaining), lastMoveAt); err != nil { // the next message is too large
+		} else if err := m.waitForCapacity(ctx, int64(remaining), lastMoveAt); err != nil {
+			// The target did not free enough capacity for the next message in time.
 			return r, err
 		}
 		r, isFull, err = m.moveBatch(ctx, queue, watch)
@@ -149,8 +151,8 @@ func (m *run) addToReport(r transfer.Report) {
 }
 
 // preserveMetadata makes a copy match its original, including its dead-letter history and its TTL. CC headers route it
-// nowhere else, because the branch is a fanout. Only the broker can set the delivery count, and a publisher can set
-// only its own user id.
+// nowhere else, because the branch is a fanout. The delivery count is dropped, because only the broker can set it. The
+// user id becomes a header, because a publisher can set only its own id.
 func (m *run) preserveMetadata(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 	headers := maps.Clone(original.Headers)
 	if headers == nil {

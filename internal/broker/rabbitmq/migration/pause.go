@@ -25,8 +25,8 @@ const (
 	initialStallTimeout = 8 * time.Second
 	// Between two attempts, consumers get at least minCatchUpTime, and up to maxCatchUpTime to catch up.
 	minCatchUpTime, maxCatchUpTime = 10 * time.Second, 2 * time.Minute
-	// A run makes short attempts for 1/shortAttemptsDivisor of its time. The queue may never be free of waiting
-	// messages, so the last attempt uses the remaining time.
+	// shortAttemptsDivisor limits attempts with a short stall timeout to the first quarter of a run's time. Consumers
+	// may always have unacked messages, so the last attempt uses the remaining time.
 	shortAttemptsDivisor = 4
 )
 
@@ -41,9 +41,9 @@ func (e *stalledError) Error() string { return e.depth.String() + ", and its con
 // recreateInAttempts repeats a recreate that was rolled back to let consumers continue.
 func (m *run) recreateInAttempts(ctx context.Context) error {
 	deadline, hasDeadline := ctx.Deadline()
-	lastAttempt := time.Now().Add(time.Until(deadline) / shortAttemptsDivisor)
+	shortAttemptsEnd := time.Now().Add(time.Until(deadline) / shortAttemptsDivisor)
 	for m.stallTimeout = initialStallTimeout; ; {
-		if hasDeadline && time.Now().After(lastAttempt) {
+		if hasDeadline && time.Now().After(shortAttemptsEnd) {
 			m.stallTimeout = time.Until(deadline)
 		}
 		err := m.recreate(ctx)
@@ -69,6 +69,7 @@ func (m *run) waitForCatchUp(ctx context.Context, stall *stalledError) error {
 			return err
 		}
 		depth, err := m.Client.LastCount(ctx, m.VHost, m.Queue.Name)
+		// The consumers are slow if the backlog has shrunk by at most a tenth of the diverted messages.
 		isSlow := depth.Total >= stall.depth.Total+stall.divertedCount-stall.divertedCount/10
 		if isSlow {
 			m.stallTimeout *= 2
@@ -88,8 +89,9 @@ type stallDetector struct {
 	lastProgressAt        time.Time
 }
 
-// observe returns for how long no message was settled. A requeue does not count: retries that end one after
-// another would prolong the pause.
+// observe records the queue's depth, and returns for how long consumers have made no progress. The time restarts if the
+// depth grows, or falls by more than the number of forwarded messages. A requeue is thus not progress: retries that end
+// one after another would prolong the pause.
 func (s *stallDetector) observe(total, forwardedCount int64, now time.Time) time.Duration {
 	if s.lastProgressAt.IsZero() || total > s.total || s.total-total > forwardedCount-s.forwardedCount {
 		s.lastProgressAt = now
@@ -112,7 +114,9 @@ func (d *drain) checkWait(ctx context.Context) error {
 	}
 	requeuedCount := d.forwardedCount.Load()
 	isStalled := d.stall.observe(depth.Total, requeuedCount, time.Now()) >= d.stallTimeout
-	if d.From != "" || depth.Total == 0 { // a renamed queue's consumers already get the new messages
+	// Keep waiting if the queue is empty, or in a rename, in which new messages already reach the new queue and its
+	// consumers.
+	if d.From != "" || depth.Total == 0 {
 		return nil
 	}
 	tempDepths, err := d.Client.ExactDepths(ctx, d.VHost, []string{d.names.Queue.Name})
@@ -144,8 +148,8 @@ func ConsumersRelease(live rmqadmin.LiveQueue) bool {
 }
 
 // signalRequeue asks a queue's consumers to requeue their waiting messages, until ctx ends. The signal is a consumer
-// count that rises and falls: see [rmqtopology.PulseDetector]. Its own consumers have the lowest priority, so
-// [drain.startForwarding] gets the messages.
+// count that rises and falls: see [rmqtopology.PulseDetector]. The consumers that it adds for this have the lowest
+// priority, so [drain.startForwarding] gets the messages.
 func (d *drain) signalRequeue(ctx context.Context) {
 	defer d.hasSignalEnded.Store(true)
 	conn, err := d.broker.Dial(ctx, " (migration of "+d.queue+", signal)")

@@ -15,7 +15,8 @@ import (
 // its expiry time when it is requeued.
 //
 // Without a pin, a message that expires while the queue is missing waits three more minutes. If its hold queue
-// dead-letters at most once, it is lost, and the checks require the user's consent. So a failed pin is no error.
+// dead-letters at most once, it is lost, and the checks require the user's consent. A failure to consume a hold queue
+// is ignored, because it causes only that delay or an accepted loss.
 func (m *run) pinSources(ctx context.Context) error {
 	m.unpin()
 	sources, err := m.Client.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)

@@ -78,9 +78,9 @@ func (m *run) recreate(ctx context.Context) error {
 	}
 }
 
-// dropHalfDeclared deletes a temporary queue whose declaration was cut off by a kill. Nothing was routed to it yet. The
-// queue being migrated is never deleted this way: it can get messages by name, and if it has no leader it may be
-// recovering.
+// dropHalfDeclared deletes a temporary queue that was left incomplete because an earlier run was killed while declaring
+// it. Nothing was routed to it yet. The queue being migrated is never deleted this way: it can get messages by name,
+// and if it has no leader it may be recovering.
 func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
 	if !s.hasTemp || s.isMovingBack() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.oldArgs), *s.queue) {
 		return nil
@@ -100,7 +100,9 @@ func (m *run) resume(ctx context.Context, s state) (state, error) {
 	case err != nil:
 	case s.isMovingBack(): // the queue was replaced, perhaps with other arguments than are wanted now
 		err = m.moveBack(ctx, s)
-	case !s.hasTemp && s.queue != nil: // the run had barely begun or almost ended, so the switch's record may be stale
+	case !s.hasTemp && s.queue != nil:
+		// The run had barely begun or almost ended. Restore the bindings and start over, because the old arguments that
+		// the switch records may be stale.
 		err = m.restore(ctx)
 	default:
 		return s, nil
@@ -222,7 +224,8 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 	if err := m.declareBranch(ctx); err != nil {
 		return err
 	}
-	if !s.hasTemp { // an earlier run's queue stays, even if its type differs
+	// Reuse the temporary queue of an earlier run, even if its type differs.
+	if !s.hasTemp {
 		if err := m.Client.CreateQueue(ctx, m.VHost, temp); err != nil {
 			return err
 		}
@@ -300,7 +303,8 @@ func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, e
 	case err != nil || outcome == rmqadmin.Created:
 		return err == nil, err
 	}
-	live, err := m.Client.Queue(ctx, m.VHost, q.Name) // the broker does not compare every argument
+	// The queue existed already. Compare its arguments here, because the broker does not compare all of them.
+	live, err := m.Client.Queue(ctx, m.VHost, q.Name)
 	return err == nil && m.isWanted(live), err
 }
 
@@ -321,7 +325,8 @@ func (m *run) rollbackError(ctx context.Context, oldArgs topology.Arguments, cau
 	case err != nil:
 		return errors.Join(undone, err)
 	case !m.ResumeOnly && m.isWanted(live):
-		return nil // the delete succeeded, but its response was lost
+		// The queue has the new arguments after all: the delete succeeded, and only its response was lost.
+		return nil
 	}
 	undone.Other = differs(m.oldQueue(oldArgs), live)
 	return undone
