@@ -73,7 +73,8 @@ func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
 	if err := c.PutVHost(ctx, v); err != nil {
 		return err
 	}
-	// RabbitMQ grants these permissions itself, unless the first try timed out. A user from OAuth or LDAP is not found.
+	// Grant the permissions explicitly. RabbitMQ grants them to the creator itself, but not if the first try timed out.
+	// Ignore ErrNotFound, because a user from OAuth or LDAP is not in the internal database.
 	return ignoreNotFound(c.PutPermissions(ctx, UserInVHost{User: username, VHost: v.Name},
 		Permissions{Configure: ".*", Write: ".*", Read: ".*"}))
 }

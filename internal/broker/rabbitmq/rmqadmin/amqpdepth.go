@@ -64,7 +64,8 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 		return nil, ctx.Err()
 	}
 	defer release(v.lock, 1)
-	if a.discovery != nil && a.discovery.hasFailed.Load() { // while this call waited
+	// Another call may have found the discovered listener unusable while this call waited for the lock.
+	if a.discovery != nil && a.discovery.hasFailed.Load() {
 		return nil, errDiscoveryFailed
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
@@ -79,7 +80,9 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 			v.disconnect()
 			return nil, fmt.Errorf("%w (%w)", ctx.Err(), err)
 		case round >= a.cfg.MaxRetries && !isReused,
-			!isTransient(err) && (!isReused || a.cfg.Token == nil): // a new connection uses the current token
+			// Give up after the last retry or a permanent error. If a reused connection logged in with a token, even a
+			// permanent error is retried, because a new connection uses the current token.
+			!isTransient(err) && (!isReused || a.cfg.Token == nil):
 			if a.discovery != nil {
 				a.discovery.hasFailed.Store(true)
 			}
@@ -188,7 +191,8 @@ func (a *amqpCounter) basicGet(ctx context.Context, vhost, queue string) (answer
 	defer channel.Close()
 	message, found, err := channel.Get(queue, false)
 	if found {
-		_ = message.Nack(false, true) // otherwise closing the channel requeues it
+		// If the nack fails, closing the channel requeues the message.
+		_ = message.Nack(false, true)
 	}
 	return err == nil, err == nil && !found
 }

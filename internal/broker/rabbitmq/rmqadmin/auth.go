@@ -14,8 +14,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// authorize replaces the basic authentication that rabbit-hole, the management API library, has set with the token, or
-// removes it if there is no user.
+// authorize corrects the basic authentication header that rabbit-hole, the management API library, always sets. It
+// replaces the header with the bearer token, or removes it if there is neither a token nor a user.
 func (cfg Config) authorize(headers http.Header) error {
 	switch {
 	case cfg.Token != nil:

@@ -64,7 +64,8 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 		return Existed, &InequivalentError{VHost: vhost, Queue: q.Name, Reason: reason}
 	}
 	outcome := x.outcome(err)
-	if err == nil && outcome != Created && q.Type == rmqtopology.Quorum { // an earlier declaration may have been cut off
+	// Check that an existing quorum queue has a leader. An interrupted declaration leaves a queue without one.
+	if err == nil && outcome != Created && q.Type == rmqtopology.Quorum {
 		err = c.RequireLeaders(ctx, vhost, q.Name)
 	}
 	return outcome, err

@@ -53,7 +53,9 @@ func (c *Client) watchCounts(
 			}
 			if out[i].Exists && valueOrZero(q.Reductions) != reductions[i] {
 				changes[i]++
-				if changes[i] == requiredChanges { // this response's counts may predate the change
+				// Read the queue once more, because this response may combine the new reductions with older message
+				// counts.
+				if changes[i] == requiredChanges {
 					q, err = c.queue(ctx, vhost, name)
 					if ignoreNotFound(err) != nil {
 						return nil, err
@@ -70,7 +72,8 @@ func (c *Client) watchCounts(
 			}
 			out[i].Known = changes[i] >= requiredChanges && q.Messages != nil && isRunning(q.State)
 			mustWait = mustWait || !out[i].Known || watch != nil && out[i].Unacknowledged > 0
-			if q.Type == rmqtopology.Classic && !out[i].Known { // an idle classic queue does not report; reading totals wakes it
+			// An idle classic queue reports no statistics, so wake it by listing the queue totals.
+			if q.Type == rmqtopology.Classic && !out[i].Known {
 				if _, err := c.countList.readNotBefore(ctx, vhost, time.Now()); err != nil {
 					return nil, err
 				}
@@ -197,8 +200,9 @@ func (v *View) UncountableQueues(
 }
 
 // mayHideMessages reports whether a quorum queue may hold messages that are neither ready nor unacked: delayed
-// redeliveries (4.3), and unroutable at-least-once dead letters. Only the total counts them. A queue that was empty
-// when this run deleted its dead-letter target has no earlier dead letters.
+// redeliveries (4.3), and unroutable at-least-once dead letters. Only the total counts them. If this run proved the
+// queue empty before it deleted the dead-letter target, no dead letters can be left from before, so the route is not
+// checked.
 func (c *Client) mayHideMessages(
 	ctx context.Context, vhost string, d depthInfo, knownDepths map[string]depthInfo,
 ) (bool, error) {

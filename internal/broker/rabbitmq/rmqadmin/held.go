@@ -52,8 +52,8 @@ func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string
 	return nonEmptyQueues, errors.Join(err, amqpErr)
 }
 
-// If consumers keep up, the ready count reaches 0 at some moment within backlogWait. The wait is longer than a quorum
-// queue's counting interval.
+// backlogWait is how long [View.Backlog] polls for a ready count of 0, which shows that consumers keep up. It is longer
+// than the interval at which a quorum queue refreshes its counts.
 const backlogWait, backlogPoll = 6 * time.Second, 250 * time.Millisecond
 
 // Backlog returns the queues whose messages wait for a consumer or a dead-letter target. Unacked messages and delayed

@@ -34,8 +34,8 @@ func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...str
 		if ignoreNotFound(err) != nil {
 			return err
 		}
-		// Only a leader reports reductions (Erlang's measure of a process's work). Counts of 0 may be left from a
-		// deleted queue of the same name.
+		// A queue that reports reductions (Erlang's measure of a process's work) has a leader. Message counts of 0 do
+		// not prove that, because they may be left from a deleted queue of the same name.
 		if err != nil || q.Type != rmqtopology.Quorum || valueOrZero(q.Reductions) > 0 {
 			continue
 		}
@@ -70,7 +70,8 @@ func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (d
 func (c *Client) leaderConfirmsEmpty(ctx context.Context, vhost, queue string) (bool, error) {
 	counter := c.amqp
 	if counter == nil {
-		counter, _ = c.findAMQP(ctx) // the management API can answer too
+		// Ignore the error, because askLeader below works without AMQP.
+		counter, _ = c.findAMQP(ctx)
 	}
 	if counter != nil {
 		if answered, isEmpty := counter.basicGet(ctx, vhost, queue); answered {

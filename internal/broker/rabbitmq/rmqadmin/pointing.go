@@ -29,6 +29,7 @@ func (c *Client) DeadLetterSources(ctx context.Context, vhost, queue string) ([]
 	if err != nil || !src.usedCache {
 		return sources, err
 	}
+	// The sources came from a cached list. If any of them still exists, repeat the search with fresh lists.
 	if existingQueues, err := c.filterExisting(ctx, vhost, sources); err != nil || len(existingQueues) == 0 {
 		return nil, err
 	}

@@ -107,7 +107,7 @@ func (d *deletion) check(ctx context.Context) (map[string]depthInfo, error) {
 	if len(d.req.OwnBindings) == 0 {
 		return d.proveEmpty(ctx)
 	}
-	amqpCounts, err := d.exactDepths(ctx)
+	amqpCounts, err := d.requireNoReadyMessages(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -147,11 +147,11 @@ func (d *deletion) detach(ctx context.Context) (map[string]depthInfo, error) {
 // proveEmpty returns a refusal unless it can show that all queues are empty. It uses each queue's exact count. If that
 // count may omit messages, it waits for the queue to report a new total.
 func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error) {
-	amqpCounts, err := d.exactDepths(ctx)
+	amqpCounts, err := d.requireNoReadyMessages(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// Usually a dead-letter or parked queue.
+	// For a single queue, usually a dead-letter or parked queue, first try a proof that avoids listing the vhost.
 	if names := d.queuesToCheck(); len(names) == 1 && d.req.RefuseDeadLetterTarget {
 		if proof, err := d.proveWithoutList(ctx, names[0], amqpCounts[names[0]]); proof != nil || err != nil {
 			return proof, err
@@ -170,7 +170,8 @@ func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error)
 	for _, depth := range depths {
 		isProvenEmpty, err := d.c.isEmptyWithoutNewCount(ctx, d.req.VHost, depth, amqpCounts[depth.Queue], depthsByName)
 		if err == nil && isProvenEmpty && depth.Exists && depth.kind == rmqtopology.Quorum {
-			isProvenEmpty, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, depth.Queue) // without a leader, AMQP counts 0
+			// Ask the leader too, because a passive declare also reports 0 messages for a queue without a leader.
+			isProvenEmpty, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, depth.Queue)
 		}
 		if err != nil {
 			return nil, err
@@ -190,7 +191,7 @@ func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error)
 		return nil, err
 	}
 	// Messages may have arrived during the wait.
-	if _, err := d.exactDepths(ctx); err != nil {
+	if _, err := d.requireNoReadyMessages(ctx); err != nil {
 		return nil, err
 	}
 	return indexDepths(slices.Concat(depths, newDepths)), nil
@@ -205,6 +206,7 @@ func (d *deletion) proveWithoutList(
 	if err != nil || live.Type != rmqtopology.Quorum {
 		return nil, ignoreNotFound(err)
 	}
+	// The total is not read, so assume that it is not 0. A proof that still succeeds does not depend on it.
 	worstCase := depthInfo{Depth: Depth{Queue: name, Exists: true, Total: 1}, live: live}
 	isProvenEmpty, err := d.c.isEmptyWithoutNewCount(ctx, d.req.VHost, worstCase, amqpCount, nil)
 	if err == nil && isProvenEmpty {
@@ -224,8 +226,8 @@ func indexDepths(depths []depthInfo) map[string]depthInfo {
 	return out
 }
 
-// exactDepths counts over AMQP, if it is available, and refuses if a queue has ready messages.
-func (d *deletion) exactDepths(ctx context.Context) (map[string]amqpDepth, error) {
+// requireNoReadyMessages counts over AMQP, if it is available, and refuses if a queue has ready messages.
+func (d *deletion) requireNoReadyMessages(ctx context.Context) (map[string]amqpDepth, error) {
 	amqpCounts, err := d.c.exactDepths(ctx, d.req.VHost, d.queuesToCheck())
 	if err != nil {
 		return nil, err

@@ -32,7 +32,8 @@ func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue
 	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
 	maps.Copy(trial.Arguments, q.Arguments)
 	for _, key := range []string{rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey} {
-		if _, ok := trial.Arguments[key].(string); ok { // no dead-letter route, which also needs exchange permissions
+		// Leave out the dead-letter route, because it would need permissions on the exchange too.
+		if _, ok := trial.Arguments[key].(string); ok {
 			delete(trial.Arguments, key)
 		}
 	}
@@ -119,7 +120,8 @@ func finishTrial(
 	ctx context.Context, declareErr error, trial, name string, remove func(context.Context) error,
 ) (refusal string, err error) {
 	var e *Error
-	// A vhost's object limit is not a refusal, because the real object may replace an existing object.
+	// A 400 means that the broker refuses the settings. Reaching the vhost's object limit is not a refusal, because the
+	// real object may replace an existing object.
 	if errors.As(declareErr, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
 		return strings.ReplaceAll(e.Reason, trial, name), nil
 	}

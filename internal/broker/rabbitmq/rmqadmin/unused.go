@@ -22,7 +22,9 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 		return false, nil, err
 	}
 	defer unlock()
-	if c.recentDeletions.has(vhost, describeExchange(name)) { // every resource of a topic tries to delete its exchange
+	// Skip the requests if this client has just deleted the exchange. Several Terraform resources share it, and each
+	// tries to delete it.
+	if c.recentDeletions.has(vhost, describeExchange(name)) {
 		return true, nil, nil
 	}
 	usedBy, err = c.exchangeUsers(ctx, vhost, name)
@@ -50,6 +52,8 @@ func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]strin
 	if err != nil || !src.usedCache {
 		return users, err
 	}
+	// The users came from cached lists. If all of them are queues that have since been deleted, the exchange is unused.
+	// Otherwise repeat the search with fresh lists.
 	if existingQueues, err := c.filterExisting(ctx, vhost, queues); err != nil ||
 		len(existingQueues) == 0 && len(users) == len(queues) {
 		return nil, err

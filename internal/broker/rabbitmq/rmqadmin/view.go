@@ -315,7 +315,8 @@ func (v *View) onPolicyWritten(vhost, name string, p *rmqtopology.Policy, err er
 			list = slices.Clone(list)
 			list[i] = p.Compiled(definitions.ReadPattern)
 		case p != nil:
-			list = append(list, p.Compiled(definitions.ReadPattern)) // past the end of slices that callers hold
+			// Appending needs no clone, because it writes beyond the length of any slice that a caller has.
+			list = append(list, p.Compiled(definitions.ReadPattern))
 		}
 		return list
 	})
