@@ -35,7 +35,8 @@ func (m *mover) hasCapacity() (bool, error) {
 		return false, nil
 	case m.opts.Target == "", r.messageBudget > 0 && time.Since(r.countedAt) < countInterval:
 		return true, nil
-	case r.messageBudget <= 0 && m.inFlight > 0: // count again once the copies have arrived
+	case r.messageBudget <= 0 && m.inFlight > 0:
+		// The budget is used up. Read the target's depth again only after the copies in flight have arrived.
 		return false, nil
 	}
 	target, err := m.source.findQueue(m.opts.Target)

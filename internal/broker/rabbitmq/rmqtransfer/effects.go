@@ -49,11 +49,13 @@ func (g *guard) completeReport(m *mover, err error) error {
 func (g *guard) reportDrops(m *mover) {
 	r, droppedCount := &m.report, 0
 	switch {
-	case g.hasLiveSettings && m.lowLimit != nil:
-		droppedCount = m.lowLimit.droppedCount
+	case g.hasLiveSettings && m.limitTracker != nil:
+		droppedCount = m.limitTracker.droppedCount
 	case g.hasLiveSettings, r.Left < 0, r.Consumers > 0:
-	case m.lowLimit != nil && m.lowLimit.droppedCount > 0, g.acceptLoss && (m.lowLimit == nil || !m.lowLimit.canCopy):
-		droppedCount = m.source.expectedReady - r.Left // a policy may have changed the limit, so only the count tells
+	case m.limitTracker != nil && m.limitTracker.droppedCount > 0,
+		g.acceptLoss && (m.limitTracker == nil || !m.limitTracker.canCopy):
+		// An unknown policy may have changed the delivery limit, so infer the drops from the queue's depth.
+		droppedCount = m.source.expectedReady - r.Left
 	}
 	switch {
 	case droppedCount <= 0:
@@ -67,13 +69,14 @@ func (g *guard) reportDrops(m *mover) {
 	}
 }
 
-// countedQueue is a queue that gets every copy, and its count before the run.
+// countedQueue is a queue that gets every copy, and its depth before the run.
 type countedQueue struct {
 	name         string
 	initialCount int
 }
 
-// reportOverflow counts the messages that targets dropped at their limits. Only a count can show that.
+// reportOverflow counts the messages that targets dropped at their limits. The broker reports no drops, so they are
+// inferred from each queue's depth before and after the run.
 func (g *guard) reportOverflow(m *mover) {
 	if m.report.Moved == 0 {
 		return
@@ -101,10 +104,11 @@ func (g *guard) reportRequeues(m *mover) {
 		requeuedCount += r.Moved
 	}
 	limit, hasLimit := g.sourceSettings.Limit(g.version)
-	if m.lowLimit != nil && m.lowLimit.copiedCount > 0 {
-		requeuedCount -= m.lowLimit.copiedCount
+	if m.limitTracker != nil && m.limitTracker.copiedCount > 0 {
+		requeuedCount -= m.limitTracker.copiedCount
 		m.warn("%s copied to the back of the queue, because requeues could exceed its delivery limit of %d. "+
-			"A copy starts with a new delivery count and TTL.", formatMessageCount(m.lowLimit.copiedCount, "was", "were"), limit)
+			"A copy starts with a new delivery count and TTL.",
+			formatMessageCount(m.limitTracker.copiedCount, "was", "were"), limit)
 	}
 	if !g.isQuorumSource() || requeuedCount <= 0 {
 		return

@@ -67,8 +67,8 @@ func (f vhostInfo) routes(ctx context.Context) (*routes.Map, error) {
 	return vhost, err
 }
 
-// countUnacked counts other clients' unacked messages. A quorum queue's count is up to 10 seconds old, so without a
-// consumer it may be left over from a finished scan.
+// countUnacked counts other clients' unacked messages. It returns nil if the number is unknown. That includes a nonzero
+// number for a quorum queue without consumers: it is up to 10 seconds old, and may be left over from a finished scan.
 func (f vhostInfo) countUnacked(ctx context.Context, q topology.ManifestQueue, consumers int) *int64 {
 	if f.api == nil {
 		return nil

@@ -67,7 +67,7 @@ func (m *mover) receiveOutstanding() {
 	s := m.source
 	s.isDraining = true
 	maxWait := idleWait
-	if m.lowLimit != nil {
+	if m.limitTracker != nil {
 		maxWait = requeueTimeout
 	}
 	timer := time.NewTimer(maxWait)

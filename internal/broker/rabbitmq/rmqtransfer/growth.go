@@ -19,7 +19,7 @@ var (
 )
 
 const (
-	// countLag is how long a count may be out of date. A stream updates its count every 5 seconds.
+	// countLag is how long a queue's message count may be out of date. A stream updates it every 5 seconds.
 	countLag = 6 * time.Second
 	// streamThreshold is how many copies in a row must appear late in the target's count to show that the target is a
 	// stream.
@@ -34,8 +34,8 @@ const watchPrefetch = 32
 // targetWatch watches a target that may drop messages: its policies are unknown, or it has a short TTL. Such a queue
 // confirms a copy even if it drops a message for it. So the run publishes one copy at a time.
 //
-// Without consumers, the queue must grow with each copy. With consumers, a count cannot show a drop, so the run waits
-// for them.
+// Without consumers, the queue must grow with each copy. With consumers, the depth cannot show a drop, so the run waits
+// before each copy until they have taken enough messages.
 type targetWatch struct {
 	queue string
 	// highestCount is the queue's highest observed count, so its length limit is no lower.
@@ -69,7 +69,8 @@ func (g *targetWatch) wouldKeepCopy(previousCount, count int) bool {
 		return count == 0
 	}
 	g.consumedCount += previousCount - count
-	return time.Since(g.startedAt).Seconds()*float64(count)/float64(g.consumedCount) < g.ttl.Seconds()/2 // estimated wait
+	// Estimate how long a new copy would wait at the consumers' rate so far, and allow half of the TTL.
+	return time.Since(g.startedAt).Seconds()*float64(count)/float64(g.consumedCount) < g.ttl.Seconds()/2
 }
 
 // awaitCapacity waits until the consumers of a watched target have freed capacity for a copy.
@@ -115,6 +116,8 @@ func (m *mover) awaitLastCopy(ctx context.Context) error {
 func (m *mover) settleWatchedCopy(d *amqp091.Delivery) error {
 	g := m.watch
 	g.hasMixedPriorities = g.hasMixedPriorities || len(g.heldOriginals) > 0 && g.heldOriginals[0].Priority != d.Priority
+	// Keep the original unacked if its copy may expire, or is among the oldest messages of the target, which a length
+	// limit drops first. After a drop, the original can then stay in the source.
 	if g.ttl > 0 ||
 		!g.hasConsumers && len(g.heldOriginals) == g.highestCount &&
 			len(g.heldOriginals) < min(m.opts.Prefetch, DefaultPrefetch) {
@@ -127,12 +130,13 @@ func (m *mover) settleWatchedCopy(d *amqp091.Delivery) error {
 		return nil
 	}
 	allHeld := len(g.heldOriginals) > g.highestCount
-	droppedCount := m.countDropped()
+	droppedCount := m.detectDrops()
 	if droppedCount == 0 {
 		return nil
 	}
 	g.delayedCopies = 0
-	if g.hasMixedPriorities { // any of them may be gone
+	// With mixed priorities any copy may have been dropped, so leave all unacked originals in the source.
+	if g.hasMixedPriorities {
 		m.keepOriginals(len(g.heldOriginals), errTargetDrops, true)
 		if !allHeld {
 			m.warn("up to %s lost: %v.", formatMessageCount(droppedCount, "was", "were"), g.stopError(errTargetDrops))
@@ -147,21 +151,28 @@ func (m *mover) settleWatchedCopy(d *amqp091.Delivery) error {
 	return errTargetDrops
 }
 
-// countDropped returns how many messages the target has dropped.
-func (m *mover) countDropped() int {
+// detectDrops reads the target's depth after a copy, updates the watch, and returns how many messages the target has
+// dropped. It waits up to countLag for the depth to grow, and ends the watch if the target seems to be a stream.
+func (m *mover) detectDrops() int {
 	g := m.watch
 	target, err := m.source.findQueue(g.queue)
 	if err != nil || target.Consumers > 0 {
-		g.hasConsumers = true // the next count decides, and ends the run if it fails too
+		// Treat a failed read like a new consumer: awaitCapacity reads the queue before the next copy, and ends the run
+		// if that fails too.
+		g.hasConsumers = true
 		return g.delayedCopies
 	}
 	if target.Messages > g.highestCount {
-		if g.highestCount == 0 && target.Messages > 1 { // another client's message may be the oldest
+		// Another client has published too, and its message may be dropped first. The unacked originals then no longer
+		// match the oldest messages, so ack them.
+		if g.highestCount == 0 && target.Messages > 1 {
 			m.ackOriginals()
 		}
 		g.highestCount = target.Messages
 		return g.delayedCopies
 	}
+	// The depth should be highestCount+1. The shortfall was dropped, and so were the earlier delayed copies, unless the
+	// depth still grows.
 	droppedCount := g.delayedCopies + g.highestCount + 1 - target.Messages
 	for deadline := time.Now().Add(countLag); target.Messages <= g.highestCount; {
 		time.Sleep(countInterval)
@@ -179,7 +190,8 @@ func (m *mover) countDropped() int {
 	return 0
 }
 
-// endWatch settles the originals that are still held. A copy may yet expire, and a late count may have hidden a drop.
+// endWatch acks the originals that are still unacked. It leaves an original in the source instead if its copy may yet
+// expire, or appeared so late in the target's depth that it may have been dropped.
 func (m *mover) endWatch() {
 	switch g := m.watch; {
 	case g == nil:
@@ -197,7 +209,7 @@ func (m *mover) keepOriginals(n int, reason error, isUnconfirmed bool) {
 	g := m.watch
 	originals := g.heldOriginals[:n]
 	g.heldOriginals = g.heldOriginals[n:]
-	m.source.release(originals)
+	m.source.removeHeld(originals)
 	for _, d := range originals {
 		m.report.Fail(d.MessageId, g.stopError(reason), isUnconfirmed, sameReason)
 		m.keepInSource(d)
@@ -209,7 +221,7 @@ func (m *mover) ackOriginals() {
 	if m.watch == nil {
 		return
 	}
-	m.source.release(m.watch.heldOriginals)
+	m.source.removeHeld(m.watch.heldOriginals)
 	for _, d := range m.watch.heldOriginals {
 		m.ack(ackForMove(d))
 	}

@@ -54,12 +54,14 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	}
 	var risks []error
 	if isScan && settingsErr != nil {
+		// Include the cause as text only, so that callers do not match it and add misleading advice.
 		risks = append(risks, fmt.Errorf("scanning queue %q %w: a scan can count as a delivery, and a quorum queue drops "+
 			"messages at its delivery limit. Checking that limit %w: %s",
 			g.source.Name, rmqtopology.ErrMayLose, ErrUnchecked,
-			settingsErr.Error())) // not wrapped: advice for the cause would mislead
+			settingsErr.Error()))
 	}
-	if !m.opts.Discard || m.opts.Own != nil || m.opts.Filter != nil { // otherwise every message is to be deleted
+	// Check the source's delivery limit, unless the run deletes every message anyway.
+	if !m.opts.Discard || m.opts.Own != nil || m.opts.Filter != nil {
 		risks = append(risks, g.checkSource(ctx, m, migration != ""))
 	}
 	risks = append(risks, g.checkTarget(ctx, f, m)...)
@@ -82,7 +84,7 @@ func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) err
 		return nil
 	}
 	limit, _ := g.sourceSettings.Limit(g.version)
-	m.lowLimit = &lowDeliveryLimit{limit: limit, requeueCounts: !rmqtopology.AtLeast(g.version, "4.3")}
+	m.limitTracker = &deliveryLimitTracker{limit: limit, nackIsDelivery: !rmqtopology.AtLeast(g.version, "4.3")}
 	var obstacle string
 	switch c := g.sourceSettings.Queue.Capacity(g.sourceSettings.Policies); {
 	case limit == 0:
@@ -93,15 +95,15 @@ func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) err
 		obstacle = "the queue dead-letters by each message's routing key, which a copy loses"
 	case c.Bytes != rmqtopology.Unlimited:
 		obstacle = "a copy could exceed its " + rmqtopology.ArgMaxLengthBytes
-	// A full queue rejects until it is 20% below.
+	// A queue that was full rejects publishes until its depth is 20% below the limit.
 	case c.RejectsWhenFull && int64(m.report.Found) >= c.Messages-c.Messages/5:
 		obstacle = "the queue is nearly full, and could reject a copy"
 	default:
 		probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
 		err := m.publisher.Probe(probeCtx, "")
-		m.lowLimit.canCopy = err == nil
-		if m.lowLimit.canCopy {
+		m.limitTracker.canCopy = err == nil
+		if m.limitTracker.canCopy {
 			return nil
 		}
 		obstacle = "a test message failed: " + err.Error()

@@ -12,9 +12,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// WithSpringCheck makes a message fail if Spring AMQP could lose it after a move to a work queue by name. Unless its
-// recoverer has a fixed key, it republishes with a prefix before the message's routing key, "error." by default. The
-// move changes that key, and Spring acks a message even if its copy has no route.
+// WithSpringCheck adds a check to o that refuses a message if Spring AMQP could lose it after a move to a work queue
+// through the default exchange. Unless Spring's recoverer has a fixed key, it republishes with a prefix before the
+// message's routing key, "error." by default. The move changes that key, and Spring acks a message even if its copy has
+// no route.
 func (q Queue) WithSpringCheck(ctx context.Context, o *Options) {
 	q.addSpringCheck(o, func() (*routes.Map, error) { return q.vhostInfo(ctx, nil, true).routes(ctx) })
 }

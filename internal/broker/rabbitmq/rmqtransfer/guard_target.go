@@ -45,9 +45,10 @@ func (g *guard) checkExchange(ctx context.Context, f vhostInfo, m *mover) (risks
 		if g.acceptLoss {
 			m.warn("the queues behind exchange %q were not checked, and may have dropped messages.", m.opts.Exchange)
 		}
+		// Include the cause as text only, so that callers do not match it and add misleading advice.
 		return []error{fmt.Errorf("moving to exchange %q %w: checking the limits of its queues %w: %s",
 			m.opts.Exchange, rmqtopology.ErrMayLose, ErrUnchecked,
-			err.Error())} // not wrapped: advice for the cause would mislead
+			err.Error())}
 	}
 	route, check := m.opts.Route, m.opts.Check
 	targets := routing.Publish(m.opts.Exchange, routes.Message{
@@ -67,7 +68,8 @@ func (g *guard) checkExchange(ctx context.Context, f vhostInfo, m *mover) (risks
 		return risks
 	}
 	m.opts.Check = func(d *amqp091.Delivery) error {
-		if err := check(d); err != nil { // a Route comes with a Check
+		// check is not nil, because [Queue.Resolve] sets Options.Check whenever it sets Options.Route.
+		if err := check(d); err != nil {
 			return err
 		}
 		targets := routing.Publish(m.opts.Exchange, routes.Message{Key: route(d), AnyHeaders: true})
@@ -155,7 +157,8 @@ func (g *guard) checkBacklogTTL(
 	if !isSet || ms > shortTTL.Milliseconds() || settings.DeadLetters() {
 		return nil
 	}
-	if target, _ := m.source.findQueue(queue.Name); target.Consumers == 0 { // expiryRisk reports that
+	// A queue without consumers is reported by expiryRisk instead.
+	if target, _ := m.source.findQueue(queue.Name); target.Consumers == 0 {
 		return nil
 	}
 	if !getsAllCopies || ms == 0 || m.watch != nil && m.watch.queue != queue.Name {
@@ -190,8 +193,9 @@ func (g *guard) checkCapacity(
 	name := queue.Name
 	settings, isLive, settingsErr := f.queueSettings(ctx, queue)
 	if settingsErr != nil && g.cfg.NeedsManagement && !m.source.isQueueMissing(name) {
+		// Include the cause as text only, so that callers do not match it and add misleading advice.
 		return fmt.Errorf("moving to queue %q %w: checking its length limit %w: %s",
-			name, rmqtopology.ErrMayLose, ErrUnchecked, settingsErr.Error()) // not wrapped: advice for the cause would mislead
+			name, rmqtopology.ErrMayLose, ErrUnchecked, settingsErr.Error())
 	}
 	c := settings.Queue.Capacity(settings.Policies)
 	dropsAtLimit := !c.RejectsWhenFull && c.Below(rmqtopology.UnlimitedCapacity())
@@ -205,7 +209,8 @@ func (g *guard) checkCapacity(
 	}
 	target, err := m.source.findQueue(name)
 	if amqp.ReplyCode(err) == amqp091.NotFound || err != nil && !dropsAtLimit && !mayExpire {
-		return nil // the probe reports a missing queue
+		// Report no risk if the queue has no known limit or is missing. [mover.probe] reports a missing queue.
+		return nil
 	} else if err != nil {
 		if g.acceptLoss {
 			m.warn("queue %q cannot be counted, and may have dropped messages at its limits.", name)

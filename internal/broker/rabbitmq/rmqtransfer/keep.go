@@ -25,13 +25,13 @@ const (
 // lowLimitPrefetch is the largest prefetch on a queue with a low delivery limit.
 const lowLimitPrefetch = 64
 
-// lowDeliveryLimit is the state of a run whose source drops a message after a few requeues. A message that has used
+// deliveryLimitTracker is the state of a run whose source drops a message after a few requeues. A message that has used
 // half of the limit is not requeued: it is copied to the back of the queue, and acked when the copy is confirmed. Every
 // requeued message therefore survives, also if the process is killed.
-type lowDeliveryLimit struct {
+type deliveryLimitTracker struct {
 	limit int64
-	// requeueCounts says that a nack counts as a delivery, as it does before RabbitMQ 4.3.
-	requeueCounts bool
+	// nackIsDelivery says that a nack counts as a delivery, as it does before RabbitMQ 4.3.
+	nackIsDelivery bool
 	// canCopy is false if copying is impossible, and the user has accepted the loss.
 	canCopy bool
 	// deliveriesBelowLimit counts the deliveries since the last one that was at the limit.
@@ -46,8 +46,8 @@ func deliveryCount(d *amqp091.Delivery) int64 {
 }
 
 // dropsOnRequeue reports whether the queue drops a message when it is requeued.
-func (l *lowDeliveryLimit) dropsOnRequeue(d *amqp091.Delivery) bool {
-	return deliveryCount(d) > l.limit || l.requeueCounts && deliveryCount(d) == l.limit
+func (l *deliveryLimitTracker) dropsOnRequeue(d *amqp091.Delivery) bool {
+	return deliveryCount(d) > l.limit || l.nackIsDelivery && deliveryCount(d) == l.limit
 }
 
 // prefetch is the most messages that may be in flight. A kill requeues them, which drops any that are at the limit. So
@@ -57,23 +57,24 @@ func (m *mover) prefetch() int {
 	if m.watch != nil {
 		limit = min(limit, watchPrefetch)
 	}
-	if m.lowLimit != nil && m.lowLimit.canCopy {
-		limit = min(limit, lowLimitPrefetch, 1+m.lowLimit.deliveriesBelowLimit)
+	if m.limitTracker != nil && m.limitTracker.canCopy {
+		limit = min(limit, lowLimitPrefetch, 1+m.limitTracker.deliveriesBelowLimit)
 	}
 	return limit
 }
 
-// recordDelivery counts a delivery, and restores it if it is a copy. It returns false for a copy that this run made,
-// which comes early if it has a high priority or another consumer takes messages too.
+// recordDelivery counts a delivery, and restores it if it is a copy. If this run made that copy, it leaves the copy
+// unacked, extends the scan by one message and returns false. The run meets such a copy if it has a high priority, or
+// if another consumer takes the messages ahead of it.
 func (m *mover) recordDelivery(d *amqp091.Delivery) bool {
 	m.source.countDelivery(d)
 	runID := restoreOriginal(d)
-	if m.lowLimit == nil {
+	if m.limitTracker == nil {
 		return true
 	}
-	m.lowLimit.deliveriesBelowLimit++
-	if deliveryCount(d) >= m.lowLimit.limit {
-		m.lowLimit.deliveriesBelowLimit = 0
+	m.limitTracker.deliveriesBelowLimit++
+	if deliveryCount(d) >= m.limitTracker.limit {
+		m.limitTracker.deliveriesBelowLimit = 0
 	}
 	if runID != m.source.runID {
 		return true
@@ -85,7 +86,7 @@ func (m *mover) recordDelivery(d *amqp091.Delivery) bool {
 
 // needsCopy reports whether a message is too close to the delivery limit to be requeued.
 func (m *mover) needsCopy(d *amqp091.Delivery) bool {
-	return m.lowLimit != nil && m.lowLimit.canCopy && deliveryCount(d) >= m.lowLimit.limit/2
+	return m.limitTracker != nil && m.limitTracker.canCopy && deliveryCount(d) >= m.limitTracker.limit/2
 }
 
 // keepInSource leaves a message in the source.
@@ -96,7 +97,7 @@ func (m *mover) keepInSource(d *amqp091.Delivery) {
 	}
 	msg := copyForSource(d, m.source.runID)
 	if m.source.conn.CheckSendable("", m.opts.Source, &msg) != nil {
-		if !m.lowLimit.dropsOnRequeue(d) {
+		if !m.limitTracker.dropsOnRequeue(d) {
 			m.holdForRequeue(d)
 			return
 		}
@@ -108,8 +109,8 @@ func (m *mover) keepInSource(d *amqp091.Delivery) {
 
 // holdForRequeue keeps a message unacked until the end of the run, which requeues it.
 func (m *mover) holdForRequeue(d *amqp091.Delivery) {
-	if m.lowLimit != nil && m.lowLimit.dropsOnRequeue(d) {
-		m.lowLimit.droppedCount++
+	if m.limitTracker != nil && m.limitTracker.dropsOnRequeue(d) {
+		m.limitTracker.droppedCount++
 	}
 	m.source.hold(d.DeliveryTag)
 }
@@ -125,10 +126,10 @@ func (m *mover) publishToSource(d *amqp091.Delivery, msg amqp091.Publishing) {
 func (m *mover) settleSourceCopy(r copyResult) error {
 	switch {
 	case r.err == nil:
-		m.lowLimit.copiedCount++
+		m.limitTracker.copiedCount++
 		m.ack(pendingAck{tag: r.original.DeliveryTag})
 		return nil
-	case m.lowLimit.dropsOnRequeue(r.original) && !errors.Is(r.err, amqp.ErrClosed):
+	case m.limitTracker.dropsOnRequeue(r.original) && !errors.Is(r.err, amqp.ErrClosed):
 		m.inFlight++
 		time.AfterFunc(idleWait, func() { m.publishToSource(r.original, *r.sourceCopy) })
 	default:
@@ -151,7 +152,7 @@ func (m *mover) trimHeaders(msg *amqp091.Publishing) {
 	}
 }
 
-// copyForSource returns a copy from which [restoreOriginal] recovers the delivery, except for its counts.
+// copyForSource returns a copy from which [restoreOriginal] recovers the delivery, except for its delivery counts.
 func copyForSource(d *amqp091.Delivery, runID string) amqp091.Publishing {
 	original := amqp091.Table{
 		keyRun: runID, keyExchange: d.Exchange, keyRoutingKey: d.RoutingKey, keyUserID: d.UserId,

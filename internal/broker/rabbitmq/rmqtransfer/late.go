@@ -76,8 +76,8 @@ func (m *mover) checkArrivals(ctx context.Context) error {
 // countArrivals returns how many more messages are ready than the run accounts for.
 func (m *mover) countArrivals() (int, error) {
 	ready, err := m.source.countReady()
-	if m.lowLimit != nil {
-		ready -= m.lowLimit.copiedCount
+	if m.limitTracker != nil {
+		ready -= m.limitTracker.copiedCount
 	}
 	return ready - (m.report.Found - m.source.totalReceived()), err
 }
@@ -102,7 +102,7 @@ func (m *mover) keepPendingDeletes(ctx context.Context) {
 func (m *mover) takePendingDeletes() []*amqp091.Delivery {
 	deliveries := m.lateArrivals.pendingDeletes
 	m.lateArrivals.pendingDeletes = nil
-	m.source.release(deliveries)
+	m.source.removeHeld(deliveries)
 	return deliveries
 }
 

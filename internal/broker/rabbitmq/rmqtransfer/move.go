@@ -18,8 +18,8 @@ import (
 const (
 	// maxFailuresInARow is how many messages in a row may fail before a run ends.
 	maxFailuresInARow = 100
-	// If a queue that should have messages delivers none for idleWait, the run counts it. If it keeps reporting ready
-	// messages without delivering any for starvationTimeout, the run fails.
+	// If a queue that should have messages delivers none for idleWait, the run reads its ready count. If it keeps
+	// reporting ready messages without delivering any for starvationTimeout, the run fails.
 	idleWait          = 500 * time.Millisecond
 	starvationTimeout = 30 * time.Second
 	// finishTimeout bounds the end of a run, which waits for the copies in flight and then requeues all other messages.
@@ -30,14 +30,14 @@ const (
 
 // mover has the state of one run: a single move, scan or purge of a queue.
 type mover struct {
-	opts      Options
-	guard     *guard            // nil outside a [Queue]
-	lowLimit  *lowDeliveryLimit // nil unless the source has a low delivery limit
-	report    transfer.Report
-	scanLimit int // how many messages may be scanned
-	source    *source
-	publisher *amqp.Publisher
-	results   chan copyResult // buffered for all copies in flight
+	opts         Options
+	guard        *guard                // nil outside a [Queue]
+	limitTracker *deliveryLimitTracker // nil unless the source has a low delivery limit
+	report       transfer.Report
+	scanLimit    int // how many messages may be scanned
+	source       *source
+	publisher    *amqp.Publisher
+	results      chan copyResult // buffered for all copies in flight
 
 	inFlight       int          // copies that await their confirm
 	selectedCount  int          // messages that the filter wanted
@@ -129,7 +129,9 @@ func (m *mover) prepare(ctx context.Context) error {
 	if m.opts.Follow {
 		m.scanLimit = math.MaxInt32
 	}
-	if m.opts.Limit > 0 && m.opts.Filter == nil { // exemptFromLimit raises it
+	// Without a filter, scan only Limit messages. exemptFromLimit adds one for each message that does not count towards
+	// Limit.
+	if m.opts.Limit > 0 && m.opts.Filter == nil {
 		m.scanLimit = min(m.scanLimit, m.opts.Limit)
 	}
 	if m.scanLimit == 0 || !m.opts.hasTarget() {

@@ -50,7 +50,7 @@ type Options struct {
 	Follow bool
 
 	// Target, if set, is the queue that receives the copies, and Capacity is how many messages it may have. The run
-	// counts it a few times a second, and ends with [ErrFull] when it is full.
+	// reads its depth a few times a second, and ends with [ErrFull] when it is full.
 	Target   string
 	Capacity int64
 
@@ -71,7 +71,8 @@ func (o Options) hasTarget() bool { return o.Exchange != "" || o.RoutingKey != "
 func (o Options) newLimiter() *rate.Limiter {
 	burst := max(1, int(o.Rate/10))
 	limiter := rate.NewLimiter(rate.Limit(o.Rate), burst)
-	limiter.AllowN(time.Now(), burst) // a run does not begin with a burst
+	// Empty the token bucket, so that a run does not begin with a burst.
+	limiter.AllowN(time.Now(), burst)
 	return limiter
 }
 

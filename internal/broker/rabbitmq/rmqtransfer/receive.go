@@ -74,9 +74,11 @@ func (m *mover) scan(ctx context.Context) error {
 }
 
 // nextPrefetch returns the prefetch of the next consumer. The first consumer gets one message, so that no other message
-// is touched if the target accepts nothing.
+// is touched if the target accepts nothing. The prefetch then doubles with each consumer.
 func (m *mover) nextPrefetch() int {
-	if m.opts.Follow { // other consumers would get the messages that arrive while this consumer is full or renewed
+	// With Follow, use the full prefetch at once. Other consumers would get the messages that arrive while this
+	// consumer is full or being replaced.
+	if m.opts.Follow {
 		return m.opts.Prefetch
 	}
 	return min(1<<min(m.source.consumerCount, 16), m.prefetch(), m.scanLimit-m.source.totalReceived())
@@ -119,7 +121,9 @@ func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool
 		m.lateArrivals.priorityDeliveries++
 	}
 	m.currentDelivery = d
-	if m.opts.DryRun { // first, because a filter can block, and a kill could drop the message meanwhile
+	// A dry run keeps every message, so start any copy to the source before calling the filter. The filter can block,
+	// and if the process is killed meanwhile, the requeue drops a message that is at its delivery limit.
+	if m.opts.DryRun {
 		m.keepCurrentDelivery()
 	}
 	switch {

@@ -93,7 +93,8 @@ func resetRetries(m topology.Manifest, publishing *amqp091.Publishing, now time.
 	for _, name := range h.Counts() {
 		delete(publishing.Headers, name)
 	}
-	if _, hasFirstSeen := publishing.Headers[h.FirstSeen]; hasFirstSeen { // a new header might not fit the frame
+	// Reset the header only if it exists, because an additional header might exceed frame_max.
+	if _, hasFirstSeen := publishing.Headers[h.FirstSeen]; hasFirstSeen {
 		publishing.Headers[h.FirstSeen] = now.UnixMilli()
 	}
 	if _, isJob := publishing.Headers[rmqtopology.HeaderQueueyAttempt]; isJob {

@@ -183,8 +183,8 @@ func (s *source) hold(tag uint64) {
 	}
 }
 
-// release stops holding deliveries, which the caller then settles.
-func (s *source) release(deliveries []*amqp091.Delivery) {
+// removeHeld stops holding deliveries, which the caller then settles.
+func (s *source) removeHeld(deliveries []*amqp091.Delivery) {
 	if len(deliveries) == 0 {
 		return
 	}
@@ -287,7 +287,8 @@ func (s *source) requeueHeld() error {
 	}
 	s.expectedReady = want
 	if err == nil && len(s.heldTags) > 1 {
-		_ = s.awaitReady(want) // the report has the count either way
+		// Ignore a failed wait, because the report gets the queue's final ready count in any case.
+		_ = s.awaitReady(want)
 	}
 	return nil
 }
