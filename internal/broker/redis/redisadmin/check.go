@@ -166,7 +166,9 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 	case found && renamesGroup && hadGroup:
 		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 		return nil
-	case found && renamesGroup: // a killed apply has renamed it, and consumers have deleted [Change.markerName]
+	case found && renamesGroup:
+		// Assume that an earlier apply renamed the group and was killed. Its marker (see [Change.markerName]) is
+		// missing because consumers have deleted it.
 		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",
 			c.To.Group, c.From.Group))
 	case !hadGroup:
@@ -179,7 +181,9 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 	if adoptsStream && hadGroup {
 		lastID := old.LastDeliveredID
 		hourAgoID := fmt.Sprintf("%d-0", time.Now().Add(-time.Hour).UnixMilli())
-		if c.Applying && redisapi.CompareIDs(hourAgoID, lastID) < 0 { // consumers have acked entries since the plan
+		// During an apply, ignore the entries of the last hour. Entries that consumers have acked since the plan must
+		// not fail the apply.
+		if c.Applying && redisapi.CompareIDs(hourAgoID, lastID) < 0 {
 			lastID = hourAgoID
 		}
 		readCount, err := countEntries(ctx, conn, key.Name, lastID, old.Pending+1)
@@ -206,7 +210,8 @@ func (r *Report) checkRename(
 		return nil
 	}
 	isAllowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
-	if redisapi.IsDenied(err) { // a user who only plans; the write checks its own permissions
+	// A user who only plans may not run scripts. Assume the permissions, because the write checks them again.
+	if redisapi.IsDenied(err) {
 		isAllowed = true
 	} else if err != nil {
 		return fmt.Errorf("checking the permissions on stream %q: %w", stream, err)

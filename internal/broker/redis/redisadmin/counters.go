@@ -41,8 +41,11 @@ func countMissed(
 	anyRead := slices.ContainsFunc(s.Groups, func(g redistopology.Group) bool { return !g.NeverRead() })
 	missedBy := func(g redis.XInfoGroup) int64 {
 		switch {
-		case redisapi.CompareIDs(info.MaxDeletedEntryID, g.LastDeliveredID) > 0: // XDEL removed them on purpose
-		case g.EntriesRead > 0, !anyRead && info.Length > 0: // otherwise the count is unknown, or the group is new
+		case redisapi.CompareIDs(info.MaxDeletedEntryID, g.LastDeliveredID) > 0:
+			// XDEL has removed unread entries on purpose, so report none as missed.
+		case g.EntriesRead > 0, !anyRead && info.Length > 0:
+			// Subtract the entries read from the entries removed. An EntriesRead of 0 can also mean that the counter is
+			// unknown or the group is new, so it is trusted only if no group has read anything.
 			return max(0, info.EntriesAdded-info.Length-g.EntriesRead)
 		}
 		return 0
@@ -50,7 +53,8 @@ func countMissed(
 	if !slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool { return missedBy(g) > 0 }) {
 		return nil
 	}
-	// The groups were read before the stream. Entries that were read and trimmed in between are not missed.
+	// Read the groups again, because the first read came before that of the stream. Entries that were read and trimmed
+	// in between would seem to be missed.
 	groups, err := conn.XInfoGroups(ctx, s.Name).Result()
 	if err != nil {
 		return err
@@ -60,7 +64,9 @@ func countMissed(
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		live, found := redisapi.Key{Groups: groups}.Group(g.Name)
-		const minLengthLimit = 10 // a length limit leaves the stream full of unread entries
+		// With inexact counters, suspect a loss only if the stream has at least this many entries, all unread. A MAXLEN
+		// that trims unread entries leaves a stream in that state.
+		const minLengthLimit = 10
 		switch {
 		case found && isExact:
 			g.Missed = missedBy(live)
@@ -98,8 +104,8 @@ func CountUnread(
 }
 
 // CountDue counts a group's retries whose wait has ended. A waiting retry is a pending entry of a placeholder consumer,
-// which owns all retries with similar due times. If a whole sample of an owner's retries is due, all of its retries
-// count.
+// which owns all retries with similar due times. At most sampleSize due retries of each owner are read. If that many
+// are found, all of its retries are assumed to be due.
 func CountDue(ctx context.Context, conn *redisapi.Conn, stream string, g redistopology.Group) (n int64, err error) {
 	if g.Waiting == 0 {
 		return 0, nil

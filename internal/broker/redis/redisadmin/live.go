@@ -56,7 +56,9 @@ func readGroup(
 		Name: live.Name, LastDeliveredID: live.LastDeliveredID, Unread: min(live.Lag, key.Length), Skips: key.Skips(live),
 	}
 	hasReadFirst := firstID != "" && redisapi.CompareIDs(live.LastDeliveredID, firstID) >= 0
-	switch { // the server's lag can be unknown, and counts trimmed entries
+	// Override the server's lag if the group has read all stored entries or none. The lag can be unknown, and includes
+	// trimmed entries.
+	switch {
 	case firstID == "" || redisapi.CompareIDs(live.LastDeliveredID, key.LastID) >= 0:
 		g.Unread = 0
 	case !hasReadFirst:
@@ -87,7 +89,9 @@ func readGroup(
 			g.Overdue = g.Overdue || c.Pending > 0 && time.Since(dueAt) > redistopology.ActiveWithin
 			continue
 		}
-		var lease time.Duration // a busy consumer resets its idle time only when it renews its lease
+		// A consumer with pending entries is active for as long as its lease, the duration at the end of its name.
+		// While it is busy, it resets its idle time only when it renews that lease.
+		var lease time.Duration
 		if c.Pending > 0 && strings.HasPrefix(c.Name, redistopology.ConsumerPrefix) {
 			lease = time.Duration(nameSuffixMillis(c.Name)) * time.Millisecond
 		}
@@ -100,7 +104,8 @@ func readGroup(
 			abandonedCmds = append(abandonedCmds, pipe.XPendingExt(ctx, idleRange))
 		}
 	}
-	g.InFlight = max(0, live.Pending-g.Waiting) // XNACK leaves entries without an owner
+	// Use the group's total instead of adding up its consumers, because XNACK leaves pending entries without an owner.
+	g.InFlight = max(0, live.Pending-g.Waiting)
 	_, err := pipe.Exec(ctx)
 	for _, entries := range abandonedCmds {
 		g.Abandoned += len(entries.Val())

@@ -76,7 +76,8 @@ func Audit(live redistopology.Stream, m topology.Manifest, role topology.Role) [
 		if f.Object != redistopology.GroupObject(q.Stream, q.Group) {
 			return f.Object != q.Stream && f.Rule != redistopology.RuleForgottenGroup
 		}
-		// Purges delete unread dead letters, and a new group on an existing stream never needed its history.
+		// Drop the finding about trimmed unread entries if they are expected: a purge deletes unread dead letters, and
+		// a new group on an existing stream never needed the earlier entries.
 		isExpected := role != topology.RoleWork || q.Existing && !isDiscovered && group.NeverRead()
 		return f.Rule == redistopology.RuleUnreadTrimmed && isExpected
 	})

@@ -92,7 +92,7 @@ func Write(ctx context.Context, conn *redisapi.Conn, c Change) error {
 	} else {
 		q = c.From
 	}
-	// An interrupted call could not tell whether the script has run.
+	// Ignore cancellation, because an interrupted call could not tell whether the script has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), redisapi.RequestTimeout)
 	defer cancel()
 	refusal, err := writeScript.Eval(ctx, conn, []string{q.Stream}, fromGroup, toGroup, c.Start, !q.Existing,
