@@ -62,14 +62,17 @@ func (cfg Config) Options() (*redis.Options, error) {
 	}
 	o.Username, o.Password = cmp.Or(cfg.Username, o.Username), cmp.Or(cfg.Password, o.Password)
 	if cfg.TLS != nil {
-		host, _, _ := net.SplitHostPort(o.Addr) // a cluster's nodes have the URL's name in their certificates, not their addresses
+		// Verify every node against the URL's host. The certificates of a cluster's nodes have that name, not the
+		// nodes' addresses.
+		host, _, _ := net.SplitHostPort(o.Addr)
 		o.TLSConfig = cfg.TLS.Clone()
 		o.TLSConfig.ServerName = cmp.Or(cfg.TLS.ServerName, host)
 	}
 	if sentinel.master != "" {
 		o.Addr = sentinel.String()
 	}
-	// A command that is sent twice could add an entry twice, so callers decide what to repeat.
+	// Turn off the client's retries. A command that is sent twice could add an entry twice, so callers decide what to
+	// repeat.
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
 	o.PoolSize = cmp.Or(o.PoolSize, cfg.PoolSize)
 	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, cfg.PipelinePoolSize)

@@ -16,7 +16,8 @@ func quietDialer(o *redis.Options) func(ctx context.Context, network, address st
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
-			conn = failedConn{fmt.Errorf("%w", err)} // the client unwraps the error of a handshake once
+			// Wrap the error, because go-redis removes one layer of wrapping from the error of a handshake.
+			conn = failedConn{fmt.Errorf("%w", err)}
 		}
 		return conn, nil
 	}

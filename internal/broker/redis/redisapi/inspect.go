@@ -37,7 +37,8 @@ type Key struct {
 
 // Skips reports whether a group's position is so far beyond the stream's end that it would skip a new entry.
 func (k Key) Skips(g redis.XInfoGroup) bool {
-	futureID := strconv.FormatInt(time.Now().Add(time.Minute).UnixMilli(), 10) + "-0" // clocks differ
+	// A new entry's id is the server's time. Add a minute, because the server's clock may be ahead.
+	futureID := strconv.FormatInt(time.Now().Add(time.Minute).UnixMilli(), 10) + "-0"
 	return CompareIDs(g.LastDeliveredID, k.LastID) > 0 && CompareIDs(g.LastDeliveredID, futureID) > 0
 }
 
@@ -115,11 +116,13 @@ func (c *Conn) ServerSettings(ctx context.Context) (map[string]redistopology.Ser
 			redistopology.AppendOnly, redistopology.EvictionPolicy, redistopology.MaxMemory)
 		err := node.Process(ctx, configCmd)
 		settings := configCmd.Val()
-		if settings[redistopology.EvictionPolicy] == "" { // managed services refuse CONFIG, or hide settings
+		// Fall back on INFO, because managed services refuse CONFIG or hide settings.
+		if settings[redistopology.EvictionPolicy] == "" {
 			var info string
 			info, err = node.Info(ctx).Result()
 			settings = withInfo(settings, info)
 		}
+		// Ignore any error reply from the server, which the empty prefix matches.
 		if err != nil && !redis.HasErrorPrefix(err, "") {
 			return fmt.Errorf("reading the settings of Redis at %s: %w", address, err)
 		}
