@@ -83,7 +83,8 @@ func (r *run) open(ctx context.Context) error {
 		}
 		r.Warnings = r.route.Warnings
 	}
-	if !r.DryRun { // no entry has this id, so the call only proves the permission
+	// Test the permission to delete before anything is copied, by deleting an id that no entry can have.
+	if !r.DryRun {
 		_, err = r.source.remove(ctx, &Entry{ID: "0-0"})
 	}
 	return err

@@ -136,6 +136,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []
 		case len(e.Fields) <= maxScriptFields:
 			commands[i] = pipe.Eval(ctx, addScript, keys, append(fixedArgs, fields...)...)
 		default:
+			// The entry has too many fields for Lua. Run only the script's checks, and then add it with a plain XADD.
 			errs[i] = r.commandError(r.conn.Eval(ctx, addScript, keys, fixedArgs...))
 			if errs[i] == nil {
 				commands[i] = pipe.Do(ctx, append([]any{"xadd", r.Stream, "nomkstream", "*"}, fields...)...)
@@ -153,7 +154,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []
 
 func hasSymfonyStamp(field string) bool { return topology.HasSymfonyStamp([]byte(field)) }
 
-// countReplay counts a replay in the fields of a copy.
+// countReplay increments the replay count in the fields of a copy.
 func countReplay(fields []any) []any {
 	for i := 0; i < len(fields); i += 2 {
 		if fields[i] == topology.HeaderReplays {
