@@ -169,7 +169,8 @@ func (c *Client) findAccount(ctx context.Context) (string, error) {
 		return c.lookUpAccount(ctx)
 	}
 	if c.isEmulator() {
-		c.isAccountUnconfirmed.Store(configuredID != emulatorAccount) // the endpoint may be a proxy for AWS
+		// Leave any other account id to be confirmed later, because the endpoint may be a proxy for AWS.
+		c.isAccountUnconfirmed.Store(configuredID != emulatorAccount)
 		return configuredID, nil
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, accountTimeout)

@@ -97,7 +97,8 @@ func reason(err error) string {
 	)
 	var operation *smithy.OperationError
 	service := "SQS"
-	for next := err; errors.As(next, &operation); next = operation.Err { // the innermost may be a request to STS
+	// Name the service of the innermost operation, which may be a request to STS for credentials.
+	for next := err; errors.As(next, &operation); next = operation.Err {
 		service = operation.ServiceID
 	}
 	switch {

@@ -118,7 +118,8 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 	if err != nil {
 		return nil, queueError("read the tags of", q.ARN, sqstopology.ActionListTags, err)
 	}
-	c.isAccountUnconfirmed.Store(false) // SQS shows tags to the queue's own account only
+	// This read confirms the account, because SQS shows tags only to the account that owns the queue.
+	c.isAccountUnconfirmed.Store(false)
 	tags := maps.Clone(answer.Tags)
 	maps.DeleteFunc(tags, func(key, _ string) bool {
 		return strings.HasPrefix(key, "aws:") || strings.HasPrefix(key, attributeTagPrefix) || c.cfg.IgnoreTags.Match(key)
@@ -140,7 +141,8 @@ func (c *Client) RedriveSources(ctx context.Context, q Address) ([]string, error
 			return nil, queueError("list the queues that redrive to", q.ARN, sqstopology.ActionListSources, err)
 		}
 		for _, url := range page.QueueUrls {
-			// The list lags: it may include queues that were deleted or now redrive elsewhere.
+			// Read each listed queue, because the list lags: it may include queues that were deleted or now redrive
+			// elsewhere.
 			var live *sqs.GetQueueAttributesOutput
 			err := c.repeatWhileMissing(ctx, func(ctx context.Context) (err error) {
 				live, err = c.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: aws.String(url), AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})

@@ -101,7 +101,8 @@ func removeAcceptableDifferences(o *verify.Object) (warnings []string) {
 func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
 	var out []topology.Difference
 	want = maps.Clone(want)
-	want[sqstopology.AttrRedriveAllowPolicy] = "" // a manifest omits unset attributes
+	// Expect no redrive allow policy. The key is added here, because a manifest omits unset attributes.
+	want[sqstopology.AttrRedriveAllowPolicy] = ""
 	for _, d := range sqstopology.DiffAttributes(want, have) {
 		out = append(out, topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Meaning: topology.ChangesBehaviour, Explanation: d.Explanation})
 	}

@@ -245,7 +245,8 @@ func (c *Client) awaitWritten(ctx context.Context, q Queue) error {
 		if len(differences) > 0 {
 			return differences[0].String(), nil
 		}
-		for key, value := range q.Tags { // other tools may tag the queue at any time
+		// Compare only the desired tags, because other tools may add tags at any time.
+		for key, value := range q.Tags {
 			if live.Tags[key] != value {
 				return fmt.Sprintf("the tags %v", live.Tags), nil
 			}
