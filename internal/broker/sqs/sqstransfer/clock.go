@@ -29,6 +29,7 @@ func (c *serviceClock) Do(request *http.Request) (*http.Response, error) {
 	}
 	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
 		skew := time.Until(date)
+		// The true offset is between skew and skew+dateLag. Take the value in that range that is closest to 0.
 		c.offset = max(skew, min(0, skew+dateLag))
 	}
 	return response, nil

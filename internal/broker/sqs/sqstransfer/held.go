@@ -58,7 +58,8 @@ func (h *heldMessages) renew(ctx context.Context) error {
 		return nil
 	}
 	err := h.extendLeases(ctx, slices.Collect(maps.Values(h.handles)))
-	h.renewedAt = time.Now() // counted from the end, so that slow renewals still leave time to receive
+	// Start the next interval after the renewal, so that slow renewals still leave time to receive.
+	h.renewedAt = time.Now()
 	return err
 }
 
@@ -108,7 +109,8 @@ func (q queue) setBatchVisibility(ctx context.Context, handles []*string, d time
 				failure, retryIDs[aws.ToString(f.Id)] = sqsapi.EntryError(f), true
 			}
 		}
-		// A released message must not be changed again, because another client may have received it.
+		// Retry only the failed entries. A released message must not be changed again, because another client may have
+		// received it.
 		in.Entries = slices.DeleteFunc(in.Entries, func(e types.ChangeMessageVisibilityBatchRequestEntry) bool {
 			return !retryIDs[*e.Id]
 		})

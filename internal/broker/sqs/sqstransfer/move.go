@@ -62,7 +62,8 @@ func move(ctx context.Context, o options) (transfer.Report, error) {
 		},
 		limiter: rate.NewLimiter(rate.Limit(o.Rate), sqsapi.BatchMax),
 	}
-	r.limiter.AllowN(time.Now(), sqsapi.BatchMax) // a run does not begin with a burst
+	// Empty the token bucket, so that a run does not begin with a burst.
+	r.limiter.AllowN(time.Now(), sqsapi.BatchMax)
 	err := withCause(ctx, r.runRounds(ctx))
 	if releaseErr := r.held.release(context.WithoutCancel(ctx)); releaseErr != nil {
 		err = errors.Join(err, releaseErr)
@@ -93,7 +94,8 @@ func (r *run) loop(ctx context.Context) error {
 		switch {
 		case r.Scanned() > scannedBefore:
 			emptyPolls, latePolls = 0, 0
-		case r.lateArrivals > lateBefore && r.Scanned() < r.Found: // older messages may be behind these
+		case r.lateArrivals > lateBefore && r.Scanned() < r.Found:
+			// Only late messages were received. Keep polling, because older messages may be behind them.
 			latePolls++
 			if latePolls == maxLatePolls {
 				return fmt.Errorf("queue %q keeps returning messages that arrived after the run started, so "+
@@ -128,7 +130,9 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 	if err != nil {
 		return true, err
 	}
-	inQueue := counts.inFlight // receives have shown that nothing waits, and the count of waiting messages lags
+	// Before the last poll, count only the messages in flight. Empty receives have shown that none is visible, and
+	// SQS's count of visible messages lags.
+	inQueue := counts.inFlight
 	if isLastPoll {
 		inQueue = counts.total()
 	}
@@ -136,7 +140,8 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 		return true, err
 	}
 	heldCount := len(r.held.handles)
-	var obstacle string // an obstacle lasts for the whole run, so more receives are useless
+	// obstacle says why the remaining messages cannot be received. It lasts for the whole run, so polling stops.
+	var obstacle string
 	switch {
 	case overLimit, max(counts.inFlight, heldCount) >= sqstopology.MaxInFlight:
 		obstacle = adviceQuota
@@ -152,7 +157,8 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 		}
 		return isLastPoll, nil
 	}
-	if r.lateArrivals == 0 { // the first count may have lagged
+	// If nothing arrived late, all waiting messages were there at the start, so correct an initial count that lagged.
+	if r.lateArrivals == 0 {
 		r.Found = max(r.Found, counts.waiting())
 	}
 	takenByOthers := max(0, counts.inFlight-heldCount-r.startDepth.inFlight)
@@ -160,7 +166,8 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 	if missed > 0 && missed <= counts.delayed {
 		obstacle = adviceDelayed
 	}
-	// The count can show messages in flight that an earlier scan has released.
+	// Keep polling while messages that were in flight at the start may reappear. An earlier scan may have released them
+	// already, although SQS still counts them as in flight.
 	mayReturn := !r.DryRun && r.unacked() > 0 && counts.inFlight > heldCount
 	if (missed > 0 || mayReturn) && obstacle == "" && !isLastPoll {
 		return false, nil
@@ -197,7 +204,8 @@ func (r *run) finish() {
 	if r.startDepth.isKnown {
 		r.Left, r.Unacked = r.Found-removed+r.lateArrivals, new(int64(inFlight))
 	}
-	if inFlight > 0 && !r.to.IsSet() { // the report of a move shows them
+	// Warn only in a scan or a purge. The report of a move already shows the messages in flight.
+	if inFlight > 0 && !r.to.IsSet() {
 		r.warn(fmt.Sprintf("about %s in flight could not be scanned.", plural.Messages(inFlight)))
 	}
 	if requeued == 0 {
@@ -249,7 +257,8 @@ func (r *run) batchSize() int {
 	if r.Rate > 0 && !r.DryRun {
 		n = int(min(float64(n), max(1, r.Rate)))
 	}
-	// A FIFO group ends at the first receive that has a skipped message, so a filter needs the whole batch.
+	// Ask for no more than the limit allows, except with a filter on a FIFO queue. A skipped message blocks its group
+	// for later receives, so the first receive must return as many messages as possible.
 	if r.Limit > 0 && (r.Filter == nil || !IsFIFO(r.source)) {
 		n = min(n, r.Limit-r.Moved-r.Doubtful)
 	}
@@ -287,7 +296,8 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 			continue
 		}
 		var copyErr error
-		if IsFIFO(r.target) && groupOf(&m) == "" { // SQS would refuse its whole batch
+		// Fail a message without a group here, because a FIFO target would refuse the whole batch with it.
+		if IsFIFO(r.target) && groupOf(&m) == "" {
 			copyErr = errNoGroup
 		} else if r.to.IsSet() {
 			copyErr = r.rewrite(&m)
@@ -298,8 +308,8 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 		if copyErr == nil && !r.reachesLimit(len(batch)) {
 			continue
 		}
-		// Move now: a failure frees a place under the limit, and a message that cannot be copied must block only the
-		// later messages of its group.
+		// Send the batch so far. If it reaches the limit, its failures decide whether more messages are needed. If m
+		// cannot be copied, the earlier messages must be sent before m's failure blocks its FIFO group.
 		err := r.moveAll(ctx, batch)
 		batch = nil
 		if copyErr != nil {
@@ -334,7 +344,7 @@ func (r *run) rewrite(m *types.Message) error {
 	return nil
 }
 
-// selects reports whether the run takes a message, and counts it if not.
+// selects reports whether the run takes a message, and otherwise records it as late or skipped.
 func (r *run) selects(m *types.Message) bool {
 	id := aws.ToString(m.MessageId)
 	if r.seenIDs[id] { // its lease ended, or SQS delivered it twice

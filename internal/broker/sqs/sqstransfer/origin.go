@@ -62,7 +62,8 @@ type Copier struct {
 // note is a sentence for the report, or "".
 func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 	attributes := map[string]types.MessageAttributeValue{}
-	maps.Copy(attributes, m.MessageAttributes) // a filter may have kept the original
+	// Change a copy of the map, because the caller's filter may still refer to the original.
+	maps.Copy(attributes, m.MessageAttributes)
 	m.MessageAttributes = attributes
 	if c.To.Replay {
 		if !c.To.AcceptLoss && hasSymfonyStamp(m) {
@@ -78,7 +79,8 @@ func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 		return "", nil
 	}
 	name := topology.HeaderFailedIn
-	if _, has := attributes[c.Manifest.Headers.OriginalQueue]; has { // readers prefer the convention's attribute
+	// If the message has the naming convention's attribute for the origin, write to that, because it is read first.
+	if _, has := attributes[c.Manifest.Headers.OriginalQueue]; has {
 		name = c.Manifest.Headers.OriginalQueue
 	}
 	_, hasOrigin := attributes[name]
@@ -120,8 +122,8 @@ func hasSymfonyStamp(m *types.Message) bool {
 	return topology.HasSymfonyStamp([]byte(aws.ToString(m.Body)))
 }
 
-// countReplay counts a replay in an attribute, if that fits. It leaves space for the error and the origin, which a
-// consumer adds if the message fails again.
+// countReplay increments the replay count in an attribute, if that fits. It leaves space for the error and the origin,
+// which a consumer adds if the message fails again.
 func (c Copier) countReplay(m *types.Message) {
 	candidate := types.Message{Body: m.Body, MessageAttributes: maps.Clone(m.MessageAttributes)}
 	n := topology.Replays(aws.ToString(m.MessageAttributes[topology.HeaderReplays].StringValue)) + 1

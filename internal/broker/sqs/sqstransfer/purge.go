@@ -13,7 +13,7 @@ import (
 )
 
 // mayPurgeLateArrivals reports whether a run could delete a message that is redriven after its start. A standard queue
-// keeps the timestamps of such a message, so only the number of messages shows it.
+// keeps the timestamps of such a message, so its arrival can only be inferred from the number of messages.
 func (o options) mayPurgeLateArrivals() bool { return o.Discard && !o.Counted && !IsFIFO(o.source) }
 
 // checkCountable refuses a run if mayPurgeLateArrivals is true and the queue's count is unknown.

@@ -23,7 +23,7 @@ var errGroupBlocked = errors.New(
 
 // moveAll moves, deletes or counts selected messages. It resends the entries that SQS refuses temporarily.
 func (r *run) moveAll(ctx context.Context, messages []types.Message) (err error) {
-	messages = r.dropBlocked(messages)
+	messages = r.failBlocked(messages)
 	defer func() { r.held.add(messages...) }()
 	if r.DryRun {
 		r.Moved += len(messages)
@@ -44,7 +44,7 @@ func (r *run) moveAll(ctx context.Context, messages []types.Message) (err error)
 		}
 		batch, rest := r.nextBatch(messages)
 		batch, err = r.send(ctx, batch, try == maxTries)
-		messages = slices.Concat(batch, r.dropBlocked(rest))
+		messages = slices.Concat(batch, r.failBlocked(rest))
 		if err == nil && len(batch) > 0 {
 			try++
 			err = sleep.For(ctx, backoff.Next())
@@ -84,8 +84,8 @@ func (r *run) nextBatch(messages []types.Message) (batch, rest []types.Message) 
 	return batch, rest
 }
 
-// dropBlocked returns the messages whose FIFO groups have had no failure. It records the other messages as failed.
-func (r *run) dropBlocked(messages []types.Message) (sendable []types.Message) {
+// failBlocked returns the messages whose FIFO groups have had no failure. It records the other messages as failed.
+func (r *run) failBlocked(messages []types.Message) (sendable []types.Message) {
 	for _, m := range messages {
 		if r.blockedGroups[groupOf(&m)] {
 			r.fail(m, errGroupBlocked, false)
@@ -116,7 +116,8 @@ func (r *run) send(ctx context.Context, batch []types.Message, isLastTry bool) (
 	var out *sqs.SendMessageBatchOutput
 	err = retry(ctx, func(ctx context.Context) (err error) {
 		out, err = r.client.SendMessageBatch(ctx, in, sqsapi.WithoutRetries)
-		if sqsapi.Unanswered(err) { // a resend could duplicate the messages
+		// Do not retry without an answer, because a resend could duplicate the messages.
+		if sqsapi.Unanswered(err) {
 			return &finalError{err}
 		}
 		return err

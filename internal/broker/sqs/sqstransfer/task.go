@@ -105,7 +105,8 @@ func replayByTask(ctx context.Context, o options) (transfer.Report, error) {
 	}
 	counts, err := o.depth(ctx)
 	for start := time.Now(); counts.inFlight > o.startDepth.inFlight && time.Since(start) < taskReleaseTimeout; {
-		_ = sleep.For(ctx, taskPollInterval) // the read reports the end of ctx
+		// If ctx ends during the pause, the next read returns the error.
+		_ = sleep.For(ctx, taskPollInterval)
 		counts, err = o.depth(ctx)
 	}
 	if err != nil {
@@ -113,7 +114,8 @@ func replayByTask(ctx context.Context, o options) (transfer.Report, error) {
 	}
 	// Messages that the task still hides count too, so that they are moved or reported as missed.
 	remaining := counts.waiting() + max(0, counts.inFlight-o.startDepth.inFlight)
-	o.startDepth.ready, o.startDepth.delayed = min(remaining, r.Found-r.Moved), 0 // any excess arrived late
+	// Let the receive loop expect only the rest of the initial messages. Any more have arrived since the start.
+	o.startDepth.ready, o.startDepth.delayed = min(remaining, r.Found-r.Moved), 0
 	if !failed && remaining == 0 {
 		r.Found, r.Left = r.Moved, min(r.Left, 0)
 		return r, nil
@@ -243,7 +245,8 @@ func (o options) cancelTask(ctx context.Context, r *transfer.Report, handle *str
 	out, err := o.client.CancelMessageMoveTask(ctx, &sqs.CancelMessageMoveTaskInput{TaskHandle: handle},
 		sqsapi.WithoutRetries)
 	if err != nil {
-		tasks, _ := o.tasks(ctx) // it may have ended by itself
+		// The cancel also fails if the task has just ended, so report the error only if it may still be running.
+		tasks, _ := o.tasks(ctx)
 		if t, found := findTask(tasks, handle, previousStart); !found || aws.ToString(t.Status) == taskRunning {
 			return fmt.Errorf("cancelling the message move task of queue %q, which may still be running: %w",
 				o.source.Name, sqsapi.ServiceError(err))
