@@ -87,7 +87,8 @@ func Read(part Part, text string) ([]byte, error) {
 	content, err := readFile(text)
 	var pathErr *os.PathError
 	if part == Key && errors.As(err, &pathErr) {
-		err = pathErr.Err // the name may be a key without its BEGIN and END lines
+		// Leave the file name out of the error, because it may be a private key without its BEGIN and END lines.
+		err = pathErr.Err
 	}
 	if err != nil {
 		return nil, &Error{part, fmt.Errorf("it is not PEM text and cannot be read as a file: %w", err)}
