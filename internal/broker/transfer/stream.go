@@ -62,11 +62,14 @@ func (s Selection[M]) Run(ctx context.Context, source Stream[M], r *Report) erro
 	if s.Rate > 0 && !s.DryRun {
 		batchSize = int(min(float64(batchSize), max(1, s.Rate/10)))
 		limiter = rate.NewLimiter(rate.Limit(s.Rate), batchSize)
-		limiter.AllowN(time.Now(), batchSize) // the first batch does not wait, so it is charged afterwards
+		// Empty the token bucket. Each batch takes its tokens after it was moved, so the first batch starts at once and
+		// the second waits for it.
+		limiter.AllowN(time.Now(), batchSize)
 	}
 	var lastProgressAt, nextReadAt time.Time
 	for !source.Done() && !s.reachedLimit(r, 0) {
-		if sleep.For(ctx, time.Until(nextReadAt)) != nil { // before the read, so that no stale message is moved
+		// Wait for the rate limit before the read, so that messages do not become stale between the read and the move.
+		if sleep.For(ctx, time.Until(nextReadAt)) != nil {
 			return context.Cause(ctx)
 		}
 		start, movedBefore := time.Now(), r.Moved
@@ -74,7 +77,8 @@ func (s Selection[M]) Run(ctx context.Context, source Stream[M], r *Report) erro
 		if err != nil {
 			return err
 		}
-		for len(messages) > 0 && !s.reachedLimit(r, 0) { // a failed message does not count towards the limit
+		// Select again from the rest after each move, because failed messages do not count towards the limit.
+		for len(messages) > 0 && !s.reachedLimit(r, 0) {
 			var toMove []M
 			toMove, messages = s.selectMessages(ctx, messages, source.ID, r)
 			if len(toMove) > 0 {
