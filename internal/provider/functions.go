@@ -124,7 +124,8 @@ func (o *options) finish() error {
 }
 
 func argumentError(position int64, err error) *function.FuncError {
-	return function.NewArgumentFuncError(position, strings.TrimSuffix(tfutil.Sentence(err), ".")) // the command line adds the full stop
+	// Trim the final period, because Terraform adds its own when it prints the error.
+	return function.NewArgumentFuncError(position, strings.TrimSuffix(tfutil.Sentence(err), "."))
 }
 
 // buildNamesFunction computes a topic's names.
@@ -263,7 +264,8 @@ func (buildScheduleFunction) Definition(_ context.Context, _ function.Definition
 		MarkdownDescription: "Computes the delays between attempts: five attempts have four delays. A ladder takes each delay once, " +
 			"so wrap the result in `distinct()`.\n\n- `\"fixed\"` takes `{ attempts, delay }`.\n- `\"exponential\"` takes `{ attempts, initial, max }`: " +
 			"the delays double from `initial` up to `max`.\n\nBoth also take `granularity` and `broker`. " +
-			"Delays are rounded up to a multiple of `granularity`. With `broker = \"sqs\"`, they are rounded up to whole seconds and can be at most " + topology.FormatDuration(sqstopology.MaxRetryDelay) + ".",
+			"Delays are rounded up to a multiple of `granularity`. With `broker = \"sqs\"`, they are rounded up to " +
+			"whole seconds and can be at most " + topology.FormatDuration(sqstopology.MaxRetryDelay) + ".",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "kind", MarkdownDescription: "`fixed` or `exponential`."},
 			function.DynamicParameter{Name: "options", MarkdownDescription: "An object: see above."},

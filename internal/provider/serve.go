@@ -48,7 +48,7 @@ func QuietLogs() error {
 	}
 	names := []string{"TF_LOG_SDK", "TF_LOG_PROVIDER_REDELIVER"}
 	if os.Getenv("TF_LOG_SDK") == "" {
-		// A subsystem without a level of its own prepares every entry before it drops it.
+		// Turn off each subsystem too. Without a level of its own, it builds every log entry and then drops it.
 		names = append(names, "TF_LOG_SDK_FRAMEWORK", "TF_LOG_SDK_PROTO")
 	}
 	for _, name := range names {
