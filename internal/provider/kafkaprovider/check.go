@@ -30,7 +30,8 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 		return nil
 	}
 	report, err := rt.check(ctx, client, c, diags, objections)
-	if kafkaapi.IsDenied(err) { // the apply would fail in the same way
+	// Fail the plan on an authorization error, because the apply would fail in the same way.
+	if kafkaapi.IsDenied(err) {
 		tfutil.AddError(objections, "Could not check the plan against Kafka", err)
 		return nil
 	}

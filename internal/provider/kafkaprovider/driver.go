@@ -48,8 +48,8 @@ type change struct {
 	// desired is computed from the plan, or from the state in a destroy.
 	desired desiredState
 	edit    edit
-	// isTainted is true if this create is taken for a replacement only because the state has a Kafka topic of the same
-	// name, as happens for a tainted resource.
+	// isTainted is true if this create is assumed to replace a tainted resource. Such a resource has no private state,
+	// so the only evidence is that the Terraform state has a Kafka topic of the same name.
 	isTainted bool
 }
 
@@ -76,7 +76,8 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 		c.To = c.desired.Queues
 	}
 	if text, _ := e.Private.GetKey(ctx, formerGroupsKey); len(text) > 0 {
-		_ = json.Unmarshal(text, &c.FormerGroups) // without the list, the checks are only stricter
+		// Ignore a decoding error: an empty list only makes the checks stricter.
+		_ = json.Unmarshal(text, &c.FormerGroups)
 	}
 	if e.Exists {
 		oldState := e.State.desiredState(ctx, &diag.Diagnostics{})
@@ -122,7 +123,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	var objections diag.Diagnostics
 	u.Check(&objections)
 	if objections.HasError() && onlyRepairsDrift {
-		// Terraform makes this plan before a destroy too, so drift that an apply cannot repair must not fail it.
+		// The apply cannot repair this drift, so plan no change and turn the errors into warnings. An error would also
+		// block a destroy, because Terraform makes a normal plan first.
 		m.TopicSettings = live
 		for _, d := range objections.Errors() {
 			diags.AddWarning(d.Summary(), d.Detail())
@@ -207,7 +209,9 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 		return false, err
 	}
 	e.Plan.shared().setRetired(nil)
-	if err != nil || !c.Deletes() { // the next refresh drops the topics that were deleted
+	// List the removed topics as retired if they are kept, or if deleting them may have failed. The next refresh drops
+	// any that no longer exist.
+	if err != nil || !c.Deletes() {
 		e.Plan.shared().setRetired(c.RemovedTopics())
 	}
 	c.saveFormerGroups(ctx, diags)

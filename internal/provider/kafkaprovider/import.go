@@ -71,7 +71,7 @@ func (*runtime) Import(ctx context.Context, client *kgo.Client, id tfutil.Import
 		return err
 	}
 	state.applyDefaults(ctx)
-	// The plan validates the configuration, which may correct the import.
+	// Discard validation errors. The configuration may override the imported values, and the plan validates it.
 	state.validateAndSetOutputs(ctx, &diag.Diagnostics{})
 	return nil
 }
@@ -179,7 +179,8 @@ func (m *topicModel) importFrom(ctx context.Context, client *kgo.Client, id tfut
 		return tfutil.OptionalText(live[ladder.FailureTopic(role)].Name)
 	}
 	m.DeadLetterQueue, m.ParkedQueue = failureTopic(topology.RoleDeadLetter), failureTopic(topology.RoleParked)
-	m.AllowMessageLoss = types.BoolValue(false) // Terraform generates configuration from this state
+	// Import allow_message_loss as false, so that configuration generated from this state does not accept a loss.
+	m.AllowMessageLoss = types.BoolValue(false)
 	hasReplayTopic := live[ladder.ReplayTopic()].Name != ""
 	if hasReplayTopic != (m.spec(ctx, &diag.Diagnostics{}).ReplayQueue() != nil) {
 		m.ReplayTopic = types.BoolValue(hasReplayTopic)

@@ -86,7 +86,7 @@ func (m *ladderModel) desiredState(ctx context.Context, diags *diag.Diagnostics)
 	desired := desiredState{isKnown: m.queuesKnown(m.Topic, m.Delays)}
 	desired.Topics, desired.SizedBy = m.spec(ctx, diags).Queues(), m.sizeReferenceTopic(m.Topic)
 	for _, q := range desired.Topics {
-		// Only the topic resource knows the group.
+		// Leave the source's Group empty, because only the topic resource knows the consumer group.
 		desired.Sources = append(desired.Sources, kafkaadmin.Source{Topic: q.Topic})
 	}
 	return desired

@@ -17,7 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// This file checks the Kafka topics that a topic uses and other resources or configurations own.
+// This file checks a topic resource's dependencies: the Kafka topics that its consumers use, which may belong to other
+// resources or configurations.
 
 func (rt *runtime) recordPlannedConfigs(queues []topology.KafkaQueue) {
 	rt.mu.Lock()
@@ -142,7 +143,8 @@ func configProblems(s kafkatopology.Spec, name string, configs, workConfigs map[
 // warnIfStillUsed warns if a dead-letter or parked queue is destroyed while its topic is outside this state.
 func (rt *runtime) warnIfStillUsed(ctx context.Context, client *kgo.Client, c change, diags *diag.Diagnostics) {
 	topic := c.desired.parentTopic.Topic
-	if live, _ := kafkaadmin.ReadSettings(ctx, client, topic); len(live) > 0 { // a user who may not read it gets no warning
+	// Ignore a read error: a user without access to the topic just gets no warning.
+	if live, _ := kafkaadmin.ReadSettings(ctx, client, topic); len(live) > 0 {
 		rt.WarnOfUnmanagedTopic(ctx, c.name(), topic, readerKey(topic), diags)
 	}
 }

@@ -85,7 +85,7 @@ func (rt *runtime) Connect(ctx context.Context) (*kgo.Client, error) {
 	if err != nil {
 		return nil, lifecycle.SettingsError{Err: err}
 	}
-	// The run changes topics itself, so cached metadata would be stale.
+	// Cache metadata only briefly, because the run's own changes to topics make it stale.
 	rt.client, err = kafkaapi.Dial(ctx, cfg, kgo.MetadataMinAge(10*time.Millisecond))
 	return rt.client, err
 }

@@ -113,7 +113,8 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: "The `queues` of a `redeliver_kafka_hold_ladder`. Consumers read all of them. They write " +
 				"only to those in `retry.delays`, and only under `republish`.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				// The framework would refuse required attributes in an element that is not known yet.
+				// Both are declared optional, because the framework rejects required attributes in a list element that
+				// is not known yet.
 				"delay": schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's delay. Required."},
 				"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The Kafka topic's name. Required."},
 			}},
