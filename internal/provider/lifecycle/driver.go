@@ -41,7 +41,7 @@ type Driver[M Modeler, C any] interface {
 // Edit describes the create, update or destroy of one resource, during a plan or an apply.
 type Edit[M Modeler] struct {
 	ResourceType
-	// State is empty unless Exists is set. Plan is the state if Destroys is set.
+	// State is empty unless Exists is set. A destroy has no planned values, so Plan then equals State.
 	State, Plan      M
 	Exists, Destroys bool
 	// Unchanged is true if the plan is empty, or only pauses or resumes the topic. Applying is true if the edit is

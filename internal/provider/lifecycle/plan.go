@@ -67,8 +67,8 @@ func (r *lifecycle[M, C]) checkPlan(ctx context.Context, e Edit[M], diags, objec
 	}
 }
 
-// OnlyRepairs reports whether the plan only repairs drift. That is the case if it differs from the state only in the
-// named attribute, which Read sets to the server's value, live.
+// OnlyRepairs reports whether the plan only repairs drift, that is, whether it differs from the state in the named
+// attribute alone. live is that attribute's value in the state, which Read took from the server.
 func (u Update[M]) OnlyRepairs(ctx context.Context, attribute string, live attr.Value) bool {
 	planWithoutRepair := u.Request.Plan
 	diags := planWithoutRepair.Set(ctx, u.Plan)
@@ -94,7 +94,8 @@ func ReplacedQueue[Q any](ctx context.Context, run *Run, private tfutil.PrivateS
 	if text, _ := private.GetKey(ctx, priorKey); json.Unmarshal(text, &prior) == nil {
 		return &prior
 	}
-	if newQueue != nil && run.IsInState(key(*newQueue)) { // a tainted resource has no private state
+	// A tainted resource has no private state. Recognize its replacement by the queue already being in the state.
+	if newQueue != nil && run.IsInState(key(*newQueue)) {
 		return newQueue
 	}
 	return nil
