@@ -47,8 +47,9 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	}
 	if e.Exists {
 		c.From = e.State.shared().refreshedQueue(ctx)
-		longestLife := e.State.desiredState(ctx, &diag.Diagnostics{}).retry.MaxMessageAge(0, 0)
-		c.FormerWait = time.Duration(min(longestLife, math.MaxInt64/2))
+		maxMessageAge := e.State.desiredState(ctx, &diag.Diagnostics{}).retry.MaxMessageAge(0, 0)
+		// Cap the age so that it fits into a Duration.
+		c.FormerWait = time.Duration(min(maxMessageAge, math.MaxInt64/2))
 	} else if !e.Applying {
 		c.From = lifecycle.ReplacedQueue(ctx, rt.Run, e.Private, c.To, ownedKey)
 		c.Replace = c.From != nil
@@ -150,7 +151,8 @@ func (rt *runtime) audit(ctx context.Context, conn *natsapi.Conn, c change, diag
 				natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
 		}
 	}
-	if c.isUnchanged && !c.To.Existing { // the plan that set max_age has warned of it
+	// Drop the warning about max_age. It was already shown by the plan that set max_age.
+	if c.isUnchanged && !c.To.Existing {
 		findings = slices.DeleteFunc(findings, func(f topology.Finding) bool { return f.Rule == natstopology.RuleMaxAge })
 	}
 	c.model.WarnOfFindings(ctx, findings, diags)

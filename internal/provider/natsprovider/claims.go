@@ -42,7 +42,8 @@ func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 	defer rt.mu.Unlock()
 	rt.plannedSettings[c.To.Stream] = c.To.StreamSettings
 	if c.isUnchanged {
-		return // a resource with overlapping subjects finds this stream on the server
+		// This stream already exists, so the other resource's check against the server reports any overlap.
+		return
 	}
 	for stream, settings := range rt.plannedSettings {
 		if stream != c.To.Stream &&
@@ -78,7 +79,9 @@ func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c
 		return checkFailureQueue(ctx, conn, c.desired.topic, name)
 	}, &missingQueues)
 	for _, d := range missingQueues {
-		if !c.isUnchanged && !rt.Applying.Load() { // during an apply, Write waits for the queue instead
+		// Turn the warning into an error if the topic is created or changed. During an apply it stays a warning,
+		// because Write waits for the queue to appear.
+		if !c.isUnchanged && !rt.Applying.Load() {
 			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
 		}
 		diags.Append(d)

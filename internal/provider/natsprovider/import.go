@@ -79,7 +79,7 @@ func (*runtime) Import(ctx context.Context, conn *natsapi.Conn, id tfutil.Import
 	}
 	state.shared().domain = types.StringValue(conn.Domain)
 	state.applyDefaults()
-	// The plan validates the configuration, which may correct the import.
+	// Discard validation errors. The configuration may override the imported values, and the plan validates it.
 	state.validateAndSetOutputs(ctx, true, &diag.Diagnostics{})
 	return nil
 }

@@ -27,7 +27,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	tfutil.WarnOfRedeploy(ctx, u.Private, natstopology.Broker, u.State.manifest(), u.Plan.manifest(), diags)
 	switch obstacle := c.Obstacle(); {
 	case len(resp.RequiresReplace) > 0:
-	case obstacle != "": // this needs no server
+	case obstacle != "":
+		// No update can make this change, so refuse it without querying the server.
 		rt.RefuseConflicts(c.stream(), []string{obstacle}, diags)
 	case rt.MayQueryBroker(true):
 		u.Check(diags)
@@ -48,7 +49,8 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
 	if w.isKnown {
 		m.StreamSettings, m.ConsumerSettings = tfutil.StringMap(w.StreamSettings), tfutil.StringMap(w.ConsumerSettings)
-		if !diags.HasError() { // validateAndSetOutputs checks nothing while any attribute is unknown
+		// Validate the names here too, because validateAndSetOutputs checks nothing while any attribute is unknown.
+		if !diags.HasError() {
 			tfutil.AddError(diags, "Invalid "+noun,
 				cmp.Or(natstopology.ValidateName("stream", w.Stream), natstopology.ValidateName("consumer", w.Consumer)))
 		}
@@ -58,8 +60,9 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	}
 }
 
-// replacementPaths lists the attributes that no update can change, if delete_non_empty allows a replacement. Otherwise
-// the check refuses the update. An unknown value may turn out to be such a change.
+// replacementPaths lists the attributes that force a replacement, because they change in a way that an update cannot
+// apply, or are unknown and might do so. It returns nil unless delete_non_empty is set; the plan then refuses such a
+// change instead.
 func (c change) replacementPaths() (paths path.Paths) {
 	switch {
 	case !c.AcceptLoss || c.To != nil && c.Obstacle() == "":
