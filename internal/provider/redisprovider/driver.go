@@ -49,7 +49,8 @@ func (rt *runtime) Write(
 			written = written || err == nil && step.hasPlan
 		}
 	}
-	if written && err != nil { // the next refresh drops the queues that were deleted
+	// If a delete failed, list all old queues as retired. The next refresh drops any that no longer exist.
+	if written && err != nil {
 		c.model.setRetired(c.queuesToDelete)
 	}
 	return written, err

@@ -72,7 +72,7 @@ func (*runtime) Import(ctx context.Context, conn *redisapi.Conn, id tfutil.Impor
 		return err
 	}
 	state.applyDefaults(&queueModel{})
-	// The plan validates the configuration, which may correct the import.
+	// Discard validation errors. The configuration may override the imported values, and the plan validates it.
 	state.validateAndSetOutputs(ctx, &diag.Diagnostics{})
 	return nil
 }
@@ -121,13 +121,14 @@ func (m *topicModel) importFrom(ctx context.Context, conn *redisapi.Conn, id tfu
 		return fmt.Errorf("stream %q has no group %s: name one of its groups with ?group=, or create a topic with existing_stream instead; "+
 			"to let the topic own and trim the stream, add ?existing=false", key.Name, m.Group)
 	}
-	// The server does not know the retry policy, so the lease stands in for its delays.
+	// The server does not store the retry policy, so use the default lease as a placeholder delay.
 	m.Retry = tfutil.RetryValue(types.Int64Null(), []time.Duration{redistopology.DefaultLease})
 	err := m.ImportFailureQueues(m.identity().FailureKey(topology.RoleDeadLetter), m.identity().FailureKey(topology.RoleParked), func(name string) (bool, error) {
 		key, err := conn.Inspect(ctx, name)
 		return key.Type == redisapi.TypeStream, err
 	})
-	m.AllowMessageLoss = types.BoolValue(false) // Terraform generates configuration from this state
+	// Import allow_message_loss as false, so that configuration generated from this state does not accept a loss.
+	m.AllowMessageLoss = types.BoolValue(false)
 	return err
 }
 

@@ -24,7 +24,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	oldQueue := state.desiredState().RedisQueue
 	lifecycle.NotePrior(ctx, u.Private, oldQueue, diags)
 	changesStream := !c.model.Stream.Equal(oldModel.Stream)
-	if (!changesStream || c.AcceptLoss) && !tfutil.WasImported(ctx, u.Private) { // warnOfRetired covers a rename
+	// Skip these warnings after an import, and if the old stream is retired, which warnOfRetired reports instead.
+	if (!changesStream || c.AcceptLoss) && !tfutil.WasImported(ctx, u.Private) {
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, state.manifest(), plan.manifest(), diags)
 		warnOfLease(state.manifest(), plan.manifest(), diags)
 	}
@@ -38,7 +39,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	}
 	u.Check(&objections)
 	if objections.HasError() && u.OnlyRepairs(ctx, "stream_settings", oldModel.StreamSettings) {
-		// Terraform makes this plan before a destroy too, so drift that an apply cannot repair must not fail it.
+		// The apply cannot repair this drift, so plan no change and turn the errors into warnings. An error would also
+		// block a destroy, because Terraform makes a normal plan first.
 		c.model.StreamSettings = oldModel.StreamSettings
 		for _, d := range objections.Errors() {
 			diags.AddWarning(d.Summary(), d.Detail())
@@ -122,7 +124,8 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 // state.
 func (rt *runtime) warnIfStillUsed(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) {
 	topic := c.desired.topic
-	key, _ := conn.Inspect(ctx, topic.Key()) // a user who may not read the topic gets no warning
+	// Ignore a read error: a user without access to the topic just gets no warning.
+	key, _ := conn.Inspect(ctx, topic.Key())
 	if _, found := key.Group(topic.DefaultGroup()); found {
 		rt.WarnOfUnmanagedTopic(ctx, c.From.Stream, topic.Topic, groupKey(key.Name, topic.DefaultGroup()), diags)
 	}
