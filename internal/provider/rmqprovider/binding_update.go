@@ -27,7 +27,7 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 	oldBinding, _, oldErr := state.binding()
 	b, _, err := plan.binding()
 	vhost := plan.VHost.ValueString()
-	// An interruption between the two bindings would leave the new binding out of the state.
+	// Ignore cancellation. Stopping between the bind and the unbind would leave the new binding out of the state.
 	detachedCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultChangeTimeout)
 	defer cancel()
 	var j *journal.Journal
@@ -57,7 +57,8 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	lock := r.Runtime.RoutesLock(vhost)
 	lock.RLock()
 	defer lock.RUnlock()
-	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))() // the queue may be migrating
+	// Lock the destination queue, because another resource may be migrating it.
+	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))()
 	bindings := []rmqtopology.Binding{b}
 	j.Keep(rmqtopology.Objects{Bindings: bindings})
 	moves := j.Steps(func(s journal.Step) bool { return s.To == b.Destination })
@@ -65,14 +66,16 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	if err != nil || len(rmqchange.IntersectBindings(bindings, inheritedBindings)) > 0 {
 		return j, err
 	}
-	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found { // perhaps at a migration's temporary exchange
+	// Do not bind again if the binding exists, even if a migration has moved it to its temporary exchange.
+	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found {
 		return j, nil
 	}
 	return j, admin.Bind(ctx, vhost, b)
 }
 
-// isUnfinished reports whether the state must keep a binding for an update: a pending step would remove it, or a
-// rename of its source or destination may have moved it. A create would find the moved binding and refuse it.
+// isUnfinished reports whether an unfinished change affects a binding: a pending step would remove it, or a rename of
+// its source or destination may have moved it. The binding must then stay in the state, so that Terraform plans an
+// update. A create would find the moved binding and refuse it.
 func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View, vhost string, b rmqtopology.Binding, found bool) bool {
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {
@@ -89,7 +92,8 @@ func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View,
 		!r.Runtime.RabbitMQ.Client.VHostGone(ctx, vhost)
 }
 
-// Delete removes the binding, unless dead letters need it until a later update in this run.
+// Delete removes the binding. If a queue still dead-letters through it, Delete warns and leaves it in place, and later
+// updates of this run try the removal again.
 func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state bindingResourceModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)

@@ -96,7 +96,9 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 	case !keepsName:
 		if view, err := r.Runtime.View(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
 			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && rmqchange.ExchangeDiffers(live, want) {
-				r.refuseRecreate(ctx, want, diags) // an earlier rename has left it in use
+				// The new name exists with other settings, as when an earlier rename left that exchange in place. Apply
+				// would have to recreate it.
+				r.refuseRecreate(ctx, want, diags)
 			}
 		}
 		r.planRename(ctx, journal.Step{Kind: journal.Rename, From: state.Name.ValueString(), To: want.Name}, want.VHost, diags)
@@ -185,7 +187,8 @@ func exchangeDifferences(want topology.Arguments, stateArgs map[string]string) [
 	}
 	live, err := topology.ParseCanonical(stateArgs)
 	if err != nil {
-		live = nil // not written by this provider: everything is missing, and shows as drift
+		// This provider did not write the value. Treat all arguments as missing, so that they show as drift.
+		live = nil
 	}
 	return rmqtopology.DiffArguments(want, live)
 }
@@ -232,7 +235,9 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 	}
 	isBlocked := r.Runtime.BlocksDestroy(ctx, isUsed)
 	if !isUsed() {
-		return r.Runtime.KeepsAny.Load() // a binding that a resource gives up is removed only by that resource's update
+		// Unless this is a full destroy, Delete may still find the exchange in use: a binding that another resource
+		// drops is removed by that resource's update, which can run after the delete.
+		return r.Runtime.KeepsAny.Load()
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)
 	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost,

@@ -154,7 +154,8 @@ func (r *failureQueueResource) change(
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
 	c.After, c.LiveArguments = after, state.queueArguments(ctx)
 	c.Before, _ = r.objects(state, nil)
-	if len(c.Before.Queues) == 0 { // Read reports an invalid state
+	// If the state is invalid, fall back to the queue's name alone. Read reports the error.
+	if len(c.Before.Queues) == 0 {
 		c.Before.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
 	}
 	if tfutil.WasImported(ctx, private) || plan.isCustom() && !state.isCustom() {

@@ -125,7 +125,9 @@ func (r *topicResource) failureQueueProblem(
 		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqchange.CreateFirstAdvice
 	}
 	const fix = "Give the topic and the queue the same convention."
-	queueArgs := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)} // a policy may set the rest
+	// Compare only the type of a live queue, because a policy may supply its other settings. If the queue is part of
+	// this plan, compare every argument that the manifest states.
+	queueArgs := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)}
 	keys := []string{rmqtopology.ArgQueueType}
 	if q, ok := r.Runtime.RoutingOf(m.VHost).Queue(target.Name); ok {
 		queueArgs, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
@@ -188,7 +190,8 @@ func createdRouteKey(vhost string, b rmqtopology.Binding) string {
 
 // isBound reports whether a route exists. The error is [rmqadmin.ErrNotFound] if its queue does not.
 func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vhost string, route rmqtopology.Binding) (bool, error) {
-	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))() // its resource may be changing it
+	// Lock the queue, because its resource may be changing it.
+	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, route.Destination))()
 	if found, err := rmqchange.FindBinding(ctx, admin, vhost, route); found ||
 		err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		return found, err
@@ -208,7 +211,8 @@ func (r *topicResource) bindFailureQueues(
 	}
 	oldRoutes := sharedRoutes(ctx, resp.Private)
 	allRoutes := rmqchange.SubtractBindings(slices.Concat(oldRoutes, missingRoutes), nil)
-	setSharedRoutes(ctx, resp.Private, allRoutes, &resp.Diagnostics) // in case the update fails
+	// Save both the old and the new routes now, so that the topic still tracks them if the update fails.
+	setSharedRoutes(ctx, resp.Private, allRoutes, &resp.Diagnostics)
 	_, routes, _ := failureRoutes(manifest)
 	ownRoutes := rmqchange.IntersectBindings(allRoutes, routes)
 	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)

@@ -130,7 +130,8 @@ func (r *holdLadderResource) change(
 	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
 	c.Options.Discard = plan.DeleteNonEmpty.ValueBool()
 	c.Before, _ = r.objects(ctx, state, nil)
-	if len(c.Before.Queues) == 0 { // Read reports an invalid state
+	// If the state is invalid, fall back to the queues' names alone. Read reports the error.
+	if len(c.Before.Queues) == 0 {
 		c.Before.Queues = rmqchange.NamedQueues(ownedQueues(state))
 	}
 	if tfutil.WasImported(ctx, private) || plan.isCustom() && !state.isCustom() {

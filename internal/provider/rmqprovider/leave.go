@@ -8,9 +8,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// Terraform deletes a removed resource before it updates the resources that use it, and a plan cannot tell whether the
-// remaining users belong to resources that are planned later. So the plan lets Delete leave an object that is still
-// used, and each later update of the run tries again.
+// Terraform deletes a removed resource before it updates the resources that use it. While the delete is planned, it is
+// unknown whether resources that are planned later will stop using the object. So the plan sets a flag that lets Delete
+// leave a used object on the broker, and each later update of the run tries the delete again.
 
 // leaveIfUsedKey is the private state key of the flag that lets Delete leave an object that is still used.
 const leaveIfUsedKey = "leave_if_used"

@@ -71,7 +71,8 @@ func stateMovers(
 ) []resource.StateMover {
 	return []resource.StateMover{{StateMover: func(ctx context.Context, req resource.MoveStateRequest, resp *resource.MoveStateResponse) {
 		if req.SourceTypeName != sourceType || !strings.HasSuffix(req.SourceProviderAddress, communityProviderSuffix) {
-			return // Terraform says that this provider does not know the source
+			// Leave the response empty, so that Terraform reports the source as unsupported.
+			return
 		}
 		var source communityState
 		err := errors.New("there is none")

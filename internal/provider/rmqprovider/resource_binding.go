@@ -171,7 +171,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		r.Runtime.NoteAdopted(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
 		return nil
 	}
-	// An interruption would leave the binding out of the state.
+	// Ignore cancellation, because an interruption could leave the binding on the broker but out of the state.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rmqchange.RollbackTimeout)
 	defer cancel()
 	if err := admin.Bind(ctx, plan.VHost.ValueString(), b); err != nil {

@@ -178,7 +178,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	if err != nil {
 		return err
 	}
-	// An interruption would leave the exchange out of the state.
+	// Ignore cancellation, because an interruption could leave the exchange on the broker but out of the state.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rmqchange.RollbackTimeout)
 	defer cancel()
 	vhost, name := want.VHost, want.Name
@@ -247,7 +247,9 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 		return
 	}
 	state.Migrating = migratingValue(isUnfinished)
-	if isUnfinished && !state.Arguments.IsNull() { // the old exchange may already be deleted
+	// During a rename, keep the state as it is, because the old exchange may already be deleted. An import, whose
+	// arguments are still null, must read the exchange anyway.
+	if isUnfinished && !state.Arguments.IsNull() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 		return
 	}

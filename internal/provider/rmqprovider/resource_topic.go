@@ -317,10 +317,13 @@ func (m *topicModel) change(
 	c.After, c.LiveArguments, c.ReferencedQueues = after, state.queueArguments(ctx),
 		slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
 	c.Before, _ = state.baseObjects(ctx)
-	if len(c.Before.Queues) == 0 { // Read reports an invalid state
+	// If the state is invalid, fall back to the queues' names alone. Read reports the error.
+	if len(c.Before.Queues) == 0 {
 		c.Before.Queues = rmqchange.NamedQueues(state.workQueues())
 	}
-	if tfutil.WasImported(ctx, private) || m.isCustom() && !state.isCustom() { // see warnOfKeptBindings
+	// An update removes only the routes in c.Before. After a switch to the custom convention, leave out the old
+	// convention's routes, so that they stay. After an import, keep all routes, because their owner is unknown.
+	if tfutil.WasImported(ctx, private) || m.isCustom() && !state.isCustom() {
 		c.Before.Exchanges, c.Before.Bindings = nil, state.bindings()
 		if tfutil.WasImported(ctx, private) {
 			c.KeepRoutes()

@@ -143,7 +143,8 @@ func (m *partModel) mergesAtApply(
 	if req.State.Raw.IsNull() {
 		return true
 	}
-	var plan, state types.Object // unlike raw values, these compare sets without order
+	// Compare the plan and the state as objects, because a comparison of raw values depends on the order of sets.
+	var plan, state types.Object
 	resp.Diagnostics.Append(resp.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	for name, value := range plan.Attributes() {

@@ -54,7 +54,8 @@ func (r *topicResource) importAttributes(
 	firstQueue := slices.Sorted(maps.Keys(liveArgs))[0]
 	live := rmqchange.ParseStateArguments(firstQueue, liveArgs[firstQueue])
 	if slices.Contains(rmqtopology.QueueTypes(id.Convention), live.Type) {
-		state.QueueType = types.StringValue(string(live.Type)) // a type that the convention cannot have shows as drift
+		// Import the type only if the convention supports it. Any other type then shows as drift.
+		state.QueueType = types.StringValue(string(live.Type))
 	}
 	if key, ok := live.Arguments[rmqtopology.ArgDeadLetterKey].(string); ok && key != "" {
 		state.DeadLetterQueue = types.StringValue(key)

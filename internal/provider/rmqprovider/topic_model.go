@@ -287,9 +287,11 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 	switch {
 	case policy.Strategy == topology.BrokerDelayed:
 	case kind == rmqtopology.Classic, m.isCustom():
-		policy.MaxRetries = 0 // no delivery limit follows from it
+		// These queues derive no delivery limit from max_retries. Use 0, so that the spec is valid without delays.
+		policy.MaxRetries = 0
 	default:
-		policy.Delays = []time.Duration{time.Millisecond} // the work queue's arguments do not depend on the delay
+		// Use a placeholder delay to make the spec valid. The work queue's arguments do not depend on it.
+		policy.Delays = []time.Duration{time.Millisecond}
 	}
 	return rmqtopology.Spec{
 		Identity: m.identityOf(m.Name), QueueType: kind, DeadLetterQueue: m.DeadLetterQueue.ValueString(),

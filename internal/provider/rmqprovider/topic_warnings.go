@@ -67,7 +67,8 @@ func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags 
 	}
 	vhost := topic.VHost.ValueString()
 	for _, queue := range topic.workQueues() {
-		if n, _ := client.ConsumerCount(ctx, vhost, queue); n > 0 { // the count of messages reports an error
+		// Ignore an error here. The plan's check of the queue's depth already reports a broker that cannot be read.
+		if n, _ := client.ConsumerCount(ctx, vhost, queue); n > 0 {
 			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+
 				"queue %q in vhost %q, which has %d %s. RabbitMQ then drops new messages that no other queue is bound "+
 				"for. Stop the topic's publishers and consumers first. %s",
