@@ -151,8 +151,8 @@ func (r *policyResource) checkStep(
 		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
 	}
 	risks := slices.DeleteFunc(v.Risks(step.Change, nil), func(risk impact.Risk) bool {
-		// The plan may not have seen a queue that this apply creates. A tie between two policies' priorities lasts
-		// only until the other policy changes.
+		// Ignore discards from a queue that this apply created, because the plan may not have seen that queue. Also
+		// ignore a tie between two policies' priorities, which lasts only until the other policy changes.
 		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
 		return !isBlocking(risk) || risk.Kind == impact.Tie ||
 			risk.Kind == impact.Discards && (isNew || slices.Contains(exemptQueues, risk.Queue))

@@ -81,8 +81,8 @@ func (r *policyResource) ModifyPlan(
 	for _, step := range steps {
 		r.Runtime.RoutingOf(step.vhost).PlanPolicy(step.Change)
 	}
-	// A delete is checked even if nothing was refreshed, as in terraform destroy. It must belong to a plan, because an
-	// apply does not plan its deletes again.
+	// Skip the checks of an update if nothing was refreshed, because Terraform may be planning it again inside an
+	// apply. Check a delete even then, as in terraform destroy: an apply does not plan its deletes again.
 	if len(steps) == 0 || !r.Runtime.MayQueryBroker(state != nil && plan != nil) {
 		return
 	}
@@ -144,7 +144,9 @@ func (r *policyResource) checkWrite(
 		return nil
 	}
 	vhost := step.vhost
-	if client.VHostGone(ctx, vhost) { // this run may create it, and any vhost can validate
+	// If the vhost is missing, this run may still create it. Validate the policy in the default vhost instead, which
+	// gives the same result.
+	if client.VHostGone(ctx, vhost) {
 		vhost = r.Runtime.DefaultVHost.ValueString()
 	} else if policies, err := client.View().Policies(ctx, vhost); err != nil {
 		return err
@@ -176,13 +178,14 @@ func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, pol
 	return r.errExists(plan.String(), plan.ID)
 }
 
-// checkRisks reports a step's risks to messages. It returns the queues whose risks do not count, because this plan
-// destroys them or is a full destroy.
+// checkRisks reports a step's risks to messages. It returns the queues that are allowed to lose messages, because this
+// plan destroys them, or because they are idle during a full destroy.
 func (r *policyResource) checkRisks(
 	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
 ) (exemptQueues []string, err error) {
 	var risks []impact.Risk
-	// Terraform may still plan the queue or binding that completes a route, or another policy.
+	// Recompute the risks for a short while, because Terraform may still plan a queue, binding or policy that removes
+	// them.
 	r.Runtime.Claims.Await(ctx, func() bool {
 		exemptQueues = nil
 		risks, err = r.plannedRisks(ctx, client.View(), step, diags)
@@ -201,8 +204,8 @@ func (r *policyResource) checkRisks(
 		return nil, err
 	}
 	if isDelete && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
-		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so an idle queue may be
-		// destroyed too.
+		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so their destroys are
+		// not known yet. Assume that idle queues are destroyed too, and only warn of their discards.
 		live, err := client.Snapshot(ctx, step.vhost)
 		if err != nil {
 			return nil, err
@@ -238,10 +241,12 @@ func (r *policyResource) plannedRisks(
 		return nil, err
 	}
 	routing := r.Runtime.RoutingOf(step.vhost)
-	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) { // routing is locked
+	// FollowRoutes holds routing's lock during the callback, so the callback may read its fields.
+	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) {
 		queues := maps.Clone(routing.Queues)
 		for _, q := range live.Queues {
-			queues[q.Name] = q // its arguments may change only after the policy
+			// Prefer the live queue to the planned queue, because the policy may be written before the queue changes.
+			queues[q.Name] = q
 		}
 		v := impact.VHost{Version: version, Routes: m, Exchanges: live.Exchanges, Policies: live.Policies}
 		for _, name := range slices.Sorted(maps.Keys(queues)) {

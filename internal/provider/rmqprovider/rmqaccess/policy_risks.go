@@ -20,7 +20,9 @@ func mayResolve(risk impact.Risk) bool { return isBlocking(risk) && risk.Kind !=
 func filterByDepth(
 	ctx context.Context, client *rmqadmin.Client, vhost string, risks []impact.Risk,
 ) ([]impact.Risk, error) {
-	var countableQueues, otherQueues []string // AMQP cannot count an exclusive queue
+	// Count messages exactly over AMQP if possible. That fails for an exclusive queue, so use the management API's
+	// statistics for it.
+	var countableQueues, otherQueues []string
 	for _, risk := range risks {
 		if risk.Kind != impact.Deletes || slices.Contains(countableQueues, risk.Queue) ||
 			slices.Contains(otherQueues, risk.Queue) {
@@ -46,7 +48,8 @@ func filterByDepth(
 				continue
 			}
 			if d := depths[index]; risk.MaxMessages == 0 && d.Known && d.Total == d.Unacknowledged {
-				continue // its consumers keep up, and limits count only ready messages
+				// Drop the risk: all messages are unacked, and length limits apply only to ready messages.
+				continue
 			}
 			risk.Problem += ": " + depths[index].String()
 		}

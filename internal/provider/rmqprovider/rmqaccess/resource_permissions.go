@@ -143,9 +143,11 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 		livePermissions, err := view.Permissions(ctx)
 		_, exists := livePermissions[userInVHost]
 		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
-		r.checkUser(ctx, view, userInVHost.User, diags.AddWarning) // another provider may create the user
+		// Only warn of a missing user, because another provider may create it.
+		r.checkUser(ctx, view, userInVHost.User, diags.AddWarning)
 	case !state.User.Equal(plan.User):
-		r.checkUser(ctx, view, userInVHost.User, diags.AddError) // the old permissions would be gone by then
+		// A missing user is an error here, because the replacement would fail after deleting the old permissions.
+		r.checkUser(ctx, view, userInVHost.User, diags.AddError)
 		r.refuseDisconnect(ctx, state.User.ValueString(), state.VHost.ValueString(),
 			"removes the "+state.String(), diags)
 	}

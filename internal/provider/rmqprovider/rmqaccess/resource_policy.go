@@ -191,7 +191,7 @@ func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, res
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	// An equal definition keeps the type that the configuration gave it.
+	// Overwrite the definition only if it differs, so that it otherwise keeps its Terraform type (object or map).
 	stateDefinition, _, _ := tfutil.DynamicArguments(state.Definition)
 	if topology.CanonicalJSON(stateDefinition) != topology.CanonicalJSON(live.Definition) {
 		state.Definition = types.DynamicValue(tfutil.AttrValue(map[string]any(live.Definition)))

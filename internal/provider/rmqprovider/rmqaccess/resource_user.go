@@ -93,7 +93,8 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 		plan.ID = accessID(plan.Name)
 		plan.HasPassword = types.BoolValue(!config.Password.IsNull() || state != nil && state.HasPassword.ValueBool())
 		if config.Password.IsUnknown() && (state == nil || !state.HasPassword.ValueBool()) {
-			plan.HasPassword = types.BoolUnknown() // it may turn out to be null
+			// The unknown password may turn out to be null.
+			plan.HasPassword = types.BoolUnknown()
 		}
 		diags.Append(resp.Plan.Set(ctx, plan)...)
 	}

@@ -148,7 +148,8 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isC
 	if protect := config.DeletionProtection; err == nil && !protect.IsNull() && protect.ValueBool() != vhost.Protected {
 		err = admin.ProtectVHost(ctx, name, protect.ValueBool())
 	}
-	if err == nil && plan.DefaultQueueType.IsUnknown() { // the broker's configuration decides
+	// If no default queue type was configured, read back the type that the broker chose.
+	if err == nil && plan.DefaultQueueType.IsUnknown() {
 		vhosts, err = admin.LiveVHosts(ctx)
 		plan.DefaultQueueType = defaultType(vhosts[name])
 	}
