@@ -24,7 +24,7 @@ type Change struct {
 	Options       journal.Options
 	// Unfinished is true if an earlier change was interrupted.
 	Unfinished bool
-	// KeepsBacklog is true if the queues may have a backlog.
+	// KeepsBacklog is true if a queue may be recreated or renamed while it has a backlog, which is then moved.
 	KeepsBacklog bool
 	// ReferencedQueues lists the other queues that the resource refers to, before or after the change.
 	ReferencedQueues []string
@@ -60,7 +60,9 @@ func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Jou
 		if isMigrating, err := rmqadmin.IsMigrating(ctx, view, c.VHost, name); err != nil {
 			return err
 		} else if isMigrating {
-			live[name] = map[string]string{} // the migration recreates it
+			// An interrupted migration has deleted the queue and will recreate it. List it without arguments, so that
+			// it is not treated as missing.
+			live[name] = map[string]string{}
 		}
 	}
 	c.LiveArguments = live
@@ -129,6 +131,7 @@ func (c Change) successor(name string) rmqtopology.Queue {
 	if i := slices.Index(QueueNames(c.Before.Queues), name); i >= 0 {
 		old = c.Before.Queues[i]
 	}
+	// The lowest rank wins. Prefer the same shard, then a delay that is long enough, then the closest delay.
 	rank := func(q rmqtopology.Queue) []int64 {
 		shardMismatch := int64(min(1, max(q.Shard-old.Shard, old.Shard-q.Shard)))
 		if q.Delay < old.Delay {

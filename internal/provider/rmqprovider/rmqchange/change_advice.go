@@ -51,7 +51,8 @@ func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s jo
 	if s.Role != topology.RoleWork || s.Options.AllowDefaultExchangeLoss || s.Options.Discard {
 		return
 	}
-	n, _ := rt.RabbitMQ.Client.PublishedByName(ctx, vhost) // the apply watches the queue in any case
+	// Ignore an error, because the apply watches the queue for such messages anyway.
+	n, _ := rt.RabbitMQ.Client.PublishedByName(ctx, vhost)
 	if n == 0 {
 		return
 	}

@@ -44,7 +44,8 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 			return fmt.Errorf("queue %q was not moved to %q: %w%s", s.From, s.To, err, overrideHint(err))
 		}
 	}
-	for _, s := range c.updateSteps() { // another user may have made the plan
+	// Check the permissions again, because the plan may have been made by another RabbitMQ user.
+	for _, s := range c.updateSteps() {
 		if err := migration.CheckPermissions(ctx, migrationOf(ctx, admin, c.VHost, s)); err != nil {
 			return fmt.Errorf("queue %q was not changed: %w", s.From, err)
 		}
@@ -107,7 +108,8 @@ func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []strin
 // and removes them from c.LiveArguments. It refuses to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c Change) error {
 	admin := rt.RabbitMQ.Client
-	stateQueues := QueueNames(c.Before.Queues) // publishers use these names, so such a queue may have messages
+	// Never delete a queue that is in the state: publishers use its name, so it may have messages.
+	stateQueues := QueueNames(c.Before.Queues)
 	for _, s := range j.Steps(func(s journal.Step) bool {
 		return s.Declaring && c.LiveArguments[s.To] != nil && !slices.Contains(stateQueues, s.To)
 	}) {
@@ -148,14 +150,17 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 		isDeclaring := slices.ContainsFunc(probe.missingQueues, func(q rmqtopology.Queue) bool {
 			return q.Name == name && q.Type == rmqtopology.Quorum
 		})
-		if isDeclaring || !slices.Contains(stateQueues, name) { // Keep may cancel the queue's only other link to the resource
+		// Record each quorum queue that is about to be declared, and each queue that the state lacks. Such a queue may
+		// be linked to the resource only by an earlier step, which j.Keep below can cancel.
+		if isDeclaring || !slices.Contains(stateQueues, name) {
 			step := journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: name, Exchanges: c.newExchanges()}
 			steps = append(steps, step)
 			step.Declaring = isDeclaring
 			j.Add(step)
 		}
 	}
-	if exchanges := c.newExchanges(); len(steps) == 0 && len(exchanges) > 0 { // so that a revert deletes them
+	// Record new exchanges even if no queue is new, so that reverting an interrupted change deletes them.
+	if exchanges := c.newExchanges(); len(steps) == 0 && len(exchanges) > 0 {
 		j.Add(journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: stateQueues[0], Exchanges: exchanges})
 	}
 	j.Keep(c.After)

@@ -111,7 +111,8 @@ func (rt *Runtime) checkSteps(
 	for _, s := range steps {
 		deletedQueues = append(deletedQueues, s.From)
 	}
-	// Without a refresh this may be the plan inside an apply, which must accept a backlog that has built up since.
+	// Look for a backlog only if the run has refreshed. Otherwise Terraform may be planning again inside an apply,
+	// which must not fail on a backlog that has built up since the first plan.
 	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.MayQueryBroker(true) {
 		rt.RefuseLoss(ctx, diags,
 			Loss{VHost: c.VHost, Queues: deletedQueues, Action: ActionRecreate, Accepted: c.Options.Discard})
@@ -138,7 +139,8 @@ func (rt *Runtime) checkSteps(
 			}
 			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), detail)
 		}
-		// The plan inside an apply has not seen the resources that Terraform applies later.
+		// Skip this check if Terraform may be planning again inside an apply, because that plan has not seen the
+		// resources that are applied later.
 		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.MayQueryBroker(true) {
 			rt.refuseStrandedMessages(ctx, j, c.VHost, s, diags)
 		}
@@ -160,7 +162,8 @@ func (rt *Runtime) refuseStrandedMessages(
 	}
 	var unchangedSources []string
 	for _, source := range sources {
-		source.Queue = MigratedFrom(source.Queue) // an interrupted migration is finished first
+		// Treat a migration's temporary queue as the original queue, because apply finishes that migration first.
+		source.Queue = MigratedFrom(source.Queue)
 		q, isPlanned := rt.RoutingOf(vhost).Queue(source.Queue)
 		route, _ := routes.RouteOf(q.Settings())
 		// An earlier apply may have added a step for the source that waits for this rename.

@@ -120,7 +120,7 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 	return diags.ErrorsCount() == errorsBefore
 }
 
-// renameConflict returns Leaves for a queue or exchange, and 0 for other objects. The old queue or exchange of a
+// renameConflict returns RenamesFrom for a queue or exchange, and 0 for other objects. The old queue or exchange of a
 // rename may outlast the apply, so no other resource can take its name.
 func (o Object) renameConflict() Claim {
 	if o.Kind == "queue" || o.Kind == "exchange" {

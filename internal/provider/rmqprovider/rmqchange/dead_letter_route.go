@@ -112,7 +112,8 @@ func (rt *Runtime) CheckCustomRoutes(
 		case b.Unpublishable:
 			diags.AddAttributeError(path.Root("hold_queues"), fmt.Sprintf("Retries do not reach hold queue %q", b.To),
 				fmt.Sprintf("In vhost %q, %s. Take the name from the hold queue's resource, and check exchange and routing_key against its bindings.", spec.VHost, b.Why))
-		case b.Certain && b.To != spec.DeadLetterQueue: // allow_message_loss is about final failures
+		case b.Certain && b.To != spec.DeadLetterQueue:
+			// A broken retry route is always an error. allow_message_loss covers only messages that failed permanently.
 			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From), problem+" Until then every retry would be dropped.")
 		case b.Certain && !spec.AllowMessageLoss:
 			diags.AddError(fmt.Sprintf("Dead letters of queue %q are lost", b.From),

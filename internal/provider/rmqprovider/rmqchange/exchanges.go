@@ -61,21 +61,23 @@ func TakeOverBindings(
 		if err != nil {
 			return err
 		}
-		originals, err := ExchangeBindings(ctx, admin, want.VHost, want.Name)
+		targetBindings, err := ExchangeBindings(ctx, admin, want.VHost, want.Name)
 		if err != nil {
 			return err
 		}
 		steps = append(steps, step)
 		for i, b := range step.RenameBindings(bindings) {
-			if len(IntersectBindings([]rmqtopology.Binding{b}, originals)) == 0 {
+			if len(IntersectBindings([]rmqtopology.Binding{b}, targetBindings)) == 0 {
 				if j.WillUnbind(bindings[i]) {
-					continue // no resource would remove the copy
+					// Do not copy a binding that is about to be removed, because no resource would remove the copy.
+					continue
 				}
 				if err := admin.Bind(ctx, want.VHost, b); err != nil {
 					return err
 				}
 			} else if isRevert && !j.WillUnbind(b) {
-				// The binding's resource still uses the original, so no resource would remove this copy.
+				// Remove the copy that the reverted rename made. The binding's resource still manages the original, so
+				// it would not remove the copy.
 				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
 			}
 		}

@@ -76,12 +76,13 @@ type Loss struct {
 	mayBeAdopted bool
 }
 
-// RefuseLoss refuses to delete queues that hold messages. A missing count is only a warning, because apply waits for
-// it.
+// RefuseLoss refuses to delete queues that hold messages. An unknown queue depth is only a warning, because apply waits
+// until the broker reports the depth.
 func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Loss) {
 	read := (*rmqadmin.View).NonEmptyQueues
 	switch {
-	case l.Accepted || l.mayBeAdopted || rt.hasRefusedLoss.Load(): // stale counts will do, because they decide nothing
+	case l.Accepted || l.mayBeAdopted || rt.hasRefusedLoss.Load():
+		// Use quick but possibly stale depths: the result is only a warning, or the plan has already failed.
 		read = (*rmqadmin.View).Depths
 	case l.Action == ActionRecreate:
 		read = (*rmqadmin.View).Backlog
@@ -99,7 +100,8 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 		return
 	}
 	knownDepths := slices.DeleteFunc(slices.Clone(depths), func(d rmqadmin.Depth) bool { return !d.Known })
-	if l.Action != ActionRecreate { // a migration moves whatever it finds
+	// Warn of unknown depths, except for a recreate, whose migration moves any messages that it finds.
+	if l.Action != ActionRecreate {
 		unknownDepths := slices.DeleteFunc(depths, func(d rmqadmin.Depth) bool { return d.Known })
 		rt.warnOfMessages(diags, l.VHost, unknownDepths, actionText+"Apply refuses unless they are empty by then.")
 	}
@@ -185,7 +187,8 @@ func (rt *Runtime) CheckDeadLetterSources(
 		return slices.ContainsFunc(sources, func(name string) bool { return MigratedFrom(name) != topic })
 	}
 	isBlocked := rt.BlocksDestroy(ctx, isUsed)
-	// Without a refresh, only the plans of other resources distinguish an update of the topic from a destroy.
+	// If only the queue's own topic remains as a source, wait briefly for other resources to be planned. Without a
+	// refresh, only their plans show whether the topic is updated or destroyed.
 	isUpdatePlan := func() bool { return rt.Refreshed.Load() || rt.KeepsAny.Load() }
 	rt.Claims.Await(ctx, func() bool { return isBlocked || isUpdatePlan() || isUsed() || len(sources) == 0 })
 	hasOtherSources := isUsed()

@@ -25,7 +25,8 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	admin, q := rt.RabbitMQ.Client, s.Queue()
 	queues := []rmqtopology.Queue{q}
 	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
-		return err // before any message has moved
+		// The policy could not be written later, so fail now, before any message has moved.
+		return err
 	}
 	writePolicy := func(ctx context.Context, isEmpty bool) error {
 		return rt.repairPolicies(ctx, vhost, s.Options.MergePolicy, isEmpty || s.Options.AllowOverflow, queues)
@@ -43,10 +44,11 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	if _, wasUndone := errors.AsType[*migration.UndoneError](err); wasUndone && migration.NeedsIdle(err) {
 		return fmt.Errorf("%w%s.%s", err, overrideHint(err), rt.policyAdvice(ctx, vhost, s, []string{s.From}))
 	}
-	if !leavesQueueDetached(err) {
+	if !shouldCleanUpNow(err) {
 		return unfinishedError(err, vhost, s.From, report)
 	}
-	// New messages are collecting in the temporary queue, where no consumer gets them.
+	// New messages are collecting in the temporary queue, where no consumer gets them. Resume the migration, even after
+	// Ctrl-C, to return the bindings and messages to the queue.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	o.ResumeOnly, o.SwitchFirst, o.Discard = true, true, false
@@ -64,9 +66,9 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 		overrideHint(err))
 }
 
-// leavesQueueDetached reports whether a failed migration should be cleaned up at once. It is false for the errors
+// shouldCleanUpNow reports whether a failed migration should be cleaned up at once. It is false for the errors
 // below, which would only recur.
-func leavesQueueDetached(err error) bool {
+func shouldCleanUpNow(err error) bool {
 	var (
 		undoneErr   *migration.UndoneError
 		lockedErr   *migration.LockedError
@@ -92,7 +94,9 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
 		for _, holdStep := range wait.HoldQueueMoves {
 			keepOld := !andDelete
-			if andDelete { // in a loop, the old work queue dead-letters to it by name
+			// Keep a hold queue that another queue still dead-letters to by name, as the old work queue does under the
+			// dead_letter_loop strategy.
+			if andDelete {
 				sources, listErr := admin.DeadLetteringByName(ctx, vhost, holdStep.From)
 				keepOld = listErr != nil || len(sources) > 0
 			}
@@ -179,7 +183,8 @@ func (rt *Runtime) SafeDelete(
 	if err := rt.remove(ctx, request, exchanges); err != nil {
 		return err
 	}
-	// Another apply may have started a migration since, so that a queue was empty because its messages are elsewhere.
+	// Check that no other apply has started a migration meanwhile. A deleted queue would then have been empty only
+	// because its messages are in the temporary queue.
 	for _, queue := range request.Queues {
 		if !mayMigrate {
 			break

@@ -102,7 +102,8 @@ func ParseStateArguments(name string, liveArgs map[string]string) rmqtopology.Li
 	}
 	parsed, err := topology.ParseCanonical(arguments)
 	if err != nil {
-		return live // not written by this provider: everything is missing, and shows as drift
+		// This provider did not write the value. Treat all arguments as missing, so that they show as drift.
+		return live
 	}
 	live.Arguments = parsed
 	kind, _ := parsed[rmqtopology.ArgQueueType].(string)

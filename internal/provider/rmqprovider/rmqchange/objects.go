@@ -156,7 +156,7 @@ func (c *creation) declare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Another resource may have deleted an exchange as unused before the queues referred to it.
+	// Declare the exchanges again. Another resource may have deleted one as unused before the queues referred to it.
 	if err := c.declareExchanges(ctx); err != nil {
 		return err
 	}
@@ -293,7 +293,7 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 		}
 	}
 	result, err := admin.SafeDelete(ctx, request)
-	// The new resource creates its own bindings.
+	// Save only other owners' bindings for a -replace. The new resource recreates its own bindings.
 	foreignBindings := SubtractBindings(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
 		rt.SaveDeletedBindings(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))

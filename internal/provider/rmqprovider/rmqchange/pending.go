@@ -223,7 +223,8 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 	defer lock.RUnlock()
 	defer f.rt.Locks.Lock(QueueKeys(f.vhost, queues)...)()
 	steps := slices.DeleteFunc(f.steps(journal.Update, journal.Move), func(s journal.Step) bool {
-		return !slices.Contains(queues, s.From) // another resource has added it since, and runs it
+		// Skip a step whose queue is not locked here. Another resource has just added that step, and will run it.
+		return !slices.Contains(queues, s.From)
 	})
 	order := []topology.Role{topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked}
 	slices.SortStableFunc(steps, func(a, b journal.Step) int {
@@ -256,7 +257,9 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 
 // finishRoutes removes bindings and old exchanges.
 func (f *finisher) finishRoutes(ctx context.Context) error {
-	for _, s := range f.steps(journal.Unbind) { // most bindings carry no dead letters, and need no snapshot
+	// First remove the bindings that cannot carry dead letters, which is most of them. They need neither the exclusive
+	// lock nor the snapshot of the routes below.
+	for _, s := range f.steps(journal.Unbind) {
 		mayWait, err := f.j.MayWait(ctx, *s.Binding)
 		if err == nil && !mayWait && f.mayRun(ctx, s) {
 			err = f.remove(ctx, s)
@@ -291,7 +294,8 @@ func (f *finisher) remove(ctx context.Context, s journal.Step) error {
 	if s.Kind == journal.Rename {
 		err = admin.DeleteExchange(ctx, f.vhost, s.From)
 	} else {
-		unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination)) // it may be migrating
+		// Lock the destination queue, because another resource may be migrating it.
+		unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination))
 		if err = admin.Unbind(ctx, f.vhost, *s.Binding); err == nil && s.Binding.DestinationType != rmqtopology.BindingToExchange {
 			err = admin.Unbind(ctx, f.vhost, bindingToSwitch(*s.Binding))
 		}

@@ -127,14 +127,16 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 // checkArguments refuses arguments that this broker would reject or silently ignore. Only extra arguments can fail
 // here: max_priority, delivery_limit and the strategy were already checked against the queue's type and the broker.
 func (p PlannedResource) checkArguments(ctx context.Context, client *rmqadmin.Client, diags *diag.Diagnostics) bool {
-	broker, err := client.Ping(ctx) // known since the provider was configured
+	// Ping returns the result that it cached when the provider was configured.
+	broker, err := client.Ping(ctx)
 	if err != nil {
 		return true
 	}
 	var argumentErr error
 	for _, q := range p.Objects.Queues {
 		if q.Custom && p.StateArguments[q.Name] != nil && len(queueDifferences(q, p.StateArguments[q.Name], p.Ignore)) == 0 {
-			continue // the configuration describes the queue as it is
+			// Accept an existing custom queue that already has these arguments.
+			continue
 		}
 		if argumentErr = q.CheckArguments(broker.Version); argumentErr != nil {
 			break // the resource's other queues have the same arguments
@@ -183,7 +185,8 @@ func (p PlannedResource) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.
 	}
 	q := p.Objects.Queues[index]
 	q.Arguments = maps.Clone(q.Arguments)
-	maps.Copy(q.Arguments, p.Extra) // including policy settings, which RabbitMQ checks the same way
+	// Try all extra arguments, even those that will go into a policy, because RabbitMQ validates both the same way.
+	maps.Copy(q.Arguments, p.Extra)
 	refusal, err := rt.TrialCache.Once(tfutil.ObjectKey(string(q.Type), p.VHost, topology.CanonicalJSON(p.Extra)),
 		func() (string, error) {
 			return client.TryQueue(ctx, p.VHost, q)
@@ -311,7 +314,8 @@ func (p PlannedResource) checkPolicies(
 			}
 		}
 		for _, e := range q.Contradictions(effects) {
-			// A policy of this configuration is intended, unless it overrides a setting that retries depend on.
+			// Do not warn of a policy that this configuration manages, unless it overrides a computed argument, on
+			// which retries depend.
 			_, isExtra := p.Extra[e.Key]
 			mayBeIntended := e.Argument == "" || isExtra
 			if !isAcknowledged && (!mayBeIntended || !rt.managesPolicy(ctx, p.VHost, e.Policy)) {

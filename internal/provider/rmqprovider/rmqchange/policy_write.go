@@ -26,7 +26,8 @@ func differingPolicies(
 	policies, err := admin.View().Policies(ctx, vhost)
 	if err != nil {
 		if !slices.ContainsFunc(queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) {
-			return nil, nil, nil // no policy is known that needs deleting
+			// Ignore the error: no queue needs a policy, and none is known to have a policy to delete.
+			return nil, nil, nil
 		}
 		return nil, nil, err
 	}
@@ -101,7 +102,8 @@ func DroppedByPolicy(
 ) (string, error) {
 	policies, err := view.Policies(ctx, vhost)
 	if q.Policy == nil && rmqtopology.OwnPolicy(q.Name, policies) == nil {
-		return "", nil // no policy is known that needs deleting
+		// There is no policy to write and no known policy to delete, so a read error does not matter.
+		return "", nil
 	}
 	if err != nil {
 		return "", err
@@ -120,7 +122,8 @@ func DroppedByPolicy(
 		return "", err
 	}
 	messages := depths[0].Total
-	if messages <= newCapacity.Messages { // only the byte limit remains, which ignores unacked messages
+	// If the messages fit max-length, only max-length-bytes can drop any. That limit ignores unacked messages.
+	if messages <= newCapacity.Messages {
 		messages -= depths[0].Unacknowledged
 	}
 	if depths[0].Exists && !depths[0].Known {

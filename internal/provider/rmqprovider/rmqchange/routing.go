@@ -105,7 +105,8 @@ func (rt *Runtime) FollowRoutes(
 		r.index.Add(r.plannedObjects[r.indexedCount])
 	}
 	follow(r.index, func(name string) topology.Arguments {
-		live, found, _ := view.FindQueue(ctx, vhost, name) // Routes has read the list
+		// Ignore the error, because view.Routes has already cached the list of queues.
+		live, found, _ := view.FindQueue(ctx, vhost, name)
 		q, isPlanned := r.Queues[name]
 		switch {
 		case isPlanned:
