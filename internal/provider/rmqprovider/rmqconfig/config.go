@@ -41,7 +41,8 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 	for _, err := range settingErrs {
 		fail(err.Setting, err)
 	}
-	if len(settingErrs) > 0 || len(cfg.Endpoints) == 0 { // a RabbitMQ resource reports that there are no endpoints
+	// Missing endpoints are no error here. The first resource that needs RabbitMQ reports them.
+	if len(settingErrs) > 0 || len(cfg.Endpoints) == 0 {
 		return diags
 	}
 	if cfg.Anonymous() {
@@ -61,7 +62,9 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 		return diags
 	}
 	rt.RabbitMQ.Client = client
-	if object.IsNull() { // only the environment names RabbitMQ, and the configuration may not use it
+	// If only environment variables configure RabbitMQ, the configuration may not use it at all. Postpone the ping
+	// until a resource does.
+	if object.IsNull() {
 		rt.deferredSettings = &settings
 		return diags
 	}
