@@ -14,8 +14,8 @@ func queueKey(arn string) string { return tfutil.ObjectKey("sqs", "", arn) }
 
 // claim records the plan's action on a queue, such as creating, keeping or destroying it. It adds an error if another
 // resource has recorded a conflicting action: Terraform does not order the two resources, so either would fail or
-// delete the other's queue. Ensures means create or adopt, Takes means adopt in a rename, and Leaves means that the
-// queue is retired: it remains from before a rename.
+// delete the other's queue. Ensures means create or adopt, RenamesTo means adopt in a rename, and RenamesFrom means
+// that the queue is retired: it remains from before a rename.
 func (rt *runtime) claim(arn string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
 		tfutil.Keeps:       tfutil.Creates | tfutil.Destroys | tfutil.RenamesFrom,

@@ -73,8 +73,8 @@ func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.
 	}
 	arn, key := spec.ARN(spec.DeadLetterQueue), failureQueueKey{spec.WorkQueueName(), topology.RoleDeadLetter}
 	live := p.findFailureQueue(ctx, "dead_letter_queue", spec.DeadLetterQueue, key)
-	// Queues that may redrive now must stay allowed, including old queues that a rename has kept. A queue that is
-	// already excluded can be imported unchanged.
+	// Also check the topic's queues that may redrive today, including old queues that a rename has kept: they must stay
+	// allowed. Skip a queue that RedriveAllowPolicy already excludes, so that it can be imported unchanged.
 	sources := newSources(ctx, p.state, spec)
 	for _, name := range p.state.queueNames(ctx) {
 		target, _, _ := p.rt.liveAttributesOf(spec.ARN(name)).RedriveTarget()
@@ -85,8 +85,8 @@ func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.
 	}
 	check := newDeadLetterCheck(spec, sources)
 	var dlqAttributes sqstopology.Attributes
-	// A literal queue name creates no dependency, so Terraform may plan the dead-letter queue later. That plan then
-	// runs the check.
+	// A literal queue name creates no dependency, so Terraform may plan the dead-letter queue later. If the live queue
+	// fails the check, wait for that plan, which may fix it. Otherwise register the check for that plan to run.
 	p.rt.claims.Await(ctx, func() bool {
 		p.rt.mu.Lock()
 		defer p.rt.mu.Unlock()
@@ -197,7 +197,8 @@ func (rt *runtime) awaitFailureQueues(ctx context.Context, w queueWrite, spec sq
 	loc := w.loc
 	for _, queue := range []string{spec.DeadLetterQueue, spec.ParkedQueue} {
 		for deadline := time.Now().Add(tfutil.FailureQueueWait); queue != ""; {
-			rt.Locks.Lock(queueKey(spec.ARN(queue)))() // wait for the queue's write, which can take a minute
+			// Lock and at once unlock the queue, to wait for a running write to it, which can take a minute.
+			rt.Locks.Lock(queueKey(spec.ARN(queue)))()
 			live, err := loc.client.Attributes(ctx, loc.address(queue))
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):

@@ -176,7 +176,9 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	p.planAddress(ctx, plan.Name, func() string { return r.importID(plan) })
 	p.planAttributes(ctx, plan.Name.ValueString(), attributes)
 	if attributes != nil && r.role == topology.RoleDeadLetter {
-		if !plan.FIFO.ValueBool() && !plan.isCustom() { // a custom topic has a warning that can be acknowledged
+		// Skip FIFO queues, where retention restarts in the dead-letter queue. Skip the custom convention too, where
+		// the topic gives its own warning, which the user can acknowledge.
+		if !plan.FIFO.ValueBool() && !plan.isCustom() {
 			for _, source := range r.spec(ctx, plan, p.loc).SourceQueueNames() {
 				p.warnOfRetention(ctx, source, attributes.Retention())
 			}
@@ -215,7 +217,7 @@ func (r *failureQueueResource) apply(
 	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, r.noun(), r.typeName()
 	w.queue = plan.setComputed(ctx, loc.address(spec.QueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
-	return r.rt.queueWrite(ctx, w, diags)
+	return r.rt.writeQueue(ctx, w, diags)
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -250,7 +252,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		state.importSettings(queue.QueueSettings)
 		state.AllowedSources = tfutil.OptionalText(string(queue.Sources))
 		state.importTags(r.rt, live.Tags)
-		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
+		notePolicyImported(ctx, !state.AccessPolicy.IsNull(), resp)
 		switch sources := queue.SourceQueues; len(sources) {
 		case 0:
 		case 1:

@@ -117,7 +117,8 @@ func (rt *runtime) checkRedriveSources(
 	sources, err := loc.client.RedriveSources(ctx, loc.address(name))
 	rt.warnUnchecked(diags, err)
 	if len(sources) == 0 || slices.Equal(sources, []string{loc.address(workQueue).ARN}) {
-		return // its own topic is destroyed too, or refuses the plan
+		// At most the queue's own topic redrives to it. That topic is destroyed too, or reports the error itself.
+		return
 	}
 	var remainingSources []string
 	if rt.claims.Await(ctx, func() bool {

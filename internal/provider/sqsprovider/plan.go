@@ -54,7 +54,8 @@ func (rt *runtime) beginPlan(
 	plan.TagsAll = rt.mergedTags(plan.Tags)
 	p.isNamingKnown = plan.applyDefaults(rt, state)
 	if state != nil && sameAccessPolicy(state.AccessPolicy, plan.AccessPolicy) {
-		plan.AccessPolicy = state.AccessPolicy // only the spelling differs
+		// Keep the state's text of an equivalent policy, so that the plan shows no change.
+		plan.AccessPolicy = state.AccessPolicy
 	}
 	p.planPolicy(ctx, req)
 	p.warnOfMove(ctx, req.Private)
@@ -130,7 +131,8 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 		managed = attributes.ManagedOn(oldAttributes)
 		const allowPolicy = sqstopology.AttrRedriveAllowPolicy
 		if _, isSet := attributes[allowPolicy]; !isSet && p.plan.isCustom() && oldAttributes[allowPolicy] != "" {
-			managed[allowPolicy] = oldAttributes[allowPolicy] // shown, but not changed
+			// The apply leaves this policy alone, so plan its live value.
+			managed[allowPolicy] = oldAttributes[allowPolicy]
 		}
 	}
 	p.plan.Attributes = tfutil.StringMap(managed)

@@ -19,8 +19,8 @@ import (
 // configuration sets a policy, another resource may manage it.
 const importedPolicyKey = "policy_found"
 
-// markImported records whether an import found a policy. A list resource has no private state.
-func markImported(ctx context.Context, hasPolicy bool, resp *resource.ReadResponse) {
+// notePolicyImported records whether an import found a policy. A list resource has no private state.
+func notePolicyImported(ctx context.Context, hasPolicy bool, resp *resource.ReadResponse) {
 	if resp.Private != nil {
 		setPolicyImported(ctx, resp.Private, hasPolicy, &resp.Diagnostics)
 	}

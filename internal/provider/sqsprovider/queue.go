@@ -54,9 +54,9 @@ func (m *queueModel) setComputed(
 	}
 }
 
-// queueWrite creates, adopts or updates the planned queue. Queues from before a rename are then kept as retired, or
+// writeQueue creates, adopts or updates the planned queue. Queues from before a rename are then kept as retired, or
 // deleted if delete_non_empty is set. It reports whether the plan is the new state, which can be true after an error.
-func (rt *runtime) queueWrite(ctx context.Context, w queueWrite, diags *diag.Diagnostics) (shouldSave bool) {
+func (rt *runtime) writeQueue(ctx context.Context, w queueWrite, diags *diag.Diagnostics) (shouldSave bool) {
 	operation, oldPolicy := "create", types.StringNull()
 	if w.state != nil {
 		operation, oldPolicy = "update", w.state.AccessPolicy
@@ -68,7 +68,7 @@ func (rt *runtime) queueWrite(ctx context.Context, w queueWrite, diags *diag.Dia
 	defer cancel()
 	created, err := rt.ensureQueue(ctx, w)
 	if created && err != nil && w.state == nil {
-		// An error would taint the resource, and the next apply would replace a queue that may be in use by then.
+		// Only warn. An error would taint the resource, and the next apply would replace a queue that may be in use.
 		diags.AddWarning(fmt.Sprintf("Queue %q was created, but could not be confirmed", w.queue.Name),
 			tfutil.Sentence(err)+" The next plan reads it again.")
 		err = nil
@@ -97,13 +97,13 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 			return false, client.Update(ctx, queue)
 		}
 	}
-	// CreateQueue also succeeds if a queue with the same attributes exists.
+	// Check first whether the queue exists, because CreateQueue also succeeds for a queue with the same attributes.
 	missing, live, err := client.Missing(ctx, queue.Address)
 	switch {
 	case missing:
 		if w.state != nil {
-			// IAM may forbid tagging. The tag is needed only to recover from a killed apply, and adopt_existing can
-			// also do that.
+			// This is a rename, so tag the old queue with the new name. Ignore an error, because IAM may forbid
+			// tagging. The tag is needed only to recover from a killed apply, and adopt_existing can also do that.
 			_ = client.Tag(ctx, w.loc.address(w.state.queueName()), map[string]string{successorTag: queue.Name})
 		}
 		if created, err = client.Create(ctx, queue); created {
@@ -117,7 +117,8 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 		return false, client.Update(ctx, queue)
 	case w.plan.AdoptExisting.ValueBool() && !rt.WasCreated(key):
 		if err = client.Update(ctx, queue); err == nil {
-			rt.NoteCreated(key) // no second resource may adopt it
+			// Also mark the queue as created, so that no second resource adopts it.
+			rt.NoteCreated(key)
 			rt.NoteAdopted(key)
 		}
 		return false, err
@@ -226,8 +227,8 @@ func checkARN(want sqsadmin.Address, got string) error {
 // addDeleteError adds the error of a Delete, with the way to override a refusal.
 func (rt *runtime) addDeleteError(diags *diag.Diagnostics, summary string, err error) {
 	var notEmpty *sqsadmin.NotEmptyError
-	var pointedAt *sqsadmin.RedriveTargetError
-	if errors.As(err, &notEmpty) || errors.As(err, &pointedAt) {
+	var redriveTargetErr *sqsadmin.RedriveTargetError
+	if errors.As(err, &notEmpty) || errors.As(err, &redriveTargetErr) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. "+
 			"A replacement can set it in the same apply; a destroy needs a separate apply first (terraform apply "+
 			"-target=ADDRESS, then destroy again)", err)

@@ -182,7 +182,7 @@ func (r *topicResource) apply(
 	}
 	err = r.rt.awaitFailureQueues(ctx, w, spec)
 	r.rt.addFailure(diags, "Could not apply the topic", err)
-	return err == nil && r.rt.queueWrite(ctx, w, diags)
+	return err == nil && r.rt.writeQueue(ctx, w, diags)
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -214,7 +214,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if isImport {
 		state.importAttributes(live.Attributes)
 		state.importTags(r.rt, live.Tags)
-		markImported(ctx, !state.AccessPolicy.IsNull(), resp)
+		notePolicyImported(ctx, !state.AccessPolicy.IsNull(), resp)
 		r.importParkedQueue(ctx, loc, &state)
 		r.importDeadLetterKey(ctx, loc, &state)
 		if spec, known := state.spec(ctx, loc, &resp.Diagnostics); known && spec.Validate() == nil {
