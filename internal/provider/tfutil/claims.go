@@ -17,8 +17,8 @@ const (
 	Creates     Claim = 1 << iota
 	Keeps             // includes a replacement with the same name
 	Destroys          // the resource is destroyed
-	RenamesFrom       // the old object of a replacement that has another name
-	RenamesTo         // the new object of that replacement
+	RenamesFrom       // the object with the old name in a rename
+	RenamesTo         // the object with the new name in a rename
 	Ensures           // creates the object, or uses it if it exists
 	Uses              // sends messages to the object
 )

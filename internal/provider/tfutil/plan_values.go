@@ -24,6 +24,7 @@ func PlanModels[T any](ctx context.Context, req resource.ModifyPlanRequest, diag
 }
 
 // ReplaceChanged requires a replacement for each attribute whose planned value is unknown or differs from the state.
+// values maps each attribute's name to its state value and its planned value.
 func ReplaceChanged(resp *resource.ModifyPlanResponse, values map[string][2]attr.Value) {
 	for name, pair := range values {
 		if !pair[0].Equal(pair[1]) {

@@ -23,8 +23,8 @@ type Run struct {
 	Refreshed, Applying atomic.Bool
 
 	mu sync.Mutex
-	// seenKeys has the keys of the objects in the Terraform state that were refreshed so far.
-	seenKeys map[string]bool
+	// stateKeys has the keys of the objects in the Terraform state that were refreshed so far.
+	stateKeys map[string]bool
 	// createdKeys has the keys of the objects that this run created. It distinguishes two resources with the same name
 	// from an object that already existed.
 	createdKeys map[string]bool
@@ -39,7 +39,7 @@ func NewRun(convention, consumerGroup types.String) *Run {
 		convention = types.StringValue(string(topology.Redeliver))
 	}
 	return &Run{
-		convention: convention, consumerGroup: consumerGroup, seenKeys: map[string]bool{}, createdKeys: map[string]bool{},
+		convention: convention, consumerGroup: consumerGroup, stateKeys: map[string]bool{}, createdKeys: map[string]bool{},
 	}
 }
 
@@ -53,10 +53,10 @@ func (rt *Run) Names(convention, group, stateConvention, stateGroup types.String
 	return convention, group
 }
 
-// MayQueryBroker reports whether a plan may query the broker. An apply plans every resource again, and can skip the
-// queries. A run is recognised as an apply once it writes, or if it plans an existing resource without a refresh. A
-// create before the first write looks like a plan, so it repeats its queries. That affects at most as many resources as
-// Terraform runs in parallel.
+// MayQueryBroker reports whether ModifyPlan should query the broker. exists is true if the resource is in the state.
+// Terraform plans every resource again during an apply, where the queries can be skipped. A run is recognised as an
+// apply once it writes, or if it plans an existing resource without a refresh. A create before the first write looks
+// like a plan, so it repeats its queries. That affects at most as many resources as Terraform runs in parallel.
 func (rt *Run) MayQueryBroker(exists bool) bool {
 	return !rt.Applying.Load() && (!exists || rt.Refreshed.Load())
 }
@@ -66,7 +66,7 @@ func (rt *Run) NoteInState(keys ...string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	for _, key := range keys {
-		rt.seenKeys[key] = true
+		rt.stateKeys[key] = true
 	}
 }
 
@@ -74,7 +74,7 @@ func (rt *Run) NoteInState(keys ...string) {
 func (rt *Run) IsInState(key string) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	return rt.seenKeys[key]
+	return rt.stateKeys[key]
 }
 
 // NoteCreated records that this run created an object.
