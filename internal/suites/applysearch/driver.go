@@ -12,7 +12,7 @@ import (
 type Driver struct {
 	// Name selects the resource types: those that start with "redeliver_NAME_".
 	Name string
-	// Estate draws a valid configuration.
+	// Estate generates a random, valid Terraform configuration.
 	Estate func(*rapid.T) Estate
 	// Generators are keyed by "TYPE.PATH", such as "redeliver_nats_topic.retry.max_retries". An edit that changes no
 	// attribute of the schema, such as adding a resource next to a resource of TYPE, has the key "TYPE.+WORD".
@@ -20,7 +20,7 @@ type Driver struct {
 	// Exemptions gives the reason why an attribute is never edited. A key is "TYPE.PATH", "*.PATH" or "TYPE", and also
 	// covers nested attributes.
 	Exemptions map[string]string
-	// Cases are reported faults and past counterexamples, by name.
+	// Cases are fixed scenarios, by name, that reproduce reported bugs and earlier failures of the search.
 	Cases map[string]Scenario
 	// Lists are independent resources, by address, that the "shifts" subtest repeats with count. Their names contain
 	// [Item].
@@ -37,7 +37,7 @@ type Driver struct {
 	IsException func(old, edited Estate) bool
 	// IsIrreversible, if set, reports whether the broker cannot undo an edit. An interruption of it is never reverted.
 	IsIrreversible func(changes []Change) bool
-	// Causes classify refusals. The first match counts.
+	// Causes classify the errors with which the provider refuses an edit. The first match is used.
 	Causes []Cause
 	// Warnings are substrings of the warnings that an unchanged plan may give, because they are correct for some
 	// estates.
@@ -81,8 +81,8 @@ type WriteWatcher interface {
 
 // RenameWatcher is a [Broker] that sees the end of a rename.
 type RenameWatcher interface {
-	// Finished reports whether the provider has finished a rename since the last call. Only Terraform's state can
-	// link the new name to its resource from then on.
+	// Finished reports whether the provider has finished a rename since the last call. From then on only Terraform's
+	// state links the new name to its resource, so a kill before the state is saved loses that link.
 	Finished() bool
 }
 
@@ -109,7 +109,7 @@ type Route struct {
 	// ExceptWhileChanging is the address of a resource. While an apply changes it, the route may refuse or lose new
 	// messages. Use it only for a documented exception.
 	ExceptWhileChanging string
-	// EndsWithConfiguration allows the loss of the route's messages if the new configuration lacks the route. It is for
-	// messages that the consumer will fail in a way that the edit removes.
+	// EndsWithConfiguration allows the loss of the route's messages if the new configuration lacks the route. Set it if
+	// an edit can remove the rest of a confirmed message's path, such as its dead-letter route or a subject filter.
 	EndsWithConfiguration bool
 }

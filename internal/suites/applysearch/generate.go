@@ -72,6 +72,7 @@ func Chance(t *rapid.T, percent int) bool { return drawBelow(t, 100) < percent }
 // drawBelow draws a nearly uniform integer in [0, limit). It draws single bits, because rapid prefers small integers.
 func drawBelow(t *rapid.T, limit int) int {
 	n := 0
+	// Six extra bits keep the bias of the final modulo small.
 	for range bits.Len(uint(limit)) + 6 {
 		n *= 2
 		if rapid.Bool().Draw(t, "bit") {
@@ -105,7 +106,9 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
 			if slices.ContainsFunc(step.Changes, func(c Change) bool { return c.Attribute == "vhost" }) {
-				step.Interruption.Signal = Interrupt // a change of vhost also creates objects
+				// Do not use SIGKILL: a change of vhost creates resources, and Terraform does not record a killed
+				// create.
+				step.Interruption.Signal = Interrupt
 			}
 			if d.IsIrreversible != nil && d.IsIrreversible(step.Changes) {
 				step.Interruption.Revert = false
@@ -156,7 +159,7 @@ func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change) {
 }
 
 func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {
-	// Most applies are short, so early events are drawn more often.
+	// Most applies are short, so favour early events: halve the limit up to three times before drawing After.
 	limit := cmp.Or(d.MaxProgress, 3)
 	i := Interruption{
 		Signal: Pick(t, Interrupt, Kill),
@@ -165,7 +168,8 @@ func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {
 		Revert: Chance(t, 50),
 	}
 	if addsResource {
-		// Terraform does not record a resource whose create is killed, and a revert would ask for a deletion.
+		// Use SIGINT, because Terraform does not record a resource whose create is killed. Do not revert, because that
+		// would delete the new resource.
 		i.Signal, i.Revert = Interrupt, false
 	}
 	return i

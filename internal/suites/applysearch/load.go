@@ -14,9 +14,10 @@ const (
 	publishInterval = 25 * time.Millisecond
 	// drainInterval is the time between two passes over the queues.
 	drainInterval = 100 * time.Millisecond
-	// lossTimeout is how long a message may be missing while the broker reports none on its way.
+	// lossTimeout is how long drain waits for a missing message once the broker has no pending messages, such as
+	// waiting retries.
 	lossTimeout = 5 * time.Second
-	// drainTimeout is how long messages may be on their way.
+	// drainTimeout is how long drain waits in total for pending messages to arrive.
 	drainTimeout = 4 * time.Minute
 )
 

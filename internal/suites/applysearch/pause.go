@@ -72,7 +72,7 @@ func (s *stepRun) watchConsumers(ctx context.Context, done <-chan struct{}) {
 		if s.ledger.stalledRoute(s.ledger.now()-s.maxPause, newRoutes) == "" {
 			continue
 		}
-		if planned, err := s.workspace.readPlan(ctx, s.edited, editPlan); err == nil {
+		if planned, err := s.workspace.readPlan(ctx, s.edited, editPlanFile); err == nil {
 			newRoutes = s.broker.Routes(planned)
 		}
 		s.checkPause(duringApply, newRoutes)

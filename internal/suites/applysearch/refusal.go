@@ -96,7 +96,8 @@ func (s *stepRun) followAdvice(ctx context.Context, refusal diagnostic) (next re
 	}
 	base, hasFollowed := s.edited, false
 	if cause.Fix != nil {
-		tryAdvice("the described edit", base.With(cause.Fix(Target{Estate: base, Address: refusal.Address})...), checkPlan)
+		tryAdvice("the described edit",
+			base.With(cause.Fix(Target{Estate: base, Address: refusal.Address})...), checkPlanFile)
 	}
 	for _, match := range settingAdvicePattern.FindAllStringSubmatch(refusal.Detail, -1) {
 		attribute, isForOtherResource := match[2], match[1]+match[4] != ""
@@ -109,10 +110,10 @@ func (s *stepRun) followAdvice(ctx context.Context, refusal diagnostic) (next re
 			}
 		}
 		if hasFollowed || acceptsLossPattern.MatchString(attribute) {
-			tryAdvice(attribute, edited, checkPlan)
+			tryAdvice(attribute, edited, checkPlanFile)
 			continue
 		}
-		next, hasFollowed = tryAdvice(attribute, edited, editPlan)
+		next, hasFollowed = tryAdvice(attribute, edited, editPlanFile)
 		if hasFollowed {
 			s.edited = edited
 		}
@@ -120,13 +121,14 @@ func (s *stepRun) followAdvice(ctx context.Context, refusal diagnostic) (next re
 	if !hasFollowed && err == nil && drainAdvicePattern.MatchString(refusal.Detail) {
 		if err = s.stopAndDrain(ctx, s.old); err == nil {
 			s.Load, cause = Empty, s.causeOf(refusal)
-			next, _ = tryAdvice("stop and drain", base, editPlan)
+			next, _ = tryAdvice("stop and drain", base, editPlanFile)
 		}
 	}
 	return next, errors.Join(err, s.workspace.writeConfig(s.edited))
 }
 
-// adviceSuffix returns the end of a refusal, which has its advice and no counts.
+// adviceSuffix returns the end of a refusal's detail, by which two refusals are compared. That part has the advice, but
+// no message counts, which change between plans.
 func adviceSuffix(detail string) string { return detail[max(0, len(detail)-60):] }
 
 // checkRevert plans the old configuration after the edit, on drained queues.
@@ -135,7 +137,7 @@ func (s *stepRun) checkRevert(ctx context.Context) error {
 		s.driver.IsIrreversible != nil && s.driver.IsIrreversible(s.Changes) {
 		return nil
 	}
-	plan, err := s.plan(ctx, s.old.Estate, checkPlan)
+	plan, err := s.plan(ctx, s.old.Estate, checkPlanFile)
 	s.tally.count(revertPlanned, "")
 	// If the edit made a topic safer, its revert is rightly refused without allow_message_loss.
 	if refusal := plan.firstError(); err == nil && !plan.ok && !strings.Contains(refusal.Detail, "allow_message_loss") {

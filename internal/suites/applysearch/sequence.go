@@ -110,7 +110,7 @@ func (s *stepRun) create(ctx context.Context, mayRefuse bool) (created bool, err
 func (s *stepRun) transcript(ctx context.Context) string {
 	text := fmt.Sprintf("--- old configuration\n%s--- new configuration\n%s", s.old.HCL(), s.edited.HCL())
 	if len(s.plans) > 0 && len(s.old.Resources) > 0 {
-		text += "--- saved plan\n" + s.workspace.show(ctx, editPlan)
+		text += "--- saved plan\n" + s.workspace.show(ctx, editPlanFile)
 	}
 	return text + s.workspace.transcript.String()
 }

@@ -61,7 +61,8 @@ func (d Driver) checkShifts(t *testing.T) {
 		e := d.listEstate(letters, false)
 		plan := run(e, "plan")
 		for _, list := range e.Addresses() {
-			// Terraform gives no address to the error of a destroy.
+			// Find this list's errors by address. Terraform gives no address to the error of a destroy, so also match
+			// the name of the last item, "c", whose instance is destroyed if the list shrinks.
 			_, label, _ := strings.Cut(list, ".")
 			refusals := slices.DeleteFunc(slices.Clone(plan.errors), func(d diagnostic) bool {
 				return !strings.HasPrefix(d.Address, list+"[") && !strings.Contains(d.Summary, label+"c")

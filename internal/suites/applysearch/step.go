@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// The files of the saved plans: editPlan is applied, and checkPlan is only inspected.
+// The files of the saved plans: editPlanFile is applied, and checkPlanFile is only inspected.
 const (
-	editPlan  = "edit.tfplan"
-	checkPlan = "check.tfplan"
+	editPlanFile  = "edit.tfplan"
+	checkPlanFile = "check.tfplan"
 )
 
 // duplicateWarning matches the summary of a warning that announces duplicates.
@@ -53,7 +53,8 @@ func (r result) failedOnlyBy(refusal *regexp.Regexp) bool {
 // errStateLost ends a scenario without a verdict: Terraform was killed before it had saved its state.
 var errStateLost = errors.New("the state was not saved")
 
-// errHalfDeclared ends a scenario in which a kill has cut off a declaration. The user has to delete that queue.
+// errHalfDeclared ends a scenario in which the provider was killed while it declared a quorum queue, which left the
+// queue without a leader. The user has to delete that queue.
 var errHalfDeclared = errors.New("a queue has no leader")
 
 // stepRun is one step in progress.
@@ -95,7 +96,7 @@ func (s *stepRun) run(ctx context.Context) error {
 	defer func() { _ = s.stopLoad() }() // Every path that gives a verdict has checked this error.
 
 	s.tally.count(editTried, "")
-	plan, err := s.plan(ctx, s.edited, editPlan)
+	plan, err := s.plan(ctx, s.edited, editPlanFile)
 	passedFirstPlan := plan.ok
 	if err == nil && !passedFirstPlan {
 		s.PlanRevert = false
@@ -119,8 +120,8 @@ func (s *stepRun) run(ctx context.Context) error {
 		s.startLoad(ctx, Live)
 	}
 	in := &interrupter{Interruption: s.Interruption, countsWrites: s.watchesWrites}
-	s.finishedRename() // resets the watcher
-	apply, err := s.apply(ctx, in, editPlan)
+	s.takeFinishedRename() // resets the watcher
+	apply, err := s.apply(ctx, in, editPlanFile)
 	switch {
 	case err != nil:
 		return err
@@ -174,7 +175,7 @@ func (s *stepRun) checkLateRefusal(ctx context.Context, refusal diagnostic, pass
 	if cause.IsNeedless {
 		s.addViolation("A5", "a refusal has no hazard: "+cause.Name, refusal.String())
 	}
-	planned, err := s.workspace.readPlan(ctx, s.edited, editPlan)
+	planned, err := s.workspace.readPlan(ctx, s.edited, editPlanFile)
 	if err != nil {
 		return err
 	}
@@ -184,11 +185,11 @@ func (s *stepRun) checkLateRefusal(ctx context.Context, refusal diagnostic, pass
 
 // applyAgain applies the old or the new configuration after an interruption or a failure.
 func (s *stepRun) applyAgain(ctx context.Context) error {
-	s.mayBeUnsaved = s.finishedRename() && s.wasKilled
+	s.mayBeUnsaved = s.takeFinishedRename() && s.wasKilled
 	if _, err := s.workspace.readState(s.edited); err != nil && s.wasKilled {
 		return errStateLost
 	}
-	planned, err := s.workspace.readPlan(ctx, s.edited, editPlan)
+	planned, err := s.workspace.readPlan(ctx, s.edited, editPlanFile)
 	if err != nil {
 		return err
 	}
@@ -227,7 +228,8 @@ func (s *stepRun) applyAgain(ctx context.Context) error {
 	return s.checkSuccess(ctx, target, &planned)
 }
 
-func (s *stepRun) finishedRename() bool {
+// takeFinishedRename reports whether the provider has finished a rename since the last call, and resets that flag.
+func (s *stepRun) takeFinishedRename() bool {
 	watcher, ok := s.broker.(RenameWatcher)
 	return ok && watcher.Finished()
 }
@@ -250,7 +252,7 @@ func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Depl
 	}
 	s.ledger.setPhase(afterApply)
 	s.ledger.send(ctx, s.broker.Routes(s.current)...)
-	// Retries wait in their queues while Terraform plans.
+	// Plan again before draining, so that the retry delays of the messages just sent pass in the meantime.
 	convergeErr := s.checkConverged(ctx)
 	if convergeErr != nil && !errors.Is(convergeErr, errStateLost) {
 		return convergeErr
@@ -259,14 +261,14 @@ func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Depl
 }
 
 func (s *stepRun) checkConverged(ctx context.Context) error {
-	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+checkPlan)
+	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+checkPlanFile)
 	switch {
 	case err != nil:
 		return err
 	case !plan.ok:
 		s.addViolation("A4", "the next plan fails: "+plan.firstError().Summary, plan.firstError().String())
 	case len(plan.changedAddresses) > 0:
-		s.addViolation("A4", "the next plan is not empty", s.workspace.show(ctx, checkPlan))
+		s.addViolation("A4", "the next plan is not empty", s.workspace.show(ctx, checkPlanFile))
 	default:
 		s.checkWarnings(plan)
 	}
