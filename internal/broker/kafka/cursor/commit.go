@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -25,7 +24,7 @@ const (
 const joinVersion = 3
 
 func pinRequestVersions() kgo.Opt {
-	versions := kversion.Stable()
+	versions := kafkaapi.MaxVersions()
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), commitVersion)
 	versions.SetMaxKeyVersion(kmsg.JoinGroup.Int16(), joinVersion)
 	return kgo.MaxVersions(versions)

@@ -25,7 +25,7 @@ func Dial(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, e
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{offsetsByName()}, opts, extraOpts)...)
+	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.MaxVersions(MaxVersions())}, opts, extraOpts)...)
 	if err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}
@@ -36,12 +36,12 @@ func Dial(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, e
 	return client, nil
 }
 
-// offsetsByName limits OffsetFetch to version 9, which identifies topics by name. Later versions return ids. The client
+// MaxVersions limits OffsetFetch to version 9, which identifies topics by name. Later versions return ids. The client
 // looks the ids up in a cache that concurrent requests prune, and then reports a live topic as missing.
-func offsetsByName() kgo.Opt {
+func MaxVersions() *kversion.Versions {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
-	return kgo.MaxVersions(versions)
+	return versions
 }
 
 // probe asks the bootstrap servers for the cluster's brokers. If the brokers have other addresses, it asks a few of
