@@ -32,14 +32,3 @@ func ReplaceChanged(resp *resource.ModifyPlanResponse, values map[string][2]attr
 		}
 	}
 }
-
-// ReplaceUnknown requires the replacement of an existing queue if its arguments depend on an unknown value. They may
-// turn out unchanged, but an apply cannot do more than its plan announced. Terraform never shows a dynamic attribute as
-// forcing a replacement, so the arguments attribute is marked too.
-func ReplaceUnknown(resp *resource.ModifyPlanResponse, values map[string]attr.Value) {
-	for name, value := range values {
-		if !FullyKnown(value) {
-			resp.RequiresReplace = append(resp.RequiresReplace, path.Root(name), path.Root("arguments"))
-		}
-	}
-}

@@ -1,7 +1,5 @@
 package sqstest
 
-import "testing"
-
 // Rule is a rule of Amazon SQS that an emulator breaks.
 type Rule string
 
@@ -60,14 +58,6 @@ func (s *Service) deviation(rule Rule) (Deviation, bool) {
 		}
 	}
 	return Deviation{}, false
-}
-
-// SkipDeviation skips the test if the emulator breaks the rule.
-func (s *Service) SkipDeviation(t testing.TB, rule Rule) {
-	t.Helper()
-	if d, ok := s.deviation(rule); ok {
-		t.Skipf("%s breaks a rule of Amazon SQS (%s): %s; it does this instead: %s", d.Emulator, d.Rule, d.AWS, d.Instead)
-	}
 }
 
 // Deviations returns the known deviations, each proven in deviations_test.go. One is omitted because its proof needs
