@@ -31,14 +31,15 @@ type backlog struct {
 	partitionBacklogs []partitionBacklog
 }
 
-// partitionBacklog is the part of a backlog in one partition. Its State is the group's decoded commit. The records
-// from State.Mark on count as unread, and State.Unsettled lists the earlier offsets that are not finished.
+// partitionBacklog is the part of a backlog in one partition. Its State is the group's decoded commit. The records from
+// State.Mark on are treated as unread, and State.Unsettled lists the earlier offsets that are not finished.
+// State.Count(from, to) returns how many offsets in a range are of either kind.
 type partitionBacklog struct {
 	id int32
 	progress.State
-	// hasOwnMetadata says that a redeliver consumer wrote the commit's metadata. isMetadataFull says that the metadata
+	// hasOurMetadata says that a redeliver consumer wrote the commit's metadata. isMetadataFull says that the metadata
 	// had no space to list all retries.
-	hasCommit, hasOwnMetadata, isMetadataFull bool
+	hasCommit, hasOurMetadata, isMetadataFull bool
 	// start and end are the start and end offsets of the partition. The records before firstRecent are old.
 	start, firstRecent, end int64
 	// firstDelayed is the first offset whose delay in a hold queue has not passed, or else the end.
@@ -136,12 +137,12 @@ func (b *backlog) partitionBacklog(id int32, start, firstRecent, end int64) part
 		s.firstRecent = end
 	}
 	commit, hasCommit := b.group.Commits[b.Topic][id]
-	s.State, s.hasOwnMetadata = progress.Decode(commit.Offset, commit.Metadata)
+	s.State, s.hasOurMetadata = progress.Decode(commit.Offset, commit.Metadata)
 	if b.KeepsFailures() && s.Mark > end {
 		s.State = progress.State{} // the commit refers to deleted records, so a scan ignores it too
 	}
 	s.hasCommit, s.firstUnread = hasCommit, max(start, s.Mark)
-	s.isMetadataFull = s.hasOwnMetadata && len(commit.Metadata) > progress.MaxMetadata-maxEncodedRetryBytes
+	s.isMetadataFull = s.hasOurMetadata && len(commit.Metadata) > progress.MaxMetadata-maxEncodedRetryBytes
 	return s
 }
 
@@ -149,7 +150,7 @@ func (b *backlog) partitionBacklog(id int32, start, firstRecent, end int64) part
 // compaction leave such gaps. Other client libraries never commit past a trailing gap, so it would look like lag.
 func (c *conn) findGaps(ctx context.Context, b *backlog, s *partitionBacklog) {
 	if !b.isReadable {
-		s.isGapGuessed = s.Mark > s.start && !s.hasOwnMetadata && s.end-s.firstUnread == 1
+		s.isGapGuessed = s.Mark > s.start && !s.hasOurMetadata && s.end-s.firstUnread == 1
 		if s.isGapGuessed {
 			s.firstUnread, s.gaps = s.end, 1
 		}
@@ -195,7 +196,9 @@ func (b *backlog) countDue(now time.Time) *int64 {
 			return nil
 		}
 		n := s.Count(s.start, s.firstDelayed)
-		if !s.isGapGuessed { // a wrong guess would leave a record without a consumer
+		// Subtract the gaps only if they are certain. After a wrong guess, an autoscaler would see no work and start no
+		// consumer for the record.
+		if !s.isGapGuessed {
 			n -= s.gaps
 		}
 		for _, run := range s.Unsettled {
@@ -217,8 +220,9 @@ func (s partitionBacklog) countOld() int64 {
 func (b *backlog) findings() []topology.Finding {
 	var lost kafkatopology.Missed
 	for _, s := range b.partitionBacklogs {
-		// One offset after another library's commit may have been a transaction marker.
-		if n := s.Count(0, s.start); s.hasCommit && (s.hasOwnMetadata || n > 1) {
+		// Unsettled offsets before the partition's start were deleted before the group finished them. Ignore a single
+		// such offset after another library's commit, because it may have been a transaction marker.
+		if n := s.Count(0, s.start); s.hasCommit && (s.hasOurMetadata || n > 1) {
 			lost.Deleted += n
 		}
 		lost.PastEnd = lost.PastEnd || s.Mark > s.end

@@ -109,12 +109,12 @@ func (w *configWriter) writeFailureQueue(name string) {
 		w.Note(q.Topic, "%q deletes unread messages after %s: to keep them, remove its retention, and "+
 			"allow_message_loss from it and its topics", name, topology.FormatDuration(q.Retention))
 	}
-	w.noteSize(q.Topic, name, q.TopicOptions)
+	w.noteSizeLimit(q.Topic, name, q.TopicOptions)
 }
 
-// noteSize adds a note if a hold, dead-letter or parked queue has the same size limit as its work topic. The copy of a
-// failed record has extra headers, so it may not fit.
-func (w *configWriter) noteSize(topic, queue string, o kafkatopology.TopicOptions) {
+// noteSizeLimit adds a note if a hold, dead-letter or parked queue has the same size limit as its work topic. The copy
+// of a failed record has extra headers, so it may not fit.
+func (w *configWriter) noteSizeLimit(topic, queue string, o kafkatopology.TopicOptions) {
 	limit := kafkatopology.Limit(w.discovery.Cluster.Topics[topic].Configs[kafkatopology.MaxMessageBytes])
 	if int64(o.MaxMessageBytes+kafkatopology.HeaderBytes) == limit {
 		w.Note(topic, "%q has no space for the headers of a copy of the largest record: raise its max_message_bytes to %d",
@@ -149,7 +149,7 @@ func (w *configWriter) writeLadder(t kafkadiscover.Topic) hclwrite.Tokens {
 		w.SetConvention(body, t.Convention, t.ConsumerGroup)
 		body.SetAttributeValue("delays", importconfig.Durations(l.Delays))
 		writeTopicOptions(body, l.TopicOptions)
-		w.noteSize(t.Topic, firstHoldQueue, l.TopicOptions)
+		w.noteSizeLimit(t.Topic, firstHoldQueue, l.TopicOptions)
 	}
 	return hclwrite.TokensForTraversal(importconfig.Traversal(ladderType, w.ladderLabels[firstHoldQueue], "queues"))
 }

@@ -33,6 +33,8 @@ func (b *Broker) CreateMissing(
 	sizeLimit := func(configs map[string]string) int64 {
 		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
 	}
+	// Create the work topics first, because the size limits of the other topics depend on theirs. A manifest has no
+	// configs for an Existing topic, so StandIn fills in defaults.
 	for _, m := range ops.SortGuessedLast(manifests,
 		func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
 		parts := kafkatopology.Parts(m)

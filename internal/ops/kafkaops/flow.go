@@ -83,7 +83,9 @@ func (w *watcher) detectStalls(backlogs []*backlog, now time.Time) map[*backlog]
 					ids = append(ids, s.id)
 				}
 			}
-			if len(ids) == len(partitions) { // a member that catches up may read one partition at a time
+			// Report a member only if all its late partitions are stuck, because a member that catches up may read one
+			// partition at a time.
+			if len(ids) == len(partitions) {
 				v.stalledPartitions = append(v.stalledPartitions, ids...)
 			} else if !anyProgressed {
 				v.isUndecided = true
@@ -108,7 +110,9 @@ func (b *backlog) lateByMember(now time.Time) map[string][]partitionBacklog {
 				hasWaitingRetry = hasWaitingRetry || now.Sub(r.Due) <= ops.FlowWindow
 			}
 		}
-		// A waiting retry legitimately blocks the later records with its key, and all later records in a hold queue.
+		// Old records do not make a partition late while one of its retries is waiting, because the retry blocks the
+		// later records with its key, and all later records in a hold queue. A work topic is still read meanwhile, so
+		// old unread records in it are always late.
 		hasOldUnread := s.firstUnread < s.firstRecent && b.Role == topology.RoleWork
 		if !s.isMetadataFull && (hasOverdueRetry || hasOldUnread || !hasWaitingRetry && s.countOld() > 0) {
 			owner := b.group.Owners[b.Topic][s.id]
@@ -118,14 +122,16 @@ func (b *backlog) lateByMember(now time.Time) map[string][]partitionBacklog {
 	return lateByMember
 }
 
-// countTrailingFailures counts the failed records that no success follows in their partition. It returns 0 unless that
-// count is at least nine times the number of recovered partitions, in which a record succeeded after the last failure.
+// countTrailingFailures looks for an outage: it counts the failed records that no success follows in their partition. A
+// partition with a success after its last failure has recovered, which speaks against an outage. The result is
+// therefore 0 unless there are at least nine such records for each recovered partition.
 func (b *backlog) countTrailingFailures() int64 {
 	var failedRecords, recoveredPartitions int64
 	for _, s := range b.partitionBacklogs {
 		var trailing, total int64
 		end := s.Mark
 		for _, r := range slices.Backward(s.Unsettled) {
+			// n is the number of failed records in this range: all if it has been retried, and otherwise none.
 			n := int64(min(1, r.Retries)) * (r.To - r.From)
 			total += n
 			if r.To == end {

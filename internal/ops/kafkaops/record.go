@@ -31,13 +31,14 @@ func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 		dead.FailedAt = r.Timestamp
 	}
 	nextAttempt, isFromSpring := topology.HeaderInteger(msg.Headers[topology.Spring.Headers().RetryCount])
-	// Spring counts the attempt that would follow.
+	// Spring's header has the number of the next attempt, so subtract 1 for the attempts made and 2 for the retries.
 	if isFromSpring && nextAttempt > 1 && msg.Headers[topology.HeaderAttempts] == nil {
 		dead.Attempts, dead.RetryCount = int(nextAttempt-1), int(nextAttempt-2)
 	}
 	out := ops.NewMessage(m, dead)
+	// Restore the message id header, which the transport moves to the ID field, because filters must see every header.
 	for _, h := range r.Headers {
-		if h.Key == topology.HeaderMessageID { // handlers get it only as the id, but filters must see every header
+		if h.Key == topology.HeaderMessageID {
 			if out.Headers == nil {
 				out.Headers = map[string]any{}
 			}

@@ -166,6 +166,7 @@ func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status
 	}
 	if len(m.HoldQueues) > 0 && backlogs[0].Role == topology.RoleWork {
 		settledCount, recentRetries := backlogs[0].countRecentlySettled(), r.recentRetries[m.HoldQueues[0].Name]
+		// Report an outage if at least 90% of the recently settled records went to the first hold queue for a retry.
 		if settledCount >= ops.ManyMessages && recentRetries*10 >= settledCount*9 {
 			queues[0].ReportOutage(fmt.Sprintf("it handled %s in the last %s and hold queue %q received %s",
 				ops.MessageCount(settledCount), topology.FormatDuration(ops.FlowWindow), m.HoldQueues[0].Name,
@@ -175,7 +176,9 @@ func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status
 	status := ops.NewStatus(m, queues, notes...)
 	status.DueIncludesRunning = true
 	if m.Discovery != nil && m.ConsumerGroup != "" {
-		status.Topic = m.WorkQueue.Name // the groups of a Kafka topic would look alike
+		// Show the work queue's name, which includes the group. Otherwise all groups of a Kafka topic would have the
+		// same title.
+		status.Topic = m.WorkQueue.Name
 	}
 	return status
 }
@@ -219,7 +222,8 @@ func (r measurement) queueStatus(m topology.Manifest, b *backlog) ops.Queue {
 		}
 	}
 	switch {
-	case b.Role == topology.RoleHold: // Consumers stays unset: unlike on other brokers, they are no problem here
+	case b.Role == topology.RoleHold:
+		// Leave q.Consumers nil: consumers on a hold queue are reported as a problem, but on Kafka they are normal.
 		q.Messages, q.Unacked, q.Ready = &messages, new(int64(0)), &messages
 		return q
 	case len(m.HoldQueues) == 0:
