@@ -61,14 +61,15 @@ type configWriter struct {
 	usedNames map[string]bool
 }
 
-// writeFailureQueue writes a dead-letter or parked queue. If it cannot, it returns the stream's other consumers as
-// topics.
+// writeFailureQueue writes a stream as a dead-letter or parked queue. If the stream does not fit that resource, it is
+// omitted, and its consumers are returned to be written as topics.
 func (w *configWriter) writeFailureQueue(s natsdiscover.Stream) (topics []natsdiscover.Topic) {
 	q, err := s.FailureQueue(w.convention)
 	if err != nil {
 		w.Omit(s.Name, err.Error())
 		for _, c := range s.Consumers {
-			if c.Name != natstopology.ConsumerName(s.Name) { // skip the queue's own consumer
+			// Skip the consumer that is named after the stream, because it is part of the omitted queue.
+			if c.Name != natstopology.ConsumerName(s.Name) {
 				topics = append(topics, natsdiscover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
 			}
 		}

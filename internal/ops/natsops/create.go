@@ -44,6 +44,7 @@ func (b *Broker) CreateMissing(
 		queues = append(queues, *m.WorkQueue.JetStream)
 	}
 	for _, q := range ops.SortGuessedLast(queues, func(q topology.JetStreamQueue) bool { return q.Existing }) {
+		// Existing marks a stream that Terraform does not manage. Its manifest has no settings for it, so guess them.
 		if q.Existing {
 			q.StreamSettings = natstopology.StandInStream(q.Stream, manifests)
 		}
@@ -90,6 +91,7 @@ func createQueue(
 		q.StreamSettings = maps.Clone(q.StreamSettings)
 		q.StreamSettings[natstopology.Replicas] = "1"
 	}
+	// From here on, Existing says whether the server has the stream. If it does, Write creates only the consumer.
 	q.Existing = err == nil
 	if _, err := natsadmin.Write(ctx, conn, natsadmin.Change{To: &q}); err != nil {
 		return err

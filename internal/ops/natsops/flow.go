@@ -18,12 +18,13 @@ type consumerActivity struct {
 	oldest time.Time
 }
 
-// stallWindow is how long the consumer may make no progress. A long ack_wait says that handlers are slow.
+// stallWindow returns how long the consumer may make no progress before that is reported. A longer ack_wait extends the
+// window, because it indicates slow handlers.
 func (f consumerActivity) stallWindow() time.Duration {
 	return max(ops.FlowWindow, natstopology.DurationOf(f.Settings(), natstopology.AckWait))
 }
 
-// isOld reports whether a time is before the window, by the server's clock. A missing time is old.
+// isOld reports whether a time is at least stallWindow ago, by the server's clock. A nil time is old.
 func (f consumerActivity) isOld(t *time.Time) bool {
 	return t == nil || cmp.Or(f.TimeStamp, time.Now()).Sub(*t) >= f.stallWindow()
 }
@@ -41,7 +42,8 @@ func (f consumerActivity) isFailing() bool {
 		lastAck != nil && lastAck.After(*lastDelivery) {
 		return false
 	}
-	// A burst on an idle topic is unacked too, but it is new and on its first delivery.
+	// A burst of new messages on an idle topic also passes the checks above. To rule that out, require many
+	// redeliveries, or an old delivery or message.
 	return f.NumRedelivered >= ops.ManyMessages || f.isOld(lastDelivery) || !f.oldest.IsZero() && f.isOld(&f.oldest)
 }
 
@@ -51,7 +53,9 @@ func (f consumerActivity) report(q *ops.Queue) {
 	switch {
 	case f.Paused:
 		q.Problems = append(q.Problems, f.DescribePause())
-	case limit > 1 && unacked*10 >= limit*9 && f.NumPending > 0: // a limit of 1 keeps the order, and is always reached
+	// Report a consumer that has reached 90% of max_ack_pending. Ignore a limit of 1, which serves to keep messages in
+	// order and is always reached.
+	case limit > 1 && unacked*10 >= limit*9 && f.NumPending > 0:
 		q.Stallf("has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
 			"fix the cause of the failures, or raise %s",
 			ops.MessageCount(unacked), ops.Count(limit), natstopology.MaxAckPending)

@@ -56,7 +56,8 @@ func (t *topic) readQueue(ctx context.Context, q *ops.Queue) error {
 		q.Oldest = stream.State.FirstTime
 	}
 	c, err := t.conn.Consumer(ctx, js.Stream, js.Consumer)
-	if err != nil && (q.Role == topology.RoleWork || !natsapi.IsMissing(err)) { // a dead-letter queue works without its consumer
+	// A missing consumer is an error only for the work queue. A dead-letter or parked queue works without one.
+	if err != nil && (q.Role == topology.RoleWork || !natsapi.IsMissing(err)) {
 		return err
 	}
 	if pastMaxDeliver, err := t.conn.CountStranded(ctx, stream, c); pastMaxDeliver > 0 && err == nil {
@@ -69,6 +70,8 @@ func (t *topic) readQueue(ctx context.Context, q *ops.Queue) error {
 	}
 	q.Messages, q.Unacked, q.Ready = &total, &unacked, new(max(0, total-unacked))
 	activity := consumerActivity{Consumer: c, oldest: q.Oldest}
+	// NATS does not count clients, so use the number of waiting pull requests. A busy client has none waiting, so set
+	// the number only if the consumer is unused or has caught up. Otherwise it stays unknown.
 	if !activity.hasClient() && activity.isInactive() && (unacked == 0 || q.Role != topology.RoleWork) ||
 		c.NumWaiting > 0 && c.NumPending == 0 {
 		q.Consumers = &c.NumWaiting
