@@ -35,7 +35,8 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 			q.Unseen = err.Error()
 		case err != nil:
 			return ops.Status{}, err
-		case keyType != redisapi.TypeStream, !found && q.Role == topology.RoleWork: // a dead-letter queue works without its group
+		// A missing group matters only for the work queue. A dead-letter or parked queue works without one.
+		case keyType != redisapi.TypeStream, !found && q.Role == topology.RoleWork:
 			q.Missing = true
 		case q.Role != topology.RoleWork:
 			setCounts(q, live, group)
@@ -56,9 +57,12 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 func (t *topic) readWork(
 	ctx context.Context, q *ops.Queue, s redistopology.Stream, g redistopology.Group,
 ) (notes []string, err error) {
-	minUnread := int64(-1) // set if there are too many to count
+	// minUnread is a lower bound on the unread entries. It is set only if there are too many to count.
+	minUnread := int64(-1)
 
-	hasReadFirst := redisapi.CompareIDs(g.LastDeliveredID, s.FirstID) >= 0 // otherwise all entries are unread
+	// Count the unread entries if Redis does not know their number (g.Unread < 0), or may overstate it. The number is
+	// reliable if the group has not reached the stream's first entry, because all entries are then unread.
+	hasReadFirst := redisapi.CompareIDs(g.LastDeliveredID, s.FirstID) >= 0
 	if g.Unread < 0 || g.Unread > 0 && hasReadFirst && !redisadmin.CountersAreExact(ctx, t.conn) {
 		switch n, exact, err := redisadmin.CountUnread(ctx, t.conn, s.Name, g); {
 		case err != nil:
@@ -89,7 +93,8 @@ func (t *topic) readWork(
 		q.ReportOutage(fmt.Sprintf("its last %d messages all failed", ops.ManyMessages))
 	}
 	for _, f := range redisadmin.Audit(s, t.m, topology.RoleWork) {
-		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned { // left to Verify
+		// Report the audit's findings as problems, except for two rules that Verify reports.
+		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned {
 			q.Problems = append(q.Problems, f.Consequence+" "+f.Fix)
 		}
 	}
@@ -101,7 +106,9 @@ func (t *topic) readWork(
 
 func setCounts(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
 	ready, oldest := g.Unread, g.OldestID
-	if q.Role != topology.RoleWork { // handlers of dead letters delete the entries that they ack
+	// Every entry of a dead-letter or parked queue is unfinished, because its handlers delete the entries that they
+	// ack.
+	if q.Role != topology.RoleWork {
 		ready, oldest = max(0, s.Length-g.InFlight-g.Waiting), s.FirstID
 		q.Messages = &s.Length
 	} else if ready >= 0 {
@@ -114,8 +121,9 @@ func setCounts(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
 		q.Unseen = fmt.Sprintf("Redis cannot count the unread messages of group %q until it has read to the end of stream %q, "+
 			"because entries were deleted or the group started midway; allow +xrange to count them", g.Name, s.Name)
 	}
-	// A count of 0 active consumers can be wrong. Redis 7.0 does not update the idle time of a consumer that reads
-	// nothing, and another library's consumer looks idle while its handler runs.
+	// Report 0 consumers only if messages are ready and every in-flight message is abandoned. Otherwise 0 can be wrong:
+	// Redis 7.0 does not update the idle time of a consumer that reads nothing, and another library's consumer looks
+	// idle while its handler runs.
 	if g.Active > 0 || ready > 0 && g.InFlight == int64(g.Abandoned) {
 		q.Consumers = &g.Active
 	}
