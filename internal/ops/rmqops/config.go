@@ -24,7 +24,8 @@ func WriteConfig(ctx context.Context, broker *Broker, vhost string, o importconf
 	if err != nil {
 		return nil, err
 	}
-	if client.VHostGone(ctx, vhost) { // a snapshot of a missing vhost would just be empty
+	// Check that the vhost exists, because Snapshot would return an empty result for a missing vhost.
+	if client.VHostGone(ctx, vhost) {
 		return nil, fmt.Errorf("vhost %q does not exist", vhost)
 	}
 	snapshot, err := client.Snapshot(ctx, vhost)

@@ -40,8 +40,8 @@ func (w *configWriter) policyLabel(name string) string {
 	return w.policyLabels[name]
 }
 
-// writeDependsOn orders a resource after other resources, and after the policies that match its queues. Its plan then
-// sees the changes of those policies.
+// writeDependsOn writes a resource's depends_on attribute: the given dependencies, and the policies that match its
+// queues. Terraform then plans those policies first, so the resource's plan can take their changes into account.
 func (w *configWriter) writeDependsOn(
 	body *hclwrite.Body, queues []rmqtopology.Queue, dependencies ...hclwrite.Tokens,
 ) {

@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/standin"
 )
 
-// Addresses implements [ops.Creator]. It also lists a proxy, because a loopback address then refers to the proxy's
-// machine.
+// Addresses implements [ops.Creator]. It includes the proxy, if one is set. The caller checks that all addresses are
+// local, and behind a remote proxy even localhost is another machine.
 func (b *Broker) Addresses(ctx context.Context, _ topology.Manifest) (hosts []string, _ error) {
 	access, err := b.cachedAccess(ctx)
 	if err == nil {
@@ -93,7 +93,8 @@ type vhostCreator struct {
 	report func(ops.CreatedObject)
 }
 
-// lacksUsers reports whether no user has permissions in the vhost, as while another run creates it.
+// lacksUsers reports whether no user has permissions in the vhost. That is briefly the case while another process
+// creates the vhost.
 func (c vhostCreator) lacksUsers(ctx context.Context) bool {
 	permissions, err := c.client.Permissions(ctx)
 	for key := range permissions {

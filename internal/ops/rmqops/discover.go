@@ -18,7 +18,8 @@ func (b *Broker) Discover(ctx context.Context, vhost string) (ops.Discovered, er
 		return ops.Discovered{}, err
 	}
 	client.Forget(vhost)
-	if client.VHostGone(ctx, vhost) { // a snapshot of a missing vhost would just be empty
+	// Check that the vhost exists, because Snapshot would return an empty result for a missing vhost.
+	if client.VHostGone(ctx, vhost) {
 		return ops.Discovered{}, fmt.Errorf("vhost %q does not exist: check --vhost", vhost)
 	}
 	snapshot, err := client.Snapshot(ctx, vhost)

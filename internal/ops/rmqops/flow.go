@@ -31,9 +31,10 @@ func reportFlow(queues []ops.Queue, histories []rmqadmin.History) {
 			}
 		}
 	}
-	// A consumer acks a failed message after copying it to a hold queue, so only acks beyond those copies are
-	// successes. Publishers also send delayed messages to hold queues. Only direct publishes to the work queue
-	// distinguish an outage from that case.
+	// Report an outage if the acks and the publishes to hold queues differ by at most 10%. A consumer acks a failed
+	// message after copying it to a hold queue, so almost no ack was then a success. Delayed messages, which publishers
+	// send through the hold queues, give the same pattern. To rule them out, also require many direct publishes to the
+	// work queue.
 	if n := min(published, acked); n >= ops.ManyMessages && max(acked-sentToHold, sentToHold-acked)*10 <= n {
 		queues[0].ReportOutage(fmt.Sprintf("its consumers acked %s in the last minute and sent %s to hold queues",
 			ops.MessageCount(acked), ops.Count(sentToHold)))
@@ -50,6 +51,7 @@ func reportNoAcks(q *ops.Queue, h rmqadmin.History) {
 		ready, inProgress = append(ready, sample.Value), append(inProgress, h.Messages[i].Value-sample.Value)
 	}
 	switch delivered := h.Delivered[unreliableSamples:].Increase(); {
+	// If far more messages were delivered than were ever in progress, the consumers reject or requeue them.
 	case delivered-slices.Max(inProgress) >= ops.ManyMessages:
 		q.ReportOutage(fmt.Sprintf("none of %s deliveries was acked in the last minute", ops.Count(delivered)))
 	case len(ready) < windowSamples: // the queue is new

@@ -23,7 +23,7 @@ import (
 // closeTimeout bounds the closing of an importer's connections.
 const closeTimeout = 5 * time.Second
 
-// importer publishes records as a move with the same options publishes deliveries.
+// importer publishes exported records. It uses the routing and the header edits of a move to the same target.
 type importer struct {
 	m     topology.Manifest
 	to    ops.ImportTarget
@@ -33,9 +33,11 @@ type importer struct {
 	limits map[string]rmqtopology.Capacity
 	// initialCounts has the initial message counts of the target queues that may lose messages under AcceptLoss.
 	initialCounts map[string]int
-	risks         []error    // risks of loss that do not depend on the number of messages
-	conn          *amqp.Conn // for counts: the broker may block the publisher's connection
-	publisher     *amqp.Publisher
+	// risks are the risks of message loss that do not depend on the number of messages.
+	risks []error
+	// conn reads queue depths. It is separate from the publisher's connection, which the broker may block.
+	conn      *amqp.Conn
+	publisher *amqp.Publisher
 }
 
 // Importer connects, and reads the limits of the target.
@@ -69,7 +71,7 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 	targets := t.m.WorkQueues()
 	if i.move.Exchange == "" {
 		targets = []topology.ManifestQueue{{Name: i.move.RoutingKey}}
-		if _, err := i.count(ctx, i.move.RoutingKey); amqp.ReplyCode(err) == amqp091.NotFound {
+		if _, err := i.readQueueCounts(ctx, i.move.RoutingKey); amqp.ReplyCode(err) == amqp091.NotFound {
 			return fmt.Errorf("queue %q does not exist in vhost %q: create it, or choose another queue with --to", i.move.RoutingKey, t.m.VHost)
 		}
 	}
@@ -81,8 +83,9 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 			live, err = api.Deliveries(ctx, t.m.VHost, q)
 		}
 		if err != nil {
+			// Include only the text of err, so that withAdvice does not base its advice on that error.
 			i.risks = append(i.risks, fmt.Errorf("importing to queue %q %w: checking its length limit %w: %s",
-				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error())) // %s hides it from withAdvice
+				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error()))
 			break
 		}
 		if c := live.Queue.Capacity(live.Policies); !c.RejectsWhenFull && c.Below(rmqtopology.UnlimitedCapacity()) {
@@ -90,7 +93,8 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 		}
 		_, hasLimit := i.limits[q.Name]
 		if i.to.AcceptLoss && (hasLimit || live.Setting(rmqtopology.ArgMessageTTL) != nil) && !live.DeadLetters() {
-			counts, _ := i.count(ctx, q.Name) // if this count fails, the next count fails too
+			// Ignore an error: the same request would fail again in Losses, which then reports a possible loss.
+			counts, _ := i.readQueueCounts(ctx, q.Name)
 			i.initialCounts[q.Name] = counts.Messages
 		}
 	}
@@ -103,8 +107,8 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 	return nil
 }
 
-// count returns a queue's ready messages and consumers.
-func (i *importer) count(ctx context.Context, queue string) (amqp091.Queue, error) {
+// readQueueCounts returns the numbers of a queue's ready messages and consumers.
+func (i *importer) readQueueCounts(ctx context.Context, queue string) (amqp091.Queue, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	q, err := ops.Await(ctx, func() (amqp091.Queue, error) { return i.conn.FindQueue(queue) })
@@ -176,7 +180,7 @@ func (i *importer) Guard(ctx context.Context, n int) error {
 	risks, overflows := slices.Clone(i.risks), []error(nil)
 	for _, queue := range slices.Sorted(maps.Keys(i.limits)) {
 		limit := i.limits[queue]
-		counts, err := i.count(ctx, queue)
+		counts, err := i.readQueueCounts(ctx, queue)
 		depth := counts.Messages
 		if err != nil {
 			risks = append(risks, fmt.Errorf("importing to queue %q %w: it has a length limit, and its message count "+
@@ -194,16 +198,18 @@ func (i *importer) Guard(ctx context.Context, n int) error {
 	case i.to.AcceptLoss:
 		return rmqtransfer.JoinRisks(overflows)
 	case len(overflows) > 0:
+		// Omit the advice to use --accept-loss, because that flag does not allow a certain overflow.
 		return rmqtransfer.JoinRisks(risks)
 	default:
 		return withAdvice(i.m, i.queue, rmqtransfer.JoinRisks(risks))
 	}
 }
 
-// Losses implements [ops.LossCounter]. Only a queue's count can show how many messages it has dropped.
+// Losses implements [ops.LossCounter]. RabbitMQ does not report dropped messages, so Losses infers them from each
+// queue's depth before and after the import.
 func (i *importer) Losses(ctx context.Context, published int) (lost int, notes []string) {
 	for _, queue := range slices.Sorted(maps.Keys(i.initialCounts)) {
-		counts, err := i.count(ctx, queue)
+		counts, err := i.readQueueCounts(ctx, queue)
 		switch missingCount := i.initialCounts[queue] + published - counts.Messages; {
 		case missingCount <= 0:
 		case err != nil || counts.Consumers > 0 || i.move.Exchange != "":
@@ -239,7 +245,8 @@ func (i *importer) Publish(_ context.Context, records []*jsonl.Record) []error {
 func (i *importer) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	_, _ = i.publisher.Close(ctx), i.conn.Close(ctx) // every message has its result
+	// Ignore errors, because Publish has already returned the result of every message.
+	_, _ = i.publisher.Close(ctx), i.conn.Close(ctx)
 }
 
 func (i *importer) ID(r *jsonl.Record) string {

@@ -52,7 +52,8 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 		if n == 1 {
 			continue
 		}
-		if list, err := client.ListStats(ctx, vhost); err == nil { // otherwise each queue reports its own error
+		// If the bulk read fails, read the queues one by one, so that each reports its own error.
+		if list, err := client.ListStats(ctx, vhost); err == nil {
 			readers[vhost] = list
 		}
 	}
@@ -108,13 +109,13 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 	}
 	reportFlow(queues, histories)
 	s := ops.NewStatus(m, queues)
-	s.DueIncludesRunning = waitsOnBroker(m)
+	s.DueIncludesRunning = retriesWaitOnBroker(m)
 	return s, nil
 }
 
-// waitsOnBroker reports whether long retries are known to wait on the broker. Otherwise they may wait unacked in the
-// consumer.
-func waitsOnBroker(m topology.Manifest) bool {
+// retriesWaitOnBroker reports whether long retries are known to wait on the broker. Otherwise they may wait unacked in
+// the consumer.
+func retriesWaitOnBroker(m topology.Manifest) bool {
 	return m.Discovery == nil && m.Retry.Strategy != topology.InPlace
 }
 
@@ -123,11 +124,13 @@ func countDue(m topology.Manifest, q ops.Queue) *int64 {
 	switch {
 	case q.Ready == nil || q.Unacked == nil:
 		return nil
-	case q.Role != topology.RoleWork: // the broker moves a due message to the work queue
+	// A hold queue needs no worker, because the broker moves a message to the work queue when its delay ends.
+	case q.Role != topology.RoleWork:
 		return new(int64(0))
-	case q.State != "" && q.State != "flow" && q.State != "idle": // its counts are from before it failed
+	// The queue is down, so its statistics are stale.
+	case q.State != "" && q.State != "flow" && q.State != "idle":
 		return nil
-	case waitsOnBroker(m):
+	case retriesWaitOnBroker(m):
 		return new(*q.Ready + *q.Unacked)
 	}
 	return q.Ready
