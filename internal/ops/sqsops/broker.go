@@ -70,7 +70,8 @@ func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, erro
 
 // AWSConfig loads the settings for a consumer of a topic. The caller applies the endpoint.
 func (b *Broker) AWSConfig(ctx context.Context, m topology.Manifest) (aws.Config, Access, error) {
-	r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope)) // it checks the settings
+	// Call Region first, because it validates the settings and resolves the region's name.
+	r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 	if err != nil {
 		return aws.Config{}, Access{}, err
 	}

@@ -160,7 +160,8 @@ func (w *configWriter) setQueueReference(body *hclwrite.Body, attribute, queue s
 		return
 	}
 	name := hclwrite.TokensForTraversal(importconfig.Traversal(resourceTypes[to.role], to.label, "name"))
-	if to.role == topology.RoleWork && w.region.Queues[queue].FIFO() { // a topic's name lacks the suffix
+	// A topic resource's name attribute lacks the queue's .fifo suffix, so append it.
+	if to.role == topology.RoleWork && w.region.Queues[queue].FIFO() {
 		name = hclwrite.TokensForFunctionCall("format", hclwrite.TokensForValue(importconfig.Text("%s.fifo")), name)
 	}
 	body.SetAttributeRaw(attribute, name)

@@ -15,7 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Addresses implements [ops.Creator]. It needs an endpoint, so that a forgotten variable creates nothing on AWS.
+// Addresses implements [ops.Creator]. It fails unless a custom endpoint is set, so that a user who forgets to set the
+// emulator's endpoint creates no queues on AWS.
 func (b *Broker) Addresses(ctx context.Context, m topology.Manifest) ([]string, error) {
 	r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 	if err != nil {
@@ -53,7 +54,8 @@ func (b *Broker) CreateMissing(
 }
 
 func (r *Region) create(ctx context.Context, m topology.Manifest, report func(ops.CreatedObject)) error {
-	if _, err := r.Client.Options().Credentials.Retrieve(ctx); err != nil { // not wrapped, because waiting does not help
+	if _, err := r.Client.Options().Credentials.Retrieve(ctx); err != nil {
+		// Do not wrap err. If it is a network error, the caller would retry as if the emulator were still starting.
 		return fmt.Errorf("no AWS credentials were found: for an emulator, set AWS_ACCESS_KEY_ID and "+
 			"AWS_SECRET_ACCESS_KEY to any text (%s)", err.Error())
 	}

@@ -42,7 +42,8 @@ var (
 	hostRegion = regexp.MustCompile(`(?:^|\.)([a-z]+(?:-[a-z]+)+-[0-9]+)\.`)
 )
 
-// Locate reads a queue's ARN or URL. It takes only names from a URL: requests go to the configured endpoint.
+// Locate parses a queue's ARN or URL into its region, account and name. The URL's host is never contacted: requests go
+// to the configured endpoint.
 func Locate(text string) (name ops.Name, ok bool) {
 	name.Place.Broker = sqstopology.Name
 	if identity, queue, err := sqstopology.ParseARN(text); err == nil {

@@ -48,7 +48,8 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	}
 	i.target = sqstransfer.Sibling(t.m.WorkQueue, cmp.Or(to.Queue, t.m.WorkQueue.Name))
 	live, err := t.Attributes(ctx, i.target)
-	if denied, _ := sqsapi.Denied(err); err != nil && !denied { // sending does not need GetQueueAttributes
+	// Continue if the request is denied, because sending does not need the GetQueueAttributes permission.
+	if denied, _ := sqsapi.Denied(err); err != nil && !denied {
 		return nil, err
 	}
 	i.maxSize, i.fifo = sqstransfer.MaxSize(live.Attributes), sqstransfer.IsFIFO(i.target)
@@ -93,7 +94,9 @@ func (i *importer) entryOf(r *jsonl.Record) (entry, error) {
 		return e, fmt.Errorf("queue %q is a FIFO queue: set the property MessageGroupId", i.target.Name)
 	case sizeOf(&e) > i.maxSize:
 		return e, fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
-	case i.fifo: // with the exported id, SQS would confirm and drop a message that is imported twice in five minutes
+	case i.fifo:
+		// Use a random deduplication id. With the exported id, SQS would confirm and drop a message that is imported
+		// twice in five minutes.
 		e.MessageDeduplicationId = new(rand.Text())
 	}
 	return e, nil

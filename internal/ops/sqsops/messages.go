@@ -30,7 +30,9 @@ func newTopic(r *Region, m topology.Manifest) *topic {
 		Message:  func(_ topology.ManifestQueue, stored *types.Message) ops.Message { return messageOf(m, stored) },
 		WithBody: withBody,
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
-			_, err := r.Attributes(ctx, q) // its error has advice on credentials and endpoints
+			// Read the attributes only to test the connection, because that error has advice on credentials and
+			// endpoints.
+			_, err := r.Attributes(ctx, q)
 			if denied, _ := sqsapi.Denied(err); err != nil && !denied {
 				return nil, err
 			}
@@ -53,14 +55,16 @@ func forDisplay(msg ops.Message) ops.Message {
 	}
 	_, sentWithError := topology.FrameworkFailure(msg.Headers)
 	sentWithError = sentWithError && msg.Headers[consumer.HeaderDeadLetterSource] == nil
-	if msg.FailedAt.Equal(msg.Timestamp) && !sentWithError { // SQS does not tell when it moved a message
+	// SQS does not record when it dead-lettered a message, so hide a failure time that is just the send time. Keep it
+	// if a framework sent the message to this queue itself, because it did so when the message failed.
+	if msg.FailedAt.Equal(msg.Timestamp) && !sentWithError {
 		msg.FailedAt, msg.FirstSeen = time.Time{}, time.Time{}
 	}
 	return msg
 }
 
-// Purge uses PurgeQueue only with OtherTopics, because that request also deletes in-flight messages and messages that
-// arrive during the purge.
+// Purge implements [ops.Topic]. It uses SQS's PurgeQueue request only if o.OtherTopics is set, because that request
+// also deletes in-flight messages and messages that arrive during the purge.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)
@@ -76,16 +80,18 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 	withoutPurgeQueue := t.FailedMessages
 	withoutPurgeQueue.Open = func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 		queue, err := t.Open(ctx, q)
+		// The wrapper hides the queue's Purge method, so that the messages are received and deleted instead.
 		return struct{ transfer.Queue[*types.Message] }{queue}, err
 	}
 	return withoutPurgeQueue.Purge(ctx, role, o)
 }
 
 // purgeConfirmed purges in two scans: the first counts messages for the user to confirm, and the second deletes them.
-// It reports the confirmed messages that the second scan did not receive. The queue's count cannot reveal them, because
-// it may still show them in flight.
+// It reports the confirmed messages that the second scan did not receive as missed. The scan cannot detect them from
+// the queue's approximate depth, which may still show them in flight from the first scan.
 func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
-	if region := ops.PlaceOf(t.m).Scope; region != "" && region != t.Name { // the prompt would name the wrong region
+	// Refuse a --region that differs from the manifest's, because the confirmation prompt would name the wrong region.
+	if region := ops.PlaceOf(t.m).Scope; region != "" && region != t.Name {
 		return ops.PurgeResult{}, ops.Invalidf("the queue is in region %s, but --region is %s: remove --region", region,
 			t.Name)
 	}
