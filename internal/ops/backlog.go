@@ -9,16 +9,17 @@ import (
 
 // Backlog is a topic's pending work, in the JSON form that an autoscaler reads.
 type Backlog struct {
-	// Due counts the messages that need a worker now. It is at least 1 while any message is unsettled, so that a
-	// consumer stays for the retries. It is 0 while the topic is paused.
+	// Due counts the messages that need a worker now. It is at least 1 while Unsettled is positive, so that an
+	// autoscaler keeps one consumer running for the retries. It is 0 while the topic is paused.
 	Due int64 `json:"backlog"`
-	// Unsettled also counts the messages that are waiting for a retry delay to end.
+	// Unsettled counts all unfinished messages, including those that are waiting for a retry delay to end.
 	Unsettled int64 `json:"unsettled"`
-	// DueIncludesRunning says that Due includes the messages that handlers are processing.
+	// IncludesRunning says that Due includes the messages that handlers are processing.
 	IncludesRunning bool `json:"counts_running"`
 }
 
-// Backlog sums the work and hold queues. The error says why the sum is unknown.
+// Backlog sums the messages of the work queues and of the hold queues, in which retries wait for their delay. The error
+// says why the sum is unknown.
 func (s Status) Backlog() (Backlog, error) {
 	b, hasWork := Backlog{IncludesRunning: s.DueIncludesRunning}, false
 	for _, q := range s.Queues {

@@ -110,6 +110,8 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 		queueManifest.Discovery.Topics = slices.Concat(d.Manifests, d.Unlisted)
 		switch {
 		case isStandalone, m.Discovery.WholeQueue && len(m.Discovery.ByName) > 0:
+			// The queue's role is only a guess. Record that in ByName, so that [OpenDiscovered] restricts changes to
+			// it.
 			queueManifest.Discovery.ByName, queueManifest.Discovery.InUse = []string{name}, m.Discovery.InUse
 		case len(topics) == 1:
 			queueManifest.Topic = m.Topic

@@ -70,6 +70,7 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	defer stop(nil)
 	collect := out.Collect(o, stop)
 	selection := transfer.Selection[M]{
+		// A peek is a dry run of a transfer, and a purge is a transfer that discards.
 		Own: q.topicFilter(o.OtherTopics), Limit: o.Limit, Progress: o.Progress, DryRun: !discard, Discard: discard,
 		Counted: o.isCounted, Observer: o.observer,
 	}
@@ -89,6 +90,8 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	r, err := q.Run(ctx, transfer.Target{OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss}, selection)
 	out.Found, out.Scanned, out.Others, out.Missed, out.Lost = r.Found, r.Scanned(), r.Others, r.Missed, r.Lost
 	out.Unacked, out.Consumers, out.Notes = r.Unacked, r.Consumers, r.Warnings
+	// The scan cannot read the messages that other consumers have unacked. Count them as missed, unless the scan
+	// stopped at its limit anyway.
 	if r.Unacked != nil && (o.Limit == 0 || out.Matched < o.Limit) {
 		out.Missed += int(*r.Unacked)
 	}
@@ -101,7 +104,8 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 			err = fmt.Errorf("%s may not be deleted: %w", MessageCount(r.Failed+r.Doubtful), r.Failures[0].Err)
 		}
 	}
-	if err = cmp.Or(err, context.Cause(ctx)); err != nil { // the last callback may have cancelled ctx
+	// Check ctx too: if o.Each failed on the last message, it cancelled ctx and Run may not have noticed.
+	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 		return out, fmt.Errorf("scanning queue %q: %w", q.source.Name, err)
 	}
 	return out, nil
@@ -128,6 +132,7 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 		selection.Filter = func(stored M) bool { return o.Filter(new(q.Message(q.source, stored))) }
 	}
 	r, err := q.Run(ctx, to, selection)
+	// A negative Left means that the queue's depth is unknown. If nothing was scanned either, the move never began.
 	if err != nil && r.Left < 0 && r.Scanned() == 0 {
 		return NotMoved(), err
 	}
@@ -153,7 +158,7 @@ func checkTargetSupported(abilities transfer.Abilities, to transfer.Target) erro
 	}
 }
 
-// Purge implements [Topic]. After a confirmation it deletes only the messages that it has counted.
+// Purge implements [Topic]. If o.Confirm is set, it deletes only the messages that it found before the confirmation.
 func (f FailedMessages[M]) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (PurgeResult, error) {
 	q, err := f.open(ctx, role)
 	if err != nil {

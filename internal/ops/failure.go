@@ -25,6 +25,9 @@ func (msg *Message) inferOriginFromRoutes(m topology.Manifest) {
 			sources = append(sources, q.Name)
 		}
 	}
+	// If the parsed reason is not the framework's, replace it only if it comes from an outdated x-death entry. The
+	// entry is outdated if its queue cannot dead-letter to a source, because the framework must then have put the
+	// message there.
 	if msg.Reason != reason {
 		if !msg.hasXDeathReason() || slices.ContainsFunc(sources, func(source string) bool {
 			return router.MayDeadLetter(msg.Deaths[0].Queue, source)
@@ -33,6 +36,8 @@ func (msg *Message) inferOriginFromRoutes(m topology.Manifest) {
 		}
 		msg.Reason, msg.LastError, msg.Cause, msg.FailedAt, msg.OriginalQueue = reason, f.Error, f.Cause, f.At, f.Queue
 	}
+	// Infer nothing if the framework recorded the queue or omitted the routing key, or if the source queue serves only
+	// one topic.
 	if f.Queue != "" || !f.KeyKnown || router.Dedicated(sources[len(sources)-1]) {
 		return
 	}

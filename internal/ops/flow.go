@@ -15,12 +15,12 @@ const (
 	ManyMessages = 10
 )
 
-// Reportf adds a problem of a work queue. The format continues a sentence that starts with the queue's name.
+// Reportf adds a sentence to the Problems of a work queue. The format continues the sentence after the queue's name.
 func (q *Queue) Reportf(format string, args ...any) {
 	q.Problems = append(q.Problems, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
 }
 
-// Stallf is [Queue.Reportf] for a problem that is expected while the topic is paused.
+// Stallf is like [Queue.Reportf], but adds the sentence to Stalls, which are not reported while the topic is paused.
 func (q *Queue) Stallf(format string, args ...any) {
 	q.Stalls = append(q.Stalls, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
 }

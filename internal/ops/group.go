@@ -14,7 +14,7 @@ import (
 const (
 	// groupHashLength is the number of hexadecimal digits that start a group's id.
 	groupHashLength = 12
-	// maxGroupTextBytes is how many bytes of each text count towards a group.
+	// maxGroupTextBytes is the length to which each text field of a [Group] is truncated.
 	maxGroupTextBytes = 255
 )
 
@@ -181,7 +181,9 @@ func inGroups(ids []string) (Filter, error) {
 	return func(msg *Message) bool {
 		for _, by := range groupings {
 			g := by.groupOf(msg)
-			g.RoutingKey = routingKeyOf(msg) // earlier versions printed ids of unmasked keys
+			// Earlier versions hashed the routing key without masking its ids. Restore the key, so that the group ids
+			// that they printed still match.
+			g.RoutingKey = routingKeyOf(msg)
 			if wantedIDs[g.ID] || by.suffix == "" && wantedIDs[g.hash()] {
 				return true
 			}

@@ -173,7 +173,8 @@ func (i *importRun) publish(ctx context.Context, from io.Reader) error {
 
 // flush publishes the batch. An interruption does not stop it, so that ResumeLine is exact.
 func (i *importRun) flush(ctx context.Context) error {
-	if err := i.importer.Guard(ctx, len(i.batch)); err != nil { // other publishers may have filled the target
+	// Repeat the guard before each batch, because other publishers may have filled the target.
+	if err := i.importer.Guard(ctx, len(i.batch)); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	var firstErr error
@@ -185,6 +186,8 @@ func (i *importRun) flush(ctx context.Context) error {
 		} else if firstErr == nil {
 			firstErr, i.ResumeLine = fmt.Errorf("line %d: %w", i.lines[n], err), i.lines[n]
 		}
+		// A resumed import starts at the first failure, so it may duplicate that record and every later record that was
+		// sent.
 		if firstErr != nil {
 			i.Duplicates++
 		}

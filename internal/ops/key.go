@@ -52,7 +52,8 @@ func withoutTimeZones(value any) any {
 	return value
 }
 
-// keyTime prints like a local time on a machine in UTC. Keys that such machines have recorded depend on this text.
+// keyTime formats a time for [Message.Key], the way that %#v formats a time.Local value on a machine whose zone is UTC.
+// Changing this text would invalidate the keys that were recorded on such machines.
 type keyTime time.Time
 
 func (t keyTime) GoString() string {

@@ -102,6 +102,9 @@ func isCode(before, word, after string) bool {
 	}
 	status, _ := strconv.Atoi(word)
 	phrase := http.StatusText(status)
+	// The word is a 3xx, 4xx or 5xx number. It is a status if its reason phrase follows, as in "404 Not Found".
+	// Otherwise it must be a known status at the end of the line or follow a word such as "returned", and it must not
+	// follow a word such as "order".
 	return phrase != "" && strings.HasPrefix(strings.TrimLeft(after, " (:"), phrase) ||
 		(phrase != "" && after == "" || beforeStatus.MatchString(before)) && !beforeValue.MatchString(before)
 }

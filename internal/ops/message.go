@@ -99,8 +99,8 @@ type BodyView struct {
 	BodyTruncated bool            `json:"body_truncated,omitempty"`
 }
 
-// isJSONTime reports whether JSON can encode a time. A timestamp in milliseconds, read as seconds, is around the
-// year 58,000.
+// isJSONTime reports whether JSON can encode a time, which needs a year from 0 to 9999. Later years occur if a
+// publisher's timestamp in milliseconds is read as seconds, which gives about the year 58,000.
 func isJSONTime(t time.Time) bool { return t.Year() >= 0 && t.Year() <= 9999 }
 
 func timeOrNil(t time.Time) *time.Time {

@@ -33,7 +33,7 @@ type discoveredTopic struct {
 	open Opener
 }
 
-// Verify has nothing to compare if the manifest describes no topic.
+// Verify returns an empty report if the manifest has no work queue, because there is then no topic to compare.
 func (t discoveredTopic) Verify(ctx context.Context) (verify.Report, error) {
 	if len(t.m.WorkQueues()) == 0 {
 		return verify.Report{VHost: t.m.VHost, Topic: t.m.Topic}, nil
@@ -82,7 +82,7 @@ func (t discoveredTopic) Move(ctx context.Context, role topology.Role, o MoveOpt
 	return t.Topic.Move(ctx, role, o)
 }
 
-// moveToExchange adds a note if messages reach several queues.
+// moveToExchange moves messages to an exchange, and adds a note if the exchange routes any of them to several queues.
 func (t discoveredTopic) moveToExchange(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	filter, subscribers := o.Filter, map[string]bool{}
 	o.Filter = func(msg *Message) bool {
@@ -190,8 +190,8 @@ type originReplay struct {
 	pendingTopics []*topology.Manifest
 	keysByTopic   map[*topology.Manifest]KeyCounts
 	total         MoveResult
-	// hasUnknownOrigin says that some messages have no topic. targetErr, if set, is the reason why a replay with --to
-	// would be refused too.
+	// hasUnknownOrigin says that no origin topic was found for some messages. The usual advice for them is to replay
+	// with --to. If that would be refused too, targetErr is the reason, and is reported instead.
 	hasUnknownOrigin bool
 	targetErr        error
 }
@@ -237,8 +237,8 @@ func (r *originReplay) recordUnknownOrigin(msg *Message) {
 	r.total.Fail(msg.ID, err, false, isSameError)
 }
 
-// openOrigin opens a topic with source as its parked queue. The topic keeps its real dead-letter queue, because the
-// loss guards check the route to that queue.
+// openOrigin opens a topic with its parked queue replaced by source, so that an operation on the parked role reads from
+// source. The dead-letter queue is not replaced, because the guards against message loss check the route to it.
 func openOrigin(ctx context.Context, open Opener, m topology.Manifest, source topology.ManifestQueue) (Topic, error) {
 	m.Parked = &topology.ManifestTarget{ManifestQueue: source, RoutingKey: source.Name}
 	return open(ctx, m)
@@ -329,8 +329,8 @@ func (o originIndex) queuesOf(m *topology.Manifest) []string {
 	return slices.DeleteFunc(m.QueueNames(), func(name string) bool { return o.byQueue[name] != m })
 }
 
-// topicOf returns the topic of a queue, or nil. A message that names no queue belongs to the only topic of the source,
-// if that topic's own replay would select it.
+// topicOf returns the topic of the queue in which a message failed, or nil. If that queue is unknown (""), it returns
+// soleTopic, provided that soleTopic's manifest claims messages of unknown origin.
 func (o originIndex) topicOf(queue string) *topology.Manifest {
 	if m, known := o.byQueue[queue]; known || queue != "" || o.soleTopic == nil || !o.soleTopic.Owns("") {
 		return m

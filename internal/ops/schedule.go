@@ -60,11 +60,15 @@ func retryWait(m topology.Manifest, n int) (location string, delay, minDelay, ma
 	if m.Retry.Strategy == topology.InPlace || m.Retry.Strategy == topology.Hybrid && delay < time.Duration(m.Retry.HoldFrom) {
 		location = "the consumer"
 		minDelay, maxDelay = topology.Jitter(delay, m.Retry.Jitter, 0), topology.Jitter(delay, m.Retry.Jitter, 1)
-		if step := brokers.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil { // the broker waits in whole steps, and never shorter
+		// If the broker delays the retry, it rounds the delay up to a multiple of DelayStep. A sequenced topic's
+		// retries stay in the consumer.
+		if step := brokers.All.Capabilities(m, topology.RoleWork).DelayStep; step > 0 && m.Sequence == nil {
 			location, minDelay, maxDelay = "the queue", topology.RoundUp(minDelay, step), topology.RoundUp(maxDelay, step)
 		}
 		return location, delay, minDelay, maxDelay
 	}
+	// The retry waits in a hold queue. A tier can have several shards with different delays, which give the bounds. The
+	// first shard gives the location.
 	minDelay, maxDelay = delay, delay
 	for _, q := range m.HoldQueues {
 		if q.Tier == tier {

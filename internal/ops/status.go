@@ -202,6 +202,8 @@ func pendingDeadLetters(q Queue) int64 {
 	if q.Delayed != nil {
 		n -= *q.Delayed
 	}
+	// Ignore up to one second's worth of a hold queue's traffic, because that many expired messages are normally in
+	// transit. Stuck messages would pile up beyond that.
 	if q.Role == topology.RoleHold && q.In != nil && *q.In > 0 && float64(n) <= 1+*q.In {
 		return 0 // one second's worth of expired messages is normally in transit; stuck messages would exceed that
 	}
@@ -213,9 +215,10 @@ func hasBacklog(q Queue) bool {
 	return q.Ready != nil && q.Unacked != nil && q.Consumers != nil && *q.Ready > 0 && *q.Unacked > 0 && *q.Consumers > 0
 }
 
-// isAtWaitingLimit reports whether the unacked messages are near a consumer's default limit of messages that wait for a
-// retry, and would take over ten seconds to ack at the current rate. It ignores the number of consumers, because
-// RabbitMQ also counts replaced consumers that still hold messages.
+// isAtWaitingLimit reports whether retries seem to fill the consumers of a queue with a backlog. That is the case if
+// the unacked messages reach 90% of one consumer's default limit of waiting retries, and would take over ten seconds to
+// ack at the current rate. The limit is not multiplied by the number of consumers, because RabbitMQ includes replaced
+// consumers in that number while they have unacked messages.
 func isAtWaitingLimit(q Queue) bool {
 	return hasBacklog(q) && !q.UnackedExcludesRetries && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
 		(q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))

@@ -81,7 +81,7 @@ type PeekResult struct {
 	// Unacked is how many messages other consumers held unacked before the scan, or nil if that is unknown.
 	Unacked  *int64
 	Messages []Message
-	// Notes state the broker's limits on the result, a sentence each.
+	// Notes are caveats about the result on this broker, a sentence each.
 	Notes []string
 }
 
@@ -117,7 +117,7 @@ type MoveResult struct {
 	Notes        []string
 }
 
-// NotMoved is the result of a run that was refused before it began.
+// NotMoved returns the result of a move that was refused before it began. Its Left is -1, which means unknown.
 func NotMoved() MoveResult { return MoveResult{Report: transfer.Report{Left: -1}} }
 
 // PurgeOptions select the messages of a purge, and say how it is confirmed.

@@ -19,6 +19,7 @@ func CompareUrgency(a, b Status) int {
 	)
 }
 
+// urgency returns the index of the topic's class in the list at [CompareUrgency]. 0 is the worst.
 func (s Status) urgency() int {
 	switch {
 	case slices.ContainsFunc(s.Queues, func(q Queue) bool { return q.Missing || q.State != "" || q.Migration != "" }):

@@ -102,7 +102,9 @@ func (r *recentCache) add(text []byte) {
 	i := slices.IndexFunc(r.actions, func(a Action) bool { return a.Run == line.Run })
 	if i < 0 {
 		action := Action{Line: line}
-		action.ID, action.Result = "", "" // the start line may be in an older part of the log
+		// If the run's start line is in a part of the log that was not read, this may be a message line. Clear the
+		// fields that describe only that message.
+		action.ID, action.Result = "", ""
 		i, r.actions = 0, slices.Insert(r.actions[:min(len(r.actions), maxRecentActions-1)], 0, action)
 	}
 	switch a := &r.actions[i]; line.Event {

@@ -86,7 +86,7 @@ type Kind struct {
 	New          func(Settings) Broker
 	AuditRules   []topology.AuditRule
 	ImportConfig Importer
-	// Locate, if set, reads a queue's address that also names its broker.
+	// Locate, if set, parses a queue address that is specific to this broker, such as an ARN.
 	Locate func(string) (ops.Name, bool)
 }
 
@@ -103,7 +103,8 @@ type Settings struct {
 	StatusOnly bool
 }
 
-// Importer writes Terraform configuration for a broker that its kind's New returned.
+// Importer writes the Terraform configuration of a broker. The Broker must come from the New function of the same
+// [Kind].
 type Importer func(context.Context, Broker, importconfig.Options) (*importconfig.File, error)
 
 func importerFor[B Broker](write func(context.Context, B, importconfig.Options) (*importconfig.File, error)) Importer {
@@ -129,7 +130,7 @@ func AuditRules() []topology.AuditRule {
 	return rules
 }
 
-// Locate reads a queue's address that also names its broker, such as an ARN.
+// Locate parses a queue address whose format identifies the broker, such as an ARN.
 func Locate(text string) (ops.Name, bool) {
 	for _, k := range Kinds {
 		if k.Locate == nil {
