@@ -15,7 +15,7 @@ func addActionLogFlag(cmd *cobra.Command) {
 	cmd.Flags().String("action-log", "", "append who changed which messages to this `FILE`, as JSON Lines")
 }
 
-// openActionLog returns nil without --action-log.
+// openActionLog opens the file that --action-log names. Without that flag it returns a nil log, which records nothing.
 func openActionLog(cmd *cobra.Command) (log *actionlog.Log, err error) {
 	if f := cmd.Flag("action-log"); f.Value.String() != "" {
 		log, err = actionlog.Open(f.Value.String())

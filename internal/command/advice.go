@@ -44,7 +44,9 @@ func withSuggestedCommand(err error, cmd *cobra.Command, name string) error {
 	if strings.HasPrefix(name, "-") {
 		line = strings.Join(flags, " ") + " -- " + ops.ShellQuote(name)
 	}
-	if sanitize(line) != line { // a line with unprintable characters cannot be copied from a terminal
+	// Suggest only the --where flag if the line has unprintable characters, because it could not be copied from a
+	// terminal.
+	if sanitize(line) != line {
 		return fmt.Errorf("%w, and add --where %s", err, ops.ShellQuote(advice.Where))
 	}
 	return fmt.Errorf("%w, as in: %s %s", err, cmd.CommandPath(), line)

@@ -25,8 +25,8 @@ import (
 // envAMQPURL is the variable in which applications keep their AMQP URL, including credentials.
 const envAMQPURL = "AMQP_URL"
 
-// envVHost is the variable with the default of --vhost. Unlike the flag, it does not mark an argument as a queue or
-// topic name rather than a file.
+// envVHost is the environment variable with the default of --vhost. The flag also makes a command treat its argument as
+// a queue or topic name and not as a file; the variable does not.
 var envVHost = config.EnvName("vhost")
 
 // connectionFlags holds the RabbitMQ connection flags. An unset flag falls back to the environment variable that the

@@ -144,7 +144,8 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 		}
 		defer server.Close()
 	}
-	stdlog.SetOutput(io.Discard) // net/http would log unsolicited responses, which can quote a message
+	// Silence the standard logger. net/http uses it to log unsolicited responses, which can quote a message.
+	stdlog.SetOutput(io.Discard)
 	return s.Run(ctx, openers...)
 }
 

@@ -127,7 +127,8 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait tim
 	return cmp.Or(a.printJSON(view), err)
 }
 
-// awaitBroker repeats an operation while its broker may be starting. It does not cut an attempt short.
+// awaitBroker repeats attempt for up to wait, while its error suggests that the broker is still starting. A running
+// attempt is not cancelled at the deadline.
 func (a *app) awaitBroker(ctx context.Context, wait time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(wait)
 	for isFirst := true; ; isFirst = false {

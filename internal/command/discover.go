@@ -74,7 +74,8 @@ func (a *app) place() (ops.Place, error) {
 	case a.scope.prefix != "":
 		return ops.Place{}, errPrefixAlone()
 	}
-	appURI, _ := amqp091.ParseURI(os.Getenv(envAMQPURL)) // connecting reports an invalid URL
+	// Ignore an invalid URL here, because it is reported when the command connects.
+	appURI, _ := amqp091.ParseURI(os.Getenv(envAMQPURL))
 	vhost := cmp.Or(a.scope.vhost, os.Getenv(envVHost), appURI.Vhost, rmqtopology.DefaultVHost)
 	return ops.Place{Broker: rmqtopology.Name, Scope: vhost}, nil
 }
@@ -189,8 +190,8 @@ func (a *app) checkPlace(manifests ...topology.Manifest) error {
 	return nil
 }
 
-// failedQueueOf returns the manifest through which a command operates on a dead-letter or parked queue.
-func (a *app) failedQueueOf(ctx context.Context, kind failedQueueKind, arg string) (topology.Manifest, error) {
+// failedQueueManifest returns the manifest through which a command operates on a dead-letter or parked queue.
+func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg string) (topology.Manifest, error) {
 	if a.isFile(arg) {
 		m, err := a.manifest(ctx, arg)
 		return m, cmp.Or(err, a.checkPlace(m))
@@ -203,10 +204,12 @@ func (a *app) failedQueueOf(ctx context.Context, kind failedQueueKind, arg strin
 	if err != nil || a.topic == "" || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {
 		return m, err
 	}
+	// The name selects a whole queue, and --topic narrows it. Return that topic's manifest, which selects only its
+	// messages.
 	if q, err := ops.FailedQueue(topics[0], kind.role); err != nil || q.Name != name.Text {
 		return m, usagef("queue %q is not the %s of topic %q: remove --topic", name.Text, kind.noun, a.topic)
 	}
-	return topics[0], nil // only this topic's messages
+	return topics[0], nil
 }
 
 // unlinkedTopicError explains a --topic that exists, but is not known to use the named queue. Otherwise it returns nil.

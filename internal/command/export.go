@@ -88,7 +88,8 @@ matches nothing.
 				Exported: result.Matched, Missed: result.Missed, Lost: result.Lost,
 				Notes: append([]string{}, result.Notes...), Error: errorText(err), EvalErrorsView: f.filters.EvalErrors(),
 			}, err)
-			if err == nil && f.filters.MatchedNoID() { // so that a purge does not follow an empty backup
+			// Fail if --group or --key matched nothing, so that a script does not go on to purge after an empty backup.
+			if err == nil && f.filters.MatchedNoID() {
 				return errFindings
 			}
 			return err

@@ -30,13 +30,15 @@ func writeNewFile(name string, write func(io.Writer) error) (writtenName string,
 		}
 		return partialName, err
 	}
-	if os.Link(partialName, name) == nil { // unlike a rename, it fails if the name was taken in the meantime
+	// Prefer a hard link to a rename, because a link fails if another process has created the file in the meantime.
+	if os.Link(partialName, name) == nil {
 		return name, os.Remove(partialName)
 	}
 	if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
 		return partialName, cmp.Or(err, existsErr)
 	}
-	if err := os.Rename(partialName, name); err != nil { // the file system has no links
+	// The name is still unused, so the file system does not support links. Fall back to a rename.
+	if err := os.Rename(partialName, name); err != nil {
 		return partialName, err
 	}
 	return name, nil
@@ -53,8 +55,8 @@ func (a *app) takeStdout() io.Writer {
 	return out
 }
 
-// terminalJSON escapes the control characters that package json leaves in strings: a terminal may act on them. Each
-// write must have whole characters.
+// terminalJSON is a writer that escapes the control characters that package json leaves in strings, because a terminal
+// may act on them. A UTF-8 sequence must not be split across writes.
 type terminalJSON struct{ to io.Writer }
 
 func (t terminalJSON) Write(text []byte) (int, error) {

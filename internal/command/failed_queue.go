@@ -46,7 +46,8 @@ func (a *app) failedQueueCommand(kind failedQueueKind) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.SetFlagErrorFunc(func(failedCmd *cobra.Command, err error) error {
-		if failedCmd == cmd && failedCmd.Flags().NArg() > 0 { // a mistyped subcommand makes its flags unknown too
+		// A mistyped subcommand makes its flags unknown too. Report the subcommand and not the flag.
+		if failedCmd == cmd && failedCmd.Flags().NArg() > 0 {
 			return noArguments(failedCmd, failedCmd.Flags().Args())
 		}
 		return flagError(err)
@@ -65,7 +66,7 @@ func (a *app) failedQueueCommand(kind failedQueueKind) *cobra.Command {
 func (a *app) open(
 	ctx context.Context, kind failedQueueKind, name string,
 ) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {
-	m, err := a.failedQueueOf(ctx, kind, name)
+	m, err := a.failedQueueManifest(ctx, kind, name)
 	if err != nil {
 		return m, topology.ManifestQueue{}, nil, err
 	}

@@ -123,7 +123,8 @@ func (a *app) importFile(
 ) (result ops.ImportResult, err error) {
 	file := a.std.In
 	if name != "-" {
-		if file, err = ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }); err != nil { // a named pipe waits for its writer
+		// Opening a named pipe blocks until it has a writer, so use Await to let Ctrl-C interrupt it.
+		if file, err = ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }); err != nil {
 			return result, err
 		}
 		defer file.Close()
@@ -134,7 +135,9 @@ func (a *app) importFile(
 		if err != nil {
 			return result, fmt.Errorf("cannot create a temporary copy: %w; set TMPDIR, or pass a file", err)
 		}
-		if os.Remove(tempCopy.Name()) != nil { // Windows cannot remove an open file
+		// Unlink the file at once, so that a crash leaves no copy. Windows cannot remove an open file, so remove it
+		// later there.
+		if os.Remove(tempCopy.Name()) != nil {
 			defer os.Remove(tempCopy.Name())
 		}
 		defer tempCopy.Close()
@@ -156,7 +159,8 @@ type interruptibleReader struct {
 }
 
 func (r interruptibleReader) Read(p []byte) (int, error) {
-	buf := make([]byte, min(len(p), 64<<10)) // an abandoned read must not write to p
+	// Read into a separate buffer. If ctx ends, the read continues in the background, and must not write to p.
+	buf := make([]byte, min(len(p), 64<<10))
 	n, err := ops.Await(r.ctx, func() (int, error) { return r.from.Read(buf) })
 	return copy(p, buf[:n]), err
 }

@@ -19,7 +19,8 @@ func Main(version string) int {
 	a := newApp(version, Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // nohup must keep working
+	// Handle SIGHUP only if it is not ignored, because Notify would undo the effect of nohup.
+	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	defer signal.Stop(signals)
@@ -34,7 +35,8 @@ func Main(version string) int {
 					fmt.Fprintln(os.Stderr, "redeliver: stopping gracefully; press Ctrl-C again to exit immediately")
 				}
 			case nextSignal := <-signals:
-				if nextSignal != syscall.SIGHUP { // a closing terminal can send it twice
+				// Do not exit on a further SIGHUP, because a closing terminal can send it twice.
+				if nextSignal != syscall.SIGHUP {
 					os.Exit(ExitFailed)
 				}
 			}

@@ -105,7 +105,8 @@ func findManifests(raw []byte) ([]source, error) {
 		return nil, fmt.Errorf("%w; %s", err, topology.HowToSaveManifest)
 	}
 	var topLevel map[string]jsonKind
-	_ = json.Unmarshal(text, &topLevel) // a list has no keys
+	// Ignore the error for a JSON array, which leaves topLevel empty.
+	_ = json.Unmarshal(text, &topLevel)
 	var sources []source
 	switch {
 	case topLevel["encrypted_data"] == '"':
@@ -132,7 +133,9 @@ func findManifests(raw []byte) ([]source, error) {
 
 // startsAsJSON reports whether UTF-8 or UTF-16 text starts as a JSON object or array.
 func startsAsJSON(text []byte) bool {
-	text = bytes.TrimLeft(text, "\ufeff\xff\x00 \t\r\n") // \xff stands for every byte that is not UTF-8
+	// Skip byte order marks, white space and UTF-16's zero bytes. In a cutset, \xff matches every byte that is not
+	// valid UTF-8.
+	text = bytes.TrimLeft(text, "\ufeff\xff\x00 \t\r\n")
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
 }
 
@@ -188,7 +191,8 @@ func (r stateResource) sources() (sources []source) {
 		if key := string(instance.IndexKey); key != "" {
 			var name string
 			if json.Unmarshal(instance.IndexKey, &name) == nil {
-				key = fmt.Sprintf("%q", name) // JSON escapes more characters than an address does
+				// Quote the key again, because JSON escapes more characters than a Terraform address does.
+				key = fmt.Sprintf("%q", name)
 			}
 			address += "[" + key + "]"
 		}
@@ -216,8 +220,8 @@ func (o outputValues) sources() (sources []source) {
 	return sources
 }
 
-// manifestsInValue finds the manifests at any depth of an output's value. It numbers them if there are several,
-// because the keys of a sensitive map are sensitive too.
+// manifestsInValue finds the manifests at any depth of an output's value. If there are several, their addresses end in
+// a number and not in a map key, because the keys of a sensitive map are sensitive too.
 func manifestsInValue(address string, text []byte) (sources []source) {
 	texts := manifestTexts(text)
 	for i, text := range texts {
@@ -269,7 +273,8 @@ func manifestTexts(text []byte) (texts [][]byte) {
 	return texts
 }
 
-// looksLikeManifest also accepts a manifest with a syntax error, so that it is reported and not skipped.
+// looksLikeManifest reports whether a string seems to be a manifest's JSON. It accepts a manifest with a syntax error,
+// so that the error is reported and the manifest is not silently skipped.
 func looksLikeManifest(text string) bool {
 	if !strings.Contains(text, `"work_queue"`) || !strings.Contains(text, `"fingerprint"`) {
 		return false

@@ -31,7 +31,8 @@ func serveMonitor(
 		Handler: handler, ReadTimeout: timeout, WriteTimeout: timeout,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
-	go func() { _ = server.Serve(listener) }() // if it ends early, the liveness probe fails
+	// Ignore Serve's error: if the server stops early, the service's liveness probe fails and reveals it.
+	go func() { _ = server.Serve(listener) }()
 	log.Info(logMessage, "address", listener.Addr().String())
 	return server, nil
 }

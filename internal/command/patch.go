@@ -45,7 +45,8 @@ func readPatch(cmd *cobra.Command) (p *mergepatch.Patch, err error) {
 
 // readSmallText reads a text file of up to 1 MiB.
 func readSmallText(ctx context.Context, path string) ([]byte, error) {
-	return ops.Await(ctx, func() ([]byte, error) { // a named pipe waits for its writer
+	// Opening a named pipe blocks until it has a writer, so use Await to let Ctrl-C interrupt it.
+	return ops.Await(ctx, func() ([]byte, error) {
 		file, err := os.Open(path) //nolint:gosec // the user names the file
 		if err != nil {
 			return nil, err

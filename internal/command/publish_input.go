@@ -73,8 +73,9 @@ func jsonLines(raw []byte) (bodies []inputBody, _ error) {
 	}
 	for line := range bytes.SplitSeq(text, []byte(lineEnding)) {
 		lineNumber++
+		// Also trim byte order marks, because concatenated files have one at the start of each part.
 		line = bytes.Trim(line, " \t\r\ufeff")
-		if len(line) == 0 { // joined files have several byte order marks
+		if len(line) == 0 {
 			continue
 		}
 		if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {

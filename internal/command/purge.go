@@ -171,7 +171,8 @@ about 1,500 separate ranges in a partition.
 }
 
 func readExported(ctx context.Context, name string) (ops.ExportFingerprints, error) {
-	file, err := ops.Await(ctx, func() (*os.File, error) { return os.Open(name) }) // a named pipe waits for its writer
+	// Opening a named pipe blocks until it has a writer, so use Await to let Ctrl-C interrupt it.
+	file, err := ops.Await(ctx, func() (*os.File, error) { return os.Open(name) })
 	if err != nil {
 		return nil, fmt.Errorf("--exported: %w; pass a file that export wrote", err)
 	}

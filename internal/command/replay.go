@@ -183,7 +183,8 @@ func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manif
 	if usage := (*ops.InvalidError)(nil); errors.As(err, &usage) {
 		return err
 	}
-	if hasCounts := result.Found > 0 || result.Left >= 0; err != nil && !hasCounts { // refused before it began
+	// A move that was refused before it began has no message counts to print, so return only the error.
+	if hasCounts := result.Found > 0 || result.Left >= 0; err != nil && !hasCounts {
 		return fmt.Errorf("queue %q: %w", q.Name, err)
 	}
 	a.warnEvalErrors(f.filters.EvalErrors())

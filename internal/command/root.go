@@ -70,7 +70,8 @@ func (a *app) printError(cmd *cobra.Command, err error, args []string) {
 	if errors.As(err, &usage) || !a.isParsed {
 		v.Help = cmd.CommandPath() + " --help"
 	}
-	if !a.isParsed && !a.json() { // parsing may have stopped before it reached --output
+	// Parsing may have failed before it reached --output. Parse that flag again, to print the error in its format.
+	if !a.isParsed && !a.json() {
 		lenientParser := &cobra.Command{FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}}
 		lenientParser.Flags().StringVarP(&a.output, "output", "o", a.output, "")
 		lenientParser.Flags().BoolP("help", "h", false, "")

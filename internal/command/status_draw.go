@@ -67,7 +67,7 @@ func (a *app) drawStatus(v ops.Status) string {
 	if v.CountsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "IN FLIGHT", "DELAYED"}
 	}
-	showsDelayed := countsRetries(v)
+	showsDelayed := hasWaitingRetryCount(v)
 	if showsDelayed {
 		t.head = []string{"", "QUEUE", "MESSAGES", "", "UNACKED", "DELAYED", "CONSUMERS", "OLDEST"}
 	}
@@ -111,6 +111,7 @@ func (a *app) drawStatus(v ops.Status) string {
 			continue
 		}
 		consumers := cell{text: countText(q.Consumers)}
+		// Highlight a work queue without consumers, and a hold queue with consumers.
 		if q.Consumers != nil && (*q.Consumers > 0) == (q.Role == topology.RoleHold) && q.Role != topology.RoleDeadLetter && q.Role != topology.RoleParked {
 			consumers.style = yellow
 		}
@@ -136,8 +137,9 @@ func (a *app) drawStatus(v ops.Status) string {
 	return b.String()
 }
 
-// countsRetries reports whether a work queue's delayed messages are its waiting retries.
-func countsRetries(v ops.Status) bool {
+// hasWaitingRetryCount reports whether the broker counts a topic's waiting retries, as the Delayed messages of its work
+// queue. Delayed has another meaning if CountsDelayed is set: messages that were sent with a delay.
+func hasWaitingRetryCount(v ops.Status) bool {
 	return !v.CountsDelayed && len(v.Queues) > 0 && v.Queues[0].Role == topology.RoleWork && v.Queues[0].Delayed != nil
 }
 
@@ -179,7 +181,8 @@ func (a *app) watch(ctx context.Context, read statusSource, interval time.Durati
 		case inPlace:
 			drawing := time.Now().Format(time.TimeOnly) + "  Ctrl-C to quit\n\n" + a.drawStatuses(statuses)
 			if width, height, err := term.GetSize(int(a.std.Out.Fd())); err == nil && width > 1 && height > 0 {
-				drawing = fitToTerminal(drawing, width-1, height) // eraseToLineEnd would erase the last character of a full line
+				// Leave the last column empty, because eraseToLineEnd would erase the last character of a full line.
+				drawing = fitToTerminal(drawing, width-1, height)
 			}
 			a.printf("%s", screenHome+strings.ReplaceAll(drawing, "\n", eraseToLineEnd+"\r\n")+eraseToScreenEnd)
 		case err != nil:

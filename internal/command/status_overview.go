@@ -19,7 +19,8 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 		alignRight: map[int]bool{2: true, 3: true, 4: true, 5: true, 6: true},
 	}
 	var problems []string
-	problemTopics, isListed := 0, map[string]bool{} // topics can share a queue, and so a problem
+	// isListed removes duplicate problems, which occur if topics share a queue.
+	problemTopics, isListed := 0, map[string]bool{}
 	addProblems := func(mark, prefix string, texts []string) {
 		for _, text := range texts {
 			text = prefix + text
@@ -41,7 +42,7 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 			consumers.text = countText(q.Consumers)
 		}
 		retrying := depthCell(v, topology.RoleHold, plain)
-		if countsRetries(v) {
+		if hasWaitingRetryCount(v) {
 			retrying.text = countText(v.Queues[0].Delayed)
 		}
 		name, prefix := sanitize(v.Topic), ""

@@ -62,7 +62,9 @@ its users need no token. --action-log records their replays and purges, and the 
 			defer server.Close()
 			link := server.URL(address)
 			if baseLink, _, hasToken := strings.Cut(link, "#"); hasToken && cfg.Token != "" && !isTerminal(a.std.Out) {
-				link = baseLink // a token that survives restarts must not reach a service's log
+				// Print the link without the token. The output may go to a service's log, and this token stays valid
+				// across restarts.
+				link = baseLink
 				a.logf("Add #token= and the content of --link-token-file to the link.")
 			}
 			if !a.json() {
@@ -136,8 +138,8 @@ func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context
 	return discover, err
 }
 
-// uiTopicsOfArgs is [app.topics], except that the name of a dead-letter or parked queue selects the whole queue, as in
-// dlq.
+// uiTopicsOfArgs is like [app.topics], except that the name of a dead-letter or parked queue selects the whole queue,
+// as it does in the dlq commands.
 func (a *app) uiTopicsOfArgs(ctx context.Context, args []string) ([]topology.Manifest, error) {
 	var queues []topology.Manifest
 	var otherArgs []string

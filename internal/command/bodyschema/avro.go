@@ -35,8 +35,10 @@ func Avro(files ...File) (ops.Schema, error) {
 			return nil, fmt.Errorf("%q: %w", file.Name, err)
 		}
 		text = stringOrComment.ReplaceAll(text, []byte("$1"))
+		// A Schema Registry response has the schema in its "schema" field. Without that field, the whole text is the
+		// schema.
 		response := struct{ Schema string }{string(text)}
-		_ = json.Unmarshal(text, &response) // a plain schema has no such field
+		_ = json.Unmarshal(text, &response)
 		texts = append(texts, response.Schema)
 	}
 	var schemas []*avro.Schema

@@ -26,8 +26,8 @@ func newSchema(encoding string, decode decoder) ops.Schema {
 		if len(body) == 0 || body[0] == '{' && json.Valid(body) {
 			return nil
 		}
-		// Amazon SQS carries only text, so a body may be base64. Many raw Protobuf messages start with a line break,
-		// which the base64 decoder would skip, so the first byte is checked too.
+		// Amazon SQS carries only text, so a body may be base64. A body that starts with a line break is not treated as
+		// base64: the decoder would skip that byte, but many raw Protobuf messages start with it.
 		if binary, err := base64.StdEncoding.Strict().AppendDecode(nil, body); err == nil && body[0] > ' ' {
 			if text := tryDecode(binary); text != nil {
 				return &ops.Decoded{Encoding: encoding + "+base64", Body: text}

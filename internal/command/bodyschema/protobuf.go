@@ -111,7 +111,8 @@ type converter struct {
 
 // unpackAny returns the fields of the application's message in an Any, or nil.
 func (c converter) unpackAny(m protoreflect.Message) map[string]any {
-	const maxDepth = 16 // each level copies its content
+	// Limit the nesting of Any messages, because unpacking each level copies its content.
+	const maxDepth = 16
 	anyFields := c.object(m)
 	c.depth++
 	if c.depth > maxDepth {
