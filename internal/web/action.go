@@ -48,7 +48,8 @@ type confirmation struct {
 
 func decodeBody[T any](r *http.Request) (body T, err error) {
 	decoder := json.NewDecoder(r.Body)
-	decoder.DisallowUnknownFields() // a misspelt selection must not mean all messages
+	// Reject unknown fields. A misspelt filter would otherwise be ignored, and the request would select all messages.
+	decoder.DisallowUnknownFields()
 	err = decoder.Decode(&body)
 	return body, err
 }
@@ -83,7 +84,7 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	if err != nil {
 		return badRequest(err)
 	}
-	// Only a filter expression, which the page does not offer, needs the second argument.
+	// Pass no abort function: only a Where expression calls it, and the page does not offer those.
 	filter, err := (&ops.Filters{Groups: req.Groups, Keys: req.Keys, Search: req.Search}).Filter(s.ctx, nil)
 	switch {
 	case err != nil:
@@ -114,7 +115,8 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	return s.start(t, view, run)
 }
 
-// preview records the selected messages. The action later touches only these messages, whatever has arrived since.
+// preview returns a job that does a dry run of the action, and records the keys of the selected messages. The confirmed
+// action touches only these messages, and no later arrivals.
 func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
 		selectedKeys := ops.KeyCounts{}
@@ -202,7 +204,9 @@ func (s *Server) purgeExported(r *http.Request) (jobView, *apiError) {
 // caller holds s.jobs.mu.
 func (s *Server) startAction(j *job, user string, a action, rate float64) (jobView, *apiError) {
 	selectedKeys, to := j.view.selectedKeys, j.view.To
-	total := selectedKeys.Size() // includes messages that the dry run refused, which also count towards a limit
+	// total becomes the action's limit. It includes the messages that failed in the dry run, because failed messages
+	// use up the limit too.
+	total := selectedKeys.Size()
 	next := jobView{Action: a, To: to, Total: total, isConfirmed: true, request: j.view.request, user: user}
 	view, apiErr := s.start(j.target, next,
 		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
@@ -245,7 +249,9 @@ func replay(
 	}
 	if report.Unacked != nil {
 		r.Found += int(*report.Unacked)
-		if r.Count < o.Limit || o.Limit == 0 { // as in a peek
+		// Count the messages that other consumers have unacked as missed, unless the replay stopped at its limit
+		// anyway.
+		if r.Count < o.Limit || o.Limit == 0 {
 			r.Missed += int(*report.Unacked)
 		}
 	}

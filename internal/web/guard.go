@@ -46,16 +46,17 @@ func (s *Server) isAllowedHost(host string) bool {
 
 func hostname(r *http.Request) string { return (&url.URL{Host: r.Host}).Hostname() }
 
-// isOwnOrigin accepts the public origin with any Host, because a proxy may replace that header.
+// isOwnOrigin reports whether an Origin header names this page. It accepts the public URL's origin whatever the
+// request's Host is, because a proxy may replace the Host header.
 func (s *Server) isOwnOrigin(origin string, r *http.Request) bool {
 	publicURL := s.cfg.PublicURL
 	return origin == "http://"+r.Host && s.isAllowedHost(hostname(r)) ||
 		publicURL != nil && origin == publicURL.Scheme+"://"+publicURL.Host
 }
 
-// tokenHeader carries the token, so that a proxy can use Authorization. A cookie would be unsafe, because a browser
-// sends it to every port of a host. The page sends this header even without a token, because a cross-site form cannot
-// set it.
+// tokenHeader carries the token. It is not Authorization, which a proxy may need for its login, and not a cookie, which
+// a browser would send to every port of the host. The page sends this header even without a token, as a defence against
+// CSRF: a cross-site form cannot set it.
 const tokenHeader = "X-Redeliver-Token" //nolint:gosec // a header's name
 
 func sameSecret(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
@@ -90,7 +91,8 @@ func (s *Server) admit(r *http.Request) *apiError {
 	case s.cfg.ProxySecret != "" && !s.isFromProxy(r):
 		return &apiError{http.StatusForbidden, "the proxy's secret is missing or wrong: open " + s.URL("") +
 			", and make the proxy set " + SecretHeader}
-	case token != "": // after a 401, a browser forgets its login at the proxy
+	// Answer the page with 403 and not 401, because a 401 makes the browser forget its login at the proxy.
+	case token != "":
 		return &apiError{http.StatusForbidden, noTokenMessage}
 	default:
 		return &apiError{http.StatusUnauthorized, noTokenMessage}

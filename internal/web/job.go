@@ -119,8 +119,8 @@ type jobs struct {
 	running sync.WaitGroup
 }
 
-// start runs a job, unless another job is running on its queue. A scan hides the messages that it has read from any
-// other job. The caller holds s.jobs.mu.
+// start runs a job in the background. It refuses if another job is running on the same queue, because each scan would
+// hide the messages that it has received from the other. The caller holds s.jobs.mu.
 func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError) {
 	js := &s.jobs
 	if s.ctx.Err() != nil {
@@ -170,7 +170,7 @@ func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	for i, note := range r.Notes {
 		r.Notes[i] = j.reword(note)
 	}
-	s.jobs.retain(j, r)
+	s.jobs.limitRetainedResults(j, r)
 	j.view.result, j.view.Error, j.view.Ended = r, j.reword(errorText(err)), time.Now()
 	switch {
 	case err == nil:
@@ -201,8 +201,10 @@ func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	}
 }
 
-// retain bounds memory: a queue keeps one selection and one message list, each for previewTTL. The caller holds js.mu.
-func (js *jobs) retain(j *job, r result) {
+// limitRetainedResults bounds memory, so that a queue keeps at most one selection and one message list. If r has
+// either, it clears the queue's earlier result of that kind, and schedules j's result to be cleared after previewTTL.
+// The caller holds js.mu.
+func (js *jobs) limitRetainedResults(j *job, r result) {
 	if r.selectedKeys == nil && r.Messages == nil {
 		return
 	}
@@ -220,7 +222,8 @@ func (js *jobs) retain(j *job, r result) {
 
 func (j *job) clearResults() { j.view.selectedKeys, j.view.listedKeys, j.view.Messages = nil, nil, nil }
 
-// keysListedBy returns the messages that a list of a queue has shown; none if id is "". The caller holds js.mu.
+// keysListedBy returns the keys of the messages that the job with this id, and the pages before it, have listed. It
+// returns no keys if id is "". The caller holds js.mu.
 func (js *jobs) keysListedBy(id string, queue queueID) (ops.KeyCounts, *apiError) {
 	if id == "" {
 		return ops.KeyCounts{}, nil
@@ -269,7 +272,8 @@ func (js *jobs) latest(queue queueID) (jobView, bool) {
 
 // close waits for all jobs, after the server's context has ended.
 func (js *jobs) close() {
-	js.mu.Lock() // a job that is just starting gets counted
+	// Take the lock before Wait, so that a concurrent start has finished adding its job to js.running.
+	js.mu.Lock()
 	all := slices.Clone(js.all)
 	js.mu.Unlock()
 	js.running.Wait()

@@ -54,7 +54,7 @@ type sample struct {
 
 func (s *Server) poll() loadResult[snapshot] { return s.poller.get(s, s.cfg.Interval, s.poller.load) }
 
-// find returns a topic of a snapshot, which may be nil.
+// find returns the topic with this id. The receiver may be nil.
 func (s *snapshot) find(id string) (*topicState, *apiError) {
 	if s == nil || s.byID[id] == nil {
 		return nil, &apiError{
@@ -78,7 +78,9 @@ func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 	if err != nil || !t.isWholeQueue {
 		return t, err
 	}
-	for _, discovery := range s.places { // no map lookup, because a key may omit the configured region
+	// Find the discovery by the place of its manifests. A map lookup could miss it, because the key of the default
+	// region has an empty scope.
+	for _, discovery := range s.places {
 		if m.Discovery == nil || len(discovery.Manifests) == 0 || ops.PlaceOf(discovery.Manifests[0]) != t.place {
 			continue
 		}
@@ -125,7 +127,7 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 		for len(t.history) > 0 && now.Sub(t.history[0].At) > historyLength {
 			t.history = t.history[1:]
 		}
-		// Earlier snapshots share the array, but do not read past their own length.
+		// Appending is safe although earlier snapshots share the array, because they do not read past their own length.
 		t.history = append(t.history, sample{
 			now, depth(t.status, topology.RoleWork), depth(t.status, topology.RoleHold),
 			depth(t.status, topology.RoleDeadLetter), depth(t.status, topology.RoleParked),
@@ -139,7 +141,8 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 // topicID stays the same across restarts, and is safe in a URL whatever the names contain.
 func topicID(m topology.Manifest) string {
 	queue := m.WorkQueue.Name + m.WorkQueue.ARN
-	if m.WorkQueue.Name == "" { // a queue without a topic, whose name may equal a topic's
+	// A queue that belongs to no topic may be named like a topic. Hash its queue names too, to keep the ids distinct.
+	if m.WorkQueue.Name == "" {
 		queue += fmt.Sprintf("%q", m.QueueNames())
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", ops.PlaceOf(m), m.Topic, queue))

@@ -17,7 +17,8 @@ var publicURLPattern = regexp.MustCompile(`^(?i:https?)://([\w.-]+|\[[\da-fA-F:]
 // final slash.
 func ParsePublicURL(text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSuffix(text, "/"))
-	if err != nil || !publicURLPattern.MatchString(text) { // the text may have a password, so it is not repeated
+	// Do not quote the text in the error, because it may contain a password.
+	if err != nil || !publicURLPattern.MatchString(text) {
 		return nil, errors.New("the URL must have only a scheme, a host and a plain ASCII path: " +
 			"write it like https://ops.example.com/redeliver/")
 	}

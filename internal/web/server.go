@@ -123,7 +123,7 @@ func (s *Server) Serve(listener net.Listener) error {
 	return nil
 }
 
-// Close cancels the jobs, waits until they have settled their messages, and deletes exported files.
+// Close cancels the jobs, waits until they have acked or requeued their messages, and deletes exported files.
 func (s *Server) Close() {
 	s.stop(errCancelled)
 	s.jobs.close()
