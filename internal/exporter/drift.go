@@ -21,6 +21,7 @@ func (e *Exporter) checkDrift(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		// Log a failed check only once, until the topic's check has succeeded again.
 		if previousCount, wasChecked := previousCounts[t.labels]; err != nil && (!wasChecked || previousCount != nil) {
 			e.Log.Warn("drift was not checked", "topic", t.manifest.Topic, "error", err)
 		}
@@ -36,7 +37,8 @@ func (e *Exporter) driftCounts() map[string]*int64 {
 	return nil
 }
 
-// countDrift counts the missing and drifted objects. It returns 0 only if it has seen every object.
+// countDrift counts the missing and drifted objects. If it finds none but could not check every object, it returns an
+// error instead of 0.
 func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()

@@ -44,7 +44,8 @@ type Exporter struct {
 	drift atomic.Pointer[map[string]*int64]
 }
 
-// Run polls until the context ends. Only the first poll returns its error, which usually is a wrong setting.
+// Run polls until the context ends. It returns an error only if the first poll fails, which usually means a wrong
+// setting. Later failures are logged.
 func (e *Exporter) Run(ctx context.Context) error {
 	// Drift has its own goroutine, so that a slow check does not make the counts stale.
 	var checker sync.WaitGroup

@@ -23,7 +23,7 @@ type snapshot struct {
 type topic struct {
 	manifest *topology.Manifest
 	status   *ops.Status
-	// labels are unique in a snapshot.
+	// labels are the topic's formatted Prometheus labels. They are unique in a snapshot, so they also serve as its key.
 	labels string
 }
 
