@@ -16,7 +16,9 @@ import (
 func HalfDeclare(t testing.TB, b *Broker, vhost, queue, arguments string) {
 	t.Helper()
 	for attempt := range 2000 {
-		step := 200 * time.Microsecond << (attempt / 40 % 4) // a busy machine needs longer
+		// Cancel the request after 2 to 41 steps. The step cycles from 0.2 ms to 1.6 ms, because a busy machine needs
+		// longer.
+		step := 200 * time.Microsecond << (attempt / 40 % 4)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(2+attempt%40)*step)
 		_, _, _ = b.request(ctx, http.MethodPut, queuePath(vhost, queue), durableQueueBody(arguments))
 		cancel()
@@ -37,8 +39,9 @@ func durableQueueBody(arguments string) json.RawMessage {
 	return json.RawMessage(`{"durable": true, "arguments": ` + arguments + `}`)
 }
 
-// awaitQuorumWork declares and deletes a quorum queue. A node's quorum queues share one supervisor and one write-ahead
-// log, so their earlier work is done by then, however slow the node is.
+// awaitQuorumWork waits until the node has finished its pending work on quorum queues, however slow it is. It declares
+// and deletes another quorum queue as a barrier. That works because a node's quorum queues share one supervisor and one
+// write-ahead log.
 func awaitQuorumWork(t testing.TB, b *Broker, vhost string) {
 	t.Helper()
 	path := queuePath(vhost, uniqueName("barrier"))
@@ -46,7 +49,8 @@ func awaitQuorumWork(t testing.TB, b *Broker, vhost string) {
 	mustRequest(t, b, http.MethodDelete, path, nil)
 }
 
-// isLeaderless reports whether a basic.get finds no member, or stays unanswered while another queue works.
+// isLeaderless probes a quorum queue with a basic.get. The queue has no leader if the get fails with noproc, or is
+// still unanswered after the node has declared and deleted four other queues.
 func isLeaderless(t testing.TB, b *Broker, vhost, queue string) bool {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -80,7 +80,8 @@ func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp0
 			}
 		}
 		select {
-		case r := <-returns: // a return arrives before its confirm
+		// There is no need to wait, because the broker returns an unroutable message before it confirms the message.
+		case r := <-returns:
 			t.Fatalf("publishing to exchange %q with key %q: returned: %d %s", exchange, key, r.ReplyCode, r.ReplyText)
 		default:
 		}

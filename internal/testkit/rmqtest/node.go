@@ -160,8 +160,8 @@ func (n *node) bootEpmd(ctx context.Context) error {
 	}
 }
 
-// isEpmdListening tells whether an epmd answers on the port. The request (its length, and n for names) and the first
-// four bytes of the answer (the port itself) are part of Erlang's distribution protocol.
+// isEpmdListening tells whether an epmd answers on the port. It sends the NAMES request of Erlang's distribution
+// protocol: a two-byte length, then 'n'. An epmd starts its answer with its port in four bytes.
 func isEpmdListening(ctx context.Context, port int) bool {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()

@@ -37,8 +37,8 @@ func startProcess(cmd *exec.Cmd, diesWithParent bool, logFile string, extraOutpu
 		cmd.Stdout = io.MultiWriter(output, extraOutput)
 	}
 	cmd.Stderr = cmd.Stdout
-	// Linux shares the CPU between sessions first. In the tests' session a node competes with each of their processes,
-	// and takes minutes to start.
+	// Start a new session, because Linux divides the CPU among sessions before it divides it among their processes. In
+	// the tests' session, a node would compete with every test process and take minutes to start.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if diesWithParent {
 		dieWithParent(cmd.SysProcAttr)

@@ -86,7 +86,8 @@ func Dedicated(t testing.TB, opts Options) *Broker {
 }
 
 // AtLeast returns a broker of the given series, such as "4.3", or newer. If the shared broker is too old, it starts a
-// dedicated node. If that would need a build or a download, it skips the test, which the run on that series covers.
+// dedicated node. If that would need a build or a download, it skips the test; "make test-matrix" runs it on that
+// series.
 func AtLeast(t testing.TB, series string) *Broker {
 	t.Helper()
 	if b := Shared(t); HasVersion(b, series) {

@@ -23,7 +23,8 @@ func VHost(t testing.TB, b *Broker) string {
 	t.Helper()
 	name := uniqueName(t.Name())
 	path := "/api/vhosts/" + url.PathEscape(name)
-	// A busy broker may answer 500 and "timed out while waiting for the vhost to initialise", and is then asked again.
+	// Retry after a 5xx status. A busy broker may answer 500 with "timed out while waiting for the vhost to
+	// initialise".
 	testkit.WaitFor(t, func() (bool, string) {
 		status, body := Request(t, b, http.MethodPut, path, struct{}{})
 		if status >= http.StatusBadRequest && status < http.StatusInternalServerError {
