@@ -15,7 +15,7 @@ const (
 	ReceiveAttempt Rule = "a receive is repeated by its attempt id"
 	// GroupBlocks: while a message of a group is in flight, nothing else of the group is delivered.
 	GroupBlocks Rule = "a message in flight blocks its group"
-	// CountsOnce: a receive counts once, whatever becomes of the message.
+	// CountsOnce: each receive raises a message's receive count by one, and nothing else raises it.
 	CountsOnce Rule = "a receive counts once"
 	// LongPollReturns: a long poll returns as soon as there are messages.
 	LongPollReturns Rule = "a long poll returns with what there is"

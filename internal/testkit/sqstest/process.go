@@ -44,7 +44,8 @@ func startProcess(ctx context.Context, dir string, command []string) (*process, 
 	cmd := exec.Command(command[0], command[1:]...) //nolint:noctx // it outlives the start
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "NODE_ENV=production", "NO_COLOR=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C in the terminal reaches us and not the emulator
+	// Use a separate process group, so that Ctrl-C in the terminal does not reach the emulator.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, "", err

@@ -11,8 +11,9 @@ type abandonedPoll struct {
 	deadline time.Time
 }
 
-// serveAbandoned lets the abandoned polls receive. It uses a timer, because synctest reports a goroutine that outlasts
-// its test as a deadlock. s.mu is held.
+// serveAbandoned delivers available messages to the abandoned polls, and removes the polls that are finished. While any
+// remain, it reschedules itself. It uses a timer for that, because synctest reports a goroutine that outlasts its test
+// as a deadlock. s.mu is held.
 func (s *Service) serveAbandoned() {
 	now := time.Now()
 	next := now.Add(maxWait)

@@ -60,7 +60,7 @@ type message struct {
 	receivedAt, visibleAt time.Time
 }
 
-// inFlightLimit reports whether the message was received and is still invisible.
+// inFlight reports whether the message was received and is still invisible.
 func (m *message) inFlight(now time.Time) bool { return m.receiveCount > 0 && m.visibleAt.After(now) }
 
 // handle returns the receipt handle of the message's last receive.

@@ -61,7 +61,7 @@ func (s *Service) receive(c *call) (any, *Error) {
 			"if provided.", wait/time.Second)
 	}
 	deadline := time.Now().Add(wait)
-	if s.receivesNothing() {
+	if s.consumeEmptyReceive() {
 		s.wait(c, deadline)
 		return nil, nil
 	}
@@ -142,7 +142,8 @@ func (s *Service) receiveAvailable(q *queue, in *receiveRequest, now time.Time) 
 			return q.recordAttempt(in, messages, now), false
 		case q.isFIFO() && blockedGroups[m.group]:
 			continue
-		case m.visibleAt.After(now): // in flight, or delayed: its successors wait
+		// The message is in flight or delayed. In a FIFO queue, that blocks the later messages of its group.
+		case m.visibleAt.After(now):
 			blockedGroups[m.group] = true
 			continue
 		case s.redrive(q, m):
@@ -205,8 +206,9 @@ func (s *Service) redrive(q *queue, m *message) bool {
 	q.remove(m)
 	m.source = QueueARN(q.name)
 	m.visibleAt = time.Now()
+	// A FIFO dead-letter queue resets the sent time, and a standard queue keeps the original.
 	if deadLetterQueue.isFIFO() {
-		m.sentAt = time.Now() // a standard queue keeps the time at which it was sent first
+		m.sentAt = time.Now()
 	}
 	deadLetterQueue.messages = append(deadLetterQueue.messages, m)
 	s.notify()

@@ -15,7 +15,7 @@ type script struct {
 	entryFailures   map[string]func(body string) *Error
 	requests        map[string]int
 	entryCounts     map[string]int
-	// normalReceives counts the receives that still work, and emptyReceives counts the following receives that return
+	// normalReceives is how many more receives work normally. emptyReceives is how many receives after those return
 	// nothing.
 	normalReceives, emptyReceives int
 	taskRate                      int
@@ -44,8 +44,9 @@ func (s *Service) ReceiveNothing(normalReceives, emptyReceives int) {
 	s.script.normalReceives, s.script.emptyReceives = normalReceives, emptyReceives
 }
 
-// receivesNothing counts a receive, and reports whether it must return no messages. s.mu is held.
-func (s *Service) receivesNothing() bool {
+// consumeEmptyReceive advances the schedule of [Service.ReceiveNothing] by one receive, and reports whether that
+// receive must return no messages. s.mu is held.
+func (s *Service) consumeEmptyReceive() bool {
 	s.script.normalReceives--
 	if s.script.normalReceives >= 0 {
 		return false
@@ -118,8 +119,9 @@ func (s *Service) beginRequest(action string) *Error {
 	return nil
 }
 
-// shouldDropResponse reports whether to drop this response, and counts the drop. s.mu is held.
-func (s *Service) shouldDropResponse(action string) bool {
+// consumeResponseDrop uses up one of the drops that [Service.DropResponses] scheduled for an action, and reports
+// whether any was left. s.mu is held.
+func (s *Service) consumeResponseDrop(action string) bool {
 	if s.script.responsesToDrop[action] == 0 {
 		return false
 	}

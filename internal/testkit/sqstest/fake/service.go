@@ -183,7 +183,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) (isLost bool) {
 		response = struct{}{}
 	}
 	_ = json.NewEncoder(w).Encode(response)
-	return s.shouldDropResponse(c.action)
+	return s.consumeResponseDrop(c.action)
 }
 
 // notify wakes the waiting long polls. s.mu is held.

@@ -105,7 +105,8 @@ func (q *queue) byHandle(handle string) *message {
 	return nil
 }
 
-// messageToSettle returns the message that a handle settles, or nil if the message is gone or was received again.
+// messageToSettle returns the message that a receipt handle may delete or change, or nil if the message is gone or was
+// received again. On a FIFO queue, an outdated or expired handle is an error.
 func (q *queue) messageToSettle(handle string) (*message, *Error) {
 	if !strings.Contains(handle, "#") {
 		return nil, malformedHandle(handle)
