@@ -132,7 +132,7 @@ func (a *app) printFindings(result ops.Audit) {
 	a.printf("Checked %s: %s, %s", countNoun(result.Queues, "queue"),
 		countNoun(counts[topology.SeverityError], "error"), countNoun(counts[topology.SeverityWarning], "warning"))
 	if n := len(result.Ignored); n > 0 {
-		a.printf(", %s ignored", ops.Count(n))
+		a.printf(", %s ignored", ops.FormatCount(n))
 	}
 	a.printf(".\n")
 }

@@ -110,8 +110,8 @@ func (a *app) printExport(v exportView, exportErr error) error {
 		if !v.Complete {
 			file += "; " + a.styled(red, "the export is incomplete")
 		}
-		a.printf("queue %s: %s found, %s scanned, %s exported to %s\n%s", sanitize(v.Queue), ops.Count(v.Found),
-			ops.Count(v.Scanned), ops.Count(v.Exported), file, a.notes(v.Notes))
+		a.printf("queue %s: %s found, %s scanned, %s exported to %s\n%s", sanitize(v.Queue), ops.FormatCount(v.Found),
+			ops.FormatCount(v.Scanned), ops.FormatCount(v.Exported), file, a.notes(v.Notes))
 	}
 	if errors.Is(exportErr, ops.ErrIncomplete) || exportErr == nil && v.Failed+v.Lost > 0 {
 		return errFindings

@@ -76,7 +76,8 @@ func TestExportRoundTrip(t *testing.T) {
 		}
 	}
 	b.send("orders-dlq", want...)
-	b.run("dlq", "export", "orders-dlq", "backup.jsonl", "--vhost", b.vhost).exits(0).says(ops.Count(len(want)) + " exported to backup.jsonl")
+	b.run("dlq", "export", "orders-dlq", "backup.jsonl", "--vhost",
+		b.vhost).exits(0).says(ops.FormatCount(len(want)) + " exported to backup.jsonl")
 	if files := b.files("backup*"); len(files) != 1 || must(os.Stat(files[0]))(t).Mode() != 0o600 {
 		t.Errorf("%q, want one file with mode 0600", files)
 	}
@@ -90,7 +91,8 @@ func TestExportRoundTrip(t *testing.T) {
 	if left := rmqtest.Drain(t, b.broker, b.vhost, "orders-dlq"); len(left) != 1 || left[0].MessageId != "late" {
 		t.Fatalf("%d messages are left, want only the late one", len(left))
 	}
-	b.run("dlq", "import", "orders-dlq", "backup.jsonl", "--vhost", b.vhost).exits(0).says(ops.Count(len(want)) + " imported")
+	b.run("dlq", "import", "orders-dlq", "backup.jsonl", "--vhost",
+		b.vhost).exits(0).says(ops.FormatCount(len(want)) + " imported")
 	got := rmqtest.Drain(t, b.broker, b.vhost, "orders-dlq")
 	if len(got) != len(want) {
 		t.Fatalf("%d messages, want %d", len(got), len(want))

@@ -126,7 +126,7 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 	}
 	a.logf("%s in %s", countNoun(len(f.Topics), "topic"), f.Location)
 	if total := len(f.Adopted) + len(f.Skipped); total > 0 {
-		a.logf("The configuration has %s of %s", ops.Count(len(f.Adopted)), countNoun(total, "queue"))
+		a.logf("The configuration has %s of %s", ops.FormatCount(len(f.Adopted)), countNoun(total, "queue"))
 	}
 	return nil
 }
@@ -135,5 +135,5 @@ func countNoun(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return fmt.Sprintf("%s %ss", ops.Count(n), noun)
+	return fmt.Sprintf("%s %ss", ops.FormatCount(n), noun)
 }

@@ -110,9 +110,9 @@ func (a *app) printImport(v importView) {
 		_ = a.printJSON(v) // Run reports a failed write
 		return
 	}
-	outcome := ops.Count(v.Published) + " imported"
+	outcome := ops.FormatCount(v.Published) + " imported"
 	if v.DryRun {
-		outcome = ops.Count(v.Found) + " would be imported"
+		outcome = ops.FormatCount(v.Found) + " would be imported"
 	}
 	a.printf("queue %s: %s read, %s\n%s", sanitize(v.Target), ops.MessageCount(v.Found), outcome, a.notes(v.Notes))
 }

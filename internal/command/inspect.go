@@ -133,7 +133,7 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 	addRow("reason", v.Reason)
 	addRow("error", v.Error)
 	if v.Attempts > 0 {
-		addRow("attempts", ops.Count(v.Attempts))
+		addRow("attempts", ops.FormatCount(v.Attempts))
 	}
 	addRow("failed in", v.OriginalQueue)
 	if routesByKey && v.OriginalExchange == "" {
@@ -162,10 +162,10 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 	if bodyInfo != "" {
 		bodyInfo += ", "
 	}
-	bodyInfo += ops.Count(v.Size) + " bytes"
+	bodyInfo += ops.FormatCount(v.Size) + " bytes"
 	body := msg.Body
 	if d := msg.Decoded(); d != nil {
-		size := ops.Count(len(d.Body)) + " bytes"
+		size := ops.FormatCount(len(d.Body)) + " bytes"
 		if d.Truncated {
 			size = fmt.Sprintf("cut at %d MiB; export has the whole body", ops.DecodedLimit>>20)
 		}
@@ -191,7 +191,7 @@ func bodyText(body []byte, full bool) string {
 	var text string
 	var isTruncated bool
 	switch {
-	case ops.Embeddable(body) && json.Indent(&indented, body, "", "  ") == nil:
+	case ops.IsEmbeddableJSON(body) && json.Indent(&indented, body, "", "  ") == nil:
 		text, isTruncated = ops.TruncateText(indented.String(), full)
 	case utf8.Valid(body):
 		text, isTruncated = ops.TruncateText(string(body), full)

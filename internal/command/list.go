@@ -94,8 +94,8 @@ func (a *app) printList(rows []ops.QueueRow, notes []string) error {
 	}
 	a.printf("%s%s", t.render(a), a.notes(notes))
 	for _, r := range rows {
-		if r.Unseen != "" {
-			a.logf("not checked: %s", sanitize(r.Unseen))
+		if r.UncheckedReason != "" {
+			a.logf("not checked: %s", sanitize(r.UncheckedReason))
 		}
 	}
 	return nil
@@ -110,7 +110,7 @@ func mergeShared(rows []ops.QueueRow) []ops.QueueRow {
 	rows = slices.CompactFunc(rows, func(a, b ops.QueueRow) bool { return a.Name == b.Name })
 	for i, r := range rows {
 		if n := topicCounts[r.Name]; n > 1 {
-			rows[i].Topic = fmt.Sprintf("%s and %s more", r.Topic, ops.Count(n-1))
+			rows[i].Topic = fmt.Sprintf("%s and %s more", r.Topic, ops.FormatCount(n-1))
 		}
 	}
 	return rows
@@ -121,7 +121,7 @@ func countText[T int | int64](n *T) string {
 	if n == nil {
 		return "?"
 	}
-	return ops.Count(*n)
+	return ops.FormatCount(*n)
 }
 
 // ageText formats the time since a moment, or returns "" for the zero time.

@@ -78,5 +78,5 @@ func (a *app) printPatch(v *ops.PatchView) {
 		}
 	}
 	a.printf("the patch changes %s (%d shown), and leaves %s unchanged\n",
-		ops.MessageCount(v.Changed), len(v.Examples), ops.Count(v.Unchanged))
+		ops.MessageCount(v.Changed), len(v.Examples), ops.FormatCount(v.Unchanged))
 }

@@ -47,7 +47,8 @@ func (p *progress) update(r transfer.Report) {
 	p.lastLoggedAt = time.Now()
 	elapsed := time.Since(p.startedAt)
 	remaining := time.Duration(float64(elapsed) / float64(processed) * float64(total-processed))
-	p.a.logf("queue %s: %s of %s, %.0f/s, %s left%s", sanitize(p.queue), ops.Count(processed), ops.Count(total),
+	p.a.logf("queue %s: %s of %s, %.0f/s, %s left%s", sanitize(p.queue), ops.FormatCount(processed),
+		ops.FormatCount(total),
 		float64(processed)/elapsed.Seconds(), formatRoughDuration(remaining), failureSuffix(r))
 }
 
@@ -68,7 +69,7 @@ func failureSuffix(r transfer.Report) string {
 	if r.Failed+r.Doubtful == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%s failed, %s unconfirmed)", ops.Count(r.Failed), ops.Count(r.Doubtful))
+	return fmt.Sprintf(" (%s failed, %s unconfirmed)", ops.FormatCount(r.Failed), ops.FormatCount(r.Doubtful))
 }
 
 // end erases the bar.

@@ -206,7 +206,7 @@ func (a *app) confirmPurge(
 ) error {
 	amount := purgeCountText(p)
 	if isFiltered {
-		amount = ops.Count(p.Messages) + " matching " + plural.Of(p.Messages, "message", "messages")
+		amount = ops.FormatCount(p.Messages) + " matching " + plural.Of(p.Messages, "message", "messages")
 	}
 	action := fmt.Sprintf(words.action, plural.Of(p.Messages, "it", "them"))
 	ok, err := a.confirm(ctx, fmt.Sprintf(words.question, amount, queue, location, unackedClause(p)),

@@ -242,7 +242,7 @@ func (a *app) printMove(v ops.MoveView, r ops.MoveResult, pastVerb string, accep
 
 // moveSummary formats the message counts of a move on one line.
 func moveSummary(r ops.MoveResult, pastVerb string) string {
-	text := fmt.Sprintf("%s found, %s %s", ops.Count(r.Found), ops.Count(r.Moved), pastVerb)
+	text := fmt.Sprintf("%s found, %s %s", ops.FormatCount(r.Found), ops.FormatCount(r.Moved), pastVerb)
 	for _, part := range []struct {
 		n     int
 		label string
@@ -254,14 +254,14 @@ func moveSummary(r ops.MoveResult, pastVerb string) string {
 		{r.Lost, "lost"},
 	} {
 		if part.n > 0 {
-			text += fmt.Sprintf(", %s %s", ops.Count(part.n), part.label)
+			text += fmt.Sprintf(", %s %s", ops.FormatCount(part.n), part.label)
 		}
 	}
 	if r.Left >= 0 {
-		text += fmt.Sprintf(", %s left", ops.Count(r.Left))
+		text += fmt.Sprintf(", %s left", ops.FormatCount(r.Left))
 	}
 	if r.Unacked != nil && *r.Unacked > 0 {
-		text += fmt.Sprintf("; %s more %s unacked by another client and not scanned", ops.Count(*r.Unacked),
+		text += fmt.Sprintf("; %s more %s unacked by another client and not scanned", ops.FormatCount(*r.Unacked),
 			plural.Of(*r.Unacked, "was", "were"))
 	}
 	return text

@@ -92,7 +92,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 				return errFindings
 			}
 			for _, v := range statuses {
-				if len(v.Needs) > 0 || len(v.Unseen) > 0 {
+				if len(v.NeedsAttention) > 0 || len(v.Unchecked) > 0 {
 					return errFindings
 				}
 			}

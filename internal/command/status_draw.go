@@ -125,13 +125,13 @@ func (a *app) drawStatus(v ops.Status) string {
 			cell{text: ageText(q.Oldest)})
 	}
 	b.WriteString(t.render(a))
-	for _, text := range v.Needs {
+	for _, text := range v.NeedsAttention {
 		fmt.Fprintf(&b, "  %s %s\n", a.styled(red, "!"), sanitize(text))
 	}
-	if len(v.Needs) == 0 && len(v.Unseen) == 0 {
+	if len(v.NeedsAttention) == 0 && len(v.Unchecked) == 0 {
 		fmt.Fprintf(&b, "  %s\n", a.styled(green, "no problems found"))
 	}
-	for _, text := range v.Unseen {
+	for _, text := range v.Unchecked {
 		fmt.Fprintf(&b, "  %s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
 	return b.String()

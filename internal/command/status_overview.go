@@ -32,10 +32,10 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 	for _, v := range statuses {
 		var mark, consumers cell
 		switch {
-		case len(v.Needs) > 0:
+		case len(v.NeedsAttention) > 0:
 			mark = cell{"!", red}
 			problemTopics++
-		case len(v.Unseen) > 0:
+		case len(v.Unchecked) > 0:
 			mark = cell{"?", yellow}
 		}
 		if q := v.Queues[0]; q.Role == topology.RoleWork && !v.CountsDelayed {
@@ -51,16 +51,16 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 		}
 		t.add(mark, cell{text: name}, depthCell(v, topology.RoleWork, plain), consumers, retrying,
 			depthCell(v, topology.RoleDeadLetter, red), depthCell(v, topology.RoleParked, red))
-		addProblems(a.styled(red, "!"), prefix, v.Needs)
-		addProblems(a.styled(yellow, "not checked:"), prefix, v.Unseen)
+		addProblems(a.styled(red, "!"), prefix, v.NeedsAttention)
+		addProblems(a.styled(yellow, "not checked:"), prefix, v.Unchecked)
 	}
 	addProblems(a.styled(yellow, "not checked:"), "", a.scope.latest.Notes)
 	if omittedCount := len(problems) - maxProblems; omittedCount > 0 {
 		problems = append(problems[:maxProblems],
-			fmt.Sprintf("and %s more; redeliver status NAME shows those of one topic\n", ops.Count(omittedCount)))
+			fmt.Sprintf("and %s more; redeliver status NAME shows those of one topic\n", ops.FormatCount(omittedCount)))
 	}
 	heading := fmt.Sprintf("%s in %s, %s with problems\n",
-		countNoun(len(statuses), "topic"), sanitize(a.scope.latest.Location), ops.Count(problemTopics))
+		countNoun(len(statuses), "topic"), sanitize(a.scope.latest.Location), ops.FormatCount(problemTopics))
 	if len(statuses) > 0 {
 		heading += t.render(a)
 	}
@@ -79,7 +79,7 @@ func depthCell(v ops.Status, role topology.Role, nonzeroStyle style) cell {
 	case slices.ContainsFunc(queues, func(q ops.Queue) bool { return q.Messages == nil }):
 		return cell{text: "?"}
 	case n > 0:
-		return cell{ops.Count(n), nonzeroStyle}
+		return cell{ops.FormatCount(n), nonzeroStyle}
 	}
 	return cell{text: "0"}
 }

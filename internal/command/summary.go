@@ -76,7 +76,7 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 				_ = a.printJSON(v) // Run reports a failed write
 			} else {
 				a.printf("%s: %s, %s scanned, %s %s\n", a.queueTitle(m, q.Name),
-					ops.MessageCount(v.Found), ops.Count(v.Scanned), ops.Count(len(v.Groups)),
+					ops.MessageCount(v.Found), ops.FormatCount(v.Scanned), ops.FormatCount(len(v.Groups)),
 					plural.Of(len(v.Groups), "group", "groups"))
 				a.printGroups(v.Summary, top, len(by) > 0, f.o.Filter != nil || f.o.Limit > 0)
 			}
@@ -136,7 +136,7 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 			n += g.Count
 		}
 		a.printf("\n%s more %s with %s; --top 0 prints all.\n",
-			ops.Count(len(omittedGroups)), plural.Of(len(omittedGroups), "group", "groups"), ops.MessageCount(n))
+			ops.FormatCount(len(omittedGroups)), plural.Of(len(omittedGroups), "group", "groups"), ops.MessageCount(n))
 	}
 	if len(groups) > 0 {
 		a.printf("\nTo inspect, replay, move, export or purge a group, pass its id: --group %s\n", groups[0].ID)

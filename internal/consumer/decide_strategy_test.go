@@ -363,13 +363,13 @@ func TestAgeAndRemainingAreNotTrusted(t *testing.T) {
 		if got := p.FirstSeen(&m); !got.Equal(tt.firstSeen) {
 			t.Errorf("%s: first seen %s, want %s", name, got, tt.firstSeen)
 		}
-		if got := p.Remaining(&m, now); got != tt.remaining {
+		if got := p.RemainingDelay(&m, now); got != tt.remaining {
 			t.Errorf("%s: %s remaining, want %s", name, got, tt.remaining)
 		}
 		if got := inPlace.FirstSeen(&m); !got.Equal(stamp) {
 			t.Errorf("%s: in place first seen %s, want the timestamp", name, got)
 		}
-		if got := inPlace.Remaining(&m, now); got != 0 {
+		if got := inPlace.RemainingDelay(&m, now); got != 0 {
 			t.Errorf("%s: in place %s remaining", name, got)
 		}
 	}

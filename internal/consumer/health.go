@@ -297,7 +297,7 @@ func (c *Consumer) fullRemedy() string {
 	if c.policy().NeverGivesUp {
 		return "check why they fail"
 	}
-	return brokers.FullRemedy(c.manifest)
+	return brokers.RetryBacklogAdvice(c.manifest)
 }
 
 // noteFull counts that the limit of waiting messages is reached, and logs it once a minute.

@@ -213,7 +213,7 @@ func (p *Policy) countsHandBack(s Session) bool {
 	if p.Sequenced || p.NeverGivesUp {
 		return false
 	}
-	if counter, ok := s.(Counter); ok {
+	if counter, ok := s.(RequeueCounter); ok {
 		return p.reliesOnBroker() && counter.RequeueUsesRetry()
 	}
 	return p.Counts == topology.CountsDeliveries && p.Defers != topology.DefersByRequeue
@@ -221,7 +221,7 @@ func (p *Policy) countsHandBack(s Session) bool {
 
 // limitsRequeues reports whether even an unhandled requeue counts towards a message's delivery limit.
 func (p *Policy) limitsRequeues(s Session) bool {
-	counter, ok := s.(Counter)
+	counter, ok := s.(RequeueCounter)
 	return p.NativeLimit > 0 && (p.Sequenced || !ok || counter.RequeueUsesRetry())
 }
 
@@ -256,8 +256,8 @@ func (p *Policy) FirstSeen(m *redeliver.Message) time.Time {
 	return firstSeen(m, "")
 }
 
-// Remaining returns the rest of a requested delay that exceeds the longest hold queue, or 0 if the message is due.
-func (p *Policy) Remaining(m *redeliver.Message, now time.Time) time.Duration {
+// RemainingDelay returns the rest of a requested delay that exceeds the longest hold queue, or 0 if the message is due.
+func (p *Policy) RemainingDelay(m *redeliver.Message, now time.Time) time.Duration {
 	if !p.republishes() || len(m.Headers) == 0 {
 		return 0
 	}

@@ -148,7 +148,7 @@ func (c *Consumer) admit(t *task) {
 	}
 	if waitLeft > 0 {
 		t.Due = c.clock.Now().Add(waitLeft)
-	} else if remaining := c.policy().Remaining(&t.Message, c.clock.Now()); remaining > 0 {
+	} else if remaining := c.policy().RemainingDelay(&t.Message, c.clock.Now()); remaining > 0 {
 		c.begin(t, c.policy().Hop(c.facts(t), remaining), noLimit)
 		return
 	}

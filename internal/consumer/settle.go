@@ -39,7 +39,7 @@ func (c *Consumer) facts(t *task) Facts {
 	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, UnackedFor: now.Sub(t.Received), Random: c.random()}
 	f.Count = t.Count
 	f.Age, f.AgeKnown = t.Message.Age(now)
-	if s, ok := t.session.Session.(Retainer); ok {
+	if s, ok := t.session.Session.(RetentionReporter); ok {
 		f.Retention = s.Retention(&t.Delivery)
 	}
 	return f

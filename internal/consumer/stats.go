@@ -209,7 +209,7 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 
 // noteUnsent counts and logs the batched acks that were still unsent when their session ended.
 func (c *Consumer) noteUnsent(s *session) {
-	batcher, ok := s.Session.(Batcher)
+	batcher, ok := s.Session.(AckBatcher)
 	if !ok {
 		return
 	}

@@ -57,8 +57,8 @@ type Window struct {
 	Paused bool
 }
 
-// Counter is a session in which the broker's version decides which requeues count as deliveries.
-type Counter interface {
+// RequeueCounter is a session in which the broker's version decides which requeues count as deliveries.
+type RequeueCounter interface {
 	// RequeueUsesRetry reports whether [VerbHandBack] counts like [VerbRequeue].
 	RequeueUsesRetry() bool
 }
@@ -83,8 +83,8 @@ type Diagnoser interface {
 	Diagnose(lost error) error
 }
 
-// Batcher is a session that buffers acks, and sends them after Settle has returned.
-type Batcher interface {
+// AckBatcher is a session that buffers acks, and sends them after Settle has returned.
+type AckBatcher interface {
 	// Unsent counts the acks that never reached the broker, which redelivers their messages. It is valid after Close.
 	Unsent() int
 }
@@ -115,8 +115,8 @@ type Journal interface {
 // ErrRevoked is returned by Receive in place of a delivery. Some deliveries are lost, and the session continues.
 var ErrRevoked = fmt.Errorf("its partition was revoked: %w", redeliver.ErrLeaseLost)
 
-// Retainer is a session that knows the live retention of its queue, which the manifest may not state.
-type Retainer interface {
+// RetentionReporter is a session that knows the live retention of its queue, which the manifest may not state.
+type RetentionReporter interface {
 	// Retention is the age at which the broker deletes a message; 0 is never.
 	Retention(d *Delivery) time.Duration
 }

@@ -32,7 +32,7 @@ func (b *broker) Statuses(ctx context.Context, manifests []topology.Manifest) (a
 		if q.Name != "denied" {
 			q.Messages, q.Due, unseen = new(int64(7)), new(int64(7)), nil
 		}
-		all = append(all, ops.Status{Queues: []ops.Queue{q}, Unseen: unseen})
+		all = append(all, ops.Status{Queues: []ops.Queue{q}, Unchecked: unseen})
 	}
 	return all, sleep.For(ctx, time.Duration(b.takes.Load()))
 }

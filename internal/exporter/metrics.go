@@ -41,7 +41,7 @@ func topicGauges(drift map[string]*int64) []gauge[topic] {
 			return nil
 		}},
 		{"redeliver_topic_problems", "Problems other than dead letters and parked messages.", func(t topic) *int64 {
-			if n := t.status.Problems(); n > 0 || len(t.status.Unseen) == 0 {
+			if n := t.status.Problems(); n > 0 || len(t.status.Unchecked) == 0 {
 				return new(int64(n))
 			}
 			return nil

@@ -50,7 +50,7 @@ func newSnapshot(discovery ops.Discovered, statuses []ops.Status) *snapshot {
 			labels += "," + promtext.Label("redeliver_subscription", strconv.Itoa(len(manifestsByLabels[labels])))
 		}
 		s.topics = append(s.topics, topic{m, &statuses[i], labels})
-		for _, reason := range statuses[i].Unseen {
+		for _, reason := range statuses[i].Unchecked {
 			s.uncheckedReasons[reason] = true
 		}
 	}

@@ -30,7 +30,7 @@ func (s Status) Backlog() (Backlog, error) {
 			return Backlog{}, fmt.Errorf("work queue %q is missing: run terraform apply", q.Name)
 		case q.Due == nil || q.Migration != "":
 			return Backlog{}, fmt.Errorf("%s %q cannot be counted: %s", RoleName(q.Role), q.Name,
-				cmp.Or(q.Migration, q.Unseen, "it is "+cmp.Or(q.State, "without statistics")))
+				cmp.Or(q.Migration, q.UncheckedReason, "it is "+cmp.Or(q.State, "without statistics")))
 		}
 		hasWork = hasWork || q.Role == topology.RoleWork
 		b.Due += *q.Due

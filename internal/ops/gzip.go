@@ -21,9 +21,9 @@ type Decoded struct {
 	Truncated bool
 }
 
-// Decode recognises gzip by its first bytes, because publishers often set no content encoding. It returns nil for any other
-// body, and for a corrupt one.
-func Decode(body []byte) *Decoded {
+// DecodeGzip recognises gzip by its first bytes, because publishers often set no content encoding. It returns nil for
+// any other body, and for a corrupt one.
+func DecodeGzip(body []byte) *Decoded {
 	d, from := Decoded{Encoding: "gzip"}, io.Reader(bytes.NewReader(body))
 	if bytes.HasPrefix(body, []byte("H4sI")) {
 		d.Encoding, from = "gzip+base64", base64.NewDecoder(base64.StdEncoding, from)
@@ -48,7 +48,7 @@ func Decode(body []byte) *Decoded {
 	return &d
 }
 
-// encode is the reverse of [Decode] for new content.
+// encode is the reverse of [DecodeGzip] for new content.
 func (d *Decoded) encode(content []byte) []byte {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)

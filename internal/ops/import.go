@@ -166,7 +166,8 @@ func (i *importRun) publish(ctx context.Context, from io.Reader) error {
 		err = i.flush(ctx)
 	}
 	if err == nil && i.Published != i.Found {
-		return fmt.Errorf("the file changed during the import: it had %s, and now has %s; check both before you resume", MessageCount(i.Found), Count(i.Published))
+		return fmt.Errorf("the file changed during the import: it had %s, and now has %s; check both before you resume",
+			MessageCount(i.Found), FormatCount(i.Published))
 	}
 	return err
 }

@@ -133,7 +133,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 func newBodyView(body []byte, full bool) BodyView {
 	v := BodyView{Size: len(body)}
 	switch {
-	case (full || len(body) <= BodyPreviewBytes) && Embeddable(body):
+	case (full || len(body) <= BodyPreviewBytes) && IsEmbeddableJSON(body):
 		v.BodyJSON = body
 	case utf8.Valid(body):
 		text, isTruncated := TruncateText(string(body), full)
@@ -152,8 +152,8 @@ func newBodyView(body []byte, full bool) BodyView {
 // depth, and both encoding/json and jq reject a whole document if a part is too deep.
 const maxBodyDepth = 100
 
-// Embeddable says whether a body is JSON that can be part of the output.
-func Embeddable(body []byte) bool {
+// IsEmbeddableJSON says whether a body is JSON that can be part of the output.
+func IsEmbeddableJSON(body []byte) bool {
 	if !json.Valid(body) || !utf8.Valid(body) {
 		return false
 	}

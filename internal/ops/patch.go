@@ -50,7 +50,7 @@ type applyFunc func(body []byte) ([]byte, []mergepatch.Change, error)
 
 // patchInsideGzip applies a patch to a body, or to its content if it is compressed.
 func patchInsideGzip(body []byte, apply applyFunc) ([]byte, []mergepatch.Change, error) {
-	d := Decode(body)
+	d := DecodeGzip(body)
 	if d == nil {
 		return apply(body)
 	}

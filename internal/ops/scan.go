@@ -27,7 +27,7 @@ func (p *PeekResult) Collect(o PeekOptions, stop context.CancelCauseFunc) func(M
 
 // Coverage says how much of the queue a scan covered.
 func (p *PeekResult) Coverage() string {
-	return fmt.Sprintf("the scan covered %s of %s", Count(p.Scanned), MessageCount(p.Scanned+p.Missed))
+	return fmt.Sprintf("the scan covered %s of %s", FormatCount(p.Scanned), MessageCount(p.Scanned+p.Missed))
 }
 
 // PurgeMatching deletes the messages that match Filter, or all. scan is a peek that deletes the matches if discard is

@@ -26,7 +26,7 @@ func CutRegistryHeader(body []byte) (rest []byte, found bool) {
 
 // Decoded returns the content of a compressed or binary body, or nil if no decoding applies.
 func (msg *Message) Decoded() *Decoded {
-	body, unzipped := msg.Body, Decode(msg.Body)
+	body, unzipped := msg.Body, DecodeGzip(msg.Body)
 	if unzipped != nil {
 		if unzipped.Truncated {
 			return unzipped

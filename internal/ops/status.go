@@ -20,11 +20,11 @@ type Status struct {
 	Queues []Queue `json:"queues"`
 	// Paused says that the manifest pauses the topic, so work is not meant to flow.
 	Paused bool `json:"paused,omitempty"`
-	// Needs lists the problems that need attention, a sentence each.
-	Needs []string `json:"needs_a_human"`
-	// Unseen lists the checks that could not be made. Notes state the limits of the broker's counts.
-	Unseen []string `json:"unseen"`
-	Notes  []string `json:"notes"`
+	// NeedsAttention lists the problems that need attention, a sentence each.
+	NeedsAttention []string `json:"needs_a_human"`
+	// Unchecked lists the checks that could not be made. Notes state the limits of the broker's counts.
+	Unchecked []string `json:"unseen"`
+	Notes     []string `json:"notes"`
 
 	// Location and Policy describe the topic's vhost, region or server, and its retry policy.
 	Location string `json:"-"`
@@ -56,9 +56,9 @@ type Queue struct {
 	In    *float64 `json:"in_per_second,omitempty"`
 	Out   *float64 `json:"out_per_second,omitempty"`
 	Acked *float64 `json:"acked_per_second,omitempty"`
-	// Unseen is the reason why a value is unknown.
-	Unseen        string `json:"unseen,omitempty"`
-	OldestSeconds *int64 `json:"oldest_seconds,omitempty"`
+	// UncheckedReason is the reason why a value is unknown.
+	UncheckedReason string `json:"unseen,omitempty"`
+	OldestSeconds   *int64 `json:"oldest_seconds,omitempty"`
 
 	// Due counts the messages of a work or hold queue that need a worker now.
 	Due *int64 `json:"-"`
@@ -103,18 +103,18 @@ func QueuesOf(m topology.Manifest) []Queue {
 // NewStatus derives the status of a topic from the state of its queues.
 func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
-		VHost: m.VHost, Topic: m.Topic, Queues: queues, Needs: listProblems(m, queues), Unseen: []string{},
+		VHost: m.VHost, Topic: m.Topic, Queues: queues, NeedsAttention: listProblems(m, queues), Unchecked: []string{},
 		Notes:    append([]string{}, notes...),
 		Location: brokers.All.Location(m), Policy: PolicyText(m), Paused: m.Paused,
 	}
 	for i := range queues {
 		q := &queues[i]
-		if q.Unseen != "" {
-			s.Unseen = append(s.Unseen, q.Unseen)
+		if q.UncheckedReason != "" {
+			s.Unchecked = append(s.Unchecked, q.UncheckedReason)
 		}
 		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtWaitingLimit(*q) && q.Acked != nil && *q.Acked == 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
-				"seconds. If their health check reports that they are full: %s", q.Name, brokers.FullRemedy(m)))
+				"seconds. If their health check reports that they are full: %s", q.Name, brokers.RetryBacklogAdvice(m)))
 		}
 		if q.Role == topology.RoleWork && m.Paused && q.Consumers != nil && *q.Consumers > 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("the topic is paused, and the broker still lists consumers of work queue "+
@@ -162,7 +162,7 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 			if isAtWaitingLimit(q) {
 				addProblem("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), "+
 					"which blocks other messages: %s",
-					q.Name, Count(*q.Unacked), brokers.FullRemedy(m))
+					q.Name, FormatCount(*q.Unacked), brokers.RetryBacklogAdvice(m))
 			}
 			out = append(out, q.Problems...)
 			if !m.Paused {

@@ -27,8 +27,8 @@ func TestStatusOfFullConsumers(t *testing.T) {
 		}
 		s := NewStatus(topology.Manifest{Broker: rmqtopology.Name}, []Queue{q})
 		remedy := func(lines []string) bool { return strings.Contains(strings.Join(lines, ""), "shorten the delays") }
-		if remedy(s.Needs) != tt.need || remedy(s.Notes) != tt.note {
-			t.Errorf("%s: needs %q, notes %q", name, s.Needs, s.Notes)
+		if remedy(s.NeedsAttention) != tt.need || remedy(s.Notes) != tt.note {
+			t.Errorf("%s: needs %q, notes %q", name, s.NeedsAttention, s.Notes)
 		}
 	}
 }

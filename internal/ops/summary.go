@@ -55,7 +55,7 @@ func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, 
 	s.Lost = peek.Lost
 	if s.Ungrouped > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("only the first %s groups are counted, which leaves out %s; "+
-			"group by fewer fields, or add a filter.", Count(maxGroups), MessageCount(s.Ungrouped)))
+			"group by fewer fields, or add a filter.", FormatCount(maxGroups), MessageCount(s.Ungrouped)))
 	}
 	slices.SortFunc(s.Groups, func(a, b Group) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.ID, b.ID)) })
 	return s, err

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Count formats a number with a comma between thousands.
-func Count[T int | int64](n T) string {
+// FormatCount formats a number with a comma between thousands.
+func FormatCount[T int | int64](n T) string {
 	digits := strconv.FormatInt(int64(n), 10)
 	for at := len(digits) - 3; at > 0 && digits[at-1] != '-'; at -= 3 {
 		digits = digits[:at] + "," + digits[at:]
@@ -21,7 +21,7 @@ func Count[T int | int64](n T) string {
 
 // MessageCount formats a count such as "1 message" or "1,200 messages".
 func MessageCount[T int | int64](n T) string {
-	return Count(n) + " " + plural.Of(n, "message", "messages")
+	return FormatCount(n) + " " + plural.Of(n, "message", "messages")
 }
 
 // RoleName returns the display name of a queue role.

@@ -26,18 +26,18 @@ func (s Status) urgency() int {
 		return 0
 	case s.Problems() > 0:
 		return 1
-	case len(s.Needs) > 0:
+	case len(s.NeedsAttention) > 0:
 		return 2
-	case len(s.Unseen) > 0:
+	case len(s.Unchecked) > 0:
 		return 3
 	}
 	return 4
 }
 
-// Problems counts the entries of Needs, except the entries that report dead letters or parked messages (one for each
-// queue).
+// Problems counts the entries of NeedsAttention, except the entries that report dead letters or parked messages (one
+// for each queue).
 func (s Status) Problems() int {
-	return len(s.Needs) - int(min(1, s.Messages(topology.RoleDeadLetter))+min(1, s.Messages(topology.RoleParked)))
+	return len(s.NeedsAttention) - int(min(1, s.Messages(topology.RoleDeadLetter))+min(1, s.Messages(topology.RoleParked)))
 }
 
 // Messages sums the known message counts of the queues that have these roles.

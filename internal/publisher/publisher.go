@@ -68,7 +68,7 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 	h := m.Headers.OfDeadLetter()
 	return &Publisher{
 		manifest: m, digest: m.PolicyDigest(), cfg: cfg, transport: transport, route: broker.Route, now: now,
-		historyHeaders: append(h.Counts(),
+		historyHeaders: append(h.ResetOnReplay(),
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
 			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays, topology.HeaderEdited,

@@ -71,8 +71,8 @@ func (h Headers) OfDeadLetter() Headers {
 	return h
 }
 
-// Counts lists the headers that a replay removes, so that a message starts again with its first attempt.
-func (h Headers) Counts() []string {
+// ResetOnReplay lists the headers that a replay removes, so that a message starts again with its first attempt.
+func (h Headers) ResetOnReplay() []string {
 	return append([]string{h.RetryCount, h.Attempts, HeaderAttempts, HeaderCause, HeaderFailedAt, HeaderNotBefore}, h.RetryCountAlso...)
 }
 

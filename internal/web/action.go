@@ -290,7 +290,7 @@ func export(ctx context.Context, topic ops.Topic, role topology.Role, o ops.Peek
 	file := &spool{File: temp, needsRemove: os.Remove(temp.Name()) != nil}
 	report, err := ops.Export(ctx, topic, role, o, file)
 	if err == nil && report.Matched < o.Limit {
-		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.Count(report.Matched),
+		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.FormatCount(report.Matched),
 			ops.MessageCount(o.Limit))
 	}
 	if err == nil {

@@ -184,7 +184,7 @@ func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	s.jobs.mu.Unlock()
 	if v.isConfirmed {
 		line := fmt.Sprintf("%s of queue %q %s: %s of %s, %d failed, %d unconfirmed",
-			v.Action, j.name, v.State, ops.Count(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
+			v.Action, j.name, v.State, ops.FormatCount(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
 		if v.Lost > 0 {
 			line += fmt.Sprintf(", %d lost", v.Lost)
 		}

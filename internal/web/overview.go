@@ -62,7 +62,8 @@ func (s *Server) overview(r *http.Request) (overviewView, *apiError) {
 	v.Notes = lastPoll.Value.notes
 	for _, t := range lastPoll.Value.topics {
 		row := topicRow{
-			ID: t.id, Name: t.manifest.Topic, Location: t.status.Location, Problems: t.status.Needs, Unseen: t.status.Unseen,
+			ID: t.id, Name: t.manifest.Topic, Location: t.status.Location, Problems: t.status.NeedsAttention,
+			Unseen:    t.status.Unchecked,
 			Paused:    t.status.Paused,
 			Consumers: sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *int { return q.Consumers }),
 			Acked:     sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),

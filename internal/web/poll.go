@@ -150,9 +150,9 @@ func topicID(m topology.Manifest) string {
 }
 
 func redactStatus(s ops.Status) ops.Status {
-	s.Unseen, s.Notes, s.Queues = redactAll(s.Unseen), redactAll(s.Notes), slices.Clone(s.Queues)
+	s.Unchecked, s.Notes, s.Queues = redactAll(s.Unchecked), redactAll(s.Notes), slices.Clone(s.Queues)
 	for i := range s.Queues {
-		s.Queues[i].Unseen = ops.Redact(s.Queues[i].Unseen)
+		s.Queues[i].UncheckedReason = ops.Redact(s.Queues[i].UncheckedReason)
 	}
 	return s
 }

@@ -96,7 +96,7 @@ func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFun
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 		report, err := ops.Summarize(ctx, topic, t.role, s.peekOptions(filter, progress), groupBy...)
 		if len(report.Groups) > maxGroups {
-			report.Notes = append(report.Notes, "Only the "+ops.Count(maxGroups)+" largest groups are shown: "+
+			report.Notes = append(report.Notes, "Only the "+ops.FormatCount(maxGroups)+" largest groups are shown: "+
 				"choose another grouping, or search.")
 			report.Groups = report.Groups[:maxGroups]
 		}

@@ -55,7 +55,7 @@ func (f *fake) Statuses(_ context.Context, manifests []topology.Manifest) (out [
 		if i == len(manifests)-1 {
 			queues[len(queues)-1].Messages = new(int64(len(f.dead)))
 		}
-		out = append(out, ops.Status{Topic: m.Topic, Queues: queues, Needs: ops.NewStatus(m, queues).Needs})
+		out = append(out, ops.Status{Topic: m.Topic, Queues: queues, NeedsAttention: ops.NewStatus(m, queues).NeedsAttention})
 	}
 	return out, f.down
 }

@@ -95,7 +95,7 @@ func (s *Server) audit(t *topicState) loadResult[ops.Audit] {
 	}
 	if n := len(r.Value.Findings) - len(topicAudit.Findings); n > 0 {
 		topicAudit.Notes = append(topicAudit.Notes,
-			"Other queues and policies have "+ops.Count(n)+plural.Of(n, " finding", " findings")+": run redeliver audit.")
+			"Other queues and policies have "+ops.FormatCount(n)+plural.Of(n, " finding", " findings")+": run redeliver audit.")
 	}
 	r.Value = &topicAudit
 	return r

@@ -76,7 +76,7 @@ func HistoryHeaders(
 	conventions []topology.Convention, headersOf func(topology.Convention) topology.Headers,
 ) (names []string) {
 	for _, c := range conventions {
-		names = append(append(names, headersOf(c).FirstSeen), headersOf(c).Counts()...)
+		names = append(append(names, headersOf(c).FirstSeen), headersOf(c).ResetOnReplay()...)
 	}
 	return names
 }

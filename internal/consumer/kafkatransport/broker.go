@@ -198,7 +198,7 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	}
 	running, remedy := 0, "check why they fail"
 	if b.isWorkQueue {
-		remedy = brokers.FullRemedy(b.cfg.Manifest)
+		remedy = brokers.RetryBacklogAdvice(b.cfg.Manifest)
 	}
 	for _, m := range s.members {
 		switch {

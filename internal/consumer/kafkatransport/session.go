@@ -71,9 +71,9 @@ type session struct {
 }
 
 var (
-	_ consumer.Journal  = (*session)(nil)
-	_ consumer.Leaser   = (*session)(nil)
-	_ consumer.Retainer = (*session)(nil)
+	_ consumer.Journal           = (*session)(nil)
+	_ consumer.Leaser            = (*session)(nil)
+	_ consumer.RetentionReporter = (*session)(nil)
 )
 
 var errClosed = errors.New("the session is closed")

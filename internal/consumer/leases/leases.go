@@ -91,8 +91,8 @@ func (t *Table[K, M]) Len() int { return len(t.byTag) }
 // Resize sets the window.
 func (t *Table[K, M]) Resize(w consumer.Window) { t.window = w }
 
-// Free returns how many more deliveries fit into the window.
-func (t *Table[K, M]) Free() int { return t.window.Capacity + t.window.Held - len(t.byTag) }
+// FreeCapacity returns how many more deliveries fit into the window.
+func (t *Table[K, M]) FreeCapacity() int { return t.window.Capacity + t.window.Held - len(t.byTag) }
 
 // Active counts the leases that a worker has or takes next.
 func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held }

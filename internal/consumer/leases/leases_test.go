@@ -38,7 +38,7 @@ func TestWindow(t *testing.T) {
 	table := leases.New[string, struct{}](2)
 	want := func(free, active int) {
 		t.Helper()
-		if got := [2]int{table.Free(), table.Active()}; got != [2]int{free, active} {
+		if got := [2]int{table.FreeCapacity(), table.Active()}; got != [2]int{free, active} {
 			t.Fatalf("free and active are %v", got)
 		}
 	}

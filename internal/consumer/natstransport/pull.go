@@ -38,7 +38,7 @@ type pullState struct {
 // asks for at least half as many messages as are pending, because the server limits the number of open requests
 // (max_waiting). s.leases is locked.
 func (s *session) pull() {
-	free, minBatch := s.leases.Free()-s.pendingMsgs, max(1, (s.leases.Capacity()-s.b.workers)/2, s.pendingMsgs/2)
+	free, minBatch := s.leases.FreeCapacity()-s.pendingMsgs, max(1, (s.leases.Capacity()-s.b.workers)/2, s.pendingMsgs/2)
 	if s.stopped || s.isBackingOff || free < minBatch || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}

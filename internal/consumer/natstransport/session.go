@@ -46,10 +46,10 @@ type session struct {
 }
 
 var (
-	_ consumer.Session  = (*session)(nil)
-	_ consumer.Leaser   = (*session)(nil)
-	_ consumer.Batcher  = (*session)(nil)
-	_ consumer.Retainer = (*session)(nil)
+	_ consumer.Session           = (*session)(nil)
+	_ consumer.Leaser            = (*session)(nil)
+	_ consumer.AckBatcher        = (*session)(nil)
+	_ consumer.RetentionReporter = (*session)(nil)
 )
 
 // The reply subjects of a session's requests consist of its inbox, one of these kinds, and a number.

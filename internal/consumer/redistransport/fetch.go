@@ -29,7 +29,7 @@ func (s *session) capacity() int {
 	if s.stopped || s.bytes >= windowBytes {
 		return 0
 	}
-	return max(0, min(s.leases.Free(), maxBatch, 1+fetchBytes/(1+s.largestSize)))
+	return max(0, min(s.leases.FreeCapacity(), maxBatch, 1+fetchBytes/(1+s.largestSize)))
 }
 
 // sendRead asks for new entries. The client's own XReadGroup would drop fields whose names repeat.

@@ -31,7 +31,7 @@ func (s *session) mayOverlap(now time.Time) bool {
 func (s *session) limitToHalf(t *turn) (acks int) {
 	half := min(s.leases.Capacity()/2, maxBatch)
 	acks = min(len(s.queue), half)
-	t.fetchLimit = max(0, min(t.fetchLimit, half, s.leases.Free()-s.overlap.reserved-(len(s.queue)-acks)))
+	t.fetchLimit = max(0, min(t.fetchLimit, half, s.leases.FreeCapacity()-s.overlap.reserved-(len(s.queue)-acks)))
 	t.maxPending += s.overlap.reserved
 	return acks
 }

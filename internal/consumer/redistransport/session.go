@@ -44,9 +44,9 @@ type session struct {
 }
 
 var (
-	_ consumer.Session = (*session)(nil)
-	_ consumer.Leaser  = (*session)(nil)
-	_ consumer.Batcher = (*session)(nil)
+	_ consumer.Session    = (*session)(nil)
+	_ consumer.Leaser     = (*session)(nil)
+	_ consumer.AckBatcher = (*session)(nil)
 )
 
 func openSession(ctx context.Context, b *Broker, prefetch int) (*session, error) {

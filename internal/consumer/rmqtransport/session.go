@@ -20,9 +20,9 @@ import (
 )
 
 var (
-	_ consumer.Transport = (*Broker)(nil)
-	_ consumer.Session   = (*session)(nil)
-	_ consumer.Counter   = (*session)(nil)
+	_ consumer.Transport      = (*Broker)(nil)
+	_ consumer.Session        = (*session)(nil)
+	_ consumer.RequeueCounter = (*session)(nil)
 
 	_ consumer.MigrationWatcher = (*session)(nil)
 )

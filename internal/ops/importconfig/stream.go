@@ -20,8 +20,8 @@ type StreamWriter struct {
 	labels, skipReasons map[string]string
 }
 
-// NewStreams starts the file of a broker. location sets [File.Location].
-func NewStreams(broker, location string, unreadable []ops.UnreadableStream) *StreamWriter {
+// NewStreamWriter starts the file of a broker. location sets [File.Location].
+func NewStreamWriter(broker, location string, unreadable []ops.UnreadableStream) *StreamWriter {
 	w := &StreamWriter{File: NewFile(), broker: broker, labels: map[string]string{}, skipReasons: map[string]string{}}
 	w.Location, w.Place = location, map[string]any{}
 	for _, u := range unreadable {

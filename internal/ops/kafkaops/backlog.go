@@ -138,7 +138,7 @@ func (b *backlog) partitionBacklog(id int32, start, firstRecent, end int64) part
 	}
 	commit, hasCommit := b.group.Commits[b.Topic][id]
 	s.State, s.hasOurMetadata = progress.Decode(commit.Offset, commit.Metadata)
-	if b.KeepsFailures() && s.Mark > end {
+	if b.IsFailureQueue() && s.Mark > end {
 		s.State = progress.State{} // the commit refers to deleted records, so a scan ignores it too
 	}
 	s.hasCommit, s.firstUnread = hasCommit, max(start, s.Mark)
@@ -156,7 +156,7 @@ func (c *conn) findGaps(ctx context.Context, b *backlog, s *partitionBacklog) {
 		}
 		return
 	}
-	if b.KeepsFailures() {
+	if b.IsFailureQueue() {
 		s.firstUnread, _ = s.Next(s.start)
 	} else if s.firstUnread >= s.firstRecent && b.group.Consumes(b.Topic) && s.end-s.firstUnread > 1 {
 		return // the backlog is recent, and the group is consuming it

@@ -29,7 +29,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		return nil, err
 	}
 	w := &configWriter{
-		StreamWriter: importconfig.NewStreams(kafkatopology.Name, c.location(), nil), discovery: discovery,
+		StreamWriter: importconfig.NewStreamWriter(kafkatopology.Name, c.location(), nil), discovery: discovery,
 		conventions:   conventions,
 		handledTopics: map[string]bool{}, ladderLabels: map[string]string{},
 	}

@@ -45,7 +45,7 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	var backlogs []*backlog
 	for _, t := range discovery.Topics {
 		for _, part := range kafkatopology.Parts(t.Manifest()) {
-			if !part.KeepsFailures() {
+			if !part.IsFailureQueue() {
 				age := kafkatopology.ExpiringAge(kafkatopology.RetentionOf(topics[part.Topic].Configs), part.Wait)
 				backlogs = append(backlogs, &backlog{Part: part, ageThreshold: age})
 			}

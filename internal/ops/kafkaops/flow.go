@@ -65,7 +65,7 @@ func (w *watcher) detectStalls(backlogs []*backlog, now time.Time) map[*backlog]
 		return now.Sub(s.since) >= stallTimeout, false
 	}
 	for _, b := range backlogs {
-		if b.KeepsFailures() || !b.group.Consumes(b.Topic) {
+		if b.IsFailureQueue() || !b.group.Consumes(b.Topic) {
 			continue
 		}
 		var v stallVerdict

@@ -160,7 +160,7 @@ func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status
 	for i, b := range backlogs {
 		q := &queues[i]
 		*q = r.queueStatus(m, b)
-		if !b.KeepsFailures() {
+		if !b.IsFailureQueue() {
 			notes = append(notes, r.reportProblems(m, &queues[0], q, b)...)
 		}
 	}
@@ -170,7 +170,7 @@ func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status
 		if settledCount >= ops.ManyMessages && recentRetries*10 >= settledCount*9 {
 			queues[0].ReportOutage(fmt.Sprintf("it handled %s in the last %s and hold queue %q received %s",
 				ops.MessageCount(settledCount), topology.FormatDuration(ops.FlowWindow), m.HoldQueues[0].Name,
-				ops.Count(recentRetries)))
+				ops.FormatCount(recentRetries)))
 		}
 	}
 	status := ops.NewStatus(m, queues, notes...)
@@ -199,7 +199,7 @@ func (r measurement) queueStatus(m topology.Manifest, b *backlog) ops.Queue {
 		q.Missing = true
 		return q
 	case b.measureErr != nil:
-		q.Unseen = b.measureErr.Error()
+		q.UncheckedReason = b.measureErr.Error()
 		return q
 	case len(b.offlinePartitions()) > 0:
 		return q
@@ -216,7 +216,7 @@ func (r measurement) queueStatus(m topology.Manifest, b *backlog) ops.Queue {
 				unacked += n
 			}
 		}
-		hasOldest := s.oldest.Unix() > 0 && (b.KeepsFailures() || len(s.Unsettled) == 0)
+		hasOldest := s.oldest.Unix() > 0 && (b.IsFailureQueue() || len(s.Unsettled) == 0)
 		if hasOldest && (q.Oldest.IsZero() || s.oldest.Before(q.Oldest)) {
 			q.Oldest = s.oldest
 		}
@@ -292,10 +292,10 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 		"allow the user Read on the topic to make sure", b.Topic)
 	switch isGapGuessed := anyPartition(func(s partitionBacklog) bool { return s.isGapGuessed }); {
 	case anyPartition(func(s partitionBacklog) bool { return s.isMetadataFull }):
-		q.Unseen = fmt.Sprintf("more retries wait in %q than a commit can list, so later messages count as ready even if "+
-			"they were handled: %s", q.Name, brokers.FullRemedy(m))
+		q.UncheckedReason = fmt.Sprintf("more retries wait in %q than a commit can list, so later messages count as ready even if "+
+			"they were handled: %s", q.Name, brokers.RetryBacklogAdvice(m))
 	case isGapGuessed && !hasConsumers && !m.Paused:
-		q.Unseen = guessNote
+		q.UncheckedReason = guessNote
 	case isGapGuessed:
 		notes = append(notes, guessNote+".")
 	}

@@ -26,7 +26,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		return nil, err
 	}
 	w := &configWriter{
-		StreamWriter: importconfig.NewStreams(natstopology.Name, account.Location, account.Unreadable),
+		StreamWriter: importconfig.NewStreamWriter(natstopology.Name, account.Location, account.Unreadable),
 		convention:   conventions[0],
 		domain:       account.Domain, usedNames: map[string]bool{},
 	}

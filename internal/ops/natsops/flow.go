@@ -58,7 +58,7 @@ func (f consumerActivity) report(q *ops.Queue) {
 	case limit > 1 && unacked*10 >= limit*9 && f.NumPending > 0:
 		q.Stallf("has %s unacked or waiting for a retry, and NATS stops delivering at %s: "+
 			"fix the cause of the failures, or raise %s",
-			ops.MessageCount(unacked), ops.Count(limit), natstopology.MaxAckPending)
+			ops.MessageCount(unacked), ops.FormatCount(limit), natstopology.MaxAckPending)
 	case q.Consumers != nil && *q.Consumers == 0: // ops.NewStatus reports missing consumers
 	case f.NumPending > 0 && unacked > 0 && f.isInactive():
 		q.ReportStall(f.stallWindow())

@@ -29,7 +29,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		case natsapi.IsMissing(err):
 			q.Missing = true
 		case natsapi.IsDenied(err):
-			q.Unseen = err.Error()
+			q.UncheckedReason = err.Error()
 		case err != nil:
 			return ops.Status{}, err
 		}

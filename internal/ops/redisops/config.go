@@ -25,7 +25,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	if err != nil {
 		return nil, err
 	}
-	w := importconfig.NewStreams(redistopology.Name, db.Location, db.Unreadable)
+	w := importconfig.NewStreamWriter(redistopology.Name, db.Location, db.Unreadable)
 	var specs []redistopology.Spec
 	owners := map[string]redistopology.Identity{}
 	for _, t := range db.Topics() {

@@ -32,7 +32,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		live, keyType, err := redisadmin.Read(ctx, t.conn, spec.Stream)
 		switch group, found := live.Group(spec.Group); {
 		case redisapi.IsDenied(err):
-			q.Unseen = err.Error()
+			q.UncheckedReason = err.Error()
 		case err != nil:
 			return ops.Status{}, err
 		// A missing group matters only for the work queue. A dead-letter or parked queue works without one.
@@ -84,7 +84,7 @@ func (t *topic) readWork(
 	if unread := max(g.Unread, minUnread); unread >= 0 {
 		q.Due = new(unread + g.InFlight + retries)
 	}
-	isFailing, err := redisadmin.LatestFailed(ctx, t.conn, s, g, ops.ManyMessages)
+	isFailing, err := redisadmin.LatestDeliveriesFailed(ctx, t.conn, s, g, ops.ManyMessages)
 	switch {
 	case q.Messages != nil && q.Consumers != nil && *q.Consumers == 0: // ops.NewStatus reports missing consumers
 	case g.Active == 0 && (g.InFlight > 0 || g.Overdue):
@@ -118,7 +118,7 @@ func setCounts(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
 	if ready >= 0 {
 		q.Ready = &ready
 	} else {
-		q.Unseen = fmt.Sprintf("Redis cannot count the unread messages of group %q until it has read to the end of stream %q, "+
+		q.UncheckedReason = fmt.Sprintf("Redis cannot count the unread messages of group %q until it has read to the end of stream %q, "+
 			"because entries were deleted or the group started midway; allow +xrange to count them", g.Name, s.Name)
 	}
 	// Report 0 consumers only if messages are ready and every in-flight message is abandoned. Otherwise 0 can be wrong:

@@ -135,7 +135,7 @@ func TestStatusProblems(t *testing.T) {
 				o := newOrders(t, opts)
 				tc.act(o)
 				s := o.status()
-				got := strings.Join(append(s.Needs, s.Unseen...), "\n")
+				got := strings.Join(append(s.NeedsAttention, s.Unchecked...), "\n")
 				if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
 					t.Errorf("status: got %q, want %q", got, tc.want)
 				}

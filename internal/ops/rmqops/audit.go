@@ -76,5 +76,5 @@ func danglingNote(s definitions.Snapshot) string {
 	}
 	n := len(s.Dangling)
 	return fmt.Sprintf("The audit skipped %s %s whose source or destination is not in %s, such as %q -> %q.",
-		ops.Count(n), plural.Of(n, "binding", "bindings"), location, s.Dangling[0].Source, s.Dangling[0].Destination)
+		ops.FormatCount(n), plural.Of(n, "binding", "bindings"), location, s.Dangling[0].Source, s.Dangling[0].Destination)
 }

@@ -37,7 +37,7 @@ func reportFlow(queues []ops.Queue, histories []rmqadmin.History) {
 	// work queue.
 	if n := min(published, acked); n >= ops.ManyMessages && max(acked-sentToHold, sentToHold-acked)*10 <= n {
 		queues[0].ReportOutage(fmt.Sprintf("its consumers acked %s in the last minute and sent %s to hold queues",
-			ops.MessageCount(acked), ops.Count(sentToHold)))
+			ops.MessageCount(acked), ops.FormatCount(sentToHold)))
 	}
 }
 
@@ -53,7 +53,7 @@ func reportNoAcks(q *ops.Queue, h rmqadmin.History) {
 	switch delivered := h.Delivered[unreliableSamples:].Increase(); {
 	// If far more messages were delivered than were ever in progress, the consumers reject or requeue them.
 	case delivered-slices.Max(inProgress) >= ops.ManyMessages:
-		q.ReportOutage(fmt.Sprintf("none of %s deliveries was acked in the last minute", ops.Count(delivered)))
+		q.ReportOutage(fmt.Sprintf("none of %s deliveries was acked in the last minute", ops.FormatCount(delivered)))
 	case len(ready) < windowSamples: // the queue is new
 	case slices.Min(inProgress) >= ops.ManyMessages:
 		q.ReportOutage(fmt.Sprintf("%s are unacked or wait for a retry and none was acked in the last minute",

@@ -88,7 +88,7 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 				q.Name, rmqtopology.ErrMayLose, rmqtransfer.ErrUnchecked, err.Error()))
 			break
 		}
-		if c := live.Queue.Capacity(live.Policies); !c.RejectsWhenFull && c.Below(rmqtopology.UnlimitedCapacity()) {
+		if c := live.Queue.Capacity(live.Policies); !c.RejectsWhenFull && c.MayFallShortOf(rmqtopology.UnlimitedCapacity()) {
 			i.limits[q.Name] = c
 		}
 		_, hasLimit := i.limits[q.Name]

@@ -82,7 +82,7 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 			q.Missing = true
 			continue
 		case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
-			q.Unseen = err.Error()
+			q.UncheckedReason = err.Error()
 			continue
 		case err != nil:
 			return ops.Status{}, err
@@ -103,7 +103,7 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 			}
 		}
 		if q.Messages == nil {
-			q.Unseen = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
+			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
 		}
 		q.Due = countDue(m, *q)
 	}

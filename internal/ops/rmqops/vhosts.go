@@ -27,7 +27,7 @@ func (b *Broker) DiscoverAll(ctx context.Context) (ops.Discovered, error) {
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	all := ops.Discovered{Location: ops.Count(len(names)) + plural.Of(len(names), " vhost", " vhosts")}
+	all := ops.Discovered{Location: ops.FormatCount(len(names)) + plural.Of(len(names), " vhost", " vhosts")}
 	for _, name := range names {
 		switch found, err := b.Discover(ctx, name); {
 		case err == nil:

@@ -63,7 +63,7 @@ type address struct {
 
 // write writes each group of resources under one label, and lists the queues that are left out.
 func (w *configWriter) write(groups [][]sqsdiscover.Resource) {
-	skipReasons := maps.Clone(w.region.Unread)
+	skipReasons := maps.Clone(w.region.Unreadable)
 	for name := range w.region.Queues {
 		skipReasons[name] = "it matches none of the chosen conventions; add --convention custom to adopt it"
 	}

@@ -31,8 +31,8 @@ func (b *Broker) Discover(ctx context.Context, name string) (ops.Discovered, err
 	if account := queues.Where.Account; account != "" {
 		found.Location += " of account " + account
 	}
-	for _, queue := range slices.Sorted(maps.Keys(queues.Unread)) {
-		found.Notes = append(found.Notes, fmt.Sprintf("queue %q: %s", queue, queues.Unread[queue]))
+	for _, queue := range slices.Sorted(maps.Keys(queues.Unreadable)) {
+		found.Notes = append(found.Notes, fmt.Sprintf("queue %q: %s", queue, queues.Unreadable[queue]))
 	}
 	return found, nil
 }

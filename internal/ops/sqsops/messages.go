@@ -103,7 +103,7 @@ func (t *topic) purgeConfirmed(ctx context.Context, role topology.Role, o ops.Pu
 	out, err := t.FailedMessages.Purge(ctx, role, o)
 	if n := confirmedCount - out.Messages; err == nil && n > out.Missed {
 		out.Missed = n
-		out.Notes = append(out.Notes, "SQS did not deliver "+ops.Count(n)+" of the confirmed messages again: "+
+		out.Notes = append(out.Notes, "SQS did not deliver "+ops.FormatCount(n)+" of the confirmed messages again: "+
 			"run the command again.")
 	}
 	return out, err

@@ -95,7 +95,7 @@ func (r *Region) read(ctx context.Context, queues *sqsdiscover.Region, names []s
 			switch {
 			case errors.Is(err, sqsadmin.ErrNotFound):
 			case denied:
-				queues.Unread[name] = fmt.Sprintf("the credentials cannot read it; allow %s on %s", actions, address.ARN)
+				queues.Unreadable[name] = fmt.Sprintf("the credentials cannot read it; allow %s on %s", actions, address.ARN)
 			case err != nil:
 				return err
 			default:

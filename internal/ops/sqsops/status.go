@@ -82,7 +82,7 @@ func (t *topic) status(
 			q.Missing = true
 			continue
 		case denied:
-			q.Unseen = err.Error()
+			q.UncheckedReason = err.Error()
 			continue
 		case err != nil:
 			return ops.Status{}, err
@@ -97,7 +97,7 @@ func (t *topic) status(
 		switch {
 		case inFlight >= nearlyMaxInFlight:
 			q.Reportf("has %s in flight, and the SQS quota is %s: at the quota, SQS delivers no more until some are "+
-				"deleted or released", ops.MessageCount(inFlight), ops.Count(sqstopology.MaxInFlight))
+				"deleted or released", ops.MessageCount(inFlight), ops.FormatCount(sqstopology.MaxInFlight))
 		case visible >= ops.ManyMessages && inFlight == 0:
 			q.Stallf("has %s available and none in flight: check whether its consumers have stopped",
 				ops.MessageCount(visible))

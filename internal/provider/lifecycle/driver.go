@@ -75,7 +75,7 @@ type Runtime[M Modeler, C any] struct {
 }
 
 func (rt Runtime[M, C]) connect(ctx context.Context) (conn C, err error) {
-	if rt.Run.Unknown {
+	if rt.Run.ConfigUnknown {
 		return conn, fmt.Errorf("the provider's %s configuration is not known yet, "+
 			"because it depends on a resource that has not been applied", rt.Run.Broker)
 	}

@@ -53,7 +53,7 @@ func (r *lifecycle[M, C]) checkPlan(ctx context.Context, e Edit[M], diags, objec
 		return
 	}
 	r.rt.Driver.Claim(ctx, e, diags)
-	if diags.HasError() || run.Unknown {
+	if diags.HasError() || run.ConfigUnknown {
 		return
 	}
 	conn, err := r.rt.connect(ctx)

@@ -62,7 +62,7 @@ func (r *lifecycle[M, C]) Read(ctx context.Context, req resource.ReadRequest, re
 		err = r.rt.Driver.Refresh(ctx, conn, state, resp.Private, diags)
 	}
 	switch {
-	case r.rt.Run.Unknown:
+	case r.rt.Run.ConfigUnknown:
 		r.rt.Run.warnUnchecked(err, diags)
 	case errors.Is(err, ErrGone):
 		resp.State.RemoveResource(ctx)

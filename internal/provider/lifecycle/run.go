@@ -75,9 +75,9 @@ func (w Terms) capitalizedStore() string { return strings.ToUpper(w.Store[:1]) +
 type Run struct {
 	*tfutil.Run
 	Terms
-	// Unknown is true if the provider's configuration depends on a resource that is not applied yet.
-	Unknown bool
-	Claims  tfutil.Claims
+	// ConfigUnknown is true if the provider's configuration depends on a resource that is not applied yet.
+	ConfigUnknown bool
+	Claims        tfutil.Claims
 
 	warnUncheckedOnce sync.Once
 }
@@ -85,7 +85,7 @@ type Run struct {
 // NewRun starts a run with the provider's attribute for the broker.
 func NewRun(words Terms, object types.Object, setup tfutil.Setup) *Run {
 	run := tfutil.NewRun(setup.Convention, setup.ConsumerGroup)
-	return &Run{Run: run, Terms: words, Unknown: !tfutil.FullyKnown(object)}
+	return &Run{Run: run, Terms: words, ConfigUnknown: !tfutil.FullyKnown(object)}
 }
 
 // ClaimDelete notes that the plan deletes a stream, and refuses that if a topic uses it.

@@ -186,7 +186,7 @@ func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ to
 }
 
 func (a *replayAction) open(m topology.Manifest, source topology.ManifestQueue) (rmqtransfer.Queue, error) {
-	client, err := a.Runtime.Admin()
+	client, err := a.Runtime.ClientForWrite()
 	if err == nil {
 		err = a.Runtime.RabbitMQ.Unreachable
 	}

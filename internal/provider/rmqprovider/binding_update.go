@@ -46,7 +46,7 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 
 // bind creates a binding, unless a pending queue rename is about to move the same binding to its queue.
 func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.Binding) (*journal.Journal, error) {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 		return
 	}
 	vhost := state.VHost.ValueString()
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	b, _, bindingErr := state.binding()
 	if err = errors.Join(err, bindingErr); err == nil &&
 		(r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {

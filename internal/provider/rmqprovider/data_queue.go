@@ -51,7 +51,7 @@ func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, re
 			"`redeliver_rabbitmq_topology`." + readTimingNote,
 		Attributes: map[string]schema.Attribute{
 			"vhost": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				Optional: true, Computed: true, Validators: tfutil.VHostValidators(),
 				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`.",
 			},
 			"name":        schema.StringAttribute{Required: true, MarkdownDescription: "The queue's name."},

@@ -50,7 +50,7 @@ func alternateOf(ctx context.Context, m *exchangeModel) []string {
 func (r *exchangeResource) update(
 	ctx context.Context, plan *exchangeModel, oldName string, want rmqadmin.LiveExchange,
 ) error {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return err
 	}

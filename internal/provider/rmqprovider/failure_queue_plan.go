@@ -50,7 +50,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	if identityKnown && extraKnown && plan.isKnown() &&
 		tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
 		r.planKnown(ctx, plan, priorState,
-			rmqchange.PlannedResource{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, resp)
+			rmqchange.PlannedResource{Extra: extra, Exists: state != nil, IsReplacementCreate: isSecondPlan}, req, resp)
 	} else {
 		r.planUnknown(ctx, plan, priorState, req, resp)
 	}

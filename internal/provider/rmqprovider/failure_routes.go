@@ -87,7 +87,7 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 		return // setComputed has produced a valid manifest
 	}
 	manifestChanged := p.state == nil || !p.state.Manifest.Equal(tfutil.ManifestValue(m, p.state.Paused))
-	if !manifestChanged && !r.Runtime.Claims.LeavesAny.Load() {
+	if !manifestChanged && !r.Runtime.Claims.RemovesOrRecreatesAny.Load() {
 		return
 	}
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
@@ -153,7 +153,7 @@ func (r *topicResource) failureQueueProblem(
 func (r *topicResource) missingFailureRoutes(
 	ctx context.Context, manifest string,
 ) (missingRoutes []rmqtopology.Binding, err error) {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,9 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	settings := []attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}
 	if identityKnown && extraKnown && delaysKnown && plan.isKnown() && tfutil.AllKnown(settings) {
 		r.planKnown(ctx, plan, priorState,
-			rmqchange.PlannedResource{Extra: extra, Exists: state != nil, Replacing: isSecondPlan}, req, &resp.Diagnostics)
+			rmqchange.PlannedResource{
+				Extra: extra, Exists: state != nil, IsReplacementCreate: isSecondPlan,
+			}, req, &resp.Diagnostics)
 	} else {
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)

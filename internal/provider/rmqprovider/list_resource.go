@@ -169,7 +169,10 @@ func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequ
 
 func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
 	attributes := map[string]schema.Attribute{
-		"vhost": schema.StringAttribute{Optional: true, Validators: tfutil.VhostName(), MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`."},
+		"vhost": schema.StringAttribute{
+			Optional: true, Validators: tfutil.VHostValidators(),
+			MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`.",
+		},
 	}
 	if l.role != "" {
 		attributes["convention"] = schema.StringAttribute{

@@ -48,7 +48,7 @@ func partAttributes(
 			MarkdownDescription: "The import id: `" + importSyntax + "`, percent-encoded.",
 		},
 		"vhost": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: tfutil.VhostName(),
+			Optional: true, Computed: true, Validators: tfutil.VHostValidators(),
 			MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the resource.",
 		},
 		"convention": schema.StringAttribute{

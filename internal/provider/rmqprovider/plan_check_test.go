@@ -423,7 +423,7 @@ func TestAppliesAskNothingToPlan(t *testing.T) {
 	if !rt.MayQueryBroker(true) {
 		t.Error("what was refreshed is not looked at")
 	}
-	_, _ = rt.Admin()
+	_, _ = rt.ClientForWrite()
 	if rt.MayQueryBroker(false) || rt.MayQueryBroker(true) {
 		t.Error("an apply looks")
 	}

@@ -61,7 +61,7 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 					"with the arguments as JSON.",
 			},
 			"vhost": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				Optional: true, Computed: true, Validators: tfutil.VHostValidators(),
 				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`.",
 			},
 			"source": schema.StringAttribute{
@@ -133,7 +133,7 @@ func (r *bindingResource) Create(ctx context.Context, req resource.CreateRequest
 }
 
 func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel) error {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return err
 	}

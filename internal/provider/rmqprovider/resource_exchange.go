@@ -61,7 +61,7 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/NAME`, percent-encoded."},
 			"vhost": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				Optional: true, Computed: true, Validators: tfutil.VHostValidators(),
 				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the exchange.",
 			},
 			"name": schema.StringAttribute{
@@ -170,7 +170,7 @@ func refuseAdoption(plan *exchangeModel, live, want rmqadmin.LiveExchange) error
 }
 
 func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) error {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return err
 	}
@@ -291,7 +291,7 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 func (r *exchangeResource) delete(
 	ctx context.Context, state *exchangeModel, deleteInUse, mayLeave bool, diags *diag.Diagnostics,
 ) error {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return err
 	}

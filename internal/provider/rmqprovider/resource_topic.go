@@ -105,7 +105,7 @@ func (r *topicResource) completePlan(
 		return rmqtopology.Objects{}, false
 	}
 	spec, _ := plan.spec(ctx, diags)
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	AddBrokerError(diags, "Could not apply the topic", err)
 	if diags.HasError() {
 		return rmqtopology.Objects{}, false

@@ -122,7 +122,8 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
 	plannedTopic := rmqchange.PlannedResource{
-		Objects: objects, Spec: &spec, Exists: exists, Replacing: p.isSecondPlan, Extra: spec.Extra[topology.RoleWork],
+		Objects: objects, Spec: &spec, Exists: exists, IsReplacementCreate: p.isSecondPlan,
+		Extra: spec.Extra[topology.RoleWork],
 	}
 	plan.fillPlanned(ctx, &plannedTopic, plan.AcknowledgeWarnings, TopicTypeName)
 	if p.state != nil {

@@ -50,8 +50,8 @@ func NameValidators(kind string) []validator.String {
 	}}
 }
 
-// VhostName validates the name of a virtual host.
-func VhostName() []validator.String {
+// VHostValidators validates the name of a virtual host.
+func VHostValidators() []validator.String {
 	return []validator.String{textValidator{"the name of a virtual host", "Invalid vhost", rmqtopology.ValidateVHost}}
 }
 

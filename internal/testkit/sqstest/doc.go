@@ -4,7 +4,7 @@
 // No emulator is faithful in every respect, so each test chooses its emulator. [Local] (local-aws-sqs) is for the
 // control plane: creation, validation, attributes, tags, move tasks. [Faux] (fauxqs) is for the data plane: long polls,
 // visibility, receive counts, redrive, the order of FIFO queues. deviations.go lists their differences from AWS, and a
-// test proves that each still exists. A test that depends on a broken rule calls [Service.SkipDeviation].
+// test proves that each still exists.
 //
 // [Moto] is an independent check in "make test-full": it is written in Python and comes from conda-forge (scripts/moto.sh).
 // [ElasticMQ] is another, which many teams develop against (scripts/elasticmq.sh).

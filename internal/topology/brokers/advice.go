@@ -15,9 +15,9 @@ var holdStrategies = map[string]struct {
 	unsupportedConvention topology.Convention
 }{rmqtopology.Name: {name: topology.Hybrid}, kafkatopology.Name: {topology.Republish, topology.Shove}}
 
-// FullRemedy says what to do if too many retries wait in a topic's consumers. It names a strategy only if the topic can
-// change to it.
-func FullRemedy(m topology.Manifest) string {
+// RetryBacklogAdvice says what to do if too many retries wait in a topic's consumers. It names a strategy only if the
+// topic can change to it.
+func RetryBacklogAdvice(m topology.Manifest) string {
 	s := holdStrategies[m.Broker]
 	if s.name == "" || m.Sequence != nil || m.Retry.Strategy != topology.InPlace ||
 		m.Convention.OrDefault() == s.unsupportedConvention {

@@ -12,8 +12,8 @@ func TestRemedyNamesOnlyAUsableStrategy(t *testing.T) {
 	check := func(m topology.Manifest, has topology.Strategy, want string) {
 		t.Helper()
 		m.Retry.Strategy = has
-		if _, got, _ := strings.Cut(FullRemedy(m), "strategy "); strings.Trim(got, `"`) != want {
-			t.Errorf("%s, %s: the advice is %q, want the strategy %q", m.Broker, has, FullRemedy(m), want)
+		if _, got, _ := strings.Cut(RetryBacklogAdvice(m), "strategy "); strings.Trim(got, `"`) != want {
+			t.Errorf("%s, %s: the advice is %q, want the strategy %q", m.Broker, has, RetryBacklogAdvice(m), want)
 		}
 	}
 	usable := map[string]string{"rabbitmq": "hybrid", "kafka": "republish", "sqs": "", "nats": "", "redis": ""}

@@ -51,8 +51,8 @@ type Part struct {
 	Wait time.Duration
 }
 
-// KeepsFailures reports whether the part is a dead-letter or parked queue.
-func (p Part) KeepsFailures() bool {
+// IsFailureQueue reports whether the part is a dead-letter or parked queue.
+func (p Part) IsFailureQueue() bool {
 	return p.Role == topology.RoleDeadLetter || p.Role == topology.RoleParked
 }
 
@@ -91,7 +91,7 @@ func inPlaceWait(r topology.ManifestRetry) time.Duration {
 // Sources lists the Kafka topics that a topic's consumers read, each with its group. The work topic is the first.
 func Sources(m topology.Manifest) (sources []topology.KafkaQueue) {
 	for _, p := range Parts(m) {
-		if !p.KeepsFailures() {
+		if !p.IsFailureQueue() {
 			sources = append(sources, p.KafkaQueue)
 		}
 	}

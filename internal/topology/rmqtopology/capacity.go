@@ -78,5 +78,6 @@ func (c Capacity) Shortfall(before Capacity, messages int64) string {
 	}
 }
 
-// Below reports whether a [Capacity.Shortfall] is possible at all. If not, the caller need not count the messages.
-func (c Capacity) Below(before Capacity) bool { return c.Shortfall(before, Unlimited) != "" }
+// MayFallShortOf reports whether a [Capacity.Shortfall] is possible at all. If not, the caller need not count the
+// messages.
+func (c Capacity) MayFallShortOf(before Capacity) bool { return c.Shortfall(before, Unlimited) != "" }

@@ -60,7 +60,7 @@ func ConfigsDenied(topic string) error {
 func unreadFailures(
 	ctx context.Context, client *kgo.Client, q kafkatopology.Part, live kafkatopology.Topic,
 ) (*verify.Depth, error) {
-	if !q.KeepsFailures() {
+	if !q.IsFailureQueue() {
 		return nil, nil //nolint:nilnil // a report has nil for a count that is not known
 	}
 	groups, err := ReadGroups(ctx, client, q.Group)
@@ -107,7 +107,7 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 	retention := kafkatopology.RetentionOf(live.Configs)
 	switch {
 	case retention == 0:
-	case q.KeepsFailures():
+	case q.IsFailureQueue():
 		v.warn(q, kafkatopology.Difference(kafkatopology.RetentionMs, "-1", live.Configs[kafkatopology.RetentionMs]))
 	case q.Wait > topology.MaxWaitAge(retention) && v.manifest.Discovery == nil:
 		add(topology.Difference{

@@ -25,7 +25,7 @@ func (m *run) checkLength(ctx context.Context, live rmqadmin.LiveQueue) error {
 	}
 	oldCapacity, newCapacity := m.oldQueue(argumentsOf(live)).Capacity(policies), m.Queue.PlannedCapacity(policies)
 	newCapacity.Bytes = rmqtopology.Unlimited // see checkBytes
-	if !newCapacity.Below(oldCapacity) {
+	if !newCapacity.MayFallShortOf(oldCapacity) {
 		return nil
 	}
 	depths, total, err := m.depths(ctx)

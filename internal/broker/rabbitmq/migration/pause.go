@@ -68,7 +68,7 @@ func (m *run) waitForCatchUp(ctx context.Context, stall *stalledError) error {
 		if err := sleep.For(ctx, minCatchUpTime); err != nil {
 			return err
 		}
-		depth, err := m.Client.LastCount(ctx, m.VHost, m.Queue.Name)
+		depth, err := m.Client.LatestDepth(ctx, m.VHost, m.Queue.Name)
 		// The consumers are slow if the backlog has shrunk by at most a tenth of the diverted messages.
 		isSlow := depth.Total >= stall.depth.Total+stall.divertedCount-stall.divertedCount/10
 		if isSlow {
@@ -104,7 +104,7 @@ func (s *stallDetector) observe(total, forwardedCount int64, now time.Time) time
 
 // checkWait reports the unacked messages. It returns an error if the diverted messages should not wait for them.
 func (d *drain) checkWait(ctx context.Context) error {
-	depth, err := d.Client.LastCount(ctx, d.VHost, d.queue)
+	depth, err := d.Client.LatestDepth(ctx, d.VHost, d.queue)
 	if err != nil {
 		return err
 	}
@@ -135,14 +135,15 @@ func (d *drain) checkWait(ctx context.Context) error {
 	}
 	live, err := d.Client.Queue(ctx, d.VHost, d.queue)
 	delayedByBroker := depth.Total > depth.Ready+depth.Unacknowledged
-	if err == nil && (delayedByBroker || d.hasSignalEnded.Load() || !ConsumersRelease(live)) {
+	if err == nil && (delayedByBroker || d.hasSignalEnded.Load() || !AllConsumersRequeue(live)) {
 		err = &stalledError{depth, divertedCount}
 	}
 	return err
 }
 
-// ConsumersRelease reports whether every consumer of a queue is known to requeue its waiting messages for a migration.
-func ConsumersRelease(live rmqadmin.LiveQueue) bool {
+// AllConsumersRequeue reports whether every consumer of a queue is known to requeue its waiting messages for a
+// migration.
+func AllConsumersRequeue(live rmqadmin.LiveQueue) bool {
 	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.RequeuesForMigration }
 	return live.ConsumerDetails != nil && !slices.ContainsFunc(live.ConsumerDetails, keepsMessages)
 }

@@ -65,7 +65,7 @@ func (v *View) Backlog(ctx context.Context, vhost string, queues []string) ([]De
 		var backlogNames []string
 		mayDrain := false
 		for _, name := range queues {
-			d, err := v.c.LastCount(ctx, vhost, name)
+			d, err := v.c.LatestDepth(ctx, vhost, name)
 			if err != nil {
 				return nil, err
 			}
@@ -102,9 +102,9 @@ func hasDelayedRetry(q LiveQueue, policies []rmqtopology.Policy) bool {
 	return kind != "" && kind != topology.CanonicalJSON("disabled")
 }
 
-// LastCount returns a queue's latest count without waiting. A quorum queue counts every 5 s by default, so the result
+// LatestDepth returns a queue's latest count without waiting. A quorum queue counts every 5 s by default, so the result
 // does not prove that it is empty.
-func (c *Client) LastCount(ctx context.Context, vhost, queue string) (Depth, error) {
+func (c *Client) LatestDepth(ctx context.Context, vhost, queue string) (Depth, error) {
 	list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
 	n, isListed := list[queue]
 	return Depth{

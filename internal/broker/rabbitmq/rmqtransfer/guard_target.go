@@ -198,7 +198,7 @@ func (g *guard) checkCapacity(
 			name, rmqtopology.ErrMayLose, ErrUnchecked, settingsErr.Error())
 	}
 	c := settings.Queue.Capacity(settings.Policies)
-	dropsAtLimit := !c.RejectsWhenFull && c.Below(rmqtopology.UnlimitedCapacity())
+	dropsAtLimit := !c.RejectsWhenFull && c.MayFallShortOf(rmqtopology.UnlimitedCapacity())
 	mayExpire := g.acceptLoss && settings.Setting(rmqtopology.ArgMessageTTL) != nil
 	hasUnknownPolicies := !isLive && m.opts.Exchange == "" && name != g.source.Name && !settings.DeadLetters() &&
 		!m.opts.DryRun

@@ -90,7 +90,7 @@ func keepHistory(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 // resetRetries resets the headers and properties in which a copy records its retry count and age.
 func resetRetries(m topology.Manifest, publishing *amqp091.Publishing, now time.Time) {
 	h := m.Headers
-	for _, name := range h.Counts() {
+	for _, name := range h.ResetOnReplay() {
 		delete(publishing.Headers, name)
 	}
 	// Reset the header only if it exists, because an additional header might exceed frame_max.

@@ -153,9 +153,9 @@ for _ = 1, 200 do
 end
 return 0`
 
-// LatestFailed reports whether a group's latest n finished deliveries all wait for a retry. If the user may not read
-// the entries, the result can be true only for a stream without acked entries.
-func LatestFailed(
+// LatestDeliveriesFailed reports whether a group's latest n finished deliveries all wait for a retry. If the user may
+// not read the entries, the result can be true only for a stream without acked entries.
+func LatestDeliveriesFailed(
 	ctx context.Context, conn *redisapi.Conn, s redistopology.Stream, g redistopology.Group, n int64,
 ) (bool, error) {
 	if g.Waiting < n {

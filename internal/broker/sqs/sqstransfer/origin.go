@@ -69,7 +69,7 @@ func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 		if !c.To.AcceptLoss && hasSymfonyStamp(m) {
 			return "", topology.ErrSymfonyStamp
 		}
-		for _, name := range append(c.Manifest.Headers.Counts(), c.Manifest.Headers.FirstSeen) {
+		for _, name := range append(c.Manifest.Headers.ResetOnReplay(), c.Manifest.Headers.FirstSeen) {
 			delete(attributes, name)
 		}
 		if sqstopology.MayUseShove(c.Manifest) {

@@ -102,7 +102,7 @@ func (r *accessResource) viewForPlan(
 
 // clientForApply returns the client for an apply, and the name of the provider's user.
 func (r *accessResource) clientForApply(ctx context.Context) (admin *rmqadmin.Client, providerUser string, err error) {
-	if admin, err = r.Runtime.Admin(); err == nil {
+	if admin, err = r.Runtime.ClientForWrite(); err == nil {
 		providerUser, err = admin.Administrator(ctx)
 	}
 	return admin, providerUser, err

@@ -77,7 +77,7 @@ func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, 
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: `VHOST/USER`, percent-encoded."},
 			"vhost": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				Optional: true, Computed: true, Validators: tfutil.VHostValidators(),
 				MarkdownDescription: "The virtual host of the topics. Defaults to the provider's `rabbitmq.vhost`. Changing it replaces the permissions.",
 			},
 			"user": schema.StringAttribute{

@@ -97,7 +97,7 @@ func (*policyResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 				Computed: true, MarkdownDescription: "The import id: `VHOST/NAME`, percent-encoded.",
 			},
 			"vhost": schema.StringAttribute{
-				Optional: true, Computed: true, Validators: tfutil.VhostName(),
+				Optional: true, Computed: true, Validators: tfutil.VHostValidators(),
 				MarkdownDescription: "The virtual host. Defaults to the provider's `rabbitmq.vhost`.",
 			},
 			"name": schema.StringAttribute{

@@ -60,7 +60,7 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The import id: the name, percent-encoded."},
 			"name": schema.StringAttribute{
-				Required: true, Validators: tfutil.VhostName(),
+				Required: true, Validators: tfutil.VHostValidators(),
 				MarkdownDescription: "The vhost's name. Refer to it in the `vhost` of other resources, so that Terraform creates the vhost first and destroys it last. " +
 					"Changing it replaces the vhost.",
 			},
@@ -122,7 +122,7 @@ func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, 
 
 // write creates or updates the vhost, and fills in the attributes that the plan left unknown.
 func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isCreate bool) error {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (r *vhostResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 }
 
 func (r *vhostResource) delete(ctx context.Context, state *vhostModel) error {
-	admin, err := r.Runtime.Admin()
+	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
 		return err
 	}

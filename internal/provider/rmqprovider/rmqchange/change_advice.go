@@ -39,7 +39,7 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 	if s.Kind == journal.Move {
 		text, waitText = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
 	}
-	if !migration.ConsumersRelease(live) {
+	if !migration.AllConsumersRequeue(live) {
 		text += " Some consumers are other clients or older releases. While one keeps a message unacknowledged, such as " +
 			"for a retry, " + waitText + "."
 	}

@@ -21,7 +21,7 @@ import (
 // of pending steps that is stored on the broker. After it, the new state is valid, and [Runtime.FinishSteps] runs the
 // steps. After an error the old state is valid, and either configuration can be applied.
 func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequest) error {
-	admin, err := rt.Admin()
+	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return err
 	}

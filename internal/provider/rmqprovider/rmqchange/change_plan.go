@@ -36,7 +36,7 @@ func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnos
 	steps := slices.Concat(c.updateSteps(), c.moveSteps(j))
 	for _, s := range steps {
 		c.explainStep(s, rt.describePause(ctx, c.VHost, s), diags)
-		rt.Claims.LeavesAny.Store(true)
+		rt.Claims.RemovesOrRecreatesAny.Store(true)
 		rt.Claims.Add(tfutil.ObjectKey("queue", c.VHost, s.To), Recreates)
 	}
 	removedBindings := c.removedBindings()

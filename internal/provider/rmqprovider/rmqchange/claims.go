@@ -39,8 +39,8 @@ type Claims struct {
 	mu sync.Mutex
 	// topicsByTarget maps the key of a dead-letter queue to the topic that uses it.
 	topicsByTarget map[string]string
-	// LeavesAny is true once the plan removes a binding, renames an object or recreates a queue.
-	LeavesAny atomic.Bool
+	// RemovesOrRecreatesAny is true once the plan removes a binding, renames an object or recreates a queue.
+	RemovesOrRecreatesAny atomic.Bool
 }
 
 func newClaims() *Claims { return &Claims{topicsByTarget: map[string]string{}} }
@@ -108,7 +108,7 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 	}
 	for o := range oldObjects {
 		if len(after) > 0 {
-			rt.Claims.LeavesAny.Store(true)
+			rt.Claims.RemovesOrRecreatesAny.Store(true)
 			earlierClaims := rt.Claims.Add(o.Key(), RenamesFrom)
 			if o.renameConflict() != 0 {
 				o.refuseConflict(earlierClaims, Creates|takesOver, diags)
@@ -143,7 +143,7 @@ func (o Object) refuseConflict(earlierClaims, conflictingClaims Claim, diags *di
 func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, claim Claim) {
 	rt.RoutingOf(vhost).Remove(bindings)
 	for _, b := range bindings {
-		rt.Claims.LeavesAny.Store(true)
+		rt.Claims.RemovesOrRecreatesAny.Store(true)
 		rt.Claims.Add(tfutil.ObjectKey("binding", vhost, BindingID(vhost, b)), claim)
 	}
 }

@@ -170,7 +170,7 @@ func (rt *Runtime) SafeDelete(
 	ctx context.Context, timeout time.Duration, mayMigrate bool, request rmqadmin.SafeDelete,
 	exchanges []rmqtopology.Exchange, diags *diag.Diagnostics,
 ) error {
-	admin, err := rt.Admin()
+	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return err
 	}

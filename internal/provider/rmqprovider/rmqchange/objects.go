@@ -39,7 +39,7 @@ type CreateRequest struct {
 // After a failure it deletes the objects that it created, and returns the queues that it had to leave because they
 // hold messages.
 func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueues []string, err error) {
-	admin, err := rt.Admin()
+	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return nil, err
 	}
@@ -269,7 +269,7 @@ func isRejected(err error) bool {
 
 // remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
 func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
-	admin, err := rt.Admin()
+	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return err
 	}

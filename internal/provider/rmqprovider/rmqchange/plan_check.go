@@ -39,8 +39,8 @@ type PlannedResource struct {
 	Objects    rmqtopology.Objects
 	// Spec is nil unless the resource is a topic.
 	Spec *rmqtopology.Spec
-	// Exists is true if the state has the resource. Replacing marks the create half of a replacement.
-	Exists, Replacing bool
+	// Exists is true if the state has the resource. IsReplacementCreate marks the create half of a replacement.
+	Exists, IsReplacementCreate bool
 	// Adopt, Ignore and Acknowledged are the values of adopt_existing, ignore_arguments and acknowledge_warnings.
 	Adopt bool
 	// Extra has extra_arguments. StateArguments holds the arguments in the state, by queue name.
@@ -206,7 +206,7 @@ func (p PlannedResource) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.
 func (p PlannedResource) checkExisting(
 	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
 ) error {
-	if p.Replacing {
+	if p.IsReplacementCreate {
 		return nil
 	}
 	var names, texts []string
@@ -265,7 +265,7 @@ func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, isPlan bool, summary,
 func (p PlannedResource) checkExchanges(
 	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
 ) error {
-	if p.Replacing || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
+	if p.IsReplacementCreate || !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool {
 		return p.StateArguments[q.Name] == nil
 	}) {
 		return nil

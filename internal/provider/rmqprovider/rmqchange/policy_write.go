@@ -70,7 +70,7 @@ func (rt *Runtime) putPolicies(
 
 // repairPolicies is putPolicies for existing queues, which may hold messages that a policy would drop.
 func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
-	admin, err := rt.Admin()
+	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func DroppedByPolicy(
 	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10), so it is safe only if it
 	// already rejects publishes when full.
 	newCapacity.RejectsWhenFull = newCapacity.RejectsWhenFull && oldCapacity.RejectsWhenFull
-	if newCapacity.RejectsWhenFull || !newCapacity.Below(oldCapacity) {
+	if newCapacity.RejectsWhenFull || !newCapacity.MayFallShortOf(oldCapacity) {
 		return "", nil
 	}
 	depths, err := count(ctx, vhost, []string{q.Name})

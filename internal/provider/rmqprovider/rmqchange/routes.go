@@ -98,7 +98,7 @@ func (rt *Runtime) WasRouted(vhost string, b rmqtopology.Binding) bool {
 
 // RepairRoutes declares a resource's exchanges and bindings that are missing.
 func (rt *Runtime) RepairRoutes(ctx context.Context, vhost string, objects rmqtopology.Objects) error {
-	admin, err := rt.Admin()
+	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return err
 	}

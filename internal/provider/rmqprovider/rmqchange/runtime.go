@@ -78,8 +78,8 @@ var (
 		"resource that is not applied. Apply that resource first (terraform apply -target=...)")
 )
 
-// Admin returns the management API client for a write, and marks the run as an apply.
-func (rt *Runtime) Admin() (*rmqadmin.Client, error) {
+// ClientForWrite returns the management API client for a write, and marks the run as an apply.
+func (rt *Runtime) ClientForWrite() (*rmqadmin.Client, error) {
 	rt.Applying.Store(true)
 	return rt.Client()
 }

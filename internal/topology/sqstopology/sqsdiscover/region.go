@@ -12,13 +12,16 @@ type Region struct {
 	Queues map[string]sqstopology.Attributes
 	Tags   map[string]map[string]string
 	URLs   map[string]string
-	// Unread has the reason for each queue that the credentials may not read.
-	Unread map[string]string
+	// Unreadable has the reason for each queue that the credentials may not read.
+	Unreadable map[string]string
 }
 
 // NewRegion returns a region without queues.
 func NewRegion() *Region {
-	return &Region{Queues: map[string]sqstopology.Attributes{}, Tags: map[string]map[string]string{}, URLs: map[string]string{}, Unread: map[string]string{}}
+	return &Region{
+		Queues: map[string]sqstopology.Attributes{}, Tags: map[string]map[string]string{}, URLs: map[string]string{},
+		Unreadable: map[string]string{},
+	}
 }
 
 // Target is the name of the queue that a queue redrives to; "" if there is none in this region and account.
