@@ -11,6 +11,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"log/slog"
 	"os"
@@ -80,8 +81,12 @@ func (a *archive) handle(_ context.Context, msg *redeliver.DeadMessage) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if _, err := a.file.Write(append(line, '\n')); err != nil {
+	before, err := a.file.Stat()
+	if err != nil {
 		return err
+	}
+	if _, err := a.file.Write(append(line, '\n')); err != nil {
+		return errors.Join(err, a.file.Truncate(before.Size())) // a partial line would corrupt the next one
 	}
 	return a.file.Sync()
 }
