@@ -28,9 +28,9 @@ type Outage struct {
 	// Disabled keeps every retry on its schedule. Health still reports that nothing succeeds.
 	Disabled bool
 
-	// After is how many different messages must fail, without a success between them, before it is an outage. Unless it
-	// is above the default, fewer are enough if they have kept all workers busy for five seconds. A message that
-	// had been failing for MaxDelay at the last success does not count.
+	// After is how many different messages must fail, without a success between them, before it is an outage. If After
+	// is 64 or less, an outage also starts once failing calls have kept all workers busy for five seconds. Poison
+	// messages do not count: these had already been failing for MaxDelay when a handler last succeeded.
 	//
 	// Defaults to 64.
 	After int
@@ -56,7 +56,7 @@ const NoRetries = -1
 // maxPrefetch is the largest prefetch count that AMQP can encode.
 const maxPrefetch = 65535
 
-// Config configures a consumer. The zero value is valid: [Config.WithDefaults] fills in a default for every field. The
+// Config configures a consumer. The zero value is valid, because every field has a default. The
 // retry policy comes from the topic's manifest.
 type Config struct {
 	// Workers is how many messages are handled concurrently.
@@ -72,14 +72,15 @@ type Config struct {
 	// MaxHeld limits how many retried or deferred messages wait in this process. Each uses a prefetch slot and some
 	// memory, but no worker. Beyond the limit, a waiting message blocks its worker.
 	//
-	// Messages whose copies the broker did not accept may exceed the limit, up to Prefetch. Under hybrid, the limit
-	// also covers the remainder of a long delay that is spent here after the hold queues. Under broker_delayed, any
-	// value set here or in Prefetch is replaced by Workers.
+	// If publishing a message to a hold, dead-letter or parked queue fails, the message waits here even beyond the
+	// limit, up to Prefetch. With the hybrid strategy, a message may return from the hold queues with some delay left.
+	// It then waits here and counts toward the limit. With broker_delayed, Workers replaces any value set here or in
+	// Prefetch.
 	//
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
-	// wait, and the prefetch grows with them, so that failing messages do not block others. For a dead-letter queue,
-	// or an unsequenced one with a single active consumer, the default is 64. On Kafka it is 10,000 for those too.
-	// A sequenced topic of RabbitMQ prefetches 512 messages by default.
+	// wait, and the prefetch grows with them, so that failing messages do not block others. Except on Kafka, the
+	// default is 64 for a dead-letter queue, and for an unsequenced queue with a single active consumer. A sequenced
+	// topic of RabbitMQ prefetches 512 messages by default.
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being
@@ -95,8 +96,8 @@ type Config struct {
 	//
 	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: while calls take under a
 	// second, the consumer prefetches about a quarter of a second of work, up to 8 MiB and 64 messages beyond Workers (20
-	// on Amazon SQS). On RabbitMQ, up to 128 more are delivered once messages have waited. If handlers turn slow, the
-	// consumer requeues that surplus, unless the broker would count it as a retry.
+	// on Amazon SQS). On RabbitMQ, the prefetch grows by up to 128 once a message has waited here for a retry. If
+	// handlers turn slow, the consumer requeues that surplus, unless the broker would count it as a retry.
 	Prefetch int
 
 	// NoPrefetch receives a message only when a worker is free. If slow jobs follow quick jobs, they are then spread
@@ -203,7 +204,8 @@ type Config struct {
 	OnEvent func(Event)
 }
 
-// WithDefaults returns the configuration with every unset field filled in.
+// WithDefaults returns the configuration with every unset field filled in. Do not call it before opening a consumer: it
+// sets MaxHeld and Prefetch to fixed values, and the consumer adapts them only if both are unset.
 func (c Config) WithDefaults() Config {
 	if c.Batch.Size > 0 {
 		c = c.withBatchDefaults()

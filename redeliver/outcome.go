@@ -63,16 +63,17 @@ func Retry(err error) Outcome { return Outcome{kind: OutcomeRetry, err: err} }
 // delay.
 //
 // The message is not redelivered before the delay has passed, unless it must be requeued. That happens if the consumer
-// shuts down or loses its connection during a wait in place, or if the broker does not accept its copy before the
-// consumer timeout is near.
+// shuts down or loses its connection during a wait in place, or if publishing the message to a hold queue keeps failing
+// until shortly before the consumer timeout.
 //
 // With hold queues the delay is rounded up to the next hold queue's delay, and a delay longer than all of them takes
 // several hops. A delay beyond the broker's longest one is shortened to that: 366 days with hold queues or on RabbitMQ,
 // 12 hours on Amazon SQS, and 30 days on the others.
 //
 // On RabbitMQ, a message that waits in place is requeued after three quarters of the consumer timeout (22.5 of 30
-// minutes by default). It then waits the rest, unless another process gets it. If the queue counts every requeue, as a
-// quorum queue does before 4.3, it is requeued only once, and a longer wait ends early.
+// minutes by default). If this process gets it again, it waits for the remaining delay. Another process handles it at
+// once. If the queue counts every requeue, as a quorum queue does before 4.3, it is requeued only once, and a longer
+// wait ends early.
 func RetryAfter(delay time.Duration, err error) Outcome {
 	return Outcome{kind: OutcomeRetry, err: err, delay: max(0, delay)}
 }

@@ -79,7 +79,9 @@ func TestDecideWhereMessagesRepublish(t *testing.T) {
 			"asked, at hold_from": {redeliver.RetryAfter(30*time.Second, nil), Facts{}, "orders-hold-60s", 0, time.Minute, false, 1},
 			"asked, hops":         {redeliver.DeferFor(3 * time.Hour), Facts{}, "orders-hold-3600s", 0, time.Hour, true, 0},
 			"asked, no room": {
-				redeliver.RetryAfter(10*time.Second, nil), Facts{UnackedFor: 23 * time.Minute}, "orders-hold-60s", 0,
+				redeliver.RetryAfter(10*time.Second, nil),
+				Facts{UnackedFor: 23 * time.Minute},
+				"orders-hold-60s", 0,
 				time.Minute, false, 1,
 			},
 		},

@@ -44,7 +44,8 @@ func TestSearch(t *testing.T) {
 					return kafka.Open(ctx, cfg)
 				},
 				HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer,
-					error) {
+					error,
+				) {
 					operating.Consumer = cfg
 					return kafka.HandleDead(ctx, operating, h)
 				},

@@ -29,12 +29,14 @@ func TestSearch(t *testing.T) {
 			return consumersearch.Topic{
 				Address: server.Host, Publisher: o.publisher(time.Minute),
 				Open: func(ctx context.Context, address string, cfg redeliver.Config,
-					h redeliver.Handler) (consumersearch.Consumer, error) {
+					h redeliver.Handler,
+				) (consumersearch.Consumer, error) {
 					to := strings.Replace(consuming.URL, server.Host, address, 1)
 					return nats.Open(ctx, nats.Config{URL: to, Manifest: consuming.Manifest, Consumer: cfg, Handler: h})
 				},
 				HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer,
-					error) {
+					error,
+				) {
 					operating.Consumer = cfg
 					return nats.HandleDead(ctx, operating, h)
 				},

@@ -41,13 +41,15 @@ func TestSearch(t *testing.T) {
 			return consumersearch.Topic{
 				Address: b.Address(), Publisher: w.publisherAt(admin),
 				Open: func(ctx context.Context, address string, cfg redeliver.Config,
-					h redeliver.Handler) (consumersearch.Consumer, error) {
+					h redeliver.Handler,
+				) (consumersearch.Consumer, error) {
 					c := w.config(h, cfg)
 					c.URL = strings.Replace(c.URL, b.Address(), address, 1)
 					return rabbitmq.Open(ctx, c)
 				},
 				HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer,
-					error) {
+					error,
+				) {
 					return rabbitmq.HandleDead(ctx, rabbitmq.Config{
 						URL: admin, Manifest: w.manifest, Consumer: cfg, AcceptLoss: true,
 					}, h)

@@ -26,12 +26,14 @@ func TestSearch(t *testing.T) {
 			return consumersearch.Topic{
 				Address: o.server.Address(), Publisher: o.publisher(time.Minute),
 				Open: func(ctx context.Context, address string, cfg redeliver.Config,
-					h redeliver.Handler) (consumersearch.Consumer, error) {
+					h redeliver.Handler,
+				) (consumersearch.Consumer, error) {
 					to := strings.Replace(consuming.URL, o.server.Address(), address, 1)
 					return redis.Open(ctx, redis.Config{URL: to, Manifest: consuming.Manifest, Consumer: cfg, Handler: h})
 				},
 				HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer,
-					error) {
+					error,
+				) {
 					operating.Consumer = cfg
 					return redis.HandleDead(ctx, operating, h)
 				},

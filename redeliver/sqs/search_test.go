@@ -33,13 +33,15 @@ func TestSearch(t *testing.T) {
 			return consumersearch.Topic{
 				Address: strings.TrimPrefix(service.Endpoint(), "http://"), Publisher: publisher,
 				Open: func(ctx context.Context, address string, cfg redeliver.Config,
-					h redeliver.Handler) (consumersearch.Consumer, error) {
+					h redeliver.Handler,
+				) (consumersearch.Consumer, error) {
 					settings := service.Config()
 					settings.BaseEndpoint = aws.String("http://" + address)
 					return sqs.Open(ctx, sqs.Config{AWS: &settings, Manifest: w.manifest, Consumer: cfg, Handler: h})
 				},
 				HandleDead: func(ctx context.Context, cfg redeliver.Config, h redeliver.DeadHandler) (consumersearch.Consumer,
-					error) {
+					error,
+				) {
 					return sqs.HandleDead(ctx, sqs.Config{AWS: &direct, Manifest: w.manifest, Consumer: cfg}, h)
 				},
 			}

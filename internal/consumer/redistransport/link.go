@@ -44,8 +44,14 @@ func (cfg Config) address() string {
 	return "the client's address"
 }
 
-// The library's own client opens at most poolSize and pipelinePoolSize connections, for up to poolUsers links.
-const poolSize, pipelinePoolSize, poolUsers = maxReads + 9, 4, 64
+const (
+	// poolSize limits a client's connections: one for each blocking read, and some for short commands.
+	poolSize = maxReads + 9
+	// pipelinePoolSize limits its connections for pipelines.
+	pipelinePoolSize = 4
+	// maxLinksPerClient is how many consumers and publishers share a client.
+	maxLinksPerClient = 64
+)
 
 // clients is the process-wide pool of clients.
 var clients shared.Pool[*client]
@@ -58,7 +64,9 @@ type client struct {
 }
 
 // Fits implements shared.Conn. A cluster cannot wait for several slots in one XREAD, so its topics share nothing.
-func (c *client) Fits(users int) bool { return !c.conn.Cluster && (c.isBorrowed || users <= poolUsers) }
+func (c *client) Fits(users int) bool {
+	return !c.conn.Cluster && (c.isBorrowed || users <= maxLinksPerClient)
+}
 
 func (cfg Config) key() *shared.Key {
 	switch client := cfg.Client.(type) {
@@ -85,7 +93,7 @@ func (cfg Config) newClient(ctx context.Context) (*client, error) {
 	return &client{conn: conn, watcher: newWatcher(conn), isBorrowed: cfg.Client != nil}, nil
 }
 
-// link is one user of a client.
+// link is one consumer's or publisher's reference to a shared client.
 type link struct {
 	*client
 	cfg           Config
@@ -118,7 +126,7 @@ func (l *link) Close(context.Context) error {
 	return l.conn.Close()
 }
 
-// checkStream checks that a key is a stream, that it has a group unless that is "", and that the user may run some
+// checkStream checks that the stream exists, that the group exists (if given), and that the ACL allows the given
 // commands. KEY in a command stands for the key.
 func (l *link) checkStream(ctx context.Context, stream, group string, commands ...string) error {
 	key, err := l.conn.Inspect(ctx, stream)

@@ -34,9 +34,9 @@ func (b *Broker) Check(ctx context.Context, targets []*topology.ManifestTarget) 
 
 // pendingCopy is a copy on its way to a dead-letter or parked queue.
 type pendingCopy struct {
-	stream string
-	set    map[string]any
-	done   func(error)
+	stream       string
+	headersToSet map[string]any
+	done         func(error)
 }
 
 // Publish implements consumer.Publisher. The copy is made from the entry, so a handler's changes to its message are not in it.
@@ -45,7 +45,9 @@ func (b *Broker) Publish(c consumer.Copy, done func(error)) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
 	if l := s.leases.ByKey(c.Receipt); l != nil && s.lifetime.Err() == nil {
-		s.enqueue(settlement{lease: l, verb: verbCopy, copy: &pendingCopy{stream: c.Target.Redis.Stream, set: c.Set, done: done}})
+		s.enqueue(settlement{
+			lease: l, verb: verbCopy, copy: &pendingCopy{stream: c.Target.Redis.Stream, headersToSet: c.Set, done: done},
+		})
 	} else {
 		go done(redeliver.ErrLeaseLost)
 	}
@@ -54,8 +56,8 @@ func (b *Broker) Publish(c consumer.Copy, done func(error)) {
 // Blocked implements consumer.Publisher. Redis refuses an entry instead of blocking it.
 func (*Broker) Blocked() (string, bool) { return "", false }
 
-// sendCopies adds a batch's copies to a pipeline. finish takes their replies, and fails if the server is unavailable.
-// The copies are then queued again.
+// sendCopies adds a batch's copies to a pipeline. Call finish after executing the pipeline. If the server was
+// unavailable, finish queues the affected copies again and returns the error.
 func (s *session) sendCopies(ctx context.Context, pipe redis.Pipeliner, batch []settlement) (finish func() error) {
 	var (
 		copies  []settlement
@@ -84,7 +86,7 @@ func (s *session) sendCopies(ctx context.Context, pipe redis.Pipeliner, batch []
 func (s *session) sendCopy(ctx context.Context, pipe redis.Pipeliner, x settlement) *redis.Cmd {
 	q := s.b.queue.Redis
 	m := redistopology.Decode(x.Key, q.BodyField, x.Data.fields)
-	m.Headers = redistopology.CopyHeaders(s.b.queue.Name, m.Headers, x.copy.set)
+	m.Headers = redistopology.CopyHeaders(s.b.queue.Name, m.Headers, x.copy.headersToSet)
 	fields, err := m.Encode(q.BodyField)
 	count := x.Data.count
 	// A count of 0 tells move.lua that the entry is no longer pending. isDeleted needs no lock, because only the

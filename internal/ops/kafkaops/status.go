@@ -292,7 +292,8 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 		"allow the user Read on the topic to make sure", b.Topic)
 	switch isGapGuessed := anyPartition(func(s partitionBacklog) bool { return s.isGapGuessed }); {
 	case anyPartition(func(s partitionBacklog) bool { return s.isMetadataFull }):
-		q.UncheckedReason = fmt.Sprintf("more retries wait in %q than a commit can list, so later messages count as ready even if "+
+		q.UncheckedReason = fmt.Sprintf("more retries wait in %q than a commit can list, "+
+			"so later messages count as ready even if "+
 			"they were handled: %s", q.Name, brokers.RetryBacklogAdvice(m))
 	case isGapGuessed && !hasConsumers && !m.Paused:
 		q.UncheckedReason = guessNote

@@ -21,7 +21,8 @@ func newTopic(conn *redisapi.Conn, m topology.Manifest) *topic {
 		Manifest: m,
 		Message:  func(q topology.ManifestQueue, e *redistransfer.Entry) ops.Message { return messageOf(m, *q.Redis, e) },
 		WithBody: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte,
-			patchDigest string) *redistransfer.Entry {
+			patchDigest string,
+		) *redistransfer.Entry {
 			return e.With(bodyFieldOf(m, *q.Redis, e), string(body)).With(topology.HeaderEdited, patchDigest)
 		},
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {

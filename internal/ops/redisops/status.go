@@ -118,7 +118,8 @@ func setCounts(q *ops.Queue, s redistopology.Stream, g redistopology.Group) {
 	if ready >= 0 {
 		q.Ready = &ready
 	} else {
-		q.UncheckedReason = fmt.Sprintf("Redis cannot count the unread messages of group %q until it has read to the end of stream %q, "+
+		q.UncheckedReason = fmt.Sprintf("Redis cannot count the unread messages of group %q "+
+			"until it has read to the end of stream %q, "+
 			"because entries were deleted or the group started midway; allow +xrange to count them", g.Name, s.Name)
 	}
 	// Report 0 consumers only if messages are ready and every in-flight message is abandoned. Otherwise 0 can be wrong:

@@ -103,7 +103,8 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 			}
 		}
 		if q.Messages == nil {
-			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, which is normal for a few seconds on a new queue", q.Name)
+			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, "+
+				"which is normal for a few seconds on a new queue", q.Name)
 		}
 		q.Due = countDue(m, *q)
 	}

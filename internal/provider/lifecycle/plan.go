@@ -89,7 +89,8 @@ func NotePrior[Q any](ctx context.Context, private tfutil.PrivateState, queue Q,
 // ReplacedQueue returns the queue that a planned create replaces, or nil if the create is not part of a replacement.
 // newQueue is nil while it is unknown. key returns the key of the object that a queue's resource owns.
 func ReplacedQueue[Q any](ctx context.Context, run *Run, private tfutil.PrivateState, newQueue *Q,
-	key func(Q) string) *Q {
+	key func(Q) string,
+) *Q {
 	var prior Q
 	if text, _ := private.GetKey(ctx, priorKey); json.Unmarshal(text, &prior) == nil {
 		return &prior

@@ -28,7 +28,7 @@ type entry struct {
 	id      string
 	route   Route
 	phase   phase
-	sentAt  time.Duration
+	sentAt  time.Duration // on the clock of [ledger.now]
 	err     error
 	foundIn []string
 }
@@ -37,7 +37,8 @@ type entry struct {
 type ledger struct {
 	prefix string
 	sendMu sync.Mutex
-	ticks  atomic.Int64
+	// ticks counts the messages that the background load has sent. It drives [ledger.now].
+	ticks atomic.Int64
 
 	mu      sync.Mutex
 	phase   phase

@@ -106,7 +106,8 @@ const labelPattern = `([^"\[\]{}()<>#;&|\x60\\:%\x00-\x1f]|#\d+;|<br/>)*`
 // CheckRoundTrip decodes text, and fails the test unless the value and its encoding survive another round trip
 // unchanged.
 func CheckRoundTrip[M interface{ Encode() []byte }](t *testing.T, text []byte, decode func([]byte) (M, error)) (M,
-	error) {
+	error,
+) {
 	t.Helper()
 	m, err := decode(text)
 	if err != nil {

@@ -50,10 +50,9 @@ const (
 // OwnPolicyName names a queue's own policy, which matches only that queue.
 func OwnPolicyName(queue string) string { return ownPolicyPrefix + queue }
 
-// policyCanSet reports whether a policy can replace an argument on a queue of this type. The version does not matter:
-// every broker that supports the argument also accepts it in a policy, including consumer-timeout (not on 3.10) and
-// delayed-retry-* (since 4.3). Measured on 3.10, 4.0 and 4.3. The older versions refuse a policy with an unknown
-// setting.
+// policyCanSet reports whether a policy can replace an argument on a queue of this type. No version check is needed:
+// every version that supports an argument also accepts it in a policy (measured on 3.10, 4.0 and 4.3). A version
+// refuses a policy with a setting that it lacks: consumer-timeout on 3.10, and delayed-retry-* before 4.3.
 func policyCanSet(key string, kind topology.QueueType) bool {
 	_, known := precedences[key]
 	return known && !slices.Contains(unsupportedSettings[kind], key)
@@ -267,10 +266,10 @@ func union(a, b map[string]string) map[string]string {
 // PolicyKey is the name that a queue argument has in a policy.
 func PolicyKey(argument string) string { return strings.TrimPrefix(argument, "x-") }
 
-// EquivalentPolicy returns a policy that gives live queues q's limits without recreating them, or nil if no policy
-// can. live has their arguments. The policy copies the policy that applies now, because only one policy applies to
-// a queue.
-func (q Queue) EquivalentPolicy(live topology.Arguments, names []string, policies []Policy) *Policy {
+// EquivalentPolicy returns a policy that applies q's limits to the named queues without recreating them, or nil if no
+// policy can. liveArgs holds their current arguments. The result includes the settings of their current policy, because
+// only one policy applies to a queue.
+func (q Queue) EquivalentPolicy(liveArgs topology.Arguments, names []string, policies []Policy) *Policy {
 	if q.Policy != nil || OwnPolicy(q.Name, policies) != nil {
 		return nil
 	}
@@ -280,12 +279,12 @@ func (q Queue) EquivalentPolicy(live topology.Arguments, names []string, policie
 	if others := q.OtherPolicies(policies, ""); len(others) > 0 {
 		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
 	}
-	for _, d := range DiffArguments(q.Arguments, live) {
+	for _, d := range DiffArguments(q.Arguments, liveArgs) {
 		want := q.Arguments[d.Key]
 		isLimit := slices.Contains([]string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}, d.Key)
 		switch {
 		case d.Meaning == topology.EqualInEffect:
-		case isLimit && isLower(want, live[d.Key]), d.Key == ArgOverflow && d.Live == "":
+		case isLimit && isLower(want, liveArgs[d.Key]), d.Key == ArgOverflow && d.Live == "":
 			p.Definition[PolicyKey(d.Key)] = want
 		default:
 			return nil

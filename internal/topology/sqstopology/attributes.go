@@ -258,10 +258,10 @@ func (a Attributes) Retention() time.Duration { return a.seconds(AttrRetention) 
 func (a Attributes) Delay() time.Duration { return a.seconds(AttrDelay) }
 
 // RedeliveryDelay returns a retry delay that imitates SQS's own redelivery: the visibility timeout, or
-// [DefaultVisibilityTimeout] if that is longer. The result is capped so that this many retries fit into the retention
-// and, on a FIFO queue, into one receive.
+// [DefaultVisibilityTimeout] if that is longer. The delay is capped so that all retries finish within the retention.
 func (a Attributes) RedeliveryDelay(retries int, jitter float64) time.Duration {
-	// MaxRetryDelay limits one receive. On a FIFO queue all retries share a receive; otherwise each retry has its own.
+	// SQS keeps a received message invisible for at most 12 hours. On a FIFO queue that limit covers all retries
+	// together; otherwise it applies to each retry.
 	totalWait := float64(MaxRetryDelay)
 	if !a.FIFO() {
 		totalWait *= float64(retries)

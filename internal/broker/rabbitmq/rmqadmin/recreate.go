@@ -55,6 +55,7 @@ type recentDeletions struct{ deletedAt sync.Map }
 func (a *recentDeletions) record(vhost, object string) {
 	a.deletedAt.Store([2]string{vhost, object}, time.Now())
 }
+
 func (a *recentDeletions) forget(vhost, object string) { a.deletedAt.Delete([2]string{vhost, object}) }
 
 func (a *recentDeletions) has(vhost, object string) bool {

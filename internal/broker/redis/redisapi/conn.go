@@ -202,7 +202,7 @@ func IsDenied(err error) bool {
 
 var errOperatorRules = errors.New(`give the user what "redeliver permissions --role operator" prints for each topic involved`)
 
-// AdviseOperator adds the fix to the error of an operator's command that an ACL refused, unless the error has it.
+// AdviseOperator appends to an ACL denial how to grant the operator role's permissions. It adds the advice only once.
 func AdviseOperator(err error) error {
 	if !IsDenied(err) || errors.Is(err, errOperatorRules) {
 		return err

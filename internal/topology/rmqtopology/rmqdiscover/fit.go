@@ -9,12 +9,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// Fit reports whether a topic evidently follows its convention, so that its plan changes nothing and its manifest
-// verifies. drift names the first difference of a topic that the convention created and that has changed since.
-func (v *Index) Fit(t Topic, custom *adopt.VHost) (fits bool, drift string) {
+// Fit reports whether a topic's live objects match its convention, so that importing it gives an empty plan and a
+// manifest that verifies. If the topic seems to have been created under the convention and edited later, the result
+// drift describes the first difference.
+func (v *Index) Fit(t Topic, vhost *adopt.VHost) (fits bool, drift string) {
 	_, hasRetryExchange := v.exchanges[t.RetryExchangeName()]
 	hasConventionNames := t.DeadLetterQueue == t.DeadLetterQueueName() || t.Ladder || t.Convention == topology.AceMQ
-	if !hasRetryExchange && (!t.WorkQueue || !hasConventionNames) || custom.Cycles(t.Topic) {
+	if !hasRetryExchange && (!t.WorkQueue || !hasConventionNames) || vhost.Cycles(t.Topic) {
 		return false, ""
 	}
 	mismatch := v.firstMismatch(t)
