@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Target is where copies go.
+// Target is the stream to which messages are moved or replayed. Each is published there as a new message, its copy.
 type Target struct {
 	Stream string
 	// Consumer must receive every copy. Set it if the target is a topic.
@@ -30,10 +30,10 @@ type Target struct {
 	Subject string
 	// ExcludedHeaders names the headers that a copy does not have.
 	ExcludedHeaders []string
-	// Replay counts the copy as a replay, in a header.
+	// Replay increments the replay count in each copy's header.
 	Replay bool
-	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy. A run
-	// still stops with [ErrFull].
+	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy.
+	// Publishing can still fail with [ErrFull].
 	AcceptLoss bool
 }
 
@@ -47,7 +47,7 @@ type Route struct {
 	settings topology.JetStreamSettings
 	// sources are the streams that the target stream sources or mirrors.
 	sources []string
-	// filters has the filter of each consumer that is known to read the stream.
+	// The map filters holds the filter subjects of each consumer that is known to read the stream.
 	filters map[string][]string
 	// listErr is the error of listing the stream's consumers.
 	listErr error
@@ -61,7 +61,8 @@ type Route struct {
 	countErr                error
 }
 
-// OpenRoute refuses a target that would drop the load, or drop other messages for it.
+// OpenRoute checks a target and returns a Route that publishes to it. It fails if the stream would drop the new
+// messages, or delete other messages to fit them.
 func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*Route, error) {
 	if err := natstopology.ValidateName("stream", t.Stream); err != nil {
 		return nil, err

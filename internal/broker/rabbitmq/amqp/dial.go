@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// dialTimeout bounds connecting to one node, handshakes included, unless the URL's connection_timeout does.
+	// dialTimeout bounds connecting to one node, handshakes included. The URL's connection_timeout overrides it.
 	dialTimeout = 15 * time.Second
 	// CloseTimeout bounds the wait for the broker's reply to connection.close.
 	CloseTimeout = 3 * time.Second
@@ -128,14 +128,13 @@ type Conn struct {
 	reader  *wire
 	writer  *bufferedConn
 	state   *atomic.Pointer[connState]
-	// release gives up this user's share of the connection, and reports whether it was the last user. It is nil unless
-	// the connection is shared.
+	// The function release is set only if several Conn handles share the connection (see [Conn.Share]). It gives up
+	// this handle, and reports whether it was the last handle.
 	release func() (last bool)
 }
 
-// Dial connects to the first node that answers, in the order of the
-// configuration. purpose becomes part of the connection's name. The error is a
-// *DialError.
+// Dial connects to the first node that answers, in the order of the configuration. The parameter purpose becomes part
+// of the connection's name. The error is a *DialError.
 func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	var failedHosts []string
 	var firstErr error
@@ -192,7 +191,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	defer cancel()
 	usesTLS := uri.Scheme == "amqps"
 	plainURL := *u
-	if usesTLS { // wire must read decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
+	if usesTLS { // result.reader needs decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
 		plainURL.Scheme, plainURL.Host = "amqp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))
 	}
 	cfg := amqp091.Config{
@@ -243,10 +242,11 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 // Flush writes the buffered frames now, without waiting for the background writer.
 func (c *Conn) Flush() { c.writer.writeBuffer() }
 
-// Abandon closes the socket at once, for all users of the connection, without the AMQP close handshake.
+// Abandon closes the socket at once, for all handles that share it, without the AMQP close handshake.
 func (c *Conn) Abandon() { _ = c.socket.Close() }
 
-// Close closes the connection unless it has other users. It waits until ctx's deadline, and for CloseTimeout at most.
+// Close closes the connection unless other handles still share it. It waits until ctx's deadline, and for CloseTimeout
+// at most.
 func (c *Conn) Close(ctx context.Context) error {
 	if !c.releaseShare() {
 		return nil

@@ -4,7 +4,7 @@
 //	dial.go          connections: nodes, credentials that stay out of errors
 //	credentials.go   passwords, and tokens that expire
 //	handshake.go     telling a refused login from a dropped connection
-//	share.go         a connection with several users
+//	share.go         sharing a connection, such as between publishers
 //	tls.go           TLS as the configuration or the URL says
 //	wire.go          the socket: deliveries are decoded here instead of by amqp091-go
 //	decode.go        a message's properties and headers

@@ -17,8 +17,9 @@ func copyHeaders(headers map[string]any, expiration, userID string, set map[stri
 	return result
 }
 
-// Copy returns a publishing with a delivery's body, properties and headers. It omits the headers in unset and those
-// that topology.CopyHeaders drops, and adds the headers in set. The map set is reused as the copy's header table.
+// Copy returns a publishing with a delivery's body, properties and headers. It omits the headers that the parameter
+// unset names, and those that topology.CopyHeaders drops. The parameter set holds headers to add; that map is reused as
+// the result's header table.
 func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publishing {
 	return amqp091.Publishing{
 		Headers:         copyHeaders(d.Headers, d.Expiration, d.UserId, set, unset),

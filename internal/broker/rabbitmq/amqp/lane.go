@@ -12,16 +12,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// pendingMessage is a message that is being published. It is in lane.queue or in link.inFlight. If the publisher gives
-// up on it, it stays in link.inFlight until the broker answers. Its fields are guarded by the publisher's lock unless
-// they never change.
+// pendingMessage is a message that is being published. It is in lane.queue until it is written to an AMQP channel (a
+// link), and then in link.inFlight. If the publisher gives up on it, it stays in link.inFlight until the broker
+// answers. Its fields are guarded by the publisher's lock unless they never change.
 type pendingMessage struct {
 	next *pendingMessage
 
 	key       string
 	msg       amqp091.Publishing
 	size      int         // of its header frame
-	done      func(error) // nil once finish has taken it
+	done      func(error) // the result callback; nil once the message has a result
 	waitStart time.Time   // when it was published, then when it was written
 	// confirm is set after the message is written, without holding the lock.
 	confirm   atomic.Pointer[amqp091.DeferredConfirmation]
@@ -78,8 +78,8 @@ func (l *messageList) pop() *pendingMessage {
 	return pending
 }
 
-// removeIf removes and returns messages, scanning from the front. decide reports whether to remove a message, and
-// whether to continue the scan.
+// removeIf removes and returns messages, scanning from the front. The callback decide reports whether to remove a
+// message, and whether to continue the scan.
 func (l *messageList) removeIf(decide func(*pendingMessage) (take, keepScanning bool)) (removedMessages messageList) {
 	var previous *pendingMessage
 	for pending, keepScanning := l.head, true; pending != nil && keepScanning; {
@@ -166,7 +166,7 @@ func (l *lane) closeLinks() {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
 	for _, lnk := range slices.Concat(l.retiredLinks, l.links) {
-		go lnk.ch.Close() // collect waits for it
+		go lnk.ch.Close() // link.collect runs until the channel has closed
 	}
 	l.retiredLinks, l.links = nil, nil
 }
@@ -287,7 +287,8 @@ func (l *lane) addLink(conn *Conn, ch *amqp091.Channel) {
 	l.wake.Signal()
 }
 
-// retireLinks retires all but the first keep links. The publisher's lock is held.
+// retireLinks stops writing to the links from index keep on. The method expire closes them later. The publisher's lock
+// is held.
 func (l *lane) retireLinks(keep int) {
 	if len(l.links) > keep {
 		l.retiredLinks = append(l.retiredLinks, l.links[keep:]...)
@@ -296,10 +297,10 @@ func (l *lane) retireLinks(keep int) {
 }
 
 // orderResults takes new results and returns the results to report now. With several links, it holds a result back
-// while an older message is in flight. The broker confirms each channel separately, and a consumer whose copies are
-// confirmed out of order must ack the originals one by one. The order is an optimization, not a guarantee: each link
-// reports on its own goroutine, and held results are released by the next expire or when a link closes. The publisher's
-// lock is held.
+// while an older message is in flight. The broker confirms each channel separately, and a consumer that republishes its
+// deliveries must ack them one by one if the confirms come out of order. The order is an optimization, not a guarantee:
+// each link reports on its own goroutine, and held results are released by the next call of lane.expire or when a link
+// closes. The publisher's lock is held.
 func (l *lane) orderResults(results []publishResult) []publishResult {
 	if l.p.isClosed || len(l.links) < 2 && len(l.heldResults) == 0 {
 		return results
@@ -322,9 +323,10 @@ func (l *lane) releaseHeldResults(results []publishResult, n int) []publishResul
 	return results
 }
 
-// open opens the first channel. If that fails, the queued messages fail too, unless the cause is that an existing
-// connection has just closed. They always fail at the broker's channel limit, which would close the next connection
-// too. open returns false if the publisher was closed.
+// open opens the first channel. If that fails, the queued messages normally fail too. If the cause is that an existing
+// connection has just closed, they stay queued for a new connection. But if the broker closed it for exceeding the
+// channel limit, they do fail, because the next connection would be closed too. The result is false if the publisher
+// was closed.
 func (l *lane) open() bool {
 	l.p.mu.Lock()
 	oldConn := l.p.conn

@@ -16,7 +16,7 @@ const (
 )
 
 // link is a channel in confirm mode with the messages in flight on it. Its lane (the writer for one exchange or routing
-// key) publishes them, and collect reads the results.
+// key) publishes them, and the method collect reads the results.
 type link struct {
 	lane        *lane
 	conn        *Conn

@@ -92,8 +92,8 @@ func NewPublisher(o Options) *Publisher {
 }
 
 // Publish publishes a message and calls done once, on another goroutine: with nil when the broker confirmed it and a
-// queue took it. It never blocks. The body and headers of msg must not change until then. done must return quickly,
-// since the messages of the same lane wait for it, and may be called concurrently.
+// queue took it. It never blocks. The body and headers of msg must not change until then. The callback must return
+// quickly, since the messages of the same lane wait for it, and may be called concurrently.
 func (p *Publisher) Publish(exchange, key string, msg amqp091.Publishing, done func(error)) {
 	laneKey := [2]string{exchange}
 	if p.opts.PerKey {

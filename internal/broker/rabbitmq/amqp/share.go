@@ -15,8 +15,8 @@ func (c *Conn) Fits(publishers int) bool {
 	return !c.IsClosed() && publishers*channelsPerPublisher <= int(c.Config.ChannelMax)
 }
 
-// Share returns a handle to the connection for one of its users. The handle's Close calls release, and closes the
-// connection only if release reports that this was the last user.
+// Share returns a handle to the connection for one of the components that share it, such as a publisher. The handle's
+// Close calls release, and closes the connection only if release reports that this was the last handle.
 func (c *Conn) Share(release func() (last bool)) *Conn {
 	share := *c
 	share.release = release
@@ -32,7 +32,7 @@ func (c *Conn) closeAbruptly() {
 	}
 }
 
-// connState is the blocked or closed state that the broker last reported for a connection. The connection's users
+// connState is the blocked or closed state that the broker last reported for a connection. The components that share it
 // cannot each register a listener: amqp091-go never removes a listener, and does not replay past events to a new
 // listener.
 type connState struct {

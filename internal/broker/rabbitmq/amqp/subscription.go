@@ -18,14 +18,15 @@ type Subscription struct {
 	registry *subscriptions
 
 	// endSignal is amqp091-go's delivery channel, which gets no deliveries because the socket reader (wire) intercepts
-	// them. It is closed when the consumer is cancelled, after the last put, or when ch is closed.
+	// them. It is closed when the consumer is cancelled, after the last delivery was added to inbox, or when ch is
+	// closed.
 	endSignal   <-chan amqp091.Delivery
 	closeSignal <-chan *amqp091.Error
 	// arrivalSignal signals that inbox may have new deliveries.
 	arrivalSignal chan struct{}
 
-	// mu guards inbox, which is bounded only by the prefetch. put must not block, because its goroutine also reads the
-	// broker's replies.
+	// mu guards inbox, which is bounded only by the prefetch. The method put must not block, because its goroutine also
+	// reads the broker's replies.
 	mu    sync.Mutex
 	inbox []*amqp091.Delivery
 
@@ -37,9 +38,9 @@ type Subscription struct {
 }
 
 // Consume starts a consumer with manual acks, on a channel of this connection, under a tag that no other consumer of
-// the connection has. It is used in place of the channel's Consume and Get, which cannot read every message: see wire.
-// The channel's Cancel ends it; the connection keeps its tag, and its unread deliveries, until Next has returned nil or
-// the channel is closed.
+// the connection has. It is used in place of the channel's Consume and Get, because amqp091-go cannot decode every
+// message's headers: see the type wire. The channel's Cancel ends it; the connection keeps its tag, and its unread
+// deliveries, until Next has returned nil or the channel is closed.
 func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, error) {
 	return c.ConsumeWith(ch, queue, tag, nil)
 }

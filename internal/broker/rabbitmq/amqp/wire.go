@@ -70,8 +70,8 @@ type wire struct {
 
 	// Only amqp091-go's reader goroutine uses the remaining fields.
 	reader *bufio.Reader
-	// pending has the bytes that amqp091-go reads next. passThroughBytes is how many socket bytes then pass through
-	// unchanged.
+	// The field pending holds the bytes that amqp091-go reads next. passThroughBytes is how many socket bytes then pass
+	// through unchanged.
 	pending          []byte
 	passThroughBytes int64
 	// partialMessages has the incompletely received message of each channel.

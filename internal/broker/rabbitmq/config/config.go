@@ -22,8 +22,8 @@ func EnvName(setting string) string { return "REDELIVER_RABBITMQ_" + strings.ToU
 
 // Settings are the unparsed connection settings. A setting has the name of the provider's attribute.
 type Settings struct {
-	// Given are the attributes or flags that are set. Only endpoints and amqp_endpoints have more than one value. A
-	// setting that is not given comes from the environment.
+	// Given holds the values of the provider attributes or command flags that are set, by setting name. Only endpoints
+	// and amqp_endpoints have more than one value. A setting that is not given comes from the environment.
 	Given map[string][]string
 	// Label is the name of an attribute or a flag in errors, such as "--ca-cert"; "" if there is none.
 	Label func(setting string) string

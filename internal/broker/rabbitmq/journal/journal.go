@@ -11,8 +11,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Journal has the pending steps of one vhost during one Terraform run. It is safe for concurrent use. Changes reach the
-// broker with [Journal.Save].
+// Journal has the pending steps of one vhost during one Terraform run. A step is a change to a queue, exchange or
+// binding that has to wait for other resources. It is safe for concurrent use. Changes reach the broker with
+// [Journal.Save].
 type Journal struct {
 	client *rmqadmin.Client
 	vhost  string
@@ -27,12 +28,12 @@ type Journal struct {
 	deadLetterExchanges map[string]bool
 
 	saveMu sync.Mutex
-	// records has the names of the exchanges that store the steps on the broker. A value is false if the declaration
-	// failed, so the exchange may or may not exist.
+	// The map records holds the names of the exchanges that store the steps on the broker. A value is false if the
+	// declaration failed, so the exchange may or may not exist.
 	records map[string]bool
 }
 
-// Load reads a vhost's journal from the client's view.
+// Load reads a vhost's journal from the client's read cache.
 func Load(ctx context.Context, client *rmqadmin.Client, vhost string) (*Journal, error) {
 	exchanges, err := client.View().Exchanges(ctx, vhost)
 	if err != nil {
@@ -58,8 +59,9 @@ func (j *Journal) Steps(match func(Step) bool) []Step {
 // Has reports whether a pending step matches.
 func (j *Journal) Has(match func(Step) bool) bool { return len(j.Steps(match)) > 0 }
 
-// Add adds steps. Each replaces an earlier step for its object. A binding of a queue that moves is removed only after
-// the move, and a binding that this run keeps is never removed.
+// Add adds steps. Each replaces an earlier step for its object. If a queue has a pending [Move], its [Unbind] steps are
+// rewritten to name the new queue, so they run after the move. An Unbind step is dropped if its binding was passed to
+// [Journal.Keep].
 func (j *Journal) Add(steps ...Step) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -126,8 +128,8 @@ func (j *Journal) Finish(s Step) {
 }
 
 // RelatedNames returns the sorted names of a resource's objects: the given names from its Terraform state, the new
-// objects that an interrupted apply has created, and the old objects that it has not deleted yet. kinds selects queues
-// or exchanges.
+// objects that an interrupted apply has created, and the old objects that it has not deleted yet. The parameter kinds
+// selects the steps to follow: those for queues, or those for exchanges.
 //
 // A pending move away from one of the names does not add its target, which may belong to another configuration.
 func (j *Journal) RelatedNames(names []string, kinds ...Kind) []string {
@@ -148,7 +150,8 @@ func (j *Journal) RelatedNames(names []string, kinds ...Kind) []string {
 	return family
 }
 
-// BindingCopies returns a binding, and the bindings that pending and finished renames have made of it.
+// BindingCopies returns a binding, and its variants with the new queue and exchange names from pending and finished
+// steps.
 func (j *Journal) BindingCopies(b rmqtopology.Binding) []rmqtopology.Binding {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -202,8 +205,8 @@ func (j *Journal) Save(ctx context.Context) error {
 		if !isDenied {
 			j.records[name] = err == nil
 		}
-		// Ignore a denied record, because the step still works within this run. A move or a rename does need its
-		// record, and the plan has checked the permissions for it.
+		// Ignore a missing permission to store the step, because the step still works within this run. A move or a
+		// rename does need its record, and the plan has checked the permissions for it.
 		if err != nil && (!isDenied || s.Kind == Move || s.Kind == Rename) {
 			saveErr = errors.Join(saveErr, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
 		}

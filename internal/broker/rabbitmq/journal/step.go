@@ -53,7 +53,8 @@ type Step struct {
 	Inherited bool `json:"-"`
 }
 
-// Options are the settings of the resource that added a step.
+// Options are the settings of the resource that added a step. Most are passed to the queue's migration: see the fields
+// of the same names in migration.Options. MergePolicy is the attribute merge_policy.
 type Options struct {
 	Ignore                   []string `json:"ignore,omitempty"`
 	Feeders                  []string `json:"feeders,omitempty"`
@@ -65,7 +66,7 @@ type Options struct {
 	AllowDefaultExchangeLoss bool     `json:"allow_default_exchange_loss,omitempty"`
 }
 
-// QueueStep returns the step that turns the queue named from into q.
+// QueueStep returns the step that turns an existing queue into q. The parameter from is the queue's current name.
 func QueueStep(from string, q rmqtopology.Queue, o Options) Step {
 	s := Step{Kind: Move, From: from, To: q.Name, Role: q.Role, Arguments: q.Arguments, Options: o}
 	if from == q.Name {

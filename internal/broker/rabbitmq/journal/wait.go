@@ -12,7 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// Wait says whether a step may run. The zero value means that it may.
+// Wait says whether a step, a postponed change to a queue, exchange or binding, may run. The zero value means that it
+// may.
 type Wait struct {
 	// Blocked is true if the step must not start.
 	Blocked bool
@@ -28,7 +29,7 @@ type Wait struct {
 // Ready reports whether the step can run to its end.
 func (w Wait) Ready() bool { return !w.Blocked && !w.KeepOld }
 
-// Wait decides whether a step may run on the broker that view shows.
+// Wait decides whether a step may run now. It reads the broker's state through the given cache.
 func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	switch s.Kind {
 	case Update:
@@ -44,8 +45,8 @@ func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, 
 	}
 }
 
-// checkRoute blocks a hold queue whose new dead-letter route does not exist yet. Its messages would be lost when they
-// expire.
+// checkRoute blocks the change of a hold queue whose new dead-letter route does not exist yet. Its messages would be
+// lost when they expire.
 func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
 	if s.Role != topology.RoleHold || s.Options.AllowMessageLoss {
 		return Wait{}, nil
@@ -155,7 +156,7 @@ func (j *Journal) QueuesNeeding(ctx context.Context, view *rmqadmin.View, b rmqt
 	return routing.QueuesNeeding(b, settings), nil
 }
 
-// MayWait reports whether the removal of a binding could have to wait. It reads the vhost only once in a run.
+// MayWait reports whether the removal of a binding could have to wait. It reads the vhost only once in a Terraform run.
 func (j *Journal) MayWait(ctx context.Context, b rmqtopology.Binding) (bool, error) {
 	if j.Has(func(s Step) bool { return s.Kind == Rename || s.Kind == Move && s.To == b.Destination }) {
 		return true, nil
@@ -163,7 +164,8 @@ func (j *Journal) MayWait(ctx context.Context, b rmqtopology.Binding) (bool, err
 	return j.passesDeadLetters(ctx, b.Source)
 }
 
-// passesDeadLetters reports whether dead letters could pass an exchange when this run first asked.
+// passesDeadLetters reports whether an exchange is on a dead-letter route. The routes are read at the first call, and
+// then cached.
 func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -182,8 +184,8 @@ func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool,
 	return j.deadLetterExchanges[exchange], nil
 }
 
-// PendingBindings returns the bindings that moves have yet to give their new queues. Creating such a binding now would
-// deliver each message to both queues.
+// PendingBindings returns the bindings that pending [Move] steps will transfer from old queues to new queues. Creating
+// such a binding now would deliver each message to both queues.
 func PendingBindings(
 	ctx context.Context, view *rmqadmin.View, vhost string, steps []Step,
 ) ([]rmqtopology.Binding, error) {

@@ -10,8 +10,8 @@ import (
 )
 
 // BindingsChangedError says that another client changed the bindings of the switch or the branch, the two fanout
-// exchanges through which a migration reroutes messages. The run stops without a rollback, which would need the same
-// bindings.
+// exchanges through which a migration reroutes messages. The migration stops without a rollback, which would need the
+// same bindings.
 type BindingsChangedError struct {
 	// Exchange routes to To, and should route to Want.
 	Exchange string
@@ -62,7 +62,8 @@ func (m *run) verifyRoutes(ctx context.Context, from string) error {
 	}
 }
 
-// verifyBranch refuses a move unless the branch routes only to the other queue.
+// verifyBranch checks that the branch routes only to the queue that messages are moved to. The parameter from names the
+// queue that they leave.
 func (m *run) verifyBranch(ctx context.Context, from string) error {
 	other := m.names.Queue.Name
 	if from == other {

@@ -28,8 +28,8 @@ func (o Options) guardsByName() bool {
 	return !o.AllowDefaultExchangeLoss && (o.From == "" || o.Queue.Role == topology.RoleWork)
 }
 
-// watchTime returns how long to wait before the first attempt to delete. inBacklog is true if stored messages had come
-// by name.
+// watchTime returns how long to wait before the first attempt to delete the queue. The parameter inBacklog is true if
+// the queue's backlog included messages sent by name.
 func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) time.Duration {
 	if !d.guardsByName() {
 		return 0

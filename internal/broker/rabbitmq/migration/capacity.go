@@ -14,7 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// capacityTimeout is how long a run waits for a full queue. Cancelled consumers have resubscribed by then.
+// capacityTimeout is how long a migration waits for free capacity in a full queue. The consumers that the deletion of
+// the old queue cancelled have resubscribed by then.
 const capacityTimeout = time.Minute
 
 // checkLength refuses a new length limit that the stored messages exceed.
@@ -162,7 +163,8 @@ func (m *run) waitForCapacity(ctx context.Context, remaining int64, start time.T
 	return nil
 }
 
-// FullError says that Left messages wait in the queue Migrating, because Queue is full.
+// FullError says that messages cannot be moved because their target, Queue, is full. The field Migrating names the
+// queue in which they wait, and Left is their number.
 type FullError struct {
 	Queue, Migrating string
 	Capacity         rmqtopology.Capacity

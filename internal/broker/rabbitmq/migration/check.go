@@ -58,7 +58,7 @@ func (e liveReader) Depths(ctx context.Context, vhost string, queues []string) (
 }
 
 // Check returns the refusal that [Run] would return for new arguments. A rename (Options.From) is checked only here,
-// before the new queue is created. live is the old queue.
+// before the new queue is created. The parameter live describes the old queue.
 func Check(ctx context.Context, o Options, live rmqadmin.LiveQueue) error {
 	m := newRun(o, o.Client.View())
 	if err := m.connect(ctx); err != nil {
@@ -111,7 +111,7 @@ func (m *run) checkPermissions(ctx context.Context) error {
 	return nil
 }
 
-// checkStart is check for a run that is not resuming an interrupted run.
+// checkStart runs all checks for a new migration. A resumed migration repeats only those in [run.check].
 func (m *run) checkStart(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if err := m.checkPermissions(ctx); err != nil {
 		return err
@@ -162,8 +162,8 @@ func (m *run) checkIdle(ctx context.Context, live rmqadmin.LiveQueue) error {
 		usage, reason, fix)}}
 }
 
-// idleRequirement returns why a queue must be idle, or "". fix is an alternative to append to the advice to drain the
-// queue.
+// idleRequirement returns why a queue must be idle, or "". The result fix describes an alternative to draining the
+// queue, for the end of the error message.
 func (m *run) idleRequirement(ctx context.Context, live rmqadmin.LiveQueue) (reason, fix string, err error) {
 	singleActiveArg := rmqtopology.ArgSingleActiveConsumer
 	switch {

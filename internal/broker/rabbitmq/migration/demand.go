@@ -81,7 +81,8 @@ func (m *run) expectedTempQueueRisk(ctx context.Context) (string, error) {
 	return m.tempQueueRisk(ctx, d)
 }
 
-// tempQueueRisk describes the policy under which the temporary queue would drop or reject messages, or returns "".
+// tempQueueRisk describes a policy limit that the demand d approaches or exceeds, so that the temporary queue could
+// drop or reject messages. It returns "" if there is none.
 func (m *run) tempQueueRisk(ctx context.Context, d demand) (string, error) {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
 	needs := map[string]int64{

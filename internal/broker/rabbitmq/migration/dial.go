@@ -15,8 +15,9 @@ import (
 var ErrNoAMQP = errors.New("moving messages needs AMQP, but no amqp_endpoints are configured: " +
 	"set the provider's rabbitmq.amqp_endpoints")
 
-// heartbeat is short, so that the broker soon releases the lock of a run whose machine is gone. The client closes a
-// silent connection after 1.5 heartbeats and the broker after 2 to 3, so a run stops before another can start.
+// heartbeat is short, so that the broker soon releases the lock (an exclusive queue) of a migration whose machine is
+// gone. The client closes a silent connection after 1.5 heartbeats and the broker after 2 to 3, so a migration stops
+// before another can start.
 const heartbeat = 8 * time.Second
 
 // Broker returns the client's broker at its configured AMQP endpoints. It does not connect.

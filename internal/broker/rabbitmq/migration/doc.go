@@ -1,6 +1,6 @@
 // Package migration changes a queue that is in use. RabbitMQ cannot change a queue's arguments or name, so a migration
 // routes new messages elsewhere first, moves the stored ones, and only then deletes the queue. It knows neither
-// Terraform nor conventions.
+// Terraform nor naming conventions. A run is one call of [Run].
 //
 //	migration.go         options, and one run from the lock to the report
 //	recreate.go          new arguments: messages move to a temporary queue, and back

@@ -30,7 +30,7 @@ const (
 type drain struct {
 	*run
 	queue string
-	// detach stops new messages. It is called before each attempt to delete.
+	// The function detach stops the routing of new messages to the queue. It is called before each attempt to delete.
 	detach func() error
 	// lastCheckAt is when checkAbort last read from the broker.
 	lastCheckAt time.Time
@@ -43,7 +43,7 @@ type drain struct {
 	// requeue.
 	forwardErr     atomic.Pointer[error]
 	hasSignalEnded atomic.Bool
-	// hasUnacked is true if the last count had unacked messages.
+	// hasUnacked is true if the queue's last reported depth included unacked messages.
 	hasUnacked atomic.Bool
 	stall      stallDetector
 }
@@ -209,7 +209,7 @@ func (d *drain) startForwarding(ctx context.Context) {
 	})
 	d.stopForwarding = func(isDeleted bool) {
 		var timeout time.Duration
-		if isDeleted { // the move has the only copy of its messages, so let it run until the broker cancels it
+		if isDeleted { // prefetched messages now exist only here, so forward until the broker cancels the consumer
 			timeout = cancelTimeout
 		}
 		defer time.AfterFunc(timeout, cancel).Stop()

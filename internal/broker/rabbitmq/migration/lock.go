@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// lockTimeout is how long a run waits for the lock. The broker closes the connection of a dead run by then.
+	// lockTimeout is how long a run (one process's migration of a queue) waits for the lock. If the holder's process is
+	// dead, the broker closes its connection by then.
 	lockTimeout       = 4 * heartbeat
 	lockRetryInterval = 500 * time.Millisecond
 )

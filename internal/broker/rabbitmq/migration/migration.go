@@ -34,14 +34,15 @@ type Options struct {
 	KeepOld bool
 	// ReturningQueues lists queues that dead-letter to From by name (through the default exchange) and are about to be
 	// deleted. From is deleted only while they are empty. Drain, if set, moves their messages away before each attempt.
-	// If publishers keep filling them, Drain is called with andDelete, once From's consumers have settled every
-	// message.
+	// If publishers keep filling them, Drain is called with andDelete set to true, to delete them too. That
+	// happens once the old queue's consumers have settled every message.
 	ReturningQueues []string
 	Drain           func(ctx context.Context, andDelete bool) error
 
 	// Ordered refuses a queue that is in use, because a migration can reorder its messages.
 	Ordered bool
-	// Feeders lists work queues whose consumers publish to the queue. Without a binding, they use its name.
+	// Feeders lists work queues whose consumers publish to the queue. Without a binding, they publish through the
+	// default exchange.
 	Feeders []string
 	// PlannedSources lists queues that will dead-letter to the queue by name once the plan's earlier steps are applied.
 	PlannedSources []rmqadmin.NameSource
@@ -55,8 +56,8 @@ type Options struct {
 	// ReadOnly makes [Check] skip the checks that depend on the user's access, because another user applies the change.
 	ReadOnly bool
 
-	// OnReplaced, if set, is called once the new queue exists and before messages return, to write its policy. created is
-	// false if an earlier run created the queue, which may then hold messages.
+	// OnReplaced, if set, is called once the new queue exists and before messages return, to write its policy. Its
+	// parameter created is false if an earlier run created the queue, which may then hold messages.
 	OnReplaced func(ctx context.Context, created bool) error
 	// Progress, if set, is called a few times a second. The run waits for it.
 	Progress func(Progress)
@@ -119,8 +120,8 @@ func Run(ctx context.Context, o Options) (Report, error) {
 // run is one migration.
 type run struct {
 	Options
-	// names has the migration's own objects, such as the switch, the exchange that reroutes new messages. names.Queue
-	// is the temporary queue or, in a redirect, From.
+	// The field names identifies the objects that the migration creates, such as the switch, the exchange that reroutes
+	// new messages. names.Queue is the temporary queue or, in a redirect, the old queue.
 	names rmqtopology.Migrating
 	// broker is nil if AMQP is not available.
 	broker *amqp.Broker
@@ -133,7 +134,7 @@ type run struct {
 	capacity rmqtopology.Capacity
 	// lateBindings are the bindings that another client added just before the old queue was deleted.
 	lateBindings []rmqtopology.Binding
-	// unpin requeues the messages that pinSources keeps unacked so that they do not expire.
+	// The function unpin requeues the hold queues' messages that pinSources keeps unacked so that they do not expire.
 	unpin func()
 	// sentByNameCount counts the moved messages that were sent by name. It restarts when the old queue is detached and
 	// empty.

@@ -150,9 +150,9 @@ func (m *run) addToReport(r transfer.Report) {
 	m.report.Unconfirmed += r.Doubtful
 }
 
-// preserveMetadata makes a copy match its original, including its dead-letter history and its TTL. CC headers route it
-// nowhere else, because the branch is a fanout. The delivery count is dropped, because only the broker can set it. The
-// user id becomes a header, because a publisher can set only its own id.
+// preserveMetadata makes a republished message match its original, including its dead-letter history and its TTL. CC
+// headers route it nowhere else, because the branch is a fanout. The delivery count is dropped, because only the broker
+// can set it. The user id becomes a header, because a publisher can set only its own id.
 func (m *run) preserveMetadata(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 	headers := maps.Clone(original.Headers)
 	if headers == nil {

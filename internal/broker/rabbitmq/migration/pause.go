@@ -17,7 +17,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Consumers get no new message while the old queue waits for its unacked ones. This file keeps that pause short.
+// While a queue is recreated, new messages are diverted to a temporary queue. The old queue is deleted only after its
+// unacked messages are settled, and its consumers get no new message meanwhile. This file keeps that pause short: if
+// they settle nothing, the attempt is rolled back and repeated later.
 
 const (
 	// initialStallTimeout is how long consumers may settle no message before a rollback. It covers the interval at which a
@@ -25,8 +27,8 @@ const (
 	initialStallTimeout = 8 * time.Second
 	// Between two attempts, consumers get at least minCatchUpTime, and up to maxCatchUpTime to catch up.
 	minCatchUpTime, maxCatchUpTime = 10 * time.Second, 2 * time.Minute
-	// shortAttemptsDivisor limits attempts with a short stall timeout to the first quarter of a run's time. Consumers
-	// may always have unacked messages, so the last attempt uses the remaining time.
+	// shortAttemptsDivisor limits attempts with a short stall timeout to the first quarter of the migration's timeout.
+	// Consumers may always have unacked messages, so the last attempt uses the remaining time.
 	shortAttemptsDivisor = 4
 )
 
@@ -84,7 +86,7 @@ func (m *run) waitForCatchUp(ctx context.Context, stall *stalledError) error {
 // stallDetector distinguishes consumers that process their prefetched messages from consumers that only keep them
 // unacked.
 type stallDetector struct {
-	// total is the queue's last count, and forwardedCount the number of messages that were moved by then.
+	// The field total is the queue's last depth, and forwardedCount the number of messages that were moved by then.
 	total, forwardedCount int64
 	lastProgressAt        time.Time
 }
@@ -102,7 +104,8 @@ func (s *stallDetector) observe(total, forwardedCount int64, now time.Time) time
 	return now.Sub(s.lastProgressAt)
 }
 
-// checkWait reports the unacked messages. It returns an error if the diverted messages should not wait for them.
+// checkWait decides whether to keep waiting for the old queue's unacked messages, and reports them as progress. It
+// returns an error if the consumers have stalled, or if the temporary queue nears a policy's limit.
 func (d *drain) checkWait(ctx context.Context) error {
 	depth, err := d.Client.LatestDepth(ctx, d.VHost, d.queue)
 	if err != nil {
@@ -141,8 +144,8 @@ func (d *drain) checkWait(ctx context.Context) error {
 	return err
 }
 
-// AllConsumersRequeue reports whether every consumer of a queue is known to requeue its waiting messages for a
-// migration.
+// AllConsumersRequeue reports whether every consumer of a queue is known to requeue, during a migration, the messages
+// that it keeps unacked until their retry.
 func AllConsumersRequeue(live rmqadmin.LiveQueue) bool {
 	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.RequeuesForMigration }
 	return live.ConsumerDetails != nil && !slices.ContainsFunc(live.ConsumerDetails, keepsMessages)

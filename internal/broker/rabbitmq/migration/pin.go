@@ -11,12 +11,12 @@ import (
 )
 
 // pinSources consumes the hold queues (in which retries wait for their TTL) that dead-letter to the queue through the
-// default exchange, and keeps their messages unacked until m.unpin. An unacked message does not expire, and it keeps
-// its expiry time when it is requeued.
+// default exchange, and keeps their messages unacked until m.unpin is called. An unacked message does not expire, and
+// it keeps its expiry time when it is requeued.
 //
-// Without a pin, a message that expires while the queue is missing waits three more minutes. If its hold queue
-// dead-letters at most once, it is lost, and the checks require the user's consent. A failure to consume a hold queue
-// is ignored, because it causes only that delay or an accepted loss.
+// Otherwise a message could expire while the queue is missing, and the broker would try to dead-letter it again only
+// after three minutes. If its hold queue dead-letters at most once, it is lost, and the checks require the user's
+// consent. A failure to consume a hold queue is ignored, because it causes only that delay or an accepted loss.
 func (m *run) pinSources(ctx context.Context) error {
 	m.unpin()
 	sources, err := m.Client.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
@@ -46,7 +46,8 @@ func (m *run) pinSources(ctx context.Context) error {
 	return nil
 }
 
-// pin consumes a queue without acking. release requeues with a nack, which RabbitMQ 4.3 does not count as a delivery.
+// pin consumes a queue without acking. The returned function requeues the messages with a nack, which RabbitMQ 4.3 does
+// not count as a delivery.
 func pin(conn *amqp.Conn, queue string) (release func()) {
 	ch, err := conn.Channel()
 	if err == nil {

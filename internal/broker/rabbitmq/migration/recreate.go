@@ -90,7 +90,8 @@ func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
 	return err
 }
 
-// resume ends an interrupted run, unless that run was still moving messages out.
+// resume finishes an interrupted migration and returns the new state. If that migration was still moving messages to
+// the temporary queue, the caller must continue it instead.
 func (m *run) resume(ctx context.Context, s state) (state, error) {
 	err := errors.Join(m.dropHalfDeclared(ctx, &s), m.dropProbe(ctx, &s))
 	if err == nil {
@@ -185,8 +186,8 @@ func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err err
 // replaceTries is how often a queue is deleted again if another client redeclares it.
 const replaceTries = 3
 
-// replace empties the queue, deletes it and declares the new one. A non-nil cause is the reason for a rollback: the old
-// queue then exists instead.
+// replace empties the queue, deletes it and declares the new one. If the result cause is not nil, the queue was not
+// replaced, and the caller must roll back for that reason.
 func (m *run) replace(ctx context.Context, s state) (cause, err error) {
 	defer func() { m.unpin() }()
 	exists := s.queue != nil
@@ -293,7 +294,7 @@ func (m *run) prepareReturn(ctx context.Context, s state) error {
 	return m.readCapacity(ctx, q)
 }
 
-// declare declares the queue. created is false if another client has declared a different one.
+// declare declares the queue. The result created is false if another client has declared a different one.
 func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, err error) {
 	outcome, err := m.Client.DeclareQueue(ctx, m.VHost, q)
 	var inequivalentErr *rmqadmin.InequivalentError

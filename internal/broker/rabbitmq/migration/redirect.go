@@ -52,7 +52,7 @@ func (m *run) redirect(ctx context.Context) error {
 	return cmp.Or(m.restore(ctx), err)
 }
 
-// nothingToRedirect reports whether a queue that stays has neither bindings nor ready messages.
+// nothingToRedirect reports whether the old queue is to be kept (KeepOld) and has neither bindings nor ready messages.
 func (m *run) nothingToRedirect(ctx context.Context, s state) (bool, error) {
 	if s.hasBegun || !m.KeepOld {
 		return false, nil

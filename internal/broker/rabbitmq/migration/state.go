@@ -18,8 +18,8 @@ type state struct {
 	hasBegun  bool
 	oldArgs   topology.Arguments
 	successor string
-	// queue is nil if Options.Queue does not exist. hasTemp is true if the temporary queue (in a rename, the old queue)
-	// exists.
+	// The field queue is nil if Options.Queue does not exist. hasTemp is true if the temporary queue (in a rename, the
+	// old queue) exists.
 	queue   *rmqadmin.LiveQueue
 	hasTemp bool
 	// These are the bindings of the switch and the branch.

@@ -46,14 +46,16 @@ func (m *run) directBindings(ctx context.Context, queue string) ([]rmqtopology.B
 	}), err
 }
 
-// divert routes a queue's bindings through the switch, which routes to the queue.
+// divert binds a queue to the switch, and moves the queue's other bindings to the switch. The queue still gets the same
+// messages.
 func (m *run) divert(ctx context.Context, queue string) error {
 	for {
 		bindings, err := m.directBindings(ctx, queue)
 		if err != nil || len(bindings) == 0 {
 			return err
 		}
-		// If the queue was already detached, this attaches it again while bindings that were added since are diverted.
+		// Bind the queue to the switch even if an earlier call of detach has unbound it. Otherwise, while a binding is
+		// moved, a message could reach both the queue and the branch.
 		if err := m.bind(ctx, m.names.Switch, queue); err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ type amqpCounter struct {
 }
 
 // amqpVHost is the connection to one vhost. A request can only be cancelled by closing the connection, so a caller
-// holds lock while it uses the connection. Closing it then disturbs no other caller.
+// holds the semaphore in the field lock while it uses the connection. Closing it then disturbs no other caller.
 type amqpVHost struct {
 	lock   chan struct{}
 	conn   *amqp091.Connection
@@ -169,7 +169,7 @@ func (a *amqpCounter) declarePassively(
 }
 
 // basicGet sends a basic.get if the vhost's connection is open, and requeues any message that it gets. If the broker
-// refuses, answered is false.
+// refuses, the result answered is false.
 func (a *amqpCounter) basicGet(ctx context.Context, vhost, queue string) (answered, isEmpty bool) {
 	v := a.vhost(vhost)
 	if acquire(ctx, v.lock) != nil {

@@ -52,7 +52,8 @@ type discoveredAMQP struct {
 	timeout time.Duration
 	// cluster is the cluster name that the management API reports.
 	cluster string
-	// verify checks a new connection. queue is the queue whose depth is needed.
+	// The function verify checks that a new connection reaches the same broker as the management API. Its last
+	// parameter names the queue whose depth is needed.
 	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
 	// hasFailed is set after a failure. The endpoints are then no longer used.
 	hasFailed atomic.Bool
@@ -86,7 +87,8 @@ func (f *discoveredAMQP) dial(
 }
 
 // AMQPEndpoints returns the configured AMQP endpoints, or else the verified listener on the management API's host. It
-// returns none if AMQP is not available. The verification declares a temporary queue whose name starts with queue.
+// returns none if AMQP is not available. The verification declares a temporary queue whose name starts with the given
+// queue's name.
 func (c *Client) AMQPEndpoints(ctx context.Context, vhost, queue string) ([]*url.URL, error) {
 	if c.amqp != nil {
 		return c.amqp.endpoints, nil

@@ -46,8 +46,8 @@ func (cfg Config) token() (string, error) {
 	return token, nil
 }
 
-// SASL returns the AMQP authentication of the same user. It is called for every connection, because the token may have
-// been renewed.
+// SASL returns the AMQP authentication for the configured credentials. It is called for every connection, because the
+// token may have been renewed.
 func (cfg Config) SASL() (amqp091.Authentication, error) {
 	switch {
 	case cfg.External:

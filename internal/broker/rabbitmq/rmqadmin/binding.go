@@ -105,7 +105,7 @@ func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]rm
 	return c.exchangeBindings(ctx, vhost, exchange, fromExchange)
 }
 
-// exchangeBindings lists the bindings from or to an exchange. end is fromExchange or toExchange.
+// exchangeBindings lists the bindings from or to an exchange. The parameter end is fromExchange or toExchange.
 func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]rmqtopology.Binding, error) {
 	side := rabbithole.BindingDestination
 	if end == fromExchange {

@@ -15,12 +15,14 @@ type Broker struct {
 	Node string
 	// ExchangeTypes are the types of exchange that can be declared, those of plugins included.
 	ExchangeTypes []string
-	// StatisticsDisabled is true if the broker keeps no message statistics. Counts then come only from queue totals.
+	// StatisticsDisabled is true if the broker keeps no message statistics. Queue depths then come only from listing
+	// queues with enable_queue_totals.
 	StatisticsDisabled bool
 	// Queues and Exchanges count the objects that the user could see in all vhosts at the first Ping.
 	Queues, Exchanges int
 
-	// listeners covers the whole cluster. It is empty if the user may not see listeners, or statistics are disabled.
+	// The field listeners covers the whole cluster. It is empty if the user may not see listeners, or statistics are
+	// disabled.
 	listeners []listener
 }
 

@@ -39,7 +39,7 @@ type Client struct {
 	recentDeletions recentDeletions
 	view            *View
 	vhostChecks     singleflight.Group
-	anyNameChecks   sync.Map // by vhost, a func() bool: whether the user may use any name
+	anyNameChecks   sync.Map // by vhost, a func() bool: whether the user's permissions cover all names
 
 	mu             sync.Mutex
 	broker         *Broker
@@ -58,7 +58,7 @@ type Client struct {
 }
 
 const (
-	// firstCountTimeout is how long to wait for a queue that has no counts yet.
+	// firstCountTimeout is how long to wait for a queue that has not reported its message counts yet.
 	firstCountTimeout  = 15 * time.Second
 	firstCountInterval = time.Second
 	// newCountTimeout is how long to wait for a queue to refresh its counts. At RabbitMQ's defaults that takes 5 to 10 s.

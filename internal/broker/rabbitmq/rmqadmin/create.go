@@ -18,8 +18,9 @@ type Outcome int
 
 const (
 	// Unknown: the object exists as declared, but the response to an earlier try of this call was lost, and that try
-	// may have created it. A caller that saw in the same run that the object was missing may treat this as Created.
-	// Without that read, it must not delete the object as its own. It must never treat this as Existed.
+	// may have created it. A caller that saw in the same Terraform run that the object was missing may treat this as
+	// Created. Any other caller must not delete the object on the assumption that it created it. No caller may treat
+	// this as Existed.
 	Unknown Outcome = iota
 	// Created: this call made the object.
 	Created

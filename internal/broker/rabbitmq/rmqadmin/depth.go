@@ -23,7 +23,8 @@ type Depth struct {
 	Known bool
 }
 
-// queueCounts is a queue's entry in the list of queue totals.
+// queueCounts is a queue's entry in the list of queue totals: the message counts that the management API returns with
+// enable_queue_totals.
 type queueCounts struct {
 	total, ready, unacknowledged int64
 	kind                         topology.QueueType
@@ -81,8 +82,8 @@ func (c *Client) DepthsNow(ctx context.Context, vhost string, queues []string) (
 	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), 0))
 }
 
-// ExactDepths is [Client.Depths] with the current ready count from AMQP. Without AMQP, it waits for counts that the
-// queues take after the call began. A queue that reports no new count is unknown.
+// ExactDepths is [Client.Depths] with the current ready count from AMQP. Without AMQP, it waits until the queues have
+// refreshed their message counts. A queue that reports no new count is unknown.
 func (c *Client) ExactDepths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	amqpCounts, err := c.exactDepths(ctx, vhost, queues)
 	if err != nil {
@@ -133,7 +134,7 @@ type depthInfo struct {
 	hasConflictingCounts bool
 	// readyBytes is the size of the ready messages. It is set only by awaitNewCounts and watchCounts.
 	readyBytes int64
-	// live is the queue itself, if it was read.
+	// The field live is set if the queue was also read individually.
 	live LiveQueue
 }
 

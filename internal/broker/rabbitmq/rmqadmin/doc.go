@@ -33,8 +33,8 @@
 // # Empty
 //
 // [Client.SafeDelete] deletes a queue only with evidence that it is empty. It never relies on a fixed delay, because
-// operators can change how often the broker refreshes its counts. It removes the resource's own bindings, and then
-// counts the messages:
+// operators can change how often the broker refreshes its counts. It removes the bindings that the queue's Terraform
+// resource manages (its own bindings), and then counts the messages:
 //   - A classic queue reports its current counts when the API lists queue totals.
 //   - A quorum queue reports its ready messages and its consumers to a passive declare. RabbitMQ counts every client
 //     with an unacked message as a consumer (3.10, 4.0 and 4.3). If both counts are 0, the queue is empty, unless it

@@ -13,18 +13,21 @@ import (
 )
 
 // requiredChanges is how often a queue's reductions (Erlang's measure of a process's work) must change before its
-// counts are known to be new. The first change shows only that the broker has collected statistics, whose counts may be
-// older. The second shows that the queue has counted again.
+// message counts, which it refreshes periodically, are known to be newer than the first read. The first change shows
+// only that the broker has collected statistics, whose counts may be older. The second shows that the queue has counted
+// again.
 const requiredChanges = 2
 
 // awaitNewCounts returns depths that quorum queues counted after this call began. Operators set the counting interval,
 // and no API reports it. But each count comes with the reductions of the queue's process, which is Erlang's measure of
-// work done. Counting adds reductions, so a change shows a new count. A queue that shows no change in time is unknown.
+// work done. Counting adds reductions, so a change shows a new count. A queue that shows no change in time is returned
+// with Known set to false.
 func (c *Client) awaitNewCounts(ctx context.Context, vhost string, names []string) ([]depthInfo, error) {
 	return c.watchCounts(ctx, vhost, names, nil)
 }
 
-// watchCounts is awaitNewCounts with a [SafeDelete.Watch].
+// watchCounts is awaitNewCounts with an optional callback, which runs between polls and aborts the wait by returning an
+// error. With a callback, the wait also continues while a queue has unacked messages.
 func (c *Client) watchCounts(
 	ctx context.Context, vhost string, names []string, watch func() error,
 ) ([]depthInfo, error) {
@@ -200,9 +203,9 @@ func (v *View) UncountableQueues(
 }
 
 // mayHideMessages reports whether a quorum queue may hold messages that are neither ready nor unacked: delayed
-// redeliveries (4.3), and unroutable at-least-once dead letters. Only the total counts them. If this run proved the
-// queue empty before it deleted the dead-letter target, no dead letters can be left from before, so the route is not
-// checked.
+// redeliveries (4.3), and unroutable at-least-once dead letters. Only the total counts them. The dead-letter route is
+// not checked if this client proved the queue empty before it deleted the route's target, because no earlier dead
+// letters can be left.
 func (c *Client) mayHideMessages(
 	ctx context.Context, vhost string, d depthInfo, knownDepths map[string]depthInfo,
 ) (bool, error) {

@@ -11,13 +11,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// maxAMQPCountsPerPlan is how many queues of a vhost a Terraform plan counts over AMQP. Each takes a round trip.
+// maxAMQPCountsPerPlan is how many queue depths a Terraform plan reads over AMQP in one vhost. Each takes a round trip.
 const maxAMQPCountsPerPlan = 100
 
 // NonEmptyQueues returns the queues that hold messages or whose depth is unknown. Such a queue fails a Terraform plan,
-// so a count that may be stale is checked against a new count, which takes some seconds. A passive declare over AMQP
-// finds messages that the management API has not counted yet. If AMQP fails, NonEmptyQueues returns the error together
-// with the result from the management API.
+// so if a depth may be stale, NonEmptyQueues waits for the queue to refresh it, which takes some seconds. A passive
+// declare over AMQP finds messages that the management API has not counted yet. If AMQP fails, NonEmptyQueues returns
+// the error together with the result from the management API.
 func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string) (nonEmptyQueues []Depth, err error) {
 	depths, err := v.Depths(ctx, vhost, queues)
 	if err != nil {
@@ -102,8 +102,8 @@ func hasDelayedRetry(q LiveQueue, policies []rmqtopology.Policy) bool {
 	return kind != "" && kind != topology.CanonicalJSON("disabled")
 }
 
-// LatestDepth returns a queue's latest count without waiting. A quorum queue counts every 5 s by default, so the result
-// does not prove that it is empty.
+// LatestDepth returns a queue's last reported depth without waiting. A quorum queue refreshes it every 5 s by default,
+// so the result does not prove that it is empty.
 func (c *Client) LatestDepth(ctx context.Context, vhost, queue string) (Depth, error) {
 	list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
 	n, isListed := list[queue]
@@ -122,7 +122,7 @@ func (c *Client) ConsumerCount(ctx context.Context, vhost, queue string) (int, e
 	return max(live.Consumers, len(live.ConsumerDetails)), ignoreNotFound(err)
 }
 
-// limitedAMQPCounter counts queues over AMQP until it reaches its limit or fails.
+// limitedAMQPCounter reads queue depths over AMQP until it reaches its limit or fails.
 type limitedAMQPCounter struct {
 	mu              sync.Mutex
 	remainingQueues int

@@ -55,8 +55,8 @@ func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...str
 	return nil
 }
 
-// DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed run was declaring it, so
-// that it never had a message.
+// DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed Terraform run was declaring
+// it, so that it never had a message.
 func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (deleted bool, err error) {
 	var noLeaderErr *NoLeaderError
 	if err := c.RequireLeaders(ctx, vhost, queue); !errors.As(err, &noLeaderErr) {
@@ -83,8 +83,9 @@ func (c *Client) leaderConfirmsEmpty(ctx context.Context, vhost, queue string) (
 }
 
 // askLeader sends a basic.get to a quorum queue that seems empty. No other request fails without a leader. A message
-// that has just arrived is requeued. A refusal counts as an answer, but only the leader's own refusal, such as for a
-// single active consumer, confirms that the queue is empty. RabbitMQ checks permissions without the leader.
+// that has just arrived is requeued. If the broker refuses the request, the result answered is still true. The result
+// isEmpty is then true only if the refusal came from the leader, as for a queue with a single active consumer. A
+// permission error proves nothing, because RabbitMQ checks permissions without the leader.
 func (c *Client) askLeader(ctx context.Context, vhost, queue string) (answered, isEmpty bool, err error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, c.leaderTimeout)
 	defer cancel()

@@ -18,9 +18,9 @@ const (
 	policyDeadLetterKey      = "dead-letter-routing-key"
 )
 
-// DeadLetterSources names the queues whose dead letters can get to queue, in alphabetical order. A queue's arguments
-// take precedence over its policy. The result errs on the safe side: a message that keeps its key may have any key, and
-// an alternate exchange may always be taken.
+// DeadLetterSources names the queues whose dead letters can reach the given queue, in alphabetical order. A queue's
+// arguments take precedence over its policy. The result errs on the safe side: a message that keeps its key may have
+// any key, and an alternate exchange may always be taken.
 //
 // Lists that are slow or often needed may be some seconds old: see [sharedRead.readRecent].
 func (c *Client) DeadLetterSources(ctx context.Context, vhost, queue string) ([]string, error) {
@@ -58,7 +58,7 @@ func (v *View) DeadLetterSources(ctx context.Context, vhost, queue string) ([]st
 	return deadLetterSources(ctx, v, vhost, queue)
 }
 
-// reader reads the objects of a vhost: from the broker, for deletions, or from a view.
+// reader reads the objects of a vhost: from the broker, for deletions, or from a [View], the client's read cache.
 type reader interface {
 	Queues(ctx context.Context, vhost string) ([]LiveQueue, error)
 	exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
@@ -93,7 +93,9 @@ func (r *recentReader) exchanges(ctx context.Context, vhost string) ([]LiveExcha
 	return all, err
 }
 
-// bindingsAt uses the vhost's list only if other lists are being reused. That list can fail: see [checkBinding].
+// bindingsAt returns the bindings of one queue or exchange. Once r has returned a cached list, it takes them from the
+// list of all bindings in the vhost. Before that, or if that list fails (see [checkBinding]), it requests only the
+// object's bindings.
 func (r *recentReader) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
 	if r.usedCache && !r.bindingListFails.Load() {
 		all, _, err := r.bindingList.readRecent(ctx, vhost)
@@ -156,8 +158,8 @@ func deadLetterSources(ctx context.Context, src reader, vhost, queue string) ([]
 		case !route.KeepsKey:
 			reachesQueue = route.Key == queue
 		default:
-			// Dead letters keep their keys and go to the default exchange. They reach queue if their source queue is
-			// bound with that name as the key.
+			// Dead letters keep their keys and go to the default exchange. They reach the target queue if their source
+			// queue is bound with the target's name as the key.
 			reachesQueue, err = isBoundWithKey(ctx, src, vhost, name, queue)
 			if err != nil {
 				return nil, err

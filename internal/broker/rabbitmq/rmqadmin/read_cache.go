@@ -245,7 +245,7 @@ func (s *readCache[T]) invalidate(names ...string) {
 }
 
 // patch applies a successful write to a cached object. An uncached object stays uncached, and a running read is
-// repeated. Each value is patched at most once, so change may append to it.
+// repeated. Each value is patched at most once, so the callback may append to it.
 func (s *readCache[T]) patch(name string, change func(T) T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

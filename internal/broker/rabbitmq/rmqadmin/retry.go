@@ -58,8 +58,8 @@ type roundOutcome struct {
 	isPermanent bool
 }
 
-// tryEndpoints tries the endpoints in turn until one gives an answer that is not to be retried. wait is the server's
-// Retry-After.
+// tryEndpoints tries the endpoints in turn until one gives an answer that is not to be retried. The result wait is the
+// server's Retry-After.
 func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Duration) {
 	c := x.client
 	first, n := int(c.currentEndpoint.Load()), len(c.endpoints)

@@ -24,13 +24,14 @@ type SafeDelete struct {
 	AlsoEmpty []string
 	// RefuseDeadLetterTarget refuses while a queue that is not among Queues dead-letters to one of them.
 	RefuseDeadLetterTarget bool
-	// OwnBindings are removed before messages are counted, so that none come in any more, and restored on a refusal and
-	// on every error. Bindings that do not exist are ignored.
+	// OwnBindings are the bindings that the caller manages. They are removed before messages are counted, so that none
+	// come in any more, and restored on a refusal and on every error. Bindings that do not exist are ignored.
 	OwnBindings []rmqtopology.Binding
 	// DeleteNonEmpty skips all checks: the queues are deleted with their messages.
 	DeleteNonEmpty bool
-	// Watch, if set, is called while new counts are awaited, and once more before the delete. Its error is a refusal.
-	// With it, a quorum queue that counts unacked messages is counted again for up to a minute.
+	// Watch, if set, is called while SafeDelete waits for queues to refresh their message counts, and once more before
+	// the delete. An error from Watch aborts the deletion. If Watch is set, SafeDelete also waits up to a minute for a
+	// quorum queue's unacked messages to be settled.
 	Watch func() error
 }
 
@@ -269,7 +270,7 @@ func (d *deletion) notEmptyError(ctx context.Context, depths []depthInfo, blocks
 	return e
 }
 
-// delete deletes the queues in order. depths is nil if the queues were not checked for messages.
+// delete deletes the queues in order. The parameter depths is nil if the queues were not checked for messages.
 func (d *deletion) delete(ctx context.Context, depths map[string]depthInfo) error {
 	for _, name := range d.req.Queues {
 		bindings, err := d.c.QueueBindings(ctx, d.req.VHost, name)
@@ -307,7 +308,7 @@ func (d *deletion) deleteError(ctx context.Context, name string, ifEmpty bool, e
 	return d.notEmptyError(ctx, depths, func(depthInfo) bool { return true })
 }
 
-// restore recreates the removed bindings of queues that were not deleted. It returns refusal, wrapped in a
+// restore recreates the removed bindings of queues that were not deleted. It returns the given error, wrapped in a
 // [*RestoreError] if a binding could not be restored.
 func (d *deletion) restore(ctx context.Context, refusal error) error {
 	if len(d.removedBindings) == 0 {

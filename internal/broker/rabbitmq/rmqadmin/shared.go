@@ -13,13 +13,13 @@ const maxShareDelay = 500 * time.Millisecond
 
 const (
 	// If a read took at least slowReadThreshold, [sharedRead.readRecent] reuses its result for cacheFactor times its
-	// duration, up to maxCacheAge. Otherwise a run that deletes thousands of queues would spend all its time listing
-	// them. Objects that were created since the read are missed: see the race in the package documentation.
+	// duration, up to maxCacheAge. Otherwise a Terraform run that deletes thousands of queues would spend all its time
+	// listing them. Objects that were created since the read are missed: see the race in the package documentation.
 	slowReadThreshold = 250 * time.Millisecond
 	cacheFactor       = 5
 	maxCacheAge       = 5 * time.Second
-	// After bulkCallThreshold calls of [sharedRead.readRecent] the run deletes in bulk, and even a quick read is kept for
-	// bulkCacheAge.
+	// After bulkCallThreshold calls of [sharedRead.readRecent] the run is assumed to delete in bulk, and even a quick
+	// read is cached for bulkCacheAge.
 	bulkCallThreshold = 10
 	bulkCacheAge      = time.Second
 )
@@ -44,8 +44,8 @@ type cachedRead[T any] struct {
 	expiresAt time.Time // when it is too old
 }
 
-// plannedRead is a read that has not started yet, or is running. done is closed when value and err are set, or when the
-// caller that runs the read is cancelled. Another caller then reads.
+// plannedRead is a read that has not started yet, or is running. The channel done is closed when value and err are set,
+// or when the caller that runs the read is cancelled. Another caller then reads.
 type plannedRead[T any] struct {
 	scheduledAt time.Time // when it is to start
 	startedAt   time.Time // zero until the read starts
