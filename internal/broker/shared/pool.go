@@ -21,8 +21,9 @@ type Identity struct{ address unsafe.Pointer }
 // Pointer identifies an object.
 func Pointer[T any](p *T) Identity { return Identity{unsafe.Pointer(p)} } //nolint:gosec // it is only compared
 
-// Func identifies a function with the variables that it has captured. F must be a function type. The address that
-// reflect reports is the same for all closures of one literal, so it would mix up their credentials.
+// Func identifies a function with the variables that it has captured. F must be a function type. It reads the closure's
+// address with package unsafe. The address that reflect reports is the same for all closures of one literal, so it
+// would mix up their credentials.
 func Func[F any](f F) Identity { return *(*Identity)(unsafe.Pointer(&f)) } //nolint:gosec // it is only compared
 
 func (k *Key) equal(other *Key) bool {
@@ -32,7 +33,8 @@ func (k *Key) equal(other *Key) bool {
 
 // Conn is a connection that can be shared.
 type Conn interface {
-	// Fits reports whether the connection is open and can serve the given number of users.
+	// Fits reports whether the connection is open and can serve the given number of users, which are the consumers and
+	// publishers that share it.
 	Fits(users int) bool
 }
 

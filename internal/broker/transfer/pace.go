@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// ProgressInterval is how often a run reports its progress.
+// ProgressInterval is how often a scan, move or purge reports its progress.
 const ProgressInterval = 250 * time.Millisecond
 
 // minRate is one message a day. At lower rates, the pause between messages can overflow a time.Duration.

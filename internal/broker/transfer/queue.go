@@ -29,7 +29,7 @@ type Target struct {
 	Replay, KeepCount bool
 	// OtherTopics says that the selection includes the messages of other topics that share the queue.
 	OtherTopics bool
-	// AcceptLoss runs even if that may lose a message.
+	// AcceptLoss allows a run even if it may lose a message.
 	AcceptLoss bool
 }
 
@@ -42,7 +42,8 @@ func (t Target) IsSet() bool {
 type Abilities struct {
 	// Broker is the broker's display name.
 	Broker string
-	// Exchanges allows an Exchange, and RoutingKeys a RoutingKey without an Exchange.
+	// Exchanges allows Target.Exchange. RoutingKeys allows Target.RoutingKey without an exchange. KeepCount allows
+	// Target.KeepCount.
 	Exchanges, RoutingKeys, KeepCount bool
 }
 

@@ -25,8 +25,8 @@ type Selection[M any] struct {
 	Counted bool
 	// Progress, if set, is called a few times a second.
 	Progress func(Report)
-	// Patch, if set, returns the message to copy in place of a selected one, which it must not change. After an error
-	// the message fails and stays, and does not count towards Limit.
+	// Patch, if set, returns the message to send to the target in place of a selected message. It must not change its
+	// argument. After an error the message counts as failed, stays in the source, and does not count towards Limit.
 	Patch func(M) (M, error)
 	// Observer, if set, receives each message's result, so the run handles messages individually instead of in a bulk
 	// request. Do not set it in a dry run.
@@ -41,8 +41,8 @@ func (s Selection[M]) ApplyPatch(m M) (M, error) {
 	return s.Patch(m)
 }
 
-// Stream is a queue that can be read without changing it. Its functions take no context, because a run must know the
-// result for each message.
+// Stream is a queue that can be read without changing it. Its functions take no context, because a cancelled call would
+// leave the result for its messages unknown.
 type Stream[M any] struct {
 	// Window is the most messages that are read at once.
 	Window int

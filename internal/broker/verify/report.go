@@ -40,7 +40,8 @@ const (
 	KeyMigrating = "migrating"
 	// KeyRedriveTarget: an Amazon SQS queue redrives to a dead-letter queue that does not exist.
 	KeyRedriveTarget = "redrive_target"
-	// KeyRoute: messages of a custom topic do not reach the next queue of their route.
+	// KeyRoute: in a topic that follows no naming convention, a queue's messages are not routed to the queue that the
+	// manifest expects.
 	KeyRoute = "route"
 	// KeyType and KeyInternal are properties of an exchange.
 	KeyType     = "type"

@@ -25,9 +25,9 @@ const (
 	maxNameBytes = 255
 )
 
-// TryQueue declares a queue like q under a temporary name, and deletes it at once. refusal is why RabbitMQ rejects its
-// arguments, in RabbitMQ's words, or "" if it accepts them. The error is [ErrUnauthorized] if this user may not declare
-// the queue.
+// TryQueue declares a queue like q under a temporary name, and deletes it at once. The result refusal is why RabbitMQ
+// rejects its arguments, in RabbitMQ's words, or "" if it accepts them. The error is [ErrUnauthorized] if this user may
+// not declare the queue.
 func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (refusal string, err error) {
 	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
 	maps.Copy(trial.Arguments, q.Arguments)
@@ -63,7 +63,8 @@ func (c *Client) CheckPermissions(ctx context.Context, vhost, name string) error
 
 // CheckBind returns [ErrUnauthorized] unless the user may read a binding's source and write to its destination. It
 // creates nothing: it binds each end to a missing exchange, and RabbitMQ checks the permissions first. That exchange is
-// named like the temporary objects of a migration of queue. Without permissions on such names, nothing is checked.
+// named like the temporary objects of a migration of the given queue. If the user has no permissions on such names, a
+// denial proves nothing and is ignored.
 func (c *Client) CheckBind(ctx context.Context, vhost, queue string, b rmqtopology.Binding) error {
 	if b.Source == "" || c.allowsAnyName(ctx, vhost) {
 		return nil

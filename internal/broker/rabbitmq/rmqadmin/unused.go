@@ -12,8 +12,8 @@ import (
 
 // DeleteExchangeIfUnused deletes an exchange that nothing uses any more: no binding from it or to it, no queue that
 // dead-letters to it (by argument or by policy) and no exchange that has it as its alternate. RabbitMQ's own
-// "if-unused" looks at the bindings from it only. An exchange in use is kept, and usedBy describes its users. An
-// exchange that is gone counts as deleted.
+// "if-unused" looks at the bindings from it only. An exchange in use is kept, and the result usedBy describes the
+// objects that use it. An exchange that is gone counts as deleted.
 //
 // This client cannot write to the exchange between the check and the deletion, but other clients can.
 func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string) (deleted bool, usedBy []string, err error) {
@@ -52,8 +52,8 @@ func (c *Client) exchangeUsers(ctx context.Context, vhost, name string) ([]strin
 	if err != nil || !src.usedCache {
 		return users, err
 	}
-	// The users came from cached lists. If all of them are queues that have since been deleted, the exchange is unused.
-	// Otherwise repeat the search with fresh lists.
+	// These objects came from cached lists. If all of them are queues that have since been deleted, the exchange is
+	// unused. Otherwise repeat the search with fresh lists.
 	if existingQueues, err := c.filterExisting(ctx, vhost, queues); err != nil ||
 		len(existingQueues) == 0 && len(users) == len(queues) {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ExchangeUser is one reason not to delete an exchange. One of its fields is set.
+// ExchangeUser is a broker object that refers to an exchange, and so prevents its deletion. One of its fields is set.
 type ExchangeUser struct {
 	// Binding is a binding from the exchange or to it.
 	Binding *rmqtopology.Binding
@@ -34,7 +34,8 @@ func (u ExchangeUser) String() string {
 	}
 }
 
-// ExchangeUsers returns the objects in the view that would make [Client.DeleteExchangeIfUnused] keep an exchange.
+// ExchangeUsers returns the objects in the view (the client's read cache) that would make
+// [Client.DeleteExchangeIfUnused] keep an exchange.
 func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]ExchangeUser, error) {
 	var users []ExchangeUser
 	outgoing, incoming, err := v.ExchangeBindings(ctx, vhost, name)

@@ -8,8 +8,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// endpointVHost is a vhost as seen through one endpoint. Endpoints are tracked separately, because one endpoint of
-// several may have a wrong path prefix, behind which everything is "not found".
+// endpointVHost is a vhost as seen through one endpoint, given as an index into the client's management API URLs.
+// Endpoints are tracked separately, because one endpoint of several may have a wrong path prefix, behind which
+// everything is "not found".
 type endpointVHost struct {
 	endpoint int
 	vhost    string
@@ -82,8 +83,8 @@ func (c *Client) VHostGone(ctx context.Context, vhost string) bool {
 	return errors.Is(err, ErrVHostGone)
 }
 
-// isVHostMissing reports whether an unreadable vhost is missing from the list of all vhosts. Like a refusal, an empty
-// list proves nothing: it may come from a proxy.
+// isVHostMissing reports whether an unreadable vhost is missing from the list of all vhosts. It returns false if the
+// request is refused. It also does if the list is empty, because such a list may come from a proxy.
 func (c *Client) isVHostMissing(ctx context.Context, vhost string) bool {
 	c.mu.Lock()
 	isMissing := c.missingVHosts[vhost]

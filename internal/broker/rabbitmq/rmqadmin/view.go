@@ -10,10 +10,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
-// These limit how many objects of each kind are read individually before the vhost's whole list is read. They cover any
-// one Terraform resource with three retry delays, and cost far less than listing 100,000 queues. A refresh of any size
-// then takes 20 requests: the single reads, three lists, the overview, both kinds of policies, the vhosts, the
-// consumers and the current user.
+// These limit how many objects of each kind are read individually before the vhost's whole list is read. That many
+// reads are enough for any one Terraform resource with three retry delays, and cost far less than listing 100,000
+// queues. A refresh of any size then takes 20 requests: the single reads, three lists, the overview, both kinds of
+// policies, the vhosts, the consumers and the current user.
 const (
 	singleQueueReads    = 6
 	singleExchangeReads = 2
@@ -112,7 +112,8 @@ func (v *View) newVHostView(vhost string) *vhostView {
 		depthReadQuota: &quota{remaining: singleDepthReads},
 		amqpCounter:    &limitedAMQPCounter{remainingQueues: maxAMQPCountsPerPlan},
 	}
-	// Deleting a queue or an exchange deletes its bindings, which are also cached under their other end.
+	// Deleting a queue or an exchange deletes its bindings, which are also cached under their other end. So
+	// invalidating either end of a binding also invalidates the entries that contain it.
 	cache.bindings.dependsOn = func(bindings []rmqtopology.Binding) []string {
 		return slices.Collect(maps.Keys(indexByEnd(bindings)))
 	}
@@ -147,7 +148,7 @@ func (v *View) Queue(ctx context.Context, vhost, name string) (LiveQueue, error)
 	return cache.queues.getUnlisted(ctx, name)
 }
 
-// FindQueue is Queue for callers that need no proof that an unlisted queue is gone.
+// FindQueue is like [View.Queue], but reports an unlisted queue as not found, without reading it individually.
 func (v *View) FindQueue(ctx context.Context, vhost, name string) (q LiveQueue, found bool, err error) {
 	q, found, err = v.vhosts.get(vhost).queues.get(ctx, name)
 	return q, found && err == nil, ignoreNotFound(err)

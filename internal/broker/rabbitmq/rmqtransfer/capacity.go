@@ -11,10 +11,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 )
 
-// ErrFull ends a run whose target is full. The remaining messages stay in the source.
+// ErrFull ends a run (one move of messages) whose target queue is full. The remaining messages stay in the source.
 var ErrFull = errors.New("the target queue is full")
 
-// countInterval is how long a count of the target stays valid. Other clients publish to the target too.
+// countInterval is how long a reading of the target's depth stays valid. Other clients publish to the target too.
 const countInterval = 200 * time.Millisecond
 
 // capacity tracks how much a run may still publish to a queue with a length limit. When full, such a queue drops old
@@ -26,8 +26,8 @@ type capacity struct {
 	isFull         bool
 }
 
-// hasCapacity reports whether another copy may be published. A run uses at most half of the free capacity before it
-// counts the target again. The other half is left for other publishers.
+// hasCapacity reports whether another copy of a source message may be published to the target. A run uses at most half
+// of the free capacity before it reads the target's depth again. The other half is left for other publishers.
 func (m *mover) hasCapacity() (bool, error) {
 	r := &m.capacity
 	switch {

@@ -7,8 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// completeReport adds a finished run's losses, side effects and missed messages to its report. err is why the run
-// ended.
+// completeReport adds the losses, side effects and missed messages of a finished run (one move, scan or purge) to its
+// report. The parameter err is why the run ended.
 func (g *guard) completeReport(m *mover, err error) error {
 	r := &m.report
 	g.reportDrops(m)
@@ -69,7 +69,7 @@ func (g *guard) reportDrops(m *mover) {
 	}
 }
 
-// countedQueue is a queue that gets every copy, and its depth before the run.
+// countedQueue is a queue that gets every moved message, and its depth before the run.
 type countedQueue struct {
 	name         string
 	initialCount int

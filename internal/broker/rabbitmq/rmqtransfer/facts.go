@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// optionalTimeout bounds a request to the management API whose answer a run can do without.
+// optionalTimeout bounds a request to the management API whose answer a run (one move, scan or purge) can do without.
 const optionalTimeout = 5 * time.Second
 
 // vhostInfo looks up a vhost's queues and routes for one run. It asks the management API, and falls back on AMQP and
@@ -23,7 +23,7 @@ type vhostInfo struct {
 	err error
 }
 
-// vhostInfo connects to the management API. It gives up early unless the API is required.
+// vhostInfo connects to the management API. If isRequired is false, it gives up after optionalTimeout.
 func (q Queue) vhostInfo(ctx context.Context, s *source, isRequired bool) vhostInfo {
 	f := vhostInfo{vhost: q.manifest.VHost, source: s}
 	if q.cfg.Management == nil {
@@ -67,8 +67,9 @@ func (f vhostInfo) routes(ctx context.Context) (*routes.Map, error) {
 	return vhost, err
 }
 
-// countUnacked counts other clients' unacked messages. It returns nil if the number is unknown. That includes a nonzero
-// number for a quorum queue without consumers: it is up to 10 seconds old, and may be left over from a finished scan.
+// countUnacked counts other clients' unacked messages. It returns nil if the number is unknown. It also returns nil if
+// a quorum queue without consumers reports unacked messages: that number is up to 10 seconds old, and may be left over
+// from a finished scan.
 func (f vhostInfo) countUnacked(ctx context.Context, q topology.ManifestQueue, consumers int) *int64 {
 	if f.api == nil {
 		return nil
@@ -85,8 +86,9 @@ func (f vhostInfo) countUnacked(ctx context.Context, q topology.ManifestQueue, c
 	return n
 }
 
-// describeMigration describes a queue's unfinished migration, or returns "". Over AMQP, RabbitMQ 4.3 shows a migration
-// only to a user who has a permission on its exchange.
+// describeMigration describes a queue's unfinished migration (its recreation with new arguments), or returns "".
+// Without the management API, it checks over AMQP whether the migration's temporary exchange exists. RabbitMQ 4.3 shows
+// that exchange only to a user who has a permission on it.
 func (f vhostInfo) describeMigration(ctx context.Context, queue string) string {
 	names := rmqtopology.Queue{Name: queue}.Migrating()
 	isMigrating, isKnown := false, false

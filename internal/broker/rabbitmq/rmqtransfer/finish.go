@@ -10,7 +10,9 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 )
 
-// finish waits for the copies in flight, requeues every other message, and closes the connections.
+// finish ends a run (one move, scan or purge). It waits for the copies in flight, which are messages that were
+// republished but not yet confirmed. It then acks the originals of confirmed copies, requeues every other message, and
+// closes the connections.
 func (m *mover) finish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
@@ -61,8 +63,8 @@ func (m *mover) settleAll(ctx context.Context) {
 	}
 }
 
-// receiveOutstanding receives the deliveries in flight before their consumer is cancelled. The broker would requeue
-// them in any order, and drop messages that are at its delivery limit.
+// receiveOutstanding receives the deliveries in flight before their consumer is cancelled. Otherwise the broker would
+// requeue them in any order, and drop messages that are at its delivery limit.
 func (m *mover) receiveOutstanding() {
 	s := m.source
 	s.isDraining = true

@@ -11,7 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// These errors end a run that watches its target for drops.
+// These errors end a run (one move of messages) that watches its target queue for drops. A run moves a message by
+// publishing a copy to the target, and then acking the original in the source queue.
 var (
 	errTargetDrops = errors.New(
 		"did not keep every message: a policy may give it a length limit or TTL, or a client polls it")
@@ -28,7 +29,8 @@ const (
 	consumerWait = 3 * time.Minute
 )
 
-// watchPrefetch keeps messages from reaching the source's consumer timeout while they wait for a slow target.
+// watchPrefetch is the largest prefetch while the target is watched. It keeps messages from reaching the source's
+// consumer timeout while they wait for a slow target.
 const watchPrefetch = 32
 
 // targetWatch watches a target that may drop messages: its policies are unknown, or it has a short TTL. Such a queue
@@ -44,7 +46,8 @@ type targetWatch struct {
 	// delayedCopies is how many of the latest copies appeared in the queue's count only after a delay. Another client's
 	// messages may have raised the count instead, and hidden drops.
 	delayedCopies int
-	// heldOriginals are the unacked originals of the copies that the queue would drop first, unless priorities are mixed.
+	// heldOriginals are the unacked originals of the copies that the queue would drop first. If hasMixedPriorities is
+	// set, the copies differ in priority, and the queue may drop any of them first.
 	heldOriginals      []*amqp091.Delivery
 	hasMixedPriorities bool
 	// ttl is the queue's message TTL, or 0 if it is unknown. With a TTL, consumers have removed at least consumedCount
@@ -171,8 +174,8 @@ func (m *mover) detectDrops() int {
 		g.highestCount = target.Messages
 		return g.delayedCopies
 	}
-	// The depth should be highestCount+1. The shortfall was dropped, and so were the earlier delayed copies, unless the
-	// depth still grows.
+	// The depth should be highestCount+1. Wait for it to grow. If it does not, count both the shortfall and the earlier
+	// delayed copies as dropped.
 	droppedCount := g.delayedCopies + g.highestCount + 1 - target.Messages
 	for deadline := time.Now().Add(countLag); target.Messages <= g.highestCount; {
 		time.Sleep(countInterval)

@@ -11,7 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ErrUnchecked refuses a run that cannot check for message loss, such as a scan that cannot read the delivery limit.
+// ErrUnchecked refuses a run (one move, scan or purge) that cannot check for message loss, such as a scan that cannot
+// read the delivery limit.
 var ErrUnchecked = errors.New("needs the management API, which failed")
 
 // maxFullScanDepth is the depth up to which a scan reads a whole quorum queue, whatever Options.Limit is. Such a queue
@@ -77,7 +78,8 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 
 func (g *guard) isQuorumSource() bool { return g.sourceSettings.Queue.Type == rmqtopology.Quorum }
 
-// checkSource makes a run copy the messages that a requeue could drop. It returns the risk if that is impossible.
+// checkSource handles a source queue whose delivery limit could drop requeued messages. It makes the run republish such
+// messages to the back of the queue instead. It returns the risk if that is impossible.
 func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) error {
 	risk := g.sourceSettings.Check(g.version)
 	if risk == nil {

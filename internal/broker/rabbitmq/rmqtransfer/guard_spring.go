@@ -13,9 +13,9 @@ import (
 )
 
 // WithSpringCheck adds a check to o that refuses a message if Spring AMQP could lose it after a move to a work queue
-// through the default exchange. Unless Spring's recoverer has a fixed key, it republishes with a prefix before the
-// message's routing key, "error." by default. The move changes that key, and Spring acks a message even if its copy has
-// no route.
+// through the default exchange. Spring's RepublishMessageRecoverer republishes a failed message. If it has no fixed
+// routing key, it uses the message's key with a prefix, "error." by default. The move changes the message's key to the
+// queue's name, so the republished copy may have no route. Spring acks the message even then.
 func (q Queue) WithSpringCheck(ctx context.Context, o *Options) {
 	q.addSpringCheck(o, func() (*routes.Map, error) { return q.vhostInfo(ctx, nil, true).routes(ctx) })
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// checkTarget lists the risks of the queues that the copies reach. A risk is an error that describes how messages could
-// be lost.
+// checkTarget lists the risks of the queues that receive the copies, which are the messages that a run (one move)
+// republishes. A risk is an error that describes how messages could be lost.
 func (g *guard) checkTarget(ctx context.Context, f vhostInfo, m *mover) (risks []error) {
 	switch sequence := g.manifest.Sequence; {
 	case !m.opts.hasTarget():
@@ -37,8 +37,8 @@ func (g *guard) checkTarget(ctx context.Context, f vhostInfo, m *mover) (risks [
 	return risks
 }
 
-// checkExchange lists the risks of the queues behind the target exchange. If a risk depends on a message's own key, it
-// makes those messages fail instead.
+// checkExchange lists the risks of the queues behind the target exchange. If messages keep their original routing keys,
+// only some may reach a risky queue. That risk is not listed: Options.Check is extended to refuse just those messages.
 func (g *guard) checkExchange(ctx context.Context, f vhostInfo, m *mover) (risks []error) {
 	routing, err := f.routes(ctx)
 	if err != nil {
@@ -107,7 +107,8 @@ func (q Queue) targetQueue(name string) (topology.ManifestQueue, topology.Manife
 	return topology.ManifestQueue{Name: name}, topic
 }
 
-// routeRisks lists the risks of publishing to a queue by name, except for its limits.
+// routeRisks lists the risks of publishing to a queue by name: an unfinished migration, and a routing key without a
+// dead-letter route. It does not check TTLs or length limits.
 func (q Queue) routeRisks(ctx context.Context, f vhostInfo, name string) (risks []error) {
 	if text := f.describeMigration(ctx, name); text != "" {
 		risks = append(risks, fmt.Errorf("moving to queue %q %w, which would be deleted with the queue: %s; "+
@@ -147,8 +148,9 @@ func (q Queue) expiryRisk(ctx context.Context, f vhostInfo, queue topology.Manif
 	return nil
 }
 
-// checkBacklogTTL keeps a run from building a backlog that would expire before the queue's consumers reach it. It
-// returns the risk if the run cannot wait for them.
+// checkBacklogTTL keeps a run from building a backlog that would expire before the queue's consumers reach it. It does
+// so with a [targetWatch], which makes the run wait for the consumers before each publish. It returns the risk if the
+// run cannot wait for them.
 func (g *guard) checkBacklogTTL(
 	ctx context.Context, f vhostInfo, m *mover, queue topology.ManifestQueue, getsAllCopies bool,
 ) error {

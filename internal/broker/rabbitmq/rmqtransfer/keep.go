@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// These are the keys of [topology.HeaderOriginal], the header in which a copy keeps its original's route and
-// properties.
+// These are the keys of [topology.HeaderOriginal], a header of the copies that a run (one move, scan or purge)
+// republishes to the back of its source queue. It stores the original message's route and properties.
 const (
 	keyRun          = "run"
 	keyExchange     = "exchange"
@@ -50,8 +50,9 @@ func (l *deliveryLimitTracker) dropsOnRequeue(d *amqp091.Delivery) bool {
 	return deliveryCount(d) > l.limit || l.nackIsDelivery && deliveryCount(d) == l.limit
 }
 
-// prefetch is the most messages that may be in flight. A kill requeues them, which drops any that are at the limit. So
-// the prefetch falls to 1 at such a message, and grows with each message below the limit.
+// prefetch is the most messages that may be in flight. If the process is killed, the broker requeues them, and drops
+// any that are at the delivery limit. So the prefetch falls to 1 at such a message, and grows with each message below
+// the limit.
 func (m *mover) prefetch() int {
 	limit := m.opts.Prefetch
 	if m.watch != nil {
@@ -63,9 +64,9 @@ func (m *mover) prefetch() int {
 	return limit
 }
 
-// recordDelivery counts a delivery, and restores it if it is a copy. If this run made that copy, it leaves the copy
-// unacked, extends the scan by one message and returns false. The run meets such a copy if it has a high priority, or
-// if another consumer takes the messages ahead of it.
+// recordDelivery counts a delivery, and restores the original's route and properties if the delivery is a copy. If this
+// run made that copy, it leaves the copy unacked, extends the scan by one message and returns false. The run receives
+// its own copy if the copy has a high priority, or if another consumer takes the messages ahead of it.
 func (m *mover) recordDelivery(d *amqp091.Delivery) bool {
 	m.source.countDelivery(d)
 	runID := restoreOriginal(d)
@@ -172,7 +173,7 @@ func copyForSource(d *amqp091.Delivery, runID string) amqp091.Publishing {
 	return msg
 }
 
-// routingHeaders would deliver a copy to other queues too.
+// routingHeaders are moved into [topology.HeaderOriginal], because they would route a copy to other queues too.
 var routingHeaders = []string{topology.HeaderCC, topology.HeaderBCC}
 
 // restoreOriginal undoes [copyForSource], and returns the id of the run that made the copy. It returns "" for other

@@ -9,9 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// lateArrivals tracks late messages, which arrived after the run started. Nothing marks them as late. A run reads as
-// many messages as the queue had, so it gets a late message only if that message has a priority, or if another client
-// takes older messages.
+// lateArrivals tracks late messages, which arrived after the run (one move, scan or purge) started. Nothing marks them
+// as late. A run reads as many messages as the queue had, so it gets a late message only if that message has a
+// priority, or if another client takes older messages.
 type lateArrivals struct {
 	// priorityDeliveries counts the deliveries that may have overtaken others.
 	priorityDeliveries int
@@ -106,7 +106,7 @@ func (m *mover) takePendingDeletes() []*amqp091.Delivery {
 	return deliveries
 }
 
-// settleDownTo waits until at most n copies are in flight.
+// settleDownTo waits until at most n republished messages await their confirm.
 func (m *mover) settleDownTo(ctx context.Context, n int) error {
 	for m.inFlight > n {
 		select {

@@ -16,13 +16,14 @@ import (
 )
 
 const (
-	// maxFailuresInARow is how many messages in a row may fail before a run ends.
+	// maxFailuresInARow is how many messages in a row may fail before a run (one move, scan or purge) ends.
 	maxFailuresInARow = 100
 	// If a queue that should have messages delivers none for idleWait, the run reads its ready count. If it keeps
 	// reporting ready messages without delivering any for starvationTimeout, the run fails.
 	idleWait          = 500 * time.Millisecond
 	starvationTimeout = 30 * time.Second
-	// finishTimeout bounds the end of a run, which waits for the copies in flight and then requeues all other messages.
+	// finishTimeout bounds the end of a run, which waits for the copies in flight (republished messages that await
+	// their confirm) and then requeues all other messages.
 	finishTimeout = 30 * time.Second
 	// progressInterval is the least time between two calls of Progress.
 	progressInterval = 200 * time.Millisecond
@@ -147,8 +148,8 @@ func (m *mover) prepare(ctx context.Context) error {
 // probe fails if the target is known to accept nothing before any copy is published. It can detect a missing route only
 // for the default exchange.
 //
-// A broker that blocks publishers does not answer the probe. That says nothing about the target, and later publishes
-// report the alarm.
+// A broker that blocks publishers does not answer the probe. That says nothing about the target, so a timeout is
+// ignored. Later publishes report the resource alarm.
 func (m *mover) probe(ctx context.Context) error {
 	probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -21,11 +21,12 @@ const DefaultPrefetch = 256
 // Dial opens a connection to the broker, as (*amqp.Broker).Dial does. purpose becomes part of its name.
 type Dial func(ctx context.Context, purpose string) (*amqp.Conn, error)
 
-// Selection says which deliveries a run takes, and how fast. If the target of a dry run accepts nothing, the selected
-// messages count as Failed, and the run's error says why.
+// Selection says which deliveries a run (one move, scan or purge) takes, and how fast. If the target of a dry run
+// accepts nothing, the selected messages count as Failed, and the run's error says why.
 type Selection = transfer.Selection[*amqp091.Delivery]
 
-// Options configure a run: a single move, scan or purge of a queue.
+// Options configure a run: a single move, scan or purge of a queue. A move publishes a copy of each message to the
+// target, and then acks the original.
 type Options struct {
 	Selection
 
@@ -54,8 +55,8 @@ type Options struct {
 	Target   string
 	Capacity int64
 
-	// Bytes, if positive, is the most bytes to publish, or twice that for a single message. The run then ends with
-	// [ErrFull].
+	// Bytes, if positive, is the most bytes to publish. The run ends with [ErrFull] at a message that would exceed it.
+	// The first message is an exception, and may be twice that size.
 	Bytes int64
 
 	// Prefetch is how many messages are in flight at a time.

@@ -31,14 +31,14 @@ type Management interface {
 // Config says how a queue is reached.
 type Config struct {
 	Dial Dial
-	// Management connects to the management API, once for each run. If it is nil, the checks for message loss use the
-	// manifest's settings. If it fails, they use the manifest too, but refuse these runs with [ErrUnchecked]: a dry
-	// run, a run with a filter, and a move to an exchange other than the topic's own.
+	// Management connects to the management API, once for each run (one move, scan or purge). If it is nil, the checks
+	// for message loss use the manifest's settings. If it fails, they use the manifest too, but refuse these runs with
+	// [ErrUnchecked]: a dry run, a run with a filter, and a move to an exchange other than the topic's own.
 	Management func(context.Context) (Management, error)
 	// NeedsManagement also refuses a move if the management API cannot show the target's limits.
 	NeedsManagement bool
-	// EmptyKey publishes to an exchange with an empty routing key if the target has none. The default is each message's
-	// original key.
+	// EmptyKey publishes to an exchange with an empty routing key if the target names no key. The default is each
+	// message's original key.
 	EmptyKey bool
 }
 

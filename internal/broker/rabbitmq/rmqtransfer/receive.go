@@ -12,6 +12,8 @@ func (m *mover) wantsMore() bool {
 	return m.source.totalReceived() < m.scanLimit && (m.opts.Limit == 0 || m.selectedCount < m.opts.Limit)
 }
 
+// scan consumes the source queue until the run (one move, scan or purge) has read enough messages. Skipped messages
+// stay unacked and use up a consumer's prefetch, so scan uses a series of consumers, one at a time.
 func (m *mover) scan(ctx context.Context) error {
 	timer := time.NewTimer(idleWait)
 	defer timer.Stop()
@@ -76,8 +78,8 @@ func (m *mover) scan(ctx context.Context) error {
 // nextPrefetch returns the prefetch of the next consumer. The first consumer gets one message, so that no other message
 // is touched if the target accepts nothing. The prefetch then doubles with each consumer.
 func (m *mover) nextPrefetch() int {
-	// With Follow, use the full prefetch at once. Other consumers would get the messages that arrive while this
-	// consumer is full or being replaced.
+	// With Options.Follow, the run must get every message ahead of other consumers, so use the full prefetch at once.
+	// Other consumers would get the messages that arrive while this consumer is full or being replaced.
 	if m.opts.Follow {
 		return m.opts.Prefetch
 	}
@@ -121,8 +123,9 @@ func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool
 		m.lateArrivals.priorityDeliveries++
 	}
 	m.currentDelivery = d
-	// A dry run keeps every message, so start any copy to the source before calling the filter. The filter can block,
-	// and if the process is killed meanwhile, the requeue drops a message that is at its delivery limit.
+	// A dry run keeps every message, and republishes a message to the back of the source if it is near its delivery
+	// limit. Start that before calling the filter. The filter can block, and if the process is killed meanwhile, the
+	// requeue drops a message that is at its delivery limit.
 	if m.opts.DryRun {
 		m.keepCurrentDelivery()
 	}

@@ -47,8 +47,8 @@ func (q Queue) Resolve(to transfer.Target) Options {
 	return o
 }
 
-// replayEdit records a copy's original route and counts the replay. It resets the retry count and age unless keepCount
-// is set.
+// replayEdit returns an Options.Edit for the copy of a message that a replay publishes. It records the original route
+// in the headers, and increments the replay count. It resets the retry count and age unless keepCount is set.
 func replayEdit(m topology.Manifest, keepCount bool) func(*amqp091.Delivery, *amqp091.Publishing) {
 	return func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 		if origin := rmqtopology.OriginOf(amqp.PlainHeaders(original.Headers), original.Body, m.Headers); origin.KeyKnown {
@@ -97,6 +97,7 @@ func resetRetries(m topology.Manifest, publishing *amqp091.Publishing, now time.
 	if _, hasFirstSeen := publishing.Headers[h.FirstSeen]; hasFirstSeen {
 		publishing.Headers[h.FirstSeen] = now.UnixMilli()
 	}
+	// The queuey library reads a job's attempt number from the body, so reset it there as well as in the header.
 	if _, isJob := publishing.Headers[rmqtopology.HeaderQueueyAttempt]; isJob {
 		if body, ok := rmqtopology.RestartQueueyJob(publishing.MessageId, publishing.Body); ok {
 			publishing.Body, publishing.Headers[rmqtopology.HeaderQueueyAttempt] = body, int32(1)

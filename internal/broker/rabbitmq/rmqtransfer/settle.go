@@ -14,7 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// pendingAck is a delivery that can be acked. isMoved is false if its copy went back to the source.
+// pendingAck is a delivery that can be acked. The field isMoved is false if the message was republished to the back of
+// the source queue.
 type pendingAck struct {
 	tag     uint64
 	isMoved bool
@@ -118,7 +119,8 @@ func (m *mover) settle(r copyResult) error {
 	}
 }
 
-// ack acks a message whose copy was confirmed. It defers the ack if the broker would answer with an unwanted delivery.
+// ack acks a message whose copy was confirmed. Each ack frees a prefetch slot, which the broker fills with another
+// message. So the ack is deferred if the consumer should get no more messages.
 func (m *mover) ack(d pendingAck) {
 	if m.isClosing || !m.source.mayAck(d.tag, m.scanLimit) {
 		m.deferredAcks = append(m.deferredAcks, d)

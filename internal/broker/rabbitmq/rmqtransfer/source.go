@@ -21,8 +21,8 @@ const (
 	answerTimeout = 15 * time.Second
 	// A quorum queue keeps the order of at most 32 messages that are requeued together (measured on 3.10). While the
 	// queue has 32 commands pending, the channel merges further nacks into one command. So requeueHeld polls the queue
-	// until the messages are back, for up to requeueTimeout. It does so after the first message, which follows the last
-	// acks, and then after every 16 nacks.
+	// until the messages are back, for up to requeueTimeout. It polls after the first nack, because earlier acks may
+	// still be pending, and then after every 16 nacks.
 	nackBatch      = 32
 	nacksPerPoll   = 16
 	requeueTimeout = 5 * time.Second
@@ -31,9 +31,9 @@ const (
 	maxStableCountPolls = 10
 )
 
-// source is the queue that a run reads. All deliveries use one channel, so that they can be requeued together. A
-// message that stays in the queue is held: it remains unacked until the run ends. Held messages use up a consumer's
-// prefetch, so the run uses a series of consumers.
+// source is the queue that a run (one move, scan or purge) reads. All deliveries use one channel, so that they can be
+// requeued together. A message that stays in the queue is held: it remains unacked until the run ends. Held messages
+// use up a consumer's prefetch, so the run uses a series of consumers.
 type source struct {
 	queue string
 	conn  *amqp.Conn
@@ -49,8 +49,8 @@ type source struct {
 	deliveries    <-chan *amqp091.Delivery
 	runID         string
 	consumerCount int // how many were started
-	// isDraining means that the consumer gets no more credit, and is cancelled once its outstanding deliveries arrive.
-	// isCancelled means that this has happened.
+	// isDraining means that acks are deferred, so that the broker sends no further messages. The consumer is cancelled
+	// once its outstanding deliveries arrive. isCancelled means that this has happened.
 	isDraining, isCancelled bool
 	// prefetch is the current consumer's prefetch. The other fields count its deliveries: all, acked, and held until
 	// the end.
@@ -224,10 +224,10 @@ func (s *source) ack(tag uint64) error {
 	return s.ch.Ack(tag, false)
 }
 
-// ackLast acks the last deliveries of a run and returns how many acks were sent. Every other delivery is settled or held,
-// or has a later tag. A channel that closes drops the acks that it has buffered for a slow quorum queue, and it buffers
-// from the 33rd on. So one ack covers everything before the first held delivery; [source.requeueHeld] waits for the rest.
-// The tags must be sorted.
+// ackLast acks the last deliveries of a run and returns how many acks were sent. Every other delivery is settled or
+// held, or has a later tag. A channel that closes drops the acks that it has buffered for a slow quorum queue, and it
+// buffers from the 33rd on. So a single multiple-ack covers all tags before the first held delivery. Later tags are
+// acked one by one, and [source.requeueHeld] then waits until the queue has caught up. The tags must be sorted.
 func (s *source) ackLast(tags []uint64) int {
 	beforeHeldCount := len(tags)
 	if len(s.heldTags) > 0 {

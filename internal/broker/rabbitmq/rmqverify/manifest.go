@@ -14,8 +14,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Manifest compares a manifest with the broker behind view. An object that the user may not read is reported as
-// unknown. Other failed requests, such as to an unreachable broker, return an error.
+// Manifest compares a manifest with the broker, which it reads through view, a cache of the management API. An object
+// that the user may not read is reported as unknown. Other failed requests, such as to an unreachable broker, return an
+// error.
 func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (verify.Report, error) {
 	v := verification{ctx: ctx, view: view, vhost: m.VHost, convention: m.Convention, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
 	objects := rmqtopology.ObjectsOf(m)
@@ -84,8 +85,8 @@ func (v *verification) checkExchange(want rmqtopology.Exchange) error {
 	return err
 }
 
-// exchangeDifferences returns the properties in which an exchange differs from the manifest. Arguments that the
-// manifest does not have, such as an alternate exchange, do not change how its bindings route.
+// exchangeDifferences returns the properties in which an exchange differs from the manifest. It ignores arguments, such
+// as an alternate exchange: the manifest does not have them, and they do not change how its bindings route.
 func exchangeDifferences(want rmqtopology.Exchange, live rmqadmin.LiveExchange) []topology.Difference {
 	var out []topology.Difference
 	compare := func(key, want, live, meaning string) {

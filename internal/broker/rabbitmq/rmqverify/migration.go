@@ -11,7 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Migration describes a queue's unfinished migration. It returns "" if it finds none.
+// Migration describes a queue's unfinished migration, in which a Terraform apply recreates the queue with new arguments
+// and keeps its messages in a temporary queue. It returns "" if it finds none.
 func Migration(ctx context.Context, reader rmqadmin.ExchangeReader, vhost, queue string) (string, error) {
 	switch isMigrating, err := rmqadmin.IsMigrating(ctx, reader, vhost, queue); {
 	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// checkRoutes checks the routes between the queues of a topic with the custom convention. Such a topic's manifest does
-// not list the exchanges and bindings on these routes.
+// checkRoutes checks the routes between the queues of a topic that follows no naming convention ([topology.Custom]).
+// Such a topic's manifest does not list the exchanges and bindings on these routes.
 func (v *verification) checkRoutes(m topology.Manifest) error {
 	if m.Convention != topology.Custom {
 		return nil

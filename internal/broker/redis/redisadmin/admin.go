@@ -17,8 +17,8 @@ const (
 	StartAtEnd   = "$"
 )
 
-// Apply creates a queue's group if it is missing. Unless the stream is managed elsewhere, it also creates the stream and
-// removes its expiry.
+// Apply creates a queue's consumer group if it is missing. It also creates the stream and removes its expiry. If
+// q.Existing is set, the stream is managed elsewhere, and Apply creates only the group.
 func Apply(ctx context.Context, c *redisapi.Conn, q topology.RedisQueue, start string) error {
 	create := c.XGroupCreateMkStream
 	if q.Existing {

@@ -16,11 +16,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// Change turns one queue into another. From is nil if it creates a queue, and To is nil if it deletes a queue.
+// Change creates, updates or deletes a queue, which on Redis is a stream with a consumer group. From is nil if it
+// creates a queue, and To is nil if it deletes a queue.
 type Change struct {
 	From, To *topology.RedisQueue
-	// Origin is the queue that the Terraform resource had until now. It is From, unless the resource moves to another
-	// stream.
+	// Origin is the queue that the Terraform resource had until now. It differs from the field From only if the
+	// resource moves to another stream.
 	Origin *topology.RedisQueue
 	// Replace deletes From and then creates To. Without it, both have the same stream.
 	Replace bool
@@ -48,7 +49,7 @@ type Report struct {
 	NothingToDelete bool
 	// ActiveClients describes the clients of a queue that the change deletes; "" if it has none.
 	ActiveClients string
-	// OtherGroups read the stream that the change deletes.
+	// OtherGroups names the other consumer groups of the stream that the change deletes.
 	OtherGroups []string
 	// Conflicts always forbid the change. Losses forbid it unless AcceptLoss is set. Notes only inform.
 	Conflicts, Losses, Notes []string
@@ -167,8 +168,8 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 		return nil
 	case found && renamesGroup:
-		// Assume that an earlier apply renamed the group and was killed. Its marker (see [Change.markerName]) is
-		// missing because consumers have deleted it.
+		// Assume that an earlier apply renamed the group and was killed. That apply marked the new group with an empty
+		// consumer (see [Change.markerName]), but running consumers have since deleted the marker.
 		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",
 			c.To.Group, c.From.Group))
 	case !hadGroup:
@@ -210,7 +211,8 @@ func (r *Report) checkRename(
 		return nil
 	}
 	isAllowed, err := conn.Eval(ctx, "return ("+mayMovePending+") and 1 or 0", []string{stream}).Bool()
-	// A user who only plans may not run scripts. Assume the permissions, because the write checks them again.
+	// A Redis user that is only meant for Terraform plans is not allowed to run scripts. Assume the permissions,
+	// because the write checks them again.
 	if redisapi.IsDenied(err) {
 		isAllowed = true
 	} else if err != nil {

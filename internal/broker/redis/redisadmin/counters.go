@@ -20,7 +20,8 @@ if redis.REDIS_VERSION_NUM >= 0x070400 or (redis.VALKEY_VERSION_NUM or 0) >= 0x0
 local info = redis.pcall('INFO', 'persistence')
 return type(info) == 'string' and info:find('rdb_last_load_keys_loaded:0\r') and 1 or 0`
 
-// CountersAreExact reports whether the lag of groups can be trusted. It is false if the user may not find out.
+// CountersAreExact reports whether the lag of groups can be trusted. It is false if the Redis user lacks the
+// permissions for this check.
 func CountersAreExact(ctx context.Context, conn *redisapi.Conn) bool {
 	var isStale atomic.Bool
 	err := conn.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, _ string) error {
@@ -114,6 +115,7 @@ func CountDue(ctx context.Context, conn *redisapi.Conn, stream string, g redisto
 	if err != nil {
 		return 0, err
 	}
+	// A retry's idle time is set so that it reaches MaxDelay when the retry is due.
 	pipe, pendingByQuery := conn.Pipeline(), map[*redis.XPendingExtCmd]int64{}
 	for _, c := range owners {
 		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) && nameSuffixMillis(c.Name) <= time.Now().UnixMilli() {

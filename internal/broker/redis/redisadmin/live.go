@@ -83,14 +83,17 @@ func readGroup(
 	g.Trimmed, g.AckedFirst = len(trimmedCmd.Val()), hasReadFirst && g.OldestID != firstID
 	var abandonedCmds []*redis.XPendingExtCmd
 	for _, c := range consumers.Val() {
+		// This prefix marks a placeholder consumer. Its pending entries are retries that wait for their delay, and its
+		// name ends with their due time.
 		if strings.HasPrefix(c.Name, redistopology.WaitingPrefix) {
 			g.Waiting += c.Pending
 			dueAt := time.UnixMilli(nameSuffixMillis(c.Name))
 			g.Overdue = g.Overdue || c.Pending > 0 && time.Since(dueAt) > redistopology.ActiveWithin
 			continue
 		}
-		// A consumer with pending entries is active for as long as its lease, the duration at the end of its name.
-		// While it is busy, it resets its idle time only when it renews that lease.
+		// A consumer with pending entries is active for as long as its lease, the time after which other consumers may
+		// claim its entries. Its name ends with that duration. While it is busy, it resets its idle time only when it
+		// renews that lease.
 		var lease time.Duration
 		if c.Pending > 0 && strings.HasPrefix(c.Name, redistopology.ConsumerPrefix) {
 			lease = time.Duration(nameSuffixMillis(c.Name)) * time.Millisecond

@@ -13,7 +13,8 @@ import (
 )
 
 // markerName returns the name of an empty consumer that is created in a new group, to record which queue the group
-// replaces. The name's prefix makes the library's consumers delete that consumer. It is "" if Origin is nil.
+// replaces. The name's prefix makes the library's consumers delete that consumer. The name is "" if the Terraform
+// resource had no earlier queue (c.Origin is nil).
 func (c Change) markerName() string {
 	if c.Origin == nil {
 		return ""

@@ -67,6 +67,9 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 // groups that keep the stream from being trimmed.
 func Audit(live redistopology.Stream, m topology.Manifest, role topology.Role) []topology.Finding {
 	q, isDiscovered := redistopology.QueueOf(m, role), m.Discovery != nil
+	// trimmingGroup is the group whose consumers trim the stream, or "". They trim only a work stream that is not
+	// managed elsewhere. If the manifest was inferred from the server (isDiscovered), the default group name is taken
+	// as a sign of that.
 	trimmingGroup := ""
 	if role == topology.RoleWork && (!q.Existing || isDiscovered && q.Group == string(topology.Redeliver)) {
 		trimmingGroup = q.Group

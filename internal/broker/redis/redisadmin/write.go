@@ -14,7 +14,9 @@ import (
 const mayMovePending = `not redis.acl_check_cmd or
   redis.acl_check_cmd('XPENDING', KEYS[1], 'g') and redis.acl_check_cmd('XCLAIM', KEYS[1], 'g', 'c', 0, 0)`
 
-// writeScript checks and applies a [Change] atomically. [Write] shows the order of its arguments. It returns why it
+// writeScript checks and applies a [Change] atomically. [Write] shows the order of its arguments. The variables from
+// and to are the old and new group names, or "". The flag own says that the stream is not managed elsewhere, byLength
+// that every entry counts as an unhandled message, and force that messages may be lost. The script returns why it
 // refuses, or "". It creates before it deletes, because Redis does not undo a script that fails.
 var writeScript = redis.NewScript(`
 local key, from, to, start = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
@@ -75,8 +77,8 @@ return ''
 `)
 
 // Write creates, updates or deletes a queue; a replacement is two calls. It refuses, without changing anything, if
-// messages or groups have appeared since [Check]. A group that it repairs skips no message, and a group that it renames
-// keeps its position and its pending entries.
+// messages or groups have appeared since [Check]. A missing group that it recreates starts at the first entry, and so
+// skips no message. A group that it renames keeps its position and its pending entries.
 func Write(ctx context.Context, conn *redisapi.Conn, c Change) error {
 	c, err := c.resume(ctx, conn)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// Selection says which entries a run takes, and how fast.
+// Selection says which entries a run (one scan, move or purge) takes, and how fast.
 type Selection = transfer.Selection[*Entry]
 
 // Options say which entries go where.
@@ -33,8 +33,9 @@ type run struct {
 	alreadyRemoved int
 }
 
-// Move copies the selected entries to the target, and deletes them. It ignores entries that arrive after it began. If ctx
-// ends, it finishes the entries in flight. It stops after the first batch with a failure, which would also hit the next.
+// Move copies the selected entries to the target, and deletes them. It ignores entries that arrive after it began. If
+// ctx ends, it finishes the entries in flight. It stops after the first batch with a failure, because the next batch
+// would fail too.
 func Move(ctx context.Context, o Options) (transfer.Report, error) {
 	r := &run{Options: o}
 	r.Left = -1
@@ -109,6 +110,8 @@ func (r *run) move(ctx context.Context, entries []*Entry) (fatalErr error) {
 		}
 		return nil
 	}
+	// One script adds each copy and deletes its original. It cannot span cluster slots, so if the hash tags differ, the
+	// originals are deleted afterwards.
 	deleteFrom := r.Source
 	if r.Conn.Cluster && redistopology.HashTag(deleteFrom) != redistopology.HashTag(r.route.Stream) {
 		deleteFrom = ""

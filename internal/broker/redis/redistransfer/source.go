@@ -39,7 +39,8 @@ func (e *Entry) With(name, value string) *Entry {
 	return &Entry{e.ID, append(fields, name, value)}
 }
 
-// copyFields returns the fields for a copy, except excludedNames. The copy keeps the message's id.
+// copyFields returns the fields to add to the target stream when the entry is moved, except excludedNames. The new
+// entry keeps the message's id.
 func (e *Entry) copyFields(excludedNames []string) []any {
 	fields, hasID := make([]any, 0, len(e.Fields)+2), false
 	for pair := range slices.Chunk(e.Fields, 2) {

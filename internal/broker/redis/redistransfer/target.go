@@ -20,14 +20,14 @@ var ErrUnconfirmed = errors.New("the Redis server did not confirm the command")
 // errEntryGone says that another client removed an entry after it was read.
 var errEntryGone = errors.New("the entry no longer exists")
 
-// Target is where copies go.
+// Target is the stream that receives copies of the moved or imported entries.
 type Target struct {
 	Stream string
-	// Group must receive every copy. Set it if the target is a topic.
+	// Group is the consumer group that must receive every copy. Set it if the target is a topic.
 	Group string
 	// ExcludedFields names the fields that a copy does not have.
 	ExcludedFields []string
-	// Replay counts the copy as a replay, in a field.
+	// Replay increments the replay count in a field of each copy.
 	Replay bool
 	// AcceptLoss skips the checks that the stream does not expire and that Group receives the copies.
 	AcceptLoss bool

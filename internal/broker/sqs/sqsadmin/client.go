@@ -189,8 +189,8 @@ func (c *Client) findAccount(ctx context.Context) (string, error) {
 	return configuredID, nil
 }
 
-// checkAccount compares an unconfirmed account with the URL of any queue that the credentials own. If SQS lists none, that is an
-// error only if needsProof is true.
+// checkAccount checks that the credentials belong to the configured account, if that is still unconfirmed. It lists one
+// queue, and reads the account id from its URL. If SQS lists none, that is an error only if needsProof is true.
 func (c *Client) checkAccount(ctx context.Context, needsProof bool) error {
 	if !c.isAccountUnconfirmed.Load() {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// emptyChecks is how often a queue is counted before it is considered empty.
+// emptyChecks is how many times a queue's message count must read zero before the queue is considered empty.
 const emptyChecks = 3
 
 // Deletion is a request to delete a queue.

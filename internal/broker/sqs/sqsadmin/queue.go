@@ -95,8 +95,8 @@ func (c *Client) attributes(ctx context.Context, q Address) (sqstopology.Attribu
 	return attributes, c.loadDroppedAttributes(ctx, q, attributes)
 }
 
-// Missing reports whether a queue does not exist. It then also checks that the caller may read attributes and tags,
-// because a queue that is created but unreadable would be tainted in the Terraform state.
+// Missing reports whether a queue does not exist. If the queue is missing, it also checks that the caller may read
+// attributes and tags, because a queue that is created but unreadable would be tainted in the Terraform state.
 func (c *Client) Missing(ctx context.Context, q Address) (bool, LiveQueue, error) {
 	live, err := c.Attributes(ctx, q)
 	if !errors.Is(err, ErrNotFound) {

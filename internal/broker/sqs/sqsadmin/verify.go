@@ -32,7 +32,8 @@ func Verify(ctx context.Context, read Read, m topology.Manifest) (verify.Report,
 	}
 	for _, q := range queues {
 		o, err := q.compare(ctx, read, m)
-		// A message's age starts again in a parked or FIFO queue, so a plan accepts a shorter retention there.
+		// A message's age starts again in a parked or FIFO queue, so a Terraform plan accepts a retention shorter than
+		// the work queue's there. Only warn about it, as for a topic that follows no naming convention (Custom).
 		restartsAge := q.role == topology.RoleParked || q.role == topology.RoleDeadLetter && q.Type == sqstopology.FIFO
 		if m.Convention == topology.Custom || restartsAge {
 			report.Warnings = append(report.Warnings, removeAcceptableDifferences(&o)...)

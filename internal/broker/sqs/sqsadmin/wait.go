@@ -11,8 +11,8 @@ import (
 // consistentReads is how many reads in a row must show a write before it counts as visible.
 const consistentReads = 3
 
-// await polls until several reads in a row show a write, or ctx ends. check returns "" if the write is visible, and
-// otherwise describes the stale state that it read. Each stale read is logged.
+// await polls until several reads in a row show a write, or ctx ends. The function check returns "" if the write is
+// visible, and otherwise describes the stale state that it read. Each stale read is logged.
 func (c *Client) await(
 	ctx context.Context, change, arn string, check func(context.Context) (staleState string, err error),
 ) error {

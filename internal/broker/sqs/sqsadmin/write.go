@@ -55,9 +55,10 @@ func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
 var errNameExists = errors.New(
 	"another client created it at the same time; apply again to compare it with the configuration")
 
-// Create creates a queue and waits until it is visible. exists is true if the queue exists, even if the wait failed. If
-// the name was deleted within the last minute, Create retries until ctx ends. SQS does not say whether it created the
-// queue or found a queue with the same attributes. If that matters, check beforehand whether the queue exists.
+// Create creates a queue and waits until it is visible. The result exists is true if the queue exists, even if the wait
+// failed. If the name was deleted within the last minute, Create retries until ctx ends. SQS does not say whether it
+// created the queue or found a queue with the same attributes. If that matters, check beforehand whether the queue
+// exists.
 func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 	if err := c.checkAccount(ctx, false); err != nil {
 		return false, err

@@ -13,8 +13,9 @@
 // A message move task moves a whole dead-letter queue. It continues if this process dies, and it cannot filter
 // messages.
 //
-// The receive loop can filter, limit, throttle or only scan. It deletes a message after SQS has accepted the copy, so
-// an interruption loses nothing. The report counts the messages that may have been duplicated.
+// The receive loop calls ReceiveMessage in this process, and sends a copy of each message to the target. It can filter,
+// limit, throttle or only scan. It deletes a message after SQS has accepted the copy, so an interruption loses nothing.
+// The report counts the messages that may have been duplicated.
 //
 // Either way, a copy is a new message with a new id and a receive count of 0.
 package sqstransfer

@@ -52,7 +52,7 @@ func (h *heldMessages) take(ids []string) (messages []types.Message) {
 	return messages
 }
 
-// renew extends the leases when half of their time has passed.
+// renew extends the leases (visibility timeouts) of the held messages when half of their time has passed.
 func (h *heldMessages) renew(ctx context.Context) error {
 	if time.Since(h.renewedAt) < leaseDuration/2 {
 		return nil

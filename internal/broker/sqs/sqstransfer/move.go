@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	// pollWait is how long a receive waits, in seconds.
+	// pollWait is how long a receive (a ReceiveMessage request) waits, in seconds.
 	pollWait = 2
-	// A receive can be empty although the queue is not. After minEmptyPolls in a row, a run ends if the queue's message
-	// count shows that no message was missed. After maxEmptyPolls it ends anyway: they take longer than the minute by
-	// which the count can lag.
+	// A receive can be empty although the queue is not. After minEmptyPolls in a row, a run (one scan, move or purge)
+	// ends if the queue's message count shows that no message was missed. After maxEmptyPolls it ends anyway: that many
+	// receives take longer than the minute by which the count can lag.
 	minEmptyPolls = 2
 	maxEmptyPolls = 35
 	// maxLatePolls is how many receives in a row may return only late arrivals, which are messages sent after the run
@@ -38,6 +38,7 @@ const (
 type run struct {
 	options
 	transfer.Report
+	// held has the received messages that stay in the source queue. They are kept invisible until the run ends.
 	held heldMessages
 	// seenIDs has the ids of the messages that were counted or arrived late.
 	seenIDs      map[string]bool
@@ -221,8 +222,8 @@ func (r *run) finish() {
 	}
 }
 
-// unacked counts the messages that other clients had at the start. It subtracts messages found beyond the first count,
-// which must have become visible again.
+// unacked counts the messages that other clients had in flight at the start. It subtracts messages found beyond the
+// first count, which must have become visible again.
 func (r *run) unacked() int {
 	return max(0, r.startDepth.inFlight-max(0, r.Found-r.startDepth.waiting()))
 }
@@ -323,7 +324,7 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 	return r.moveAll(ctx, batch)
 }
 
-// rewrite turns a message into its copy.
+// rewrite replaces a message with the copy to send to the target, with the patch applied and the attributes updated.
 func (r *run) rewrite(m *types.Message) error {
 	copyToSend, err := r.ApplyPatch(m)
 	if err != nil {

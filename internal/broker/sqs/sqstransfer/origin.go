@@ -21,8 +21,8 @@ import (
 const (
 	// sourceARNAttribute is the system attribute that names the queue that redrove a message. A sender cannot set it.
 	sourceARNAttribute = string(types.MessageSystemAttributeNameDeadLetterQueueSourceArn)
-	// originLabel precedes the origin, the name of the queue that a message failed in, in the data type of an
-	// attribute. It is used if the message has no space for another attribute.
+	// originLabel marks a message's origin, the name of the queue that it failed in. If the message has no space for
+	// another attribute, originLabel and the origin are appended to the DataType of an existing attribute.
 	originLabel = "." + topology.HeaderFailedIn + "."
 	// maxDataTypeLength is the length limit of a data type with its labels.
 	maxDataTypeLength = 256
@@ -47,7 +47,7 @@ func (q queue) readOriginLabel(m *types.Message) {
 	}
 }
 
-// Copier prepares the copies that a run or an import sends to a queue.
+// Copier prepares the copies of messages that a move, a replay or an import sends to a queue.
 type Copier struct {
 	Manifest topology.Manifest
 	To       transfer.Target
@@ -59,7 +59,7 @@ type Copier struct {
 }
 
 // Rewrite gives a message the attributes of its copy. A replay removes the retry history; a move records the origin.
-// note is a sentence for the report, or "".
+// The result note is a sentence for the report, or "".
 func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 	attributes := map[string]types.MessageAttributeValue{}
 	// Change a copy of the map, because the caller's filter may still refer to the original.
@@ -72,6 +72,7 @@ func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 		for _, name := range append(c.Manifest.Headers.ResetOnReplay(), c.Manifest.Headers.FirstSeen) {
 			delete(attributes, name)
 		}
+		// The topic's consumers may use the shove library, which has its own attribute for the retry count.
 		if sqstopology.MayUseShove(c.Manifest) {
 			delete(attributes, topology.Shove.Headers().RetryCount)
 		}

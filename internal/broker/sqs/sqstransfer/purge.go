@@ -12,8 +12,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// mayPurgeLateArrivals reports whether a run could delete a message that is redriven after its start. A standard queue
-// keeps the timestamps of such a message, so its arrival can only be inferred from the number of messages.
+// mayPurgeLateArrivals reports whether the run is a purge that could delete a message that is redriven after its start.
+// A standard queue keeps the timestamps of such a message, so its arrival can only be inferred from the number of
+// messages.
 func (o options) mayPurgeLateArrivals() bool { return o.Discard && !o.Counted && !IsFIFO(o.source) }
 
 // checkCountable refuses a run if mayPurgeLateArrivals is true and the queue's count is unknown.
@@ -27,8 +28,8 @@ func (o options) checkCountable() error {
 
 const adviceConfirm = "confirm the purge at its prompt (without --yes), or pass --accept-loss"
 
-// runRounds runs the receive loop, and then deletes the messages that it has postponed. Another round follows if the
-// loop missed messages, because the postponed messages may have filled the in-flight quota.
+// runRounds runs the receive loop, and then deletes the messages whose deletion the loop has postponed. Another round
+// follows if the loop missed messages, because the postponed messages may have filled the in-flight quota.
 func (r *run) runRounds(ctx context.Context) error {
 	for {
 		if err := r.loop(ctx); err != nil || len(r.pendingDeletes) == 0 {

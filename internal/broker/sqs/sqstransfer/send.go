@@ -21,7 +21,7 @@ import (
 var errGroupBlocked = errors.New(
 	"an earlier message in its group could not be moved, so it stays to keep the group in order")
 
-// moveAll moves, deletes or counts selected messages. It resends the entries that SQS refuses temporarily.
+// moveAll moves, deletes or counts selected messages. It resends the batch entries that SQS refuses temporarily.
 func (r *run) moveAll(ctx context.Context, messages []types.Message) (err error) {
 	messages = r.failBlocked(messages)
 	defer func() { r.held.add(messages...) }()
@@ -33,6 +33,7 @@ func (r *run) moveAll(ctx context.Context, messages []types.Message) (err error)
 		r.postponeDeletion(messages)
 		return r.checkGrowth(0)
 	}
+	// A lease is the visibility timeout of a received message. Extend the leases if sending takes half of that time.
 	leaseStart := time.Now()
 	var backoff sqsapi.Backoff
 	for try := 1; len(messages) > 0 && err == nil; {
@@ -65,7 +66,7 @@ func handlesOf(messages []types.Message) []*string {
 }
 
 // nextBatch returns the messages of the next request. SQS can refuse single entries, so a FIFO target gets one message
-// of a group at a time.
+// of a group at a time, which keeps the group in order.
 func (r *run) nextBatch(messages []types.Message) (batch, rest []types.Message) {
 	bytes, groups := 0, map[string]bool{}
 	for i := range messages {
@@ -219,8 +220,8 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 	return nil
 }
 
-// fail records a message as failed, and keeps it invisible in the source queue. unconfirmed says that it may have been
-// copied or deleted all the same.
+// fail records a message as failed, and keeps it invisible in the source queue. The parameter unconfirmed says that the
+// message may have been copied or deleted all the same.
 func (r *run) fail(m types.Message, err error, unconfirmed bool) {
 	r.Fail(aws.ToString(m.MessageId), err, unconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
 	r.held.add(m)

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	// taskPollInterval is how often a task's state is read.
+	// taskPollInterval is how often the state of a task (an SQS message move task) is read.
 	taskPollInterval = time.Second
 	// taskListTimeout is how long SQS may take to list a new task.
 	taskListTimeout = 10 * time.Second
-	// taskCancelTimeout is how long a run waits for the end of a task that it has cancelled.
+	// taskCancelTimeout is how long a run (one replay) waits for the end of a task that it has cancelled.
 	taskCancelTimeout = 30 * time.Second
 	// taskReleaseTimeout is how long a run waits for messages that a task received and did not move.
 	taskReleaseTimeout = time.Minute
@@ -47,7 +47,7 @@ var errTaskFailed = errors.New("SQS stopped the message move task")
 
 var errTaskCancelled = errors.New("another client cancelled the message move task; replay again to resume")
 
-// errNoTasks says that the caller may not use tasks, or that the server has none.
+// errNoTasks says that the caller may not use tasks, or that the server does not support them.
 var errNoTasks = errors.New("message move tasks are not available")
 
 // isTaskAPIUnavailable reports whether a request for tasks is denied or unsupported. Emulators agree on no code for
@@ -62,9 +62,10 @@ func isTaskAPIUnavailable(err error) bool {
 		status == http.StatusInternalServerError && sqsapi.Unanswered(err)
 }
 
-// canUseTask reports whether the run is a replay of the whole dead-letter queue at full speed. A rate-limited run is
-// left to the receive loop, because a task may also move the messages that arrive while it runs. So is a topic that may
-// use the shove library, because a task keeps the attribute with the retry count.
+// canUseTask reports whether the run is a replay of the whole dead-letter queue at full speed. Other runs use the
+// receive loop, which receives and resends each message in this process. A rate-limited run cannot use a task, because
+// a task may also move the messages that arrive while it runs. Nor can a topic whose consumers may use the shove
+// library, because a task would not reset shove's retry count attribute.
 func (o options) canUseTask(ctx context.Context) bool {
 	isFullReplay := o.to.Replay && o.to.Queue == "" && o.Limit == 0 && o.Rate == 0 && o.Filter == nil && !o.DryRun &&
 		o.Patch == nil && o.Observer == nil
@@ -73,7 +74,8 @@ func (o options) canUseTask(ctx context.Context) bool {
 	return isFullReplay && isRedriveTarget && !sqstopology.MayUseShove(o.manifest) && (o.Own == nil || o.isOnlySource(ctx))
 }
 
-// isOnlySource reports whether SQS lists the target as the only queue that redrives to the source.
+// isOnlySource reports whether SQS lists the work queue (o.target) as the only queue that redrives to the dead-letter
+// queue (o.source).
 func (o options) isOnlySource(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, sqsapi.Timeout)
 	defer cancel()
