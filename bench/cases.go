@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// comparison is two runners that alternate, and the figures computed from their samples. ours is measured, and bare is
-// its baseline, usually a loop that uses amqp091-go directly.
+// comparison is two runners that alternate, and the figures computed from their samples. The field ours is the runner
+// under test. The field bare is its baseline, usually a "bare loop" that uses amqp091-go directly.
 type comparison struct {
 	ours, bare runner
 	figures    []figure
@@ -50,10 +50,11 @@ const (
 	publishWindow = 256
 	// retryPrefetch and retryWorkers configure the consumer that retries every message.
 	retryPrefetch, retryWorkers = 1000, 8
-	// One in failingEvery messages always fails and waits for a retry. failingWindow exceeds the number of other
-	// messages that a consumer then holds.
+	// One in failingEvery messages always fails and waits for a retry. failingWindow is passed to settleRunner in place
+	// of the prefetch. It exceeds the number of unacked messages that a consumer has, apart from the failing messages.
 	failingEvery, failingWindow = 20, 300
-	// heldDeliveries is how many deliveries are held at a time, and heldWorkers is the number of workers or goroutines.
+	// heldDeliveries is how many deliveries the memory comparison keeps unacked at a time, and heldWorkers is its
+	// number of workers or goroutines.
 	heldDeliveries, heldWorkers = 10_000, 8
 	// longHold is a delay that does not pass while the benchmark runs.
 	longHold = 15 * time.Minute
@@ -143,8 +144,8 @@ func comparisons() []comparison {
 	)
 }
 
-// compareCoalescedAcks compares the default way of acknowledging with the bare loop that
-// does the same in one goroutine.
+// compareCoalescedAcks compares the consumer's default, which combines many acks into one multiple ack, with the bare
+// loop that does the same in one goroutine.
 func compareCoalescedAcks(prefetch, workers int) comparison {
 	cfg := redeliver.Config{Workers: workers, Prefetch: prefetch}
 	c := comparison{

@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// holder takes all deliveries of a topic's work queue, closes allHeld once it has them, and keeps them until ctx is
-// done.
+// holder consumes all messages of a topic's work queue, closes allHeld once it has them, and holds them (keeps them
+// unacked) until ctx is done.
 type holder func(ctx context.Context, t *topic, allHeld chan<- struct{}) error
 
 // holdRunner returns a runner that measures the memory and goroutines needed to hold many deliveries at a time.
@@ -64,7 +64,7 @@ func holdOurs(ctx context.Context, t *topic, allHeld chan<- struct{}) error {
 	})
 }
 
-// holdBare holds the deliveries in a slice.
+// holdBare is the baseline: it consumes with amqp091-go directly, and holds the deliveries in a slice.
 func holdBare(ctx context.Context, t *topic, allHeld chan<- struct{}) error {
 	n := t.testbed.heldCount
 	_, deliveries, err := t.consume(ctx, n+heldWorkers)

@@ -39,7 +39,7 @@ const exitUsage = 64
 type options struct {
 	url        string
 	messages   int            // timed in each run
-	heldCount  int            // deliveries that are held at a time
+	heldCount  int            // deliveries that the memory comparison keeps unacked
 	runs       int            // of each loop
 	filter     *regexp.Regexp // the figures to measure; nil is all of them
 	output     string         // the file for the results; "" is none

@@ -17,7 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// runner does one run, on a topic of its own.
+// runner runs one workload once, on a newly declared topic, and returns its measurements.
 type runner func(ctx context.Context, p *testbed) (sample, error)
 
 // sample holds the measurements of a run. Which fields are set depends on the runner.
@@ -32,8 +32,8 @@ type sample struct {
 // fewRuns is the number of runs if no rate is compared with a goal. Allocations and memory vary little.
 const fewRuns = 5
 
-// measure runs the two runners in pairs. The order alternates, because the broker's leftover work from one run slows
-// down the next.
+// measure runs the code under test (c.ours) and its baseline (c.bare) in pairs. The order alternates, because the
+// broker's leftover work from one run slows down the next.
 func (c comparison) measure(ctx context.Context, p *testbed, progress io.Writer) ([]row, error) {
 	rows := make([]row, len(c.figures))
 	for i, f := range c.figures {

@@ -65,7 +65,8 @@ type topic struct {
 	manifest redeliver.Manifest
 }
 
-// topic declares the objects that the provider would create for a topic with this schedule.
+// topic declares the objects that the provider would create for a topic. The function schedule sets the retry strategy
+// and delays in the topic's spec.
 func (p *testbed) topic(schedule func(*rmqtopology.Spec)) (*topic, error) {
 	p.topics++
 	spec := rmqtopology.Spec{

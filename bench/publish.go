@@ -105,13 +105,13 @@ func publish(ctx context.Context, conn *amqp091.Connection, exchange, key string
 	return pending.flush(ctx)
 }
 
-// retryHeaders returns the headers of a copy that waits for its first retry.
+// retryHeaders returns the headers that a failed message gets when it is republished for its first retry.
 func retryHeaders(h topology.Headers) amqp091.Table {
 	return amqp091.Table{h.RetryCount: int64(1), h.FirstSeen: time.Now().UnixMilli(), h.Error: errBusy.Error()}
 }
 
-// holdPublishRunner returns a runner that measures a bare loop that publishes along the route of a retry: through the
-// topic's exchange into its hold queue.
+// holdPublishRunner returns a runner that measures plain amqp091-go publishing along the route of a retry: through the
+// topic's retry exchange into its hold queue.
 func holdPublishRunner(schedule func(*rmqtopology.Spec)) runner {
 	return func(ctx context.Context, p *testbed) (s sample, err error) {
 		t, err := p.topic(schedule)

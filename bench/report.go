@@ -11,7 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// row is a figure with its value in each run; ours[i] and bare[i] are a pair.
+// row is a figure with its value in each run. The field ours has the values of the code under test, and bare the values
+// of its baseline. The runs with the same index form a pair.
 type row struct {
 	figure
 	ours, bare []float64

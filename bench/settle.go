@@ -27,8 +27,9 @@ var errBusy = errors.New("payments answers 503")
 // nil then.
 type loop func(ctx context.Context, t *topic, m *meter) error
 
-// settleRunner returns a runner that measures how fast a loop settles messages. It adds prefetch extra messages, so
-// that the last timed delivery proves that the broker has processed the measured settlements.
+// settleRunner returns a runner that measures how fast a loop settles messages. It fills the queue with one prefetch
+// window of extra messages. The broker delivers the last of them only after it has processed the measured settlements,
+// so that delivery ends the timing.
 func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
 	return func(ctx context.Context, p *testbed) (s sample, err error) {
 		t, err := p.topic(schedule)
@@ -53,7 +54,8 @@ func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner
 	}
 }
 
-// run runs a loop until the meter has counted all messages. The last tail messages are published after the timing ends.
+// run runs a loop until the meter has counted all messages. The parameter tail is how many more messages it publishes
+// after the timing ends. Their arrival proves that the earlier messages were settled.
 func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, runTimeout, errors.New("it stands still"))
 	defer cancel()
@@ -89,7 +91,7 @@ func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
 	return nil
 }
 
-// consumer is the loop of this module, used as an application would use it.
+// consumer returns a loop that runs our consumer as an application would, with a handler that always returns outcome.
 func consumer(cfg redeliver.Config, outcome redeliver.Outcome) loop {
 	return consumerOf(cfg, func(uint64) redeliver.Outcome { return outcome })
 }

@@ -42,7 +42,8 @@ func newBacklog(
 	for i := range records {
 		body := make([]byte, bodySize)
 		binary.BigEndian.PutUint64(body, uint64(i))
-		// Every partition gets its share of the failing records.
+		// One in failingEvery records may be made to fail. Assign partitions in blocks of that size, so that every
+		// partition gets its share of the failing records.
 		client.Produce(ctx, &kgo.Record{Value: body, Partition: int32(i / failingEvery % partitions)}, firstErr.Promise())
 	}
 	return b, firstErr.Err()

@@ -11,8 +11,8 @@ import (
 )
 
 // bareLoop returns a baseline loop that uses franz-go directly. Each poll takes up to maxRecords records, or all
-// fetched records if that is 0. It hands them to as many workers as the library has, and commits when they are handled.
-// Like the library's, its time includes leaving the group.
+// fetched records if that is 0. The loop hands them to as many workers as our consumer has by default, and commits when
+// they are handled. The measured time includes leaving the group, as it does for our consumer.
 func (b backlog) bareLoop(maxRecords int) loop {
 	return func(ctx context.Context) (float64, error) {
 		group := newGroup()

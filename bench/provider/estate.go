@@ -122,9 +122,11 @@ func (p phase) requestSummary() string {
 	return text.String()
 }
 
-// measure applies the estate, plans it again and destroys it, with program as the provider. If recorder is nil, program
-// is the idle provider, which does nothing: it uses no broker, the destroy is skipped, and stateFile names the state
-// file of an earlier measurement.
+// measure applies the estate, plans it again and destroys it, with program as the provider. It saves the applied state
+// to stateFile.
+//
+// If recorder is nil, program must be the idle provider, a stub that only returns the resources that an earlier call
+// saved to stateFile. No broker is used then, and the destroy is skipped.
 func measure(
 	ctx context.Context, o options, progress io.Writer, b *broker, dir, program, stateFile string, recorder *proxy,
 ) (_ *measurement, err error) {

@@ -10,16 +10,20 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 )
 
-// goalRequests limits the requests of a plan without changes, and goalMemory the provider's memory. goalRatio limits
-// two ratios: an apply's time beyond Terraform's own to the bare time of its writes, and a destroy's time without AMQP
-// endpoints to its time with them.
+// goalRequests limits the requests of a plan without changes, and goalMemory the provider's memory.
+//
+// goalRatio limits two ratios. The first is an apply's time minus Terraform's overhead, divided by the time that the
+// same writes take without Terraform. The second is a destroy's time without AMQP endpoints, divided by its time with
+// them.
 const (
 	goalRequests = 20
 	goalRatio    = 1.5
 	goalMemory   = 300 << 20
 )
 
-// report prints the figures and writes them.
+// report prints the figures and writes them. The parameter actual was measured with the real provider, idle with a
+// provider that does nothing, and bare by resending the requests without Terraform. The figures in pause say how long
+// consumers stalled during a queue migration.
 func report(
 	o options, out io.Writer, b *broker, actual, idle *measurement, bare bareTimes, pause []results.Figure,
 ) error {

@@ -10,7 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// The goals. Amazon SQS delays in whole seconds.
+// The goals are upper limits for the lateness of a retry, and for the pause during a deploy. Amazon SQS has a higher
+// limit, because it delays in whole seconds.
 const (
 	goalLateness    = 250 * time.Millisecond
 	goalLatenessSQS = 1500 * time.Millisecond
@@ -59,9 +60,10 @@ func halfLoad(ctx context.Context, s *service) func() measurement {
 	}
 }
 
-// rollingDeploy starts a new replica and then stops the old one, while 200 messages wait for a retry and a job of 30 s
-// waits for its third retry. Further replicas would hide a stall. The pause is the longest time from the publishing of
-// a healthy message to its handler. On Kafka it includes the rebalances.
+// rollingDeploy starts a new replica and then stops the old replica, while 200 messages wait for a retry and a job of
+// 30 s waits for its third retry. It starts no further replicas, because they would hide a stall. It measures the
+// pause: the longest time from publishing a healthy message (one that never fails) to the start of its handler. On
+// Kafka the pause includes the rebalances.
 func rollingDeploy(ctx context.Context, s *service) func() measurement {
 	const interval = 100 * time.Millisecond
 	quickAck, shortRetry, longRetry := ackAfter(10*time.Millisecond), retryAfter(0, s.second), retryAfter(0, 20*s.second)
@@ -73,7 +75,8 @@ func rollingDeploy(ctx context.Context, s *service) func() measurement {
 	waitingJobs := newJobs(200, longRetry, quickAck)
 	s.publish(ctx, slowJob)
 	s.await(ctx, 1, slowJob)
-	for chunk := range slices.Chunk(waitingJobs, 10) { // successes between the failures show that this is no outage
+	// Mix healthy jobs in, so that the consumer does not take the series of failures for an outage.
+	for chunk := range slices.Chunk(waitingJobs, 10) {
 		s.publish(ctx, append(chunk, newJob(quickAck))...)
 	}
 	s.await(ctx, 1, waitingJobs...)

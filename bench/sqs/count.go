@@ -15,7 +15,7 @@ const (
 	kindReceive    = "receive"
 	kindDelete     = "delete"
 	kindVisibility = "visibility" // releases a message, at once or after a delay
-	kindHeartbeat  = "heartbeat"  // keeps a held message invisible
+	kindHeartbeat  = "heartbeat"  // extends the visibility timeout of a message that is in progress
 )
 
 // counter is the HTTP client of a consumer: it counts requests by kind.

@@ -39,7 +39,7 @@ type scenario struct {
 	name     string
 	messages int
 	fifo     bool
-	lease    time.Duration
+	lease    time.Duration // the queue's visibility timeout
 	workers  int
 	handle   redeliver.HandlerFunc
 	// floors are the minimum requests per message, by kind of request; nil for the idle run.
@@ -75,7 +75,7 @@ func scenarios(messages int) []scenario {
 			name: "ack_20ms", messages: messages / 5, workers: 32, handle: ackAfter(20 * time.Millisecond),
 			floors: ackFloors, goal: goalPerMessage,
 		},
-		// Batches end with groups.
+		// This scenario has no goal, because a FIFO queue's message groups can keep batches from filling.
 		{name: "ack_fifo", messages: messages / 5, workers: 8, fifo: true, handle: ackAtOnce, floors: ackFloors},
 		{
 			name: "retry_once", messages: messages / 5, workers: 8, handle: retriesOnce,

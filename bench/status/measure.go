@@ -31,7 +31,8 @@ type measurement struct {
 	peakMiB float64
 }
 
-// measure counts the requests of a start, a poll and a drift check. A second process shows the memory of several polls.
+// measure runs the exporter ("redeliver status --listen") twice. The first run counts the management API requests of
+// its start, one poll and one drift check. The second run measures its memory over several polls.
 func measure(ctx context.Context, program string, e *estate, files []string) (measurement, error) {
 	singlePoll, err := watch(ctx, program, e, files, "1h", 1)
 	if err != nil {

@@ -34,8 +34,8 @@ type server interface {
 	Close()
 }
 
-// topic is a topic on a server. loops starts with the server's bare loops, which are baselines that use the broker's
-// client directly.
+// topic is a topic on a server. The server fills the map loops with its bare loops, which are baselines that use the
+// broker's client directly. The function measure adds the library's loop.
 type topic struct {
 	manifest  topology.Manifest
 	publisher redeliver.Publisher
@@ -130,7 +130,7 @@ func measure(ctx context.Context, s server, o options) (plain, withRetries rates
 		}
 		topics[i].loops[libraryName] = topics[i].libraryLoop(redeliver.Ack())
 	}
-	// A retry without an error is no sign of an outage.
+	// Create the waiting retries. Pass a nil error, so that the consumer does not take so many failures for an outage.
 	retryAll := topics[1].libraryLoop(redeliver.RetryAfter(time.Hour, nil))
 	if _, err := topics[1].rate(ctx, retryAll, o.waitingRetries); err != nil {
 		return nil, nil, err

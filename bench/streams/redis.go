@@ -82,7 +82,8 @@ local owned = {}
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[4], ARGV[5], ARGV[2])) do owned[i] = p[1] end
 return redis.call('XACK', KEYS[1], ARGV[1], unpack(owned))`)
 
-// ackOwnedBatch does the least work that gives the library's guarantee: it acks only entries that it still owns.
+// ackOwnedBatch does the least work that gives the library's guarantee: it acks only the entries that XPENDING still
+// lists for this consumer.
 func ackOwnedBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
 	return ackOwnedScript.Run(ctx, client, []string{q.Stream}, q.Group, bareConsumer, ids[0], ids[len(ids)-1],
 		len(ids)).Err()

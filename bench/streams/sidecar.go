@@ -36,7 +36,7 @@ func runSidecar(ctx context.Context, o options) error {
 	var figures []results.Figure
 	applications := []struct {
 		work time.Duration
-		echo bool
+		echo bool // whether the response repeats the request id
 	}{{0, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
 	timePerApp := o.timeLimit / time.Duration(len(applications))
 	for _, a := range applications {
@@ -103,8 +103,8 @@ func (t topic) sidecar(url string) loop {
 
 const requestTimeout = 30 * time.Second
 
-// post is a loop as an application's team would write it. Its workers send only the body and its type, and wait for no
-// ack.
+// post returns the baseline for the sidecar: a simple forwarder, as an application's team would write it. Its workers
+// POST only the body and its content type to url, and then ack without waiting for the server's confirmation.
 func post(url string) acker {
 	client := &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: workers}}
 	send := func(ctx context.Context, body []byte) error {

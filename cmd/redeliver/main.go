@@ -1,5 +1,5 @@
-// Command redeliver is for the people who are on call: it holds manifests against a live broker, shows the state of
-// topics, and looks into dead-letter and parked queues, replays, moves and purges them.
+// Command redeliver is for the people who are on call. It compares manifests with a live broker and shows the state of
+// topics. It also inspects, replays, moves and purges the messages of dead-letter and parked queues.
 package main
 
 import (

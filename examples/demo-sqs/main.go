@@ -33,7 +33,7 @@ func run(ctx context.Context) (err error) {
 	defer demo.CleanUp(&err, service.Stop)
 	fmt.Printf("%s at %s, account %s\n", service.Name(), service.Endpoint(), service.Account())
 
-	// Building OpenTofu can take minutes, so an emulator that fails to start is reported first.
+	// FindCLI may spend minutes building OpenTofu. Call it only now, so that an emulator failure is reported at once.
 	cli, err := demo.FindCLI(ctx)
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func run(ctx context.Context) (err error) {
 	defer demo.CleanUp(&err, b.close)
 	fmt.Printf("RabbitMQ %s at %s, vhost %s\n", b.version, b.endpoint, b.vhost)
 
-	// Building OpenTofu can take minutes, so a broker that fails to start is reported first.
+	// FindCLI may spend minutes building OpenTofu. Call it only now, so that a broker failure is reported at once.
 	cli, err := demo.FindCLI(ctx)
 	if err != nil {
 		return err

@@ -41,7 +41,8 @@ var orders = []struct{ id, body, expectedResult string }{
 
 const deadOrders = 3
 
-// Run runs the demo from its second step on. The server is running.
+// Run applies the example, handles messages, shows drift and destroys the topic. Its headings start at 2, because the
+// caller has started the server as step 1.
 func (s Stream) Run(ctx context.Context) (err error) {
 	cli, err := FindCLI(ctx)
 	if err != nil {

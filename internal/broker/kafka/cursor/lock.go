@@ -28,7 +28,7 @@ const (
 	lockProtocol = "redeliver-run-"
 )
 
-// The errors of a [Lock].
+// The errors of a [Lock]. In their texts, a run is one replay, move or purge.
 var (
 	ErrConsumers = errors.New("it has running consumers, such as HandleDead, and only they can change the queue: " +
 		"stop them, and run the command again")
@@ -36,8 +36,9 @@ var (
 	ErrLost   = errors.New("this run was silent for too long, and has lost its lock on the queue: run the command again")
 )
 
-// Lock is the only member of a queue's group, so no other client can change the cursor. It joins with a protocol that
-// has a random name, and Kafka admits no member that shares no protocol with the others.
+// Lock gives exclusive access to a queue's cursor (the committed offsets of its consumer group) by being the group's
+// only member. It joins with a protocol that has a random name. That keeps other clients out, because Kafka admits a
+// new member only if it shares a protocol with the current members.
 type Lock struct {
 	committer
 	stopHeartbeats context.CancelFunc

@@ -14,8 +14,8 @@ type Queues struct {
 	// Topics are the Kafka topics that the resource owns, and the work topic even if it is managed elsewhere.
 	Topics  []topology.KafkaQueue
 	Sources []Source
-	// SizedBy names the work topic if no size limit is configured. The size limits of the topics that receive copies of
-	// its records are then derived from its limit.
+	// SizedBy names the work topic from whose max.message.bytes the limits of the retry, replay, dead-letter and parked
+	// topics are derived. It is "" if the resource configures a size limit.
 	SizedBy string
 }
 
@@ -23,7 +23,8 @@ type Queues struct {
 type Source struct {
 	// Group reads the topic. It is "" if the resource does not know its readers.
 	Topic, Group string
-	// ExpectsRecords says that new records must be expected while the group has consumers.
+	// ExpectsRecords says that records can keep arriving, as in a work topic. The topic then counts as in use while the
+	// group has consumers, even if they have read everything.
 	ExpectsRecords bool
 }
 
@@ -65,13 +66,14 @@ type Change struct {
 	Replace bool
 	// FailureQueue says that the resource is a dead-letter or parked queue.
 	FailureQueue bool
-	// Wait is how long a record can wait in the work topic for its retries, and FormerWait how long under From.
+	// Wait is how long a record can wait in the work topic for its retries after the change. FormerWait is the same
+	// time before the change.
 	Wait, FormerWait time.Duration
 	// Sequenced says that the records of a key must stay in order.
 	Sequenced bool
 	// StartAtEnd makes a new group skip the records that an existing work topic has.
 	StartAtEnd bool
-	// GroupAssumed says that an import guessed the group of From by the naming convention.
+	// GroupAssumed says that terraform import guessed the consumer group in From by the naming convention.
 	GroupAssumed bool
 	// AcceptLoss allows the losses in [Report.Losses].
 	AcceptLoss bool

@@ -27,19 +27,21 @@ type Report struct {
 	ExistingTopics []string
 	// MissingTopic names the work topic if it is managed elsewhere and does not exist.
 	MissingTopic string
-	// Conflicts always forbid the change, and Losses do unless they are accepted.
+	// Conflicts are reasons that always forbid the change. Losses are ways in which it may lose records. They forbid
+	// the change only if [Change.AcceptLoss] is false.
 	Conflicts, Losses []string
 	// RunningConsumerLosses counts the losses whose cause is a running consumer, and not a stored record.
 	RunningConsumerLosses int
 	// Repeats say which records may be handled twice, and Notes give other effects.
 	Repeats, Notes []string
-	// ValidationDenied says why Kafka did not validate a request: the user who plans may not send it.
+	// ValidationDenied is the ACL error of a validate-only request that the plan's Kafka user may not send.
 	ValidationDenied error
-	// Retired describes each Kafka topic that stays retired.
+	// Retired describes the unread records and the consumers of each Kafka topic that the resource keeps but no longer
+	// uses.
 	Retired map[string]string
 	// Live has the Kafka topics of the change that exist.
 	Live map[string]kafkatopology.Topic
-	// Planned are the Kafka topics of To, with the size limits that they get.
+	// Planned are the desired Kafka topics, from [Change.To], with the max.message.bytes that each will get.
 	Planned []topology.KafkaQueue
 
 	// commits and writes are the requests that make the change, in order.
@@ -52,9 +54,9 @@ type checker struct {
 	Change
 	Report
 	client *kgo.Client
-	// cluster has the groups once readGroups has run.
+	// cluster caches the consumer groups. It is filled by readGroups.
 	cluster kafkatopology.Cluster
-	// groupDeniedErr is the ACL error that kept a listed group out of cluster.
+	// groupDeniedErr is set if Kafka listed a group, but an ACL denied reading it. The cache lacks that group.
 	groupDeniedErr error
 }
 
@@ -293,9 +295,9 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 	return errors.Join(c.checkRunningRetries(ctx, live, retention), c.checkRetention(ctx, live, retention))
 }
 
-// checkLargeRecords finds unread records that were accepted under a higher size limit. Their copies may not fit into
-// the topics whose limits derive from the lower limit, so they are reported as a loss. If consumers are running, they
-// are only a note: such consumers always have unread records, and lose none of them.
+// checkLargeRecords reports a loss if a topic has unread records when its size limit is lowered. They may be too large
+// to republish to the retry and dead-letter topics, whose limits derive from the lower limit. If consumers are running,
+// it adds only a note: such consumers always have unread records, and lose none of them.
 func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) error {
 	s, _ := c.From.source(t.Name)
 	if c.FailureQueue || s.Group == "" {
@@ -312,7 +314,8 @@ func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) 
 	return err
 }
 
-// checkRunningRetries finds consumers that keep a retry policy which a shorter retention no longer covers.
+// checkRunningRetries reports a loss if running consumers, which still use the old retry policy, can retry a record for
+// longer than the new retention allows.
 func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic, retention time.Duration) error {
 	if c.FormerWait <= topology.MaxWaitAge(retention) {
 		return nil
@@ -356,9 +359,9 @@ func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, ret
 	return nil
 }
 
-// validate has Kafka check the requests. That finds invalid configs, policies, quotas and missing permissions. An
-// apply validates again if it has several requests and so could fail halfway, because the plan may have run as another
-// user.
+// validate has Kafka check the requests without executing them. That finds invalid configs, policies, quotas and
+// missing permissions. An apply validates again, because the plan may have run as another Kafka user. An apply with a
+// single request skips that, because it cannot fail halfway.
 func (c *checker) validate(ctx context.Context) error {
 	if c.Applying && len(c.requests()) < 2 {
 		return nil

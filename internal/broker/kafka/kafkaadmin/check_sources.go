@@ -41,7 +41,7 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 	}
 	switch {
 	case isKept && c.GroupAssumed && len(c.cluster.Groups[s.Group].Commits) == 0 && c.cluster.Groups[s.Group].Members == 0:
-		// That group never ran, so it has nothing to hand over.
+		// terraform import guessed the old group's name, and that group never ran. It has no offsets to copy.
 	case isKept:
 		c.planHandover(t, c.cluster.Groups[s.Group], c.cluster.Groups[newSource.Group])
 	case c.Deletes() && slices.Contains(c.RemovedTopics(), s.Topic): // checkRemovedTopics has reported it
@@ -49,9 +49,9 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 		// Do not fail an apply over unread dead letters. They keep arriving after the plan, and stay in the old Kafka
 		// topic, which is not deleted.
 	case s.Group == "":
-		// The resource is a failure queue or a ladder (a set of retry topics), so check every group that reads the
-		// topic. For a ladder, skip the groups that are no longer used. A ladder does not know them, so assume that a
-		// group is unused if it has no consumers and another group is ahead of it.
+		// The resource is a dead-letter queue, a parked queue or a ladder (a set of retry topics), and does not know
+		// its readers. Check every group that reads the topic. For a ladder, skip a group that seems abandoned: it has
+		// no consumers, and another group is ahead of it.
 		readers := c.readers(s.Topic)
 		for _, g := range readers {
 			isAhead := func(other kafkatopology.Group) bool {
@@ -78,7 +78,8 @@ func (c *checker) describeUse(t kafkatopology.Topic, g kafkatopology.Group, expe
 	return text
 }
 
-// reportStranding adds a loss for a source that consumers would stop reading, unless its description, use, is empty.
+// reportStranding adds a loss for a Kafka topic that is still in use, but that consumers would stop reading. The
+// parameter use is the result of describeUse. If it is empty, nothing is added.
 func (c *checker) reportStranding(s Source, use string) {
 	_, isTopic := c.From.topic(s.Topic)
 	switch {

@@ -260,8 +260,8 @@ func readMembers(ctx context.Context, adm *kadm.Client, groups map[string]kafkat
 	return err
 }
 
-// withMembers returns g with its members, partition owners and subscriptions. assignments has the partitions of each
-// member.
+// withMembers returns g with its members, partition owners and subscriptions. The parameter assignments maps each
+// member's id to its partitions.
 func withMembers(
 	g kafkatopology.Group, state string, topics []string, assignments map[string]kadm.TopicsSet,
 ) kafkatopology.Group {

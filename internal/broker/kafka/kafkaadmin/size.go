@@ -25,8 +25,9 @@ func withMinSizeLimit(q topology.KafkaQueue, limit int64) topology.KafkaQueue {
 	return q
 }
 
-// followsWorkLimit reports whether a Kafka topic's size limit is only a minimum, which is raised to fit the work
-// topic's records. That is not the case if the resource owns the work topic, whose limit is then in the manifest.
+// followsWorkLimit reports whether a Kafka topic's size limit is only a minimum, which is raised to fit the records of
+// the work topic, q.SizedBy. It is false if the same Terraform resource manages the work topic, whose limit is then in
+// the manifest.
 func (q Queues) followsWorkLimit(t topology.KafkaQueue) bool {
 	return q.SizedBy != "" && !t.Existing && !slices.Contains(q.Owned(), q.SizedBy)
 }

@@ -93,8 +93,8 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 	for _, d := range kafkatopology.Losses(live.Configs) {
 		isAcceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold &&
 			v.manifest.WorkQueue.Kafka.AcceptsSizeLimits
-		// Only warn if the manifest accepts size limits or does not manage the work topic's configs. The setting may
-		// then be intended.
+		// Report a config that can lose records as drift. In two cases it may be intended, and causes only a warning:
+		// it is a retention.bytes that the manifest accepts, or it is on a work topic whose configs are unmanaged.
 		if isAcceptable || isWork && len(q.Configs) == 0 {
 			v.warn(q, d)
 		} else {

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// BestZstd selects the highest zstd level, so that a copy compresses as well as its original may have. The client's own
-// zstd finds no repetition beyond 64 KiB. BestZstd is slow, and meant for a record that is otherwise too large.
+// BestZstd selects the highest zstd level, so that a republished record compresses as well as it may have for its first
+// producer. The zstd codec of franz-go finds no repetition beyond 64 KiB. BestZstd is slow, and meant for a record that
+// is otherwise too large.
 func BestZstd() kgo.Opt { return kgo.WithCompressor(bestZstd{}) }
 
 type bestZstd struct{}

@@ -16,17 +16,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 )
 
-// errCursorFull stops a run before the cursor outgrows the commit metadata, and so forgets which records are done.
+// errCursorFull stops a run (one move or purge) if the list of skipped records would no longer fit into the metadata of
+// an offset commit. Truncating the list would lose track of which records are done (moved or purged).
 var errCursorFull = errors.New("the queue's cursor cannot list more skipped messages, because Kafka limits its size: " +
 	"replay, move or purge the older messages that were skipped, and then run the command again; " +
 	"a move with --other-topics and no filter always fits")
 
-// reservedMetadata is the metadata space that a run leaves free if it skips records, so that a run that skips nothing
-// always fits.
+// reservedMetadata is how many characters of metadata a run leaves free if it skips records. A later run that skips
+// nothing then always has enough space to commit.
 const reservedMetadata = 32
 
-// cursorWriter changes the cursor of a source. The cursor is a group's committed offsets, whose metadata lists the
-// skipped records that still wait.
+// cursorWriter records which records of a dead-letter or parked queue are done. It stores that in the queue's cursor: a
+// group's committed offsets, whose metadata lists the records that were skipped and remain in the queue.
 type cursorWriter struct {
 	*source
 	// lock is nil in a dry run.
@@ -64,8 +65,8 @@ func (m *cursorWriter) readCursor(ctx context.Context) (livePartitions []cursor.
 	return livePartitions, cmp.Or(m.refresh(ctx), err)
 }
 
-// probe commits the cursor unchanged, before anything is copied. That shows whether the broker allows commits, and how
-// long their metadata may be.
+// probe tests whether the broker allows commits, before any record is moved. It commits the unchanged cursor with its
+// metadata padded to metadataLimit, and halves that limit until the broker accepts the length.
 func (m *cursorWriter) probe(ctx context.Context) error {
 	for {
 		err := m.commit(ctx, m.metadataLimit, map[int32]progress.State{0: m.partitions[0].State})

@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// Selection says which records a run takes, and how fast.
+// Selection says which records a run (one scan, move or purge) processes, and how fast.
 type Selection = transfer.Selection[*kgo.Record]
 
 type queue struct {
@@ -28,8 +28,8 @@ type queue struct {
 // which must not consume.
 func Open(client *kgo.Client, m topology.Manifest, source topology.ManifestQueue) transfer.Queue[*kgo.Record] {
 	q := queue{client, m, *source.Kafka}
-	// Use the dedicated cursor group. A manifest that was inferred from the cluster may name the consumers' group,
-	// whose offsets must not move.
+	// Track the moved and purged records in a dedicated group. A manifest that was inferred from the cluster may name
+	// the application's consumer group, whose offsets must not move.
 	if m.Discovery != nil {
 		q.source.Group = kafkatopology.CursorGroup(q.source.Topic)
 	}

@@ -32,10 +32,11 @@ var historyHeaders = slices.DeleteFunc(
 		record.HeaderSpringDue, record.HeaderSpringFirstSeen),
 	func(name string) bool { return name == "" })
 
-// Route is a target that passed its checks.
+// Route writes copies of records to the target topic of a move or replay. [OpenRoute] creates it, after checking
+// whether the target could lose records.
 type Route struct {
 	Target
-	// Warnings name accepted risks, and the other groups that receive the copies.
+	// Warnings describe the risks that AcceptLoss allowed, and name the other consumer groups that read the target.
 	Warnings []string
 	producer *kgo.Client
 	maxBytes int
@@ -57,8 +58,8 @@ func newRoute(baseClient *kgo.Client, t Target, maxBytes int, warnings []string)
 // Close ends the route's connections.
 func (r *Route) Close() { r.producer.Close() }
 
-// Add writes copies of records in order, and returns nil for each that all in-sync replicas have. It returns fewer
-// results after a failure that would hit the next records too.
+// Add writes copies of records to the target, in order. It returns one error per record, which is nil if all in-sync
+// replicas have the copy. After a failure that would hit the next records too, it stops and returns a shorter slice.
 func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
 	for len(records) > 0 {
 		var copies []*kgo.Record

@@ -22,7 +22,7 @@ type run struct {
 	transfer.Report
 	source *source
 	cursor *cursorWriter
-	// route is nil if nothing is copied.
+	// route writes the records to the target topic. It is nil in a scan or purge.
 	route *Route
 }
 
@@ -66,7 +66,8 @@ func (r *run) run(ctx context.Context) error {
 	return err
 }
 
-// updateCounts corrects Found, which counted offsets without a record too, and sets Left.
+// updateCounts sets the report's fields Found and Left: the records in the queue before and after the run. The first
+// value of Found was an estimate that included offsets without a record.
 func (r *run) updateCounts(ctx context.Context) {
 	r.Found = r.source.readCount() + r.source.unreadCount()
 	if unreadCount, err := r.source.currentUnreadCount(ctx); err == nil {

@@ -13,8 +13,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// source reads the records that were waiting (not marked as done in the queue's cursor) at the start of a run, one
-// partition after the other.
+// source reads a dead-letter or parked queue for one run (a scan, move or purge), one partition after the other. It
+// returns the records that were waiting at the start. A record waits until it is marked as done in the queue's cursor,
+// which is the committed state of the queue's consumer group.
 type source struct {
 	topology.KafkaQueue
 	client     *kgo.Client
@@ -92,7 +93,7 @@ func (s *source) refresh(ctx context.Context) error {
 	return nil
 }
 
-// done moves on to the next offset that waits, and reports whether there is none.
+// done advances to the next waiting offset. It returns true if no partition has such an offset left.
 func (s *source) done() bool {
 	for ; s.current < len(s.partitions); s.current++ {
 		p := s.partitions[s.current]

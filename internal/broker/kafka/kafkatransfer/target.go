@@ -19,25 +19,27 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// Target is where copies go.
+// Target is the destination of a move or replay, which writes a copy of each selected record to it.
 type Target struct {
 	// Topic is the Kafka topic.
 	Topic string
-	// Work is the work queue that will consume the copies. It is set if Topic is that queue's replay topic, or if a
-	// replay writes directly to its work topic.
+	// Work is the work queue whose consumer group will read the copies. It is set if Topic is that queue's replay topic
+	// (a Kafka topic for replays, which only this group reads), or if a replay writes directly to its work topic.
 	Work *topology.KafkaQueue
-	// Discovered says that the manifest was inferred from the cluster, so only their names link Work to Topic.
+	// Discovered says that the manifest was inferred from the cluster. That Topic belongs to Work is then only a guess
+	// from their names.
 	Discovered bool
 	// IsOwnFailureQueue says that Topic is the manifest's own dead-letter or parked queue.
 	IsOwnFailureQueue bool
-	// Replay resets each record's history, and counts the replay in a header.
+	// Replay removes each record's retry and failure headers, and increments its replay count header.
 	Replay bool
-	// AcceptLoss turns the refusal of a risk into a warning.
+	// AcceptLoss makes [OpenRoute] warn about a target that could lose records, instead of failing.
 	AcceptLoss bool
 }
 
-// TargetOf resolves a target. to.Queue names a Kafka topic, or else one group's work queue, which stands for
-// the group's replay target.
+// TargetOf resolves a target to a Kafka topic. Usually to.Queue is that topic's name. If to.Queue is empty or names a
+// consumer group's work queue, the target is the group's replay topic. A group without a replay topic gets the records
+// through its work topic.
 func TargetOf(m topology.Manifest, to transfer.Target) Target {
 	t := Target{Topic: to.Queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
 	t.IsOwnFailureQueue = kafkatopology.HasFailureQueue(m, to.Queue)
@@ -151,8 +153,8 @@ func (c *targetChecker) checkReaders(ctx context.Context) error {
 	return nil
 }
 
-// checkOwnGroup checks that the group reads its replay topic. The topic keeps the copies for a group that is not
-// running.
+// checkOwnGroup checks that the running consumers of c.Work's group subscribe to its replay topic. If none is running,
+// it warns, because the records wait in that topic, and calls checkRetired.
 func (c *targetChecker) checkOwnGroup(ctx context.Context) error {
 	group := c.Work.Group
 	topicsByGroup, err := kafkaapi.RetryValue(ctx, func() (map[string][]string, error) {
@@ -174,8 +176,9 @@ func (c *targetChecker) checkOwnGroup(ctx context.Context) error {
 	return nil
 }
 
-// checkRetired refuses a discovered replay topic without consumers if its work topic has another replay topic. A change
-// of consumer_group leaves the old replay topic behind, and Kafka does not record which is current.
+// checkRetired adds a risk if a replay topic that has no consumers may be obsolete: the manifest was inferred from the
+// cluster, and the work topic has another replay topic too. A change of consumer_group leaves the old replay topic
+// behind, and Kafka does not record which is current.
 func (c *targetChecker) checkRetired(ctx context.Context) error {
 	if !c.Discovered {
 		return nil

@@ -12,7 +12,9 @@ import (
 // MaxMetadata is Kafka's default limit for the metadata of a commit, in characters.
 const MaxMetadata = 4096
 
-// Metadata is the prefix, and then these fields of a [State] in base64. Numbers are varints.
+// prefix starts the metadata of a commit. The following fields of a [State] come after it, in base64. Numbers are
+// varints. All offsets below the mark are settled (need no more handling), except for the listed ranges, called runs.
+// The flag open says that a consumer works on the partition, and a tick is 100 ms.
 //
 //	offset             the committed offset
 //	mark - offset
@@ -42,7 +44,8 @@ const (
 var base64Encoding = base64.RawStdEncoding.Strict()
 
 // Encode returns the metadata to commit with [State.Offset], in at most limit characters. If the runs do not fit, it
-// lowers the mark and returns by how much. A reader then takes the offsets above the lower mark for unsettled.
+// drops the last runs, lowers the mark to the first dropped run, and returns by how much. A reader then treats all
+// offsets from the lowered mark on as unsettled.
 func (s State) Encode(limit int) (metadata string, loweredBy int64) {
 	offset := s.Offset()
 	header := func(mark int64) []byte {

@@ -11,7 +11,8 @@ import (
 
 // State is a group's progress in one partition.
 type State struct {
-	// Mark divides the partition. Offsets below it are settled, except for Unsettled. All others are unsettled.
+	// Mark is the offset from which all offsets are unsettled. The offsets below it are settled, except for the ranges
+	// in Unsettled.
 	Mark int64
 	// Unsettled are in ascending order, do not overlap, and end at or below Mark.
 	Unsettled []Run

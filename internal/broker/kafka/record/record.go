@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
+// headerShoveID is the header in which the shove library stores a message's id.
 const headerShoveID = "Shove-Message-Id"
 
 // ID is the id in a record's headers, or else its position as TOPIC:PARTITION:OFFSET.
@@ -117,7 +118,7 @@ func encode(b []byte, name string, value any) ([]byte, bool) {
 			return append(b, encodeNumber(n, width)...), true
 		}
 	}
-	switch v := value.(type) { // a fast path for the types that every copy has
+	switch v := value.(type) { // a fast path for the most common types
 	case string:
 		return append(b, v...), true
 	case int32:

@@ -23,10 +23,10 @@ type Change struct {
 	Replace bool
 	// AcceptLoss lets Write delete a stream that has messages.
 	AcceptLoss bool
-	// FormerWait is how long the retries of a message can take under From.
+	// FormerWait is how long the retries of a message can take with the retry policy from before the change.
 	FormerWait time.Duration
-	// Owner is stored in the metadata of the streams and consumers that an update creates, so that [FindStream] and
-	// [FindConsumer] can find them.
+	// Owner identifies the caller's resource. It is stored in the metadata of the streams and consumers that an update
+	// creates, so that [FindStream] and [FindConsumer] can find them after a rename.
 	Owner string
 }
 
@@ -34,7 +34,7 @@ type Change struct {
 type Result struct {
 	// Incomplete says that a create failed and could not remove its stream.
 	Incomplete bool
-	// Warnings are sentences about defaults that were lowered to a limit.
+	// Warnings describe the settings whose default exceeded a limit of the server, and was lowered to that limit.
 	Warnings []string
 }
 
@@ -127,9 +127,9 @@ func (w *writer) delete(ctx context.Context, q topology.JetStreamQueue, acceptLo
 	return w.drainAndDelete(ctx, q, func() error { return nil })
 }
 
-// drainAndDelete deletes a queue's stream if it is empty after drain. NATS has no conditional delete, so the stream is
-// first closed: its subjects are removed, so that no message can arrive between the check that it is empty and the
-// delete. The subjects are restored if the stream is not deleted.
+// drainAndDelete calls drain, and deletes a queue's stream if it is then empty. NATS has no conditional delete, so the
+// stream is first closed: its subjects are removed, so that no message can arrive between the check that it is empty
+// and the delete. The subjects are restored if the stream is not deleted.
 func (w *writer) drainAndDelete(ctx context.Context, q topology.JetStreamQueue, drain func() error) error {
 	live, err := w.conn.Stream(ctx, q.Stream)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 
 // Report describes the effects that a change would have on the server. Its texts are whole sentences.
 type Report struct {
-	// ExistingObject names the stream or consumer that To would create, and that exists already.
+	// ExistingObject names a stream or consumer of the desired queue, [Change.To], that the change would create but
+	// that exists already.
 	ExistingObject string
 	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
 	NoStream bool
@@ -36,7 +37,7 @@ type checker struct {
 	Report
 	conn   *natsapi.Conn
 	budget *Budget
-	// old is the live state of From.
+	// old is the live state of the queue before the change, [Change.From].
 	old liveQueue
 	// replacesConsumer says that an update replaces the consumer.
 	replacesConsumer bool
@@ -49,7 +50,8 @@ func appendIf(list *[]string, condition bool, format string, args ...any) {
 	}
 }
 
-// Check compares a change with the server, and changes nothing. The changes of one plan share a budget.
+// Check compares a change with the server, and changes nothing. Pass the same budget for all changes of one Terraform
+// plan, so that their demands on the account's quotas add up.
 func Check(ctx context.Context, conn *natsapi.Conn, change Change, budget *Budget) (Report, error) {
 	if obstacle := change.Obstacle(); obstacle != "" {
 		return Report{Conflicts: []string{obstacle}}, nil
@@ -154,7 +156,8 @@ func (c *checker) checkOtherConsumers(ctx context.Context) error {
 	return err
 }
 
-// copyOverhead bounds the bytes that a move adds to a message, apart from the names of the streams and the subject.
+// copyOverhead bounds the bytes that a message gains when a rename republishes it to the new stream. The names of the
+// streams and the subject are counted separately.
 const copyOverhead = 160
 
 func (c *checker) checkRename(ctx context.Context, live liveQueue) error {

@@ -34,7 +34,7 @@ func (w *writer) updateConsumer(ctx context.Context, from, to topology.JetStream
 	if err != nil || !replace && len(differences) == 0 {
 		return err
 	}
-	// This also removes the metadata entry that marks a replacement.
+	// Write the desired settings. This also removes the metadata entry Replacing, which replaceConsumer has set.
 	return w.writeConsumer(ctx, update, to.Stream, to.Consumer,
 		natstopology.Consumer.Write(live.consumer.Config, to.ConsumerSettings))
 }
@@ -81,7 +81,8 @@ func (w *writer) replaceConsumer(
 	return w.conn.Consumer(ctx, to.Stream, to.Consumer)
 }
 
-// handOver creates the consumer named to at the position of the consumer named from, and then deletes the latter.
+// handOver replaces the consumer "from" with a new consumer "to", which starts at the old consumer's first unacked
+// message. The old consumer is deleted last.
 func (w *writer) handOver(ctx context.Context, stream, from, to string, config natstopology.Config) error {
 	old, err := w.conn.Consumer(ctx, stream, from)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// FindStream reads a queue's stream. If the stream is missing, it returns the stream whose metadata names the same
-// owner. That finds a renamed stream: a Terraform apply can be killed after its last write, and before the new name is
-// saved.
+// FindStream reads a queue's stream. If the stream is missing, it returns the stream that has the given owner in its
+// metadata. The owner identifies a Terraform resource. This finds a renamed stream: an apply can be killed after its
+// last write, and before the new name is saved.
 func FindStream(ctx context.Context, conn *natsapi.Conn, name, owner string) (natsapi.Stream, error) {
 	stream, readErr := conn.Stream(ctx, name)
 	if !natsapi.IsMissing(readErr) || owner == "" {

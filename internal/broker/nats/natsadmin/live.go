@@ -14,7 +14,8 @@ import (
 // liveQueue is a queue on the server. A missing stream or consumer is nil.
 type liveQueue struct {
 	stream *natsapi.Stream
-	// consumer has another name if an interrupted replacement has deleted the queue's original consumer.
+	// consumer is the queue's durable consumer. If an update was interrupted while it replaced the consumer, and the
+	// original is already deleted, this is its successor, which has another name.
 	consumer *natsapi.Consumer
 	// renameTarget is the stream that an interrupted rename created, and leftoverConsumers are the consumers that an
 	// interrupted replacement left.
@@ -82,8 +83,9 @@ func (l liveQueue) hasRetention(retention string) bool {
 func (l liveQueue) unacked() uint64 { return uint64(max(0, l.consumer.NumAckPending)) }
 
 // compareConsumer lists how the live consumer differs from the desired consumer, and reports whether it must be
-// replaced instead of updated. An update keeps the consumer's position. A work queue would then never deliver its
-// stranded messages (which reached max_deliver), or the earlier messages of a subject that is added to the filter.
+// replaced instead of updated. A new name or a change to an immutable setting needs a replacement. On a work queue, so
+// do stranded messages (which reached max_deliver) and a changed filter. An update keeps the consumer's position, so it
+// would never deliver the stranded messages, or the earlier messages of an added subject.
 func (l liveQueue) compareConsumer(
 	ctx context.Context, c *natsapi.Conn, to topology.JetStreamQueue,
 ) (differences []topology.Difference, replace bool, err error) {
@@ -96,12 +98,12 @@ func (l liveQueue) compareConsumer(
 		}), err
 }
 
-// maxLookups bounds the subjects whose last message countExcluded reads. It counts all messages of any further
-// subjects.
+// maxLookups limits for how many subjects countExcluded reads the last message. It assumes that any further subject has
+// unacked messages, and so may count too many.
 const maxLookups = 256
 
-// countExcluded counts a stream's messages whose subjects match oldPatterns but not newPatterns. It leaves out the
-// subjects that have no message at or after a position.
+// countExcluded counts a stream's messages whose subjects match oldPatterns but not newPatterns. The parameter position
+// is a consumer's first unacked sequence, or 0. A subject is left out if all its messages are before that sequence.
 func countExcluded(
 	ctx context.Context, c *natsapi.Conn, stream string, oldPatterns, newPatterns []string, position uint64,
 ) (dropped uint64, err error) {

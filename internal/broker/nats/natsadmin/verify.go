@@ -89,8 +89,9 @@ func (r *report) warn(findings []topology.Finding) {
 	}
 }
 
-// streamDrift returns a stream's drift. If the manifest has no settings for it, only the differences that break the
-// topic count.
+// streamDrift compares a stream with its settings in the manifest. If the manifest has none, it reports only a max_age
+// that is too short for the retries, or the settings that keep a dead-letter or parked queue from storing or confirming
+// messages.
 func (r *report) streamDrift(
 	m topology.Manifest, role topology.Role, q *topology.JetStreamQueue, stream natsapi.Stream,
 ) []topology.Difference {

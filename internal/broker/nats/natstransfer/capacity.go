@@ -11,13 +11,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// ErrFull says that a stream could store a copy only by deleting a message that is still needed.
+// ErrFull says that the target stream of a move could store another message only by deleting a message that is still
+// needed.
 var ErrFull = errors.New("it is full, and would delete its oldest messages; run again when it has capacity")
 
-// targetState is the state of a target before or after a batch.
+// targetState is the state of the target stream before or after a batch of messages is published to it.
 type targetState struct {
 	natsapi.Stream
-	// consumers are read only if the target is a topic and AcceptLoss is set.
+	// consumers are read only if the target is a topic's work queue and [Target.AcceptLoss] is set.
 	consumers []natsapi.Consumer
 }
 
@@ -73,9 +74,12 @@ func (r *Route) keepsAcked() bool {
 	return !r.hasInterestRetention() && r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue
 }
 
-// countFitting returns how many of the copies the stream can store. With AcceptLoss, a stream that keeps acked messages
-// may delete the messages that its consumers have acked. If the stream belongs to no topic, it may delete the messages
-// that are older than the run.
+// countFitting returns how many of the leading messages in copies the stream can store without evicting a message that
+// is still needed.
+//
+// Normally every stored message counts as needed. With AcceptLoss, a stream that keeps acked messages may evict the
+// messages that its consumers have acked. If no consumer was read, as for a stream that belongs to no topic, it may
+// evict the messages that it had before the move began.
 func (r *Route) countFitting(state targetState, copies []*nats.Msg) int {
 	retainedLoad := Load{state.State.Msgs, state.State.Bytes}
 	if r.AcceptLoss && r.keepsAcked() && retainedLoad.Messages > 0 {

@@ -35,13 +35,14 @@ func (m *Message) publishedID() string {
 // OriginalSubject is the subject that a dead letter was first published to; "" if no header records it.
 func (m *Message) OriginalSubject() string { return m.Header.Get(topology.HeaderOriginalRoutingKey) }
 
-// copyID returns the deduplication id of the message's copy, which is the same in every run. The original id cannot be
-// used, because the target would drop the copy as a duplicate.
+// copyID returns the deduplication id with which a move republishes the message. The id stays the same if the move is
+// repeated. The original id cannot be used, because the target stream would drop the message as a duplicate.
 func (m *Message) copyID() string {
 	return fmt.Sprintf("redeliver-move:%s:%d:%d", m.Stream, m.Sequence, m.Time.UnixNano())
 }
 
-// copyHeader returns the headers for a copy. It omits excludedNames, and the headers that the server acts on.
+// copyHeader returns the headers with which the message is republished. It omits excludedNames, and the headers that
+// the server acts on.
 func (m *Message) copyHeader(excludedNames []string) nats.Header {
 	header := make(nats.Header, len(m.Header)+2)
 	for name, values := range m.Header {

@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Selection says which messages a run takes, and how fast.
+// Selection says which messages [Move] processes, and how fast.
 type Selection = transfer.Selection[*Message]
 
 // Options say which messages go where.
@@ -23,7 +23,8 @@ type Options struct {
 	Conn *natsapi.Conn
 	// Source is the stream that has the messages.
 	Source string
-	// Target receives the copies. Without a target stream, set Discard, or set DryRun to scan.
+	// Target is the stream to which the messages are copied. If it is empty, set either Discard to delete the messages,
+	// or DryRun to only scan them.
 	Target Target
 }
 
@@ -98,7 +99,8 @@ func (r *run) open(ctx context.Context) error {
 	return err
 }
 
-// makeCopies returns the messages that can be copied with their copies, and counts the others as failed.
+// makeCopies builds the messages to publish to the target: copies[i] is the copy of originals[i]. A message that cannot
+// be copied is left out, and reported as failed.
 func (r *run) makeCopies(messages []*Message) (originals []*Message, copies []*nats.Msg) {
 	if r.route == nil {
 		return messages, nil
