@@ -32,7 +32,7 @@ const (
 
 var outputFormats = []string{outputTable, outputJSON}
 
-// app is one run of the command.
+// app holds the state of one invocation of the program, which all subcommands share.
 type app struct {
 	version string
 	std     Streams
@@ -51,7 +51,8 @@ type app struct {
 	usesColour bool
 	conn       connectionFlags
 	scope      discoveryScope
-	// flag returns the value of a flag. flag, brokers and rabbitMQ are nil until the command line is parsed.
+	// flag returns the value of the named flag. The fields flag, brokers and rabbitMQ are nil until the command line is
+	// parsed.
 	flag     func(name string) string
 	brokers  opsbrokers.Brokers
 	rabbitMQ *rmqops.Broker

@@ -79,6 +79,7 @@ The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue 
 	return cmd
 }
 
+// audit checks the one source that the flags select: a live RabbitMQ, a definitions file or another kind of broker.
 func (a *app) audit(ctx context.Context, f auditFlags) (ops.Audit, error) {
 	switch onRabbitMQ, kinds := f.vhost != "" || f.allVHosts || f.file != "", a.selectedKinds(); {
 	case onRabbitMQ == (len(kinds) > 0) || len(kinds) > 1 || f.vhost != "" && f.allVHosts:

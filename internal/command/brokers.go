@@ -46,8 +46,8 @@ func (a *app) applyDefaultVHost(cmd *cobra.Command) {
 	}
 }
 
-// addSelectors adds the selector flags, such as --sqs, which each select a broker, and --name-prefix. verb starts their
-// help.
+// addSelectors adds the selector flags, such as --sqs, which each select a broker, and --name-prefix. The parameter
+// verb, such as "audit", is used in their help texts.
 func (a *app) addSelectors(cmd *cobra.Command, verb string) {
 	for _, k := range opsbrokers.Kinds {
 		cmd.Flags().Bool(k.Name, false, verb+" the queues of "+k.Place)

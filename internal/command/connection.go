@@ -25,8 +25,8 @@ import (
 // envAMQPURL is the variable in which applications keep their AMQP URL, including credentials.
 const envAMQPURL = "AMQP_URL"
 
-// envVHost is the environment variable with the default of --vhost. The flag also makes a command treat its argument as
-// a queue or topic name and not as a file; the variable does not.
+// envVHost is the environment variable with the default of --vhost. Passing --vhost also confirms that an argument
+// which is not an existing file is a queue or topic name. Setting the variable does not.
 var envVHost = config.EnvName("vhost")
 
 // connectionFlags holds the RabbitMQ connection flags. An unset flag falls back to the environment variable that the

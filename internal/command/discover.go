@@ -32,8 +32,8 @@ type discoveryScope struct {
 
 	// places caches discovery for the names of one command line.
 	places map[ops.Place]ops.Discovered
-	// coversAllTopics says that the command has no arguments, and covers every topic of a place. latest is then the
-	// most recent discovery of that place.
+	// coversAllTopics says that the command has no arguments, and covers every topic of a place. The field latest then
+	// holds the most recent discovery of that place.
 	coversAllTopics bool
 	latest          ops.Discovered
 }
@@ -212,7 +212,8 @@ func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg
 	return topics[0], nil
 }
 
-// unlinkedTopicError explains a --topic that exists, but is not known to use the named queue. Otherwise it returns nil.
+// unlinkedTopicError returns a usage error if the topic in --topic exists, but discovery found no route from it to the
+// named queue. Otherwise it returns nil.
 func (a *app) unlinkedTopicError(name ops.Name) error {
 	discovery := a.scope.places[name.Place]
 	index := slices.IndexFunc(discovery.Manifests, func(m topology.Manifest) bool {

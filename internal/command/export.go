@@ -30,7 +30,8 @@ type exportView struct {
 	ops.EvalErrorsView
 }
 
-// topicAndFileArgs validates the arguments of export and import. stream is "input" or "output", for the error text.
+// topicAndFileArgs validates the arguments of export and import. The parameter stream is "input" or "output", for the
+// error text.
 func topicAndFileArgs(stream string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 || len(args) == 2 && args[1] == "" {

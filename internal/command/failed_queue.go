@@ -78,7 +78,8 @@ func (a *app) open(
 	return m, q, topic, err
 }
 
-// openToChange is [app.open] for a command that changes messages, unless dryRun is set.
+// openToChange is [app.open] for a command that changes messages. If name is not a file, it first checks that the user
+// means a queue or topic; see [app.confirmName]. A dry run skips that check.
 func (a *app) openToChange(
 	ctx context.Context, kind failedQueueKind, name string, dryRun bool,
 ) (topology.Manifest, topology.ManifestQueue, ops.Topic, error) {

@@ -40,6 +40,7 @@ func (a *app) consumerManifests(ctx context.Context, files []string, follow bool
 	return manifests, nil
 }
 
+// reloader returns a function that rereads the file of the manifest s, and returns that manifest's current text.
 func (a *app) reloader(s source) redeliver.ManifestSource {
 	return func(ctx context.Context) ([]byte, error) {
 		raw, err := a.readFile(ctx, s.file)
@@ -70,8 +71,8 @@ func isRegularFile(name string) bool {
 	return name != "-" && err == nil && info.Mode().IsRegular()
 }
 
-// reloadingTopics returns a source that reads the files again on each call. If a file is unusable, the source keeps the
-// previous manifests and adds a note.
+// reloadingTopics returns a function that reads the manifest files again on each call. If a file is unusable, the
+// function keeps the previous manifests and adds a note.
 func (a *app) reloadingTopics(files []string, lastGood ops.Discovered) topicSource {
 	return func(ctx context.Context) (ops.Discovered, error) {
 		manifests, err := a.manifests(ctx, files)

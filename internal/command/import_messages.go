@@ -117,7 +117,8 @@ func (a *app) printImport(v importView) {
 	a.printf("queue %s: %s read, %s\n%s", sanitize(v.Target), ops.MessageCount(v.Found), outcome, a.notes(v.Notes))
 }
 
-// importFile imports a file, or standard input for -. Input that can be read only once is copied while it is validated.
+// importFile imports a file, or standard input for -. It reads the input twice, to validate it and then to publish it.
+// Input that can be read only once is saved to a temporary file during the first pass.
 func (a *app) importFile(
 	ctx context.Context, importer ops.Importer, name string, o ops.ImportOptions,
 ) (result ops.ImportResult, err error) {

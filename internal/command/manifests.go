@@ -62,7 +62,8 @@ func (a *app) manifests(ctx context.Context, names []string) ([]topology.Manifes
 	return out, nil
 }
 
-// sources reads the files and applies --topic. The result is never empty. A manifest that a file has twice, as a
+// sources reads the files, and returns the manifests that --topic selects. Each source is one undecoded manifest, with
+// its file and its Terraform address, if any. The result is never empty. A manifest that a file has twice, as a
 // resource and as an output for example, is returned once.
 func (a *app) sources(ctx context.Context, names ...string) ([]source, error) {
 	var all, matches []source
@@ -138,7 +139,7 @@ func (s source) decode() (topology.Manifest, error) {
 	return brokers.All.Decode(s.text)
 }
 
-// manifest is decode with the file and address in the error.
+// manifest calls [source.decode], and prefixes an error with the file name and the Terraform address.
 func (s source) manifest() (topology.Manifest, error) {
 	m, err := s.decode()
 	if err != nil {

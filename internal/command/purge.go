@@ -108,6 +108,7 @@ about 1,500 separate ranges in a partition.
 			}
 			if matches := o.Filter; exportedMessages != nil {
 				o.Filter = func(msg *ops.Message) bool { return (matches == nil || matches(msg)) && exportedMessages.Take(msg) }
+				// The export has already fixed the set of messages, so no later arrival needs to be told apart.
 				o.Counted = true
 			}
 			bar := a.newProgress(q.Name, 0)

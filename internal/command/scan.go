@@ -32,7 +32,8 @@ func (f *scanFlags) add(cmd *cobra.Command) {
 	addFilterFlags(cmd, &f.filters)
 }
 
-// scan calls run with the options that the flags give, and shows its progress.
+// scan builds the peek options from the flags, and passes them to the callback run, which reads the queue's messages.
+// It shows the progress meanwhile.
 func (a *app) scan(ctx context.Context, queue string, f *scanFlags, run func(context.Context, ops.PeekOptions) error) (err error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)

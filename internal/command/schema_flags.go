@@ -12,7 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
 
-// addSchemaFlags adds the flags that decode binary bodies. load puts their schemas into the command's context.
+// addSchemaFlags adds the flags that decode binary bodies. The returned function reads the schema files, and puts the
+// schemas into the command's context.
 func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) error) {
 	f := cmd.Flags()
 	descriptors := f.String("proto-descriptors", "", "decode Protobuf bodies with the descriptor set in this `FILE`")

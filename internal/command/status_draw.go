@@ -137,8 +137,8 @@ func (a *app) drawStatus(v ops.Status) string {
 	return b.String()
 }
 
-// hasWaitingRetryCount reports whether the broker counts a topic's waiting retries, as the Delayed messages of its work
-// queue. Delayed has another meaning if CountsDelayed is set: messages that were sent with a delay.
+// hasWaitingRetryCount reports whether the work queue's Delayed field holds the number of messages that wait for a
+// retry. If v.CountsDelayed is set (Amazon SQS), that field counts messages that were sent with a delay instead.
 func hasWaitingRetryCount(v ops.Status) bool {
 	return !v.CountsDelayed && len(v.Queues) > 0 && v.Queues[0].Role == topology.RoleWork && v.Queues[0].Delayed != nil
 }

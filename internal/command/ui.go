@@ -87,7 +87,7 @@ its users need no token. --action-log records their replays and purges, and the 
 	return a.addDiscoveryFlags(cmd)
 }
 
-// listen opens the port, sets the host name in cfg, and returns the address for the link.
+// listen opens the port, sets the host name in cfg, and returns the address for the page's URL.
 func (a *app) listen(address string, cfg *web.Config) (net.Listener, string, error) {
 	tcpAddr, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
@@ -110,7 +110,7 @@ func (a *app) listen(address string, cfg *web.Config) (net.Listener, string, err
 }
 
 // uiTopics returns the function that lists the page's topics. It connects once, so that a password prompt or an error
-// comes before the link.
+// appears before the page's URL is printed.
 func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context) (web.Topics, error), error) {
 	if len(args) > 0 {
 		manifests, err := a.uiTopicsOfArgs(ctx, args)

@@ -34,8 +34,8 @@ func (c *Consumer) isStarved(n int) (starved bool) {
 		keys, successors = c.lanes.activeKeys(), c.lanes.waiting()
 	}
 	q.read(func() {
-		// On a sequenced topic, the batch is starved if at least n messages wait behind others, and it already has a
-		// message of every key that is not waiting for a retry.
+		// On a sequenced topic, the batch is starved if two conditions hold. At least n messages wait behind an earlier
+		// message with their key. The batch already has a message of every key, except the keys that wait for a retry.
 		starved = q.suspects.running != nil || successors >= n && keys-q.held.len()-q.postponed.len() <= n
 	})
 	return starved

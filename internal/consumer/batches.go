@@ -12,8 +12,9 @@ import (
 )
 
 // Batches handles deliveries that another program receives, such as the AWS Lambda runtime, one batch for each call of
-// [Batches.Handle]. It calls the handler, decides and copies as a [Consumer] does. It does not prefetch, and nothing
-// runs between calls. Its broker must be able to delay a requeue.
+// [Batches.Handle]. Like a [Consumer], it calls the handler, chooses how to settle each message, and publishes copies
+// of failed messages to dead-letter or parked queues. It does not prefetch, and nothing runs between calls. Its broker
+// must be able to delay a requeue.
 type Batches struct {
 	c *Consumer
 	// workers is 0 if all messages of a batch start at once.
@@ -48,7 +49,7 @@ func OpenBatches(o Options) (*Batches, error) {
 	return &Batches{c: c, workers: o.Config.Workers}, nil
 }
 
-// CheckTargets returns an error if the copies that the manifest needs cannot be published.
+// CheckTargets returns an error if it cannot publish to a queue to which the manifest sends failed messages.
 func (b *Batches) CheckTargets(ctx context.Context) error {
 	if targets := b.c.policy().Targets(); len(targets) > 0 {
 		return b.c.publisher.Check(ctx, targets)
@@ -60,7 +61,8 @@ func (b *Batches) CheckTargets(ctx context.Context) error {
 func (b *Batches) Stats() redeliver.Stats { return b.c.Stats() }
 
 const (
-	// The last quarter before a deadline, and at most maxReserve, is reserved for settling.
+	// The last 1/reserveDivisor of the time until the deadline, and at most maxReserve, is reserved for settling
+	// messages.
 	reserveDivisor = 4
 	maxReserve     = 3 * time.Second
 	// pauseDivisor limits how long [batch.split] postpones lanes: at most 1/pauseDivisor of the time for handlers. A
@@ -174,8 +176,8 @@ func awaitGroup(ctx context.Context, group *sync.WaitGroup) {
 	await(ctx, done)
 }
 
-// lanesOf receives a session's deliveries, and groups the deliveries that must stay in order into lanes. The lanes with
-// the fewest deliveries left come first, because the deadline may keep the last ones from starting.
+// lanesOf receives a session's deliveries, and groups the deliveries that must stay in order into lanes. The lanes that
+// are closest to the broker's delivery limit come first, because the deadline may keep the last ones from starting.
 func (b *Batches) lanesOf(s *session) (lanes [][]*task) {
 	c, index := b.c, map[string]int{}
 	for {

@@ -16,8 +16,8 @@ var (
 	errPredecessor = errors.New("an earlier message of its group is not finished")
 )
 
-// run handles a lane, the messages of one group, in order. If a message must be redelivered, run also requeues its
-// successors. It returns the ids of the messages that may be deleted.
+// run handles a lane, the messages of one FIFO message group, in order. If a message must be redelivered, run also
+// requeues its successors. It returns the ids of the messages that may be deleted.
 func (r *batch) run(lane []*task, hasWorker bool) (finishedIDs []string) {
 	l := &batchLane{batch: r, hasWorker: hasWorker}
 	defer l.releaseWorker()
@@ -84,12 +84,13 @@ func (l *batchLane) handBack(t *task, reason error, after time.Duration) {
 	l.noteHandedBack(t, reason)
 }
 
-// resolve returns the action that settles a task. Any copy is confirmed by then. If ok is false, the task was already
-// requeued or lost.
+// resolve returns the action that settles a task. If the action publishes a copy of the message to another queue,
+// resolve does that and waits for the confirm. If ok is false, the task was already requeued or lost.
 func (l *batchLane) resolve(t *task, hasSuccessors bool) (a Action, ok bool) {
 	brokerRetries := l.policy().RetryCount(&t.Delivery)
-	// Wait in this process if a requeue would cost the successors a delivery, or would charge this task for the retries
-	// that its predecessors have used.
+	// Prefer waiting in this process to a requeue in two cases. If the lane has later messages, they would be requeued
+	// too, which raises their delivery counts. If this message was requeued behind earlier messages, its next delivery
+	// would treat those requeues as its own retries.
 	waitsInProcess := hasSuccessors || brokerRetries > t.retries()
 	for {
 		o, ok := l.outcome(t)
@@ -136,8 +137,8 @@ func (l *batchLane) wait(d time.Duration) {
 	}
 }
 
-// outcome calls the handler. If ok is false, the task was lost, or was requeued because its handler had too little
-// time.
+// outcome calls the handler. If ok is false, the broker has taken the message back, or the message was requeued because
+// its handler had too little time.
 func (l *batchLane) outcome(t *task) (o redeliver.Outcome, ok bool) {
 	if t.isLost() {
 		l.drop(t, redeliver.ErrLeaseLost)
@@ -198,7 +199,8 @@ func (l *batchLane) attempt(t *task) (o redeliver.Outcome, panicked bool) {
 	}
 }
 
-// publishCopy publishes a task's copy. If that fails, the original stays with the broker.
+// publishCopy publishes a copy of a task's message to the action's target queue. If that fails, the original stays with
+// the broker.
 func (l *batchLane) publishCopy(t *task, a Action, hasSuccessors bool) (_ Action, ok bool) {
 	for {
 		confirm := make(chan error, 1)

@@ -13,11 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// maxReasonLength limits a copy's error text, in characters, if the convention sets no limit. All headers together must
-// fit into one AMQP frame.
+// maxReasonLength limits the error header of a republished message, in characters, if the topic's convention (its
+// scheme of queue and header names) sets no limit. All headers together must fit into one AMQP frame.
 const maxReasonLength = 1024
 
-// copyOf builds the copy of a task's message that an action publishes.
+// copyOf builds the copy of a task's message that an action publishes to a hold, dead-letter or parked queue.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	msgCopy := Copy{Message: &t.Message, Receipt: t.Receipt, Entry: t.Entry, Set: make(map[string]any), Target: a.Target}
 	if c.policy().copiesReject(a) {
@@ -86,7 +86,7 @@ func (c *Consumer) setHistory(msgCopy *Copy, t *task, a Action, now time.Time) {
 		if a.Fate == FateRetried {
 			count = a.RetryCount
 		}
-		// acemq and rabbitkit write 32-bit integers. shove reads any integer, but no string.
+		// Use int32, as the acemq and rabbitkit libraries do. The shove library reads any integer, but no string.
 		msgCopy.Set[h.RetryCount] = int32(count + h.RetryCountFrom) //nolint:gosec // at most max_retries + 1
 		msgCopy.Unset = append(msgCopy.Unset, h.RetryCountAlso...)
 	}

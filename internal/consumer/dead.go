@@ -21,13 +21,14 @@ const HeaderDeadLetterSource = "AWS.DeadLetterQueueSourceArn"
 // reasonMaxReceives is the reason of a message that the broker dead-lettered because of its receive count.
 const reasonMaxReceives = "max_receives"
 
-// ParseDead reads why a message is in a dead-letter or parked queue. Its latest failure decides. Publishers can put
-// anything in these headers, so nothing is trusted.
+// ParseDead reads why a message is in a dead-letter or parked queue. If the message has failed several times, it
+// reports the latest failure. Publishers can put anything in these headers, so nothing is trusted.
 func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 	return ParseDeadOf(topology.Manifest{Headers: h}, m)
 }
 
-// ParseDeadOf is [ParseDead] for a topic's queue. It finds the queue of a message that names only a stream and a group.
+// ParseDeadOf is [ParseDead] for a topic's queue. If the headers name only a stream and a consumer group as the
+// message's origin, it uses the manifest to find the queue's name.
 func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.DeadMessage {
 	m.ID = idOf(&m)
 	h := manifest.Headers.OfDeadLetter()
@@ -41,7 +42,8 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 	}
 	f := rmqtopology.LatestFailure(m.Headers, m.Body, h)
 	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok {
-		// Our copies never have this header, so the latest failure was a move by the broker's redrive policy.
+		// Dead letters that this library publishes never have this header, so the latest failure was a move by the
+		// broker's redrive policy.
 		headerError := topology.HeaderText(m.Headers[h.Error])
 		retryError := topology.RetryError(topology.WithBodyStamps(m.Headers, m.Body))
 		f.Failure = topology.Failure{Error: cmp.Or(headerError, retryError), Origin: f.Origin}

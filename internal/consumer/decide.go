@@ -12,7 +12,7 @@ import (
 
 // Facts describe a delivery after its handler has returned.
 type Facts struct {
-	// RetryCount is how often the message was retried, clamped.
+	// RetryCount is how often the message was retried, clamped to the policy's MaxRetries.
 	RetryCount int
 	// Count is how often the broker says the message was delivered before. See [Delivery].Count.
 	Count int64
@@ -25,7 +25,7 @@ type Facts struct {
 	AgeKnown bool
 	// Retention is the queue's live retention, which replaces the manifest's; 0 if the session knows of none.
 	Retention time.Duration
-	// Random, in [0, 1), places a tier's delay within the jitter.
+	// Random, in [0, 1), selects the jitter for a tier's delay. A tier is one step of the retry schedule.
 	Random float64
 }
 
@@ -47,14 +47,16 @@ type Action struct {
 	RemainingDelay time.Duration
 	// RetryCount is the count with which the message comes back.
 	RetryCount int
-	// Target is where VerbPublish publishes to: a hold queue, the dead-letter queue or the parked queue.
+	// Target is the queue to which VerbPublish publishes a copy of the message, before it acks the original: a hold
+	// queue, the dead-letter queue or the parked queue.
 	Target *topology.ManifestTarget
 	// RequestedDelay is the part of the handler's requested delay that remained when this action was chosen. It is 0 if
 	// the policy chose the delay.
 	RequestedDelay time.Duration
 	// DueAt is when the requested delay ends. The engine sets it at the first attempt to publish the copy.
 	DueAt time.Time
-	// Hops is true if the wait exceeds Target's delay. The copy then carries its due time in a header.
+	// Hops is true if the wait exceeds Target's delay. The copy then carries its due time in a header, and passes
+	// through further hold queues until that time.
 	Hops bool
 	// PublishFailures counts the failed attempts to publish the copy.
 	PublishFailures int
@@ -64,7 +66,8 @@ type Action struct {
 	Cause Cause
 }
 
-// waitLeft returns how long the broker should delay a message that is requeued early. hold is the unused part of Hold.
+// waitLeft returns how long the broker should delay a message that is requeued early. The parameter hold is the part of
+// a.Hold that has not elapsed.
 func (a Action) waitLeft(hold time.Duration) time.Duration {
 	if a.Verb == VerbPublish {
 		return 0
@@ -144,8 +147,8 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		a := Action{Fate: FateRetried, Verb: VerbAgain, RetryCount: f.RetryCount + 1, Reason: o.Err()}
 		count := f.RetryCount
 		if errors.Is(o.Err(), errOtherTopic) {
-			// Leave the message to the other topic's consumer, if there is one: wait longer, and requeue it if that is
-			// safe.
+			// The dead letter belongs to another topic that shares the queue. Leave it to that topic's consumer, if
+			// there is one: wait longer, and requeue it if that is safe.
 			count = max(count, otherTopicTier)
 			if p.CanRequeue {
 				a.Verb = VerbHandBack
@@ -241,9 +244,10 @@ const maxCopyTries = 50
 //     confirmed. After any other error it is rejected.
 //   - A dead letter that can never be published is rejected, if the queue has a dead-letter exchange.
 //   - Any other dead or parked message is rejected once if the strategy republishes and the queue has a dead-letter
-//     exchange, unless the broker would drop it for the same reason. Otherwise it waits its tier's delay and is
-//     published again, because a reject would lose it. A queue with a retention would eventually delete it, so there
-//     the broker dead-letters it after maxCopyTries attempts, or when no time is left.
+//     exchange. This does not apply if the dead-letter route seems broken, so that the broker could drop the message.
+//   - In the remaining cases a reject would lose the message, so it waits its tier's delay and is published again. A
+//     queue with a retention would eventually delete it. Such a queue is left to dead-letter the message after
+//     maxCopyTries attempts, or when the message cannot stay unacked for another delay.
 //
 // A message that waits to be published again is requeued when the consumer timeout is near.
 func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
@@ -289,8 +293,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 // remainingHold is how much longer a delivery can stay unacked before the consumer timeout is near.
 func (p *Policy) remainingHold(f Facts) time.Duration { return max(0, p.MaxUnacked-f.UnackedFor) }
 
-// wait decides where and how long a message waits. It uses the delay that o requests, or else the tier for count. A
-// delay above the broker's maximum is shortened.
+// wait decides where and how long a message waits. It uses the delay that the outcome o requests. Otherwise it uses the
+// scheduled delay for the retry count in the parameter count. A delay above the broker's maximum is shortened.
 func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action {
 	remaining := p.remainingHold(f)
 	requestedDelay := min(o.Delay(), maxRequestedDelay)
@@ -298,8 +302,8 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 		requestedDelay = min(requestedDelay, p.MaxUnacked)
 	}
 	if p.Sequenced && p.NativeLimit > 0 && f.Count > p.NativeLimit/2 {
-		// Half of the delivery limit is used, so cap the wait at the tier's delay. A long wait renews the session,
-		// which costs the message's successors a delivery too.
+		// Half of the delivery limit is used, so cap the wait at the tier's delay. A long wait makes the consumer
+		// resubscribe, which also raises the delivery counts of the messages behind this message.
 		requestedDelay = min(requestedDelay, p.delay(count, f.Random))
 	}
 	waitsInBroker := p.delaysRequeue() && (a.Fate != FateDeferred || p.Defers != topology.DefersInConsumer)
@@ -344,8 +348,8 @@ func (p *Policy) wait(f Facts, o redeliver.Outcome, a Action, count int) Action 
 // would otherwise deliver and count its successors, which the consumer would have to requeue each time.
 func (p *Policy) delaysRequeue() bool { return p.DelayStep > 0 && !p.Sequenced }
 
-// requeueWithDelay requeues a message for the broker to redeliver after a delay. The delay is rounded up to whole
-// steps, and shortened only if it exceeds the remaining hold time.
+// requeueWithDelay requeues a message for the broker to redeliver after a delay. The delay is rounded up to a multiple
+// of DelayStep, and shortened only if it exceeds the remaining hold time.
 func (p *Policy) requeueWithDelay(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = VerbRequeue
 	if a.Fate == FateDeferred && p.Defers == topology.DefersByRequeue {

@@ -6,7 +6,7 @@
 //
 //	transport.go   what the engine needs from a broker; a folder for each broker, and memory/, implement it
 //	leases/        the unsettled deliveries of a session on NATS or Redis
-//	intake*.go     the order of handler calls, the window, outages, and messages that may crash the process
+//	intake*.go     the order of handler calls, the prefetch, outages, and messages that may crash the process
 //	scheduler.go   the intake's lock, timer and idle workers
 //	review.go      shrinking the prefetch window and requeuing its surplus
 //	policy.go      the manifest and the configuration, as the decisions need them
@@ -20,7 +20,7 @@
 //	task.go        a delivery in the engine, and its session
 //	work.go        workers, and the call of the handler
 //	settle.go      from an action to the broker
-//	copy.go        the headers of a copy
+//	copy.go        the headers of a copy: a message that is republished to a hold, dead-letter or parked queue
 //	hold.go        deliveries that wait for a delay
 //	migration.go   requeuing waiting deliveries while their queue is recreated
 //	lanes.go       sequenced topics: one message of a key at a time

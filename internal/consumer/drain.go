@@ -54,9 +54,9 @@ func (c *Consumer) drain() error {
 
 	finished := make(chan struct{})
 	go func() {
-		// A sequenced topic stays subscribed until its session is closed. After an earlier cancel, another consumer
-		// would handle the successors of this consumer's messages, unless the broker withholds them while a message is
-		// in flight.
+		// Cancel the subscription. A sequenced topic instead stays subscribed until its session is closed, because
+		// another consumer would get later messages of a key while this consumer still handles earlier ones. With
+		// StopKeepsOrder, the broker withholds those later messages, so cancelling is safe.
 		s := c.current
 		if s != nil && (!c.policy().Sequenced || c.policy().StopKeepsOrder) && s.Stop(ctx) == nil {
 			await(ctx, s.receiveDone)
@@ -126,7 +126,8 @@ func (c *Consumer) drain() error {
 	return nil
 }
 
-// requeueAll requeues a session's waiting tasks, except those that keep selects for the workers.
+// requeueAll requeues a session's waiting tasks, except the tasks for which the function keep returns true. The workers
+// still handle those.
 func (c *Consumer) requeueAll(s *session, reason error, keep func(*task, time.Time) bool) {
 	queued, waiting := c.scheduler.remove(s, keep)
 	for _, t := range queued {
@@ -148,7 +149,8 @@ func strandedOf(t *task, state string, since time.Time) redeliver.Stranded {
 	return redeliver.Stranded{MessageID: t.Message.ID, DeliveryTag: t.Tag, RetryCount: t.retries(), State: state, Since: since}
 }
 
-// strandedSet keeps snapshots of tasks for the drain error, because only its owner may read a task.
+// strandedSet keeps snapshots of tasks for the drain error, while their messages are being republished and await a
+// confirm. The shutdown must not read the tasks themselves, because other goroutines are using them.
 type strandedSet struct {
 	mu  sync.Mutex
 	set map[*task]redeliver.Stranded

@@ -23,7 +23,8 @@ import (
 type Options struct {
 	// Manifest is the topic's manifest, decoded. It is not modified.
 	Manifest topology.Manifest
-	// Queue is the queue to consume: one of the manifest's work queues, or with Dead its dead-letter or parked queue.
+	// Queue is the queue to consume: one of the manifest's work queues. If Dead is set, it is the dead-letter or parked
+	// queue.
 	Queue topology.ManifestQueue
 	// Dead says that Queue is a dead-letter or parked queue.
 	Dead bool
@@ -56,18 +57,18 @@ func (o Options) policy() Policy {
 	return p
 }
 
-// Consumer consumes one topic. Make one with [New], then [Consumer.Bind], then
-// [Consumer.Run]; [Consumer.Close] ends it at any time.
+// Consumer, also called the engine, consumes one topic. Make one with [New], then [Consumer.Bind], then [Consumer.Run];
+// [Consumer.Close] ends it at any time.
 type Consumer struct {
 	manifest topology.Manifest
 	queue    topology.ManifestQueue
-	// currentPolicy is replaced if a followed manifest changes delays or retry limits.
+	// currentPolicy is replaced if a reloaded manifest changes delays or retry limits.
 	currentPolicy atomic.Pointer[Policy]
 	// poller and paused are copied from the options.
 	poller *follow.Poller
 	paused bool
-	// predecessor signals the free workers of the engine that this engine replaces, or is nil. workerHandoff sends the
-	// same signals to this engine's replacement.
+	// predecessor is set if this engine replaces another after a manifest change. It signals whenever an old worker
+	// ends, so that a new worker may start. workerHandoff sends the same signals to this engine's replacement.
 	predecessor   *workerHandoff
 	workerHandoff *workerHandoff
 	cfg           redeliver.Config
@@ -92,7 +93,8 @@ type Consumer struct {
 	// workers are the goroutines that call the handler.
 	workers  sync.WaitGroup
 	taskPool taskPool
-	// pendingCopies counts the copies that wait for their confirm. unconfirmedCopies lists them for the drain error.
+	// pendingCopies counts the messages that were published to a hold, dead-letter or parked queue and await their
+	// confirm. unconfirmedCopies lists them for the drain error.
 	pendingCopies     sync.WaitGroup
 	unconfirmedCopies strandedSet
 
@@ -100,8 +102,8 @@ type Consumer struct {
 	handlerCtx     context.Context
 	cancelHandlers context.CancelCauseFunc
 
-	// current is the session that is served, nil while there is none; sessionCount counts them. Only Bind and then the
-	// goroutine of Run (or of a Close without Run) touch them.
+	// current is the active session (a subscription to the queue), or nil. sessionCount counts the sessions so far.
+	// Only Bind and then the goroutine of Run (or of a Close without Run) touch them.
 	current         *session
 	sessionCount    int
 	closingSessions sync.WaitGroup // sessions that are being closed
@@ -199,9 +201,9 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 	return q
 }
 
-// sequencedPrefetch is the default window of a sequenced topic on RabbitMQ. It must not vary between sessions: a quorum
-// queue puts requeued messages behind those that were requeued earlier. A session that receives only a part of its
-// predecessor's messages would therefore reorder them when it ends.
+// sequencedPrefetch is the default prefetch of a sequenced topic on RabbitMQ. It must not vary between sessions: a
+// quorum queue puts requeued messages behind those that were requeued earlier. A session that receives only a part of
+// its predecessor's messages would therefore reorder them when it ends.
 const sequencedPrefetch = 512
 
 // effectiveConfig fills in the defaults. If the broker delays retries, the prefetch is small: waiting messages need no
@@ -209,7 +211,8 @@ const sequencedPrefetch = 512
 func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	cfg.Workers = cfg.WithDefaults().Workers
 	if p.delaysRequeue() && p.ReceiveBatch > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		// No message is held for long, and buffered messages cost requests, so two full receives are enough.
+		// No message is held for long, and buffered messages cost requests, so buffer only as many as two receive
+		// requests return.
 		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch
 		if p.MaxRetries == 0 {
 			cfg.Prefetch = cfg.Workers // no message can be received again
@@ -233,8 +236,8 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	return cfg
 }
 
-// checkSequence refuses a sequenced topic whose keys are not known, and keys
-// that would have no effect.
+// checkSequence refuses a sequenced topic that has no source of ordering keys. It also refuses a Config.Sequence that
+// is invalid or would have no effect.
 func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
 	switch {
 	case p.Sequenced && p.NativeOrderKey && s != nil && s.Key != nil:

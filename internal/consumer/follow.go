@@ -13,7 +13,8 @@ import (
 )
 
 // Follower consumes a topic as the newest version of its manifest says. It changes the policy of running engines if it
-// can. Otherwise it starts new engines and then drains the old ones, as a rolling deploy does.
+// can. Otherwise it starts new engines and then drains the old ones, as a rolling deploy does. An engine is the
+// [Consumer] of one queue, and [Shards] groups the engines of a topic.
 type Follower struct {
 	options Options
 	// runs counts the Run calls of current and draining shards. done is closed after they have returned.

@@ -13,7 +13,7 @@ func (c *Consumer) policy() *Policy { return c.currentPolicy.Load() }
 // setPolicy applies the delays and retry limits of a new manifest. Waiting messages keep their counts and due times.
 func (c *Consumer) setPolicy(o Options) {
 	p, old := o.policy(), c.policy()
-	// Keep the old targets, because pending actions point to them and targets are compared by pointer.
+	// Keep the old publish targets, because pending actions point to them and targets are compared by pointer.
 	p.RejectTarget, p.DeadLetter, p.Parked = old.RejectTarget, old.DeadLetter, old.Parked
 	if limiter, ok := c.transport.(RetryLimiter); ok {
 		limiter.SetRetryLimit(o.Manifest)
@@ -26,14 +26,15 @@ func (c *Consumer) setPolicy(o Options) {
 	})
 	s.staleCheck.mu.Lock()
 	defer s.staleCheck.mu.Unlock()
-	// Forget how the queue contradicted the old manifest. It may match the new manifest.
+	// Clear the evidence that the queue does not count or delay requeues as the old manifest says. The queue may match
+	// the new manifest.
 	s.staleCheck.failedToCount, s.staleCheck.failedToDelay, s.staleCheck.requeues = false, false, nil
 	s.policy.Store(nil)
 	c.health.markStale("")
 }
 
-// workerHandoff passes the workers of a draining engine to its successor, so that both together stay within
-// Config.Workers.
+// workerHandoff lets a new engine (a [Consumer]) start a worker only when a worker of the engine that it replaces has
+// ended. Both together thus stay within Config.Workers.
 type workerHandoff struct {
 	// workerDone gets a value from each worker that ends. engineDone is closed when the engine has ended.
 	workerDone chan struct{}

@@ -14,7 +14,8 @@ import (
 const (
 	// recheckMissingAfter is the time between two attempts to publish to a missing hold queue.
 	recheckMissingAfter = time.Minute
-	// degradedFor is how long a failure, such as a copy that was not published, degrades health.
+	// degradedFor is how long a failure, such as a failed publish of a copy, degrades health. A copy is a message that
+	// the consumer republishes to a hold, dead-letter or parked queue.
 	degradedFor = 5 * time.Minute
 )
 
@@ -23,7 +24,8 @@ const missingHoldFix = "deploy the current manifest, or apply the topic's ladder
 // healthState is the state that [Consumer.Health] reports.
 type healthState struct {
 	mu sync.Mutex
-	// connected is true while there is a session. since is its last change, and lastErr is the latest error.
+	// connected is true while there is a session. The field since is the time of its last change, and lastErr is the
+	// latest error.
 	connected bool
 	since     time.Time
 	lastErr   error
@@ -229,8 +231,8 @@ func (c *Consumer) Health() redeliver.Health {
 	return h
 }
 
-// stuckAfter is the least time for which every worker must be in one call before health is degraded.
-// initialStuckAfter applies until a handler has returned.
+// stuckAfter is the minimum time for which all workers must be busy, with no handler returning, before health is
+// degraded. initialStuckAfter applies instead until the first handler call has returned.
 const stuckAfter, initialStuckAfter = time.Minute, 3 * time.Minute
 
 // intakeHealth reports why messages do not flow. The scheduler's lock is held.

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// heldTask is a task that waits, and the action that follows when it is due.
+// heldTask is an unacked delivery that waits in this process for a delay, and the action that follows when it is due.
 type heldTask struct {
 	*task
 	next Action
 	due  time.Time
-	// blocksWorker is true if it exceeds Config.MaxHeld, and therefore counts as a busy worker.
+	// blocksWorker is true if Config.MaxHeld tasks were already waiting. This task then counts as a busy worker.
 	blocksWorker bool
 }
 

@@ -30,14 +30,16 @@ type intake struct {
 	requeuesFreely bool
 	// noPrefetch is Config.NoPrefetch.
 	noPrefetch bool
-	// batchWait is Config.Batch.Wait. handlerTime includes it. A shutdown subtracts it, because batches then start
-	// without waiting to fill.
+	// batchWait is Config.Batch.Wait, the time that a batch waits to fill. The average handlerTime includes that wait.
+	// A shutdown subtracts it from the average, because batches then start without waiting to fill.
 	batchWait time.Duration
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
 
-	// A waiting task is in one of these fields, or in suspects.waiting. postponed has the retries that are postponed
-	// during an outage, so that new messages overtake them. held has the tasks that wait for a delay.
+	// A waiting task (a delivery) is in one of these fields, or in suspects.waiting if it may have crashed a process.
+	// The field ready holds the tasks that wait only for a worker. The field postponed holds retries during an outage,
+	// when no handler call succeeds, so that new messages overtake them. The field held holds the tasks that wait for a
+	// delay.
 	ready     fifo
 	postponed heldTasks
 	held      heldTasks
@@ -92,8 +94,8 @@ func (in *intake) add(t *task, now time.Time) {
 	case t.isSuspect:
 		in.suspects.add(t, now)
 		if in.suspects.len() > in.prefetch {
-			// One crash cannot affect more messages than were prefetched, so retries must explain their delivery
-			// counts.
+			// One crash cannot affect more messages than were prefetched, so the high delivery counts must come from
+			// retries. Stop suspecting the messages whose counts retries can explain.
 			in.releaseRetriedSuspects(now)
 		}
 	case in.outage.active && !in.runsInOutage(t):
@@ -139,8 +141,9 @@ func (in *intake) planNext() (from source, at time.Time) {
 			at = u.nextProbeAt
 		}
 	}
-	// Pick a suspect if it is due, or if no other task can start sooner. But while the window is one delivery, run the
-	// other tasks first: they soon run out, and a crash would cost each of them a delivery.
+	// Pick a suspect if it is due, or if no other task can start sooner. But while the prefetch is lowered to 1 to
+	// isolate a suspect, run the other tasks first: no more of them arrive, and a crash would raise their delivery
+	// counts.
 	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil {
 		isDue := !s.startAt.After(in.lastProgress) && (!in.isResizable || !s.wantsSingleDelivery())
 		if from == fromNone || isDue || s.startAt.Before(at) {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// historySize is the least number of messages that the history keeps. It keeps twice as many at most.
+// historySize is the capacity of each of the history's two maps. When the recent map is full, it replaces the older
+// map.
 const historySize = 1 << 14
 
 // history has a record of each message that this process has tried without success, by [task.key].
@@ -13,7 +14,7 @@ type history struct{ recent, older map[uint64]*historyRecord }
 
 // historyRecord has the facts about a redelivered message that the broker does not keep.
 type historyRecord struct {
-	// retries is the count that its next delivery continues with, and due is when its wait ends.
+	// retries is the retry count that its next delivery continues with, and due is when its wait ends.
 	retries int
 	due     time.Time
 	// firstFailedAt is when its first handler call in this process ended.
@@ -83,8 +84,9 @@ func (in *intake) hungCalls(s *session, now time.Time) (hungCalls []hungCall) {
 }
 
 // recordHang counts a hang as a failed attempt. Later calls for the message get a deadline, so that another consumer
-// timeout does not cost the other messages a delivery. If the session ended before the manifest's consumer timeout, the
-// broker may have cancelled it for another reason, so only a second such hang is counted.
+// timeout does not end the session and raise the delivery counts of the other messages. If the session ended before the
+// manifest's consumer timeout, the broker may have cancelled it for another reason, so only a second such hang is
+// counted.
 func (in *intake) recordHang(h hungCall) {
 	r := in.history.findOrCreate(h.key)
 	if h.deliveryAge >= in.policy.MaxUnacked || r.hasHung {

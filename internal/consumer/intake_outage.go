@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// initialProbePause is the first pause between two retries in an outage. It doubles up to Outage.MaxPause.
+	// initialProbePause is the first pause between two probes. A probe is a postponed handler call that tests whether
+	// an outage has ended. It doubles up to Outage.MaxPause.
 	initialProbePause = 100 * time.Millisecond
 	// lastAttemptPause bounds the pause after a failed probe that was a first attempt. This happens on a topic without
 	// retries.
@@ -16,7 +17,8 @@ const (
 	// logOutageAfter is how long nothing must have succeeded before an outage is logged. Light traffic has shorter
 	// gaps.
 	logOutageAfter = 30 * time.Second
-	// failedTimePerWorker is how long all workers may fail before it is an outage, however few messages that takes.
+	// failedTimePerWorker detects outages with slow failures. Once failed calls have taken this much time per worker,
+	// fewer than Outage.After failed messages can begin an outage.
 	failedTimePerWorker = 5 * time.Second
 
 	// Health is degraded after failingCalls failures in a row and failingFor without a success. It recovers degradedFor
@@ -31,8 +33,8 @@ type outage struct {
 	redeliver.Outage
 	workers int
 
-	// These describe the calls since the last success. failedKeys has the keys of the messages that asked for a retry,
-	// and failedTime is their handler time. failedCalls also counts rejected messages.
+	// These describe the calls since the last success. failedKeys identifies the distinct messages that asked for a
+	// retry, and failedTime is their handler time. failedCalls also counts rejected messages.
 	failedKeys                 map[uint64]struct{}
 	failedTime                 time.Duration
 	failedCalls                int
@@ -105,8 +107,8 @@ func (u *outage) countTowardsOutage(t *task, now time.Time) {
 	}
 	u.failedKeys[key] = struct{}{}
 	u.failedTime += now.Sub(t.startedAt)
-	// An outage begins when After different messages have failed. Fewer suffice if their failures are slow, unless the
-	// application has raised After above its default.
+	// An outage begins when u.After different messages have failed. If the failures are slow, fewer messages suffice.
+	// That shortcut is off if the application has raised u.After above its default.
 	failsSlowly := len(u.failedKeys) >= min(u.After, max(2, u.workers)) &&
 		u.failedTime >= time.Duration(u.workers)*failedTimePerWorker
 	if len(u.failedKeys) < u.After && (!failsSlowly || u.After > redeliver.DefaultOutageAfter) {

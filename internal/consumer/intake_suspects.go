@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// A suspect is a message that may have crashed a process. A crash costs every unacked message a delivery. Messages that
-// are always delivered with the crashing message would reach the delivery limit with it. Suspects therefore run one at
-// a time; each such run is called a turn. A suspect that has lost many deliveries is also isolated: the broker delivers
-// nothing else meanwhile.
+// A suspect is a message that may have crashed a process. A crash raises the delivery count of every unacked message;
+// such a delivery is called lost. Messages that are always delivered with the crashing message would reach the delivery
+// limit with it. Suspects therefore run one at a time; each such run is called a turn. A suspect that has lost many
+// deliveries is also isolated: the broker delivers nothing else meanwhile.
 
 const (
 	// suspectLosses is how many deliveries a message must have lost, beyond its retries, to be isolated.
@@ -25,9 +25,10 @@ const (
 
 type suspects struct {
 	policy *Policy
-	// nearLimitCount is the delivery count at which a message's last two deliveries begin, or 0 if the broker has spare
-	// deliveries. Ordinary retries may explain such a count. These suspects therefore run one at a time, but
-	// concurrently with other messages.
+	// nearLimitCount is the delivery count from which a message is a suspect because the broker's limit allows it only
+	// two deliveries, including the current one. It is 0 if the limit has spare deliveries beyond the retries. Ordinary
+	// retries may also cause such a count. These suspects therefore run one at a time, but concurrently with other
+	// messages.
 	nearLimitCount int64
 	// retrySeenAt is the time of the latest evidence that retries do explain such counts.
 	retrySeenAt time.Time
@@ -36,7 +37,7 @@ type suspects struct {
 	running *task
 	// startAt is the earliest start of the next suspect.
 	startAt time.Time
-	// singleDelivery limits the window to one delivery. It is set at startup and by an isolated message, and cleared
+	// singleDelivery limits the prefetch to one delivery. It is set at startup and by an isolated message, and cleared
 	// when an ordinary message is delivered.
 	singleDelivery bool
 }
@@ -80,9 +81,9 @@ func (s *suspects) add(t *task, now time.Time) {
 	s.waiting, s.singleDelivery = append(s.waiting, t), s.isolates(t)
 }
 
-// start takes the next suspect. Each delivery reverses the order of any two messages, so a harmless message runs before
-// the crashing message after at most two crashes. If no delivery is spare, the message with fewer deliveries left goes
-// first.
+// start takes the next suspect. The order of any two suspects is reversed each time that they are redelivered, so a
+// harmless message runs before the crashing message after at most two crashes. Among suspects that are not isolated,
+// the message that is closest to the delivery limit goes first.
 func (s *suspects) start() *task {
 	// The rank is the message's key, with all bits inverted if its delivery count is odd.
 	rank := func(t *task) uint64 { return t.key() ^ -uint64(t.Count&1) } //nolint:gosec // 0 or 1

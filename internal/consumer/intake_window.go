@@ -9,11 +9,13 @@ import (
 )
 
 const (
-	// MaxWaitingBytes limits the total body size of the waiting messages for which the window grows.
+	// MaxWaitingBytes limits the growth of the prefetch window, which is the number of unacked deliveries that the
+	// consumer accepts. The window grows by one for each message that waits, as for a retry, until their bodies total
+	// this size.
 	MaxWaitingBytes = 64 << 20
-	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. A killed process costs each
-	// of them a delivery, and another instance could handle them sooner. A call that is shorter than bufferTime is
-	// quick.
+	// bufferTime and bufferBytes bound the messages that are prefetched for busy workers. Killing the process raises
+	// their delivery counts, and another instance could handle them sooner. A handler call that is shorter than
+	// bufferTime is called quick.
 	bufferTime  = time.Second
 	bufferBytes = 8 << 20
 	// maxSlack bounds [Window].Slack.
@@ -25,7 +27,7 @@ type prefetchBuffer struct {
 	// quickCalls counts the recent quick calls. [Consumer.review] halves it periodically, so it is about their number
 	// in one bufferTime.
 	quickCalls int
-	// size is 0 or a power of two, so it seldom changes. Only a review lowers it for a lack of quick calls.
+	// size is 0 or a power of two, so it seldom changes. Only [Consumer.review] lowers it for a lack of quick calls.
 	size int
 }
 
@@ -62,8 +64,8 @@ func (in *intake) decayBuffer(now time.Time) {
 	in.buffer.quickCalls /= 2
 }
 
-// surplus counts the tasks that wait for a worker beyond the window, if another instance can take them without a
-// counted delivery.
+// surplus counts the tasks that wait for a worker and exceed the current window. They can be requeued for another
+// instance. It returns 0 if the broker would count that requeue.
 func (in *intake) surplus() int {
 	if !in.requeuesFreely || !in.isAdaptive || in.rateLimit.rate > 0 || in.suspects.wantsSingleDelivery() {
 		return 0

@@ -18,12 +18,13 @@ type lanes struct {
 	// failAll dead-letters the successors of a message that failed permanently.
 	failAll bool
 
-	// count and bytes describe the tasks that wait behind others. The intake reads them without the lock.
+	// count and bytes describe the tasks that wait behind others. The scheduler reads them without the lock.
 	count, bytes atomic.Int64
 
 	mu    sync.Mutex
 	lanes map[string]*lane
-	// savedRetries has, by key, the messages that were being retried when the session was renewed last.
+	// savedRetries has, by key, the messages that were being retried when the session was last renewed. To renew a
+	// session is to resubscribe before the consumer timeout, so that the broker redelivers its messages in order.
 	savedRetries map[string]savedRetry
 }
 

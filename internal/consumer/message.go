@@ -12,6 +12,7 @@ import (
 // completeMessage fills in the fields of a delivered message that the manifest and the headers decide.
 func (c *Consumer) completeMessage(m *redeliver.Message) {
 	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy().FirstSeen(m)
+	// Only Kafka has tombstones, and it is the only broker with StoresRetryState.
 	m.Tombstone = m.Body == nil && c.policy().StoresRetryState
 	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
 	if route, ok := c.policy().Headers.RecordedRoute(m.Headers); ok {
@@ -25,7 +26,8 @@ func (c *Consumer) completeMessage(m *redeliver.Message) {
 
 // idOf returns a message's id: the property, or else the header that the shove library sets.
 func idOf(m *redeliver.Message) string {
-	// Ignore a longer id, because a copy carries the id in an AMQP property, which is limited to 255 bytes.
+	// Ignore a longer id, because a republished message carries the id in an AMQP property, which is limited to 255
+	// bytes.
 	const maxIDLength = 255
 	if m.ID == "" {
 		if id := topology.HeaderText(m.Headers[topology.HeaderMessageID]); len(id) <= maxIDLength {

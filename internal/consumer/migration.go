@@ -6,8 +6,9 @@ import (
 
 var errMigrating = errors.New("the queue is being migrated")
 
-// releaseForMigrations requeues the deliveries that wait for a delay or a worker whenever a migration asks for them.
-// It returns when the session ends.
+// releaseForMigrations requeues the deliveries that wait for a delay or a worker whenever a migration asks for them. A
+// migration recreates the queue, and cannot move messages that a consumer has not acked. It returns when the session
+// ends.
 func (c *Consumer) releaseForMigrations(s *session) {
 	watcher, ok := s.Session.(MigrationWatcher)
 	if !ok || c.policy().Sequenced {

@@ -15,7 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// stringOrComment finds the comments that Avro's Java parser allows, and captures the strings that may look like them.
+// stringOrComment finds the comments that Avro's Java parser allows, so that they can be removed. It also matches JSON
+// strings and captures them as $1, so that comment markers inside a string are kept.
 var stringOrComment = regexp.MustCompile(`("(?:[^"\\]|\\.)*")|//.*|(?s:/\*.*?\*/)`)
 
 // File is a schema file.
@@ -69,7 +70,7 @@ func Avro(files ...File) (ops.Schema, error) {
 }
 
 // parseAvro parses a schema, and resolves its undefined types from the other schemas, which may be in any order. It
-// skips other versions of the schema.
+// skips schemas with the same name, which are other versions of it.
 func parseAvro(text string, others []string) (*avro.Schema, error) {
 	var cache avro.SchemaCache
 	parsed, err := cache.Parse(text)

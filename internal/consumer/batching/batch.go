@@ -1,6 +1,6 @@
-// Package batching joins concurrent calls of a handler into batches. The engine sees one call for each message, so
-// retries, order and shutdown need no second path. It passes its [Host] to the handler in the context, which reaches
-// through any middleware.
+// Package batching joins concurrent calls of a handler into batches. The engine (package consumer) still makes one call
+// for each message, so retries, ordering and shutdown need no separate code for batches. The engine passes its [Host]
+// in the handler's context, so that middleware cannot hide it.
 package batching
 
 import (
@@ -19,9 +19,9 @@ type Host struct {
 	// to advance its clock.
 	AfterFunc  func(time.Duration, func()) (stop func() bool)
 	OnActivity func(change int)
-	// Call runs one call of a sink. It applies the timeout, and turns a panic into an error.
+	// Call wraps each call of [Sink].Handle. It applies the timeout, and turns a panic into an error.
 	Call func(context.Context, func(context.Context) error) error
-	// IsStarved reports whether no further message can come while a batch has this many.
+	// IsStarved reports whether a batch of n messages cannot grow, because the other messages wait for it to finish.
 	IsStarved func(n int) bool
 	// OnUnconfigured is called for each message if Size is 0.
 	OnUnconfigured func()
@@ -36,7 +36,7 @@ type Host struct {
 	flushing bool
 }
 
-// Sink handles batches.
+// Sink is a batch handler.
 type Sink struct {
 	// Handle returns an error if the whole call has failed.
 	Handle func(context.Context, []*Member) error
@@ -46,7 +46,7 @@ type Sink struct {
 
 // Member is one message in a batch.
 type Member struct {
-	// Item is for the sink. One host serves sinks of different types.
+	// Item is the value that Sink.Handle processes. It is untyped because one host serves sinks of different types.
 	Item  any
 	Bytes int
 

@@ -10,8 +10,9 @@ import (
 // halves then only wastes calls.
 const outageAfter = 3
 
-// run calls the sink, and halves the parts that fail. In an outage it tries each member of a failed batch alone, which
-// takes about half as many calls. The first success ends that.
+// run passes a batch to its sink, the batch handler. If a call fails, run splits its members (messages) in half and
+// tries each half. In an outage it tries each member of a failed batch alone, which takes about half as many calls.
+// After the first success it returns to halving.
 func (h *Host) run(b *batch) {
 	parts := [][]*Member{b.members}
 	for isWhole := true; len(parts) > 0; isWhole = false {

@@ -8,8 +8,8 @@ import (
 )
 
 // These are generous estimates of the bytes in a commit's metadata, which lists the unsettled records: for a single
-// record, for consecutive records of one key (a burst), and for the history of a failed record. otherBytes is for the
-// commit's other fields.
+// record, for consecutive records of one key (a burst), and for the retry state of a failed record. otherBytes is for
+// the commit's other fields.
 const (
 	singleBytes, burstBytes, historyBytes = 3, 5, 3
 	otherBytes                            = 64
@@ -52,9 +52,9 @@ func (e *entry) release() {
 	}
 }
 
-// isFull reports whether a sequenced partition must deliver no more for now. Either a commit could not list more, or
-// the partition would use the other partitions' capacity for waiting records. Half of that capacity is divided evenly,
-// and any partition may use the other half.
+// isFull reports whether a sequenced partition must deliver no more for now. Either a commit's metadata could not list
+// more unsettled records, or the partition has used its share of the session's limits on their number and size. Half of
+// each limit is divided evenly among the partitions, and any partition may use the other half.
 func (s *session) isFull(p *partition) bool {
 	if !s.sequenced {
 		return false
@@ -76,8 +76,9 @@ func (s *session) isBlockedByFailures(p *partition) bool {
 	return p.backlog.failedCount >= max(1, p.running) && len(p.buffer) > 0 && s.isFull(p)
 }
 
-// needsPoll reports whether deliveries depend on the next poll. A full partition that drains quickly does not count
-// as blocked, because more polls would only pause its fetches.
+// needsPoll reports whether nothing can be delivered before the next poll, because every partition with due records is
+// full. A full partition that drains quickly does not count as blocked, because more polls would only pause its
+// fetches.
 func (s *session) needsPoll() bool {
 	for _, p := range s.ready {
 		if !s.isFull(p) || time.Since(p.entries.succ.deliveredAt) < maxPollInterval {

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// balancers returns the group balancers that the member offers. A group uses a balancer that all its members have. Java
-// members would vote for range if it were offered, and their leader would then reassign partitions whose handlers still
-// run.
+// balancers returns the group balancers that the member offers. A group uses a balancer that all its members have. The
+// range balancer is left out: Java members would vote for it, and their leader would then reassign partitions whose
+// handlers still run.
 func (m *member) balancers(serverSide bool) kgo.Opt {
 	sticky := kgo.CooperativeStickyBalancer()
 	// For KIP-848, leave the balancer unwrapped: franz-go uses that protocol only with its built-in balancers.
@@ -25,7 +25,7 @@ func planOf(balancer kgo.GroupBalancer, group *kgo.ConsumerBalancer, topics map[
 }
 
 // perTopicBalancer balances each topic alone, so that a replay or hold partition does not count as a share of the work.
-// Only the group's leader runs it, so it keeps the protocol's name.
+// Only the group's leader runs it, so it can keep the protocol name of the balancer that it wraps.
 type perTopicBalancer struct{ kgo.GroupBalancer }
 
 // MemberBalancer implements kgo.GroupBalancer.
@@ -55,9 +55,9 @@ func (b perTopicBalancer) Balance(group *kgo.ConsumerBalancer, topics map[string
 	return plan
 }
 
-// eagerBalancer is a balancer for groups with other clients. It expects members to give up their partitions before they
-// join. When the first such client arrives, cooperative members still have theirs. Those partitions then move in a
-// second round, after their handlers have ended.
+// eagerBalancer is a balancer for groups whose members also use other client libraries. It expects members to give up
+// their partitions before they join. When the first such client arrives, cooperative members still have theirs. Those
+// partitions then move in a second rebalance round, after their handlers have ended.
 type eagerBalancer struct {
 	kgo.GroupBalancer
 	m *member

@@ -45,7 +45,8 @@ type Broker struct {
 	cfg      Config
 	settings redeliver.Config
 	log      *slog.Logger
-	// sources begin with the queue's own topic. isWorkQueue is true if that queue is the work queue.
+	// sources lists the Kafka topics to read: first the consumed queue, then any replay and hold topics. isWorkQueue is
+	// false if the consumed queue is a dead-letter queue.
 	sources     []source
 	isWorkQueue bool
 	openedAt    time.Time
@@ -162,9 +163,9 @@ func (b *Broker) reportDeleted(p *partition, n int64) {
 		"kafka_topic", p.topic, "partition", p.number, "offsets", n)
 }
 
-// warnNoOffset warns that a group without an offset reads old records of an existing topic. The Terraform apply commits
-// an offset there, so that offset has probably expired. A start at the end would lose the records that were published
-// since.
+// warnNoOffset warns that a group without an offset reads old records of a Kafka topic that is managed elsewhere. The
+// Terraform apply commits an offset there, so that offset has probably expired. The consumer does not start at the end
+// of the log, because that would lose the records that were published since.
 func (b *Broker) warnNoOffset(p *partition, f *kgo.FetchPartition) {
 	first, work := f.Records[0], b.cfg.Manifest.WorkQueue.Kafka
 	// Do not warn if the first record is newer than this consumer, because the partition was then just added.

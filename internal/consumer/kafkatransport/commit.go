@@ -17,7 +17,8 @@ import (
 // commitInterval is the pause between commits. A crash repeats the work of about this long.
 const commitInterval = 200 * time.Millisecond
 
-// snapshot is the state of a partition at one version.
+// snapshot is a partition's progress to commit. stateVersion is the partition's change counter when the snapshot was
+// taken.
 type snapshot struct {
 	*partition
 	state        progress.State
@@ -68,7 +69,7 @@ func (m *member) commitChanges() error {
 	return err
 }
 
-// handOver drops partitions, and commits their last state.
+// handOver stops consuming partitions, and commits their final state for the group member that gets them next.
 func (m *member) handOver(ctx context.Context, parts []*partition) {
 	if len(parts) == 0 {
 		return
@@ -115,7 +116,8 @@ func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
 	return err
 }
 
-// send sends one request, and notes which snapshots the broker has.
+// send sends one OffsetCommit request, with each partition's unsettled records encoded in the metadata. It records
+// which snapshots the broker has accepted.
 func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error) {
 	type encodedSnapshot struct {
 		snapshot

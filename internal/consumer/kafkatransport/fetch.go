@@ -23,8 +23,9 @@ const (
 	pauseBytes, pauseAllBytes = 2 << 20, 32 << 20
 )
 
-// fetch polls until the session ends. It polls at once if nothing is ready, so that fast consumers never pause a
-// partition: the client discards the prefetched records of a paused partition.
+// fetch polls until the session ends. It polls at once only if no buffered record can be delivered, or if the last poll
+// was empty. A fast consumer thus never buffers enough to pause a partition. A pause is costly, because the client
+// discards the prefetched records of a paused partition.
 func (m *member) fetch() {
 	s := m.s
 	timer := time.NewTimer(maxPollInterval)

@@ -22,7 +22,7 @@ type topicPartition struct {
 	number int32
 }
 
-// member is a session's client in one group.
+// member is a session's Kafka client in one consumer group.
 type member struct {
 	s          *session
 	group      string
@@ -41,7 +41,7 @@ type member struct {
 
 	// The session's lock guards the remaining fields.
 	partitions map[topicPartition]*partition
-	// changed is closed and replaced after a commit, and when a leaving partition has no running handler left.
+	// changed is closed and replaced after a commit, and when a revoked partition has no running handler left.
 	changed chan struct{}
 	// endPoll interrupts the current poll, and waits until its records are taken. endCommit cancels the current commit.
 	endPoll, endCommit                       func()
@@ -114,7 +114,8 @@ func (m *member) onJoined(context.Context, *kgo.Client, map[string][]int32) {
 	m.s.change(func() { m.joinFailure.recordResult(nil) })
 }
 
-// onOffsetsFetched takes over partitions. The client fetches them after it returns.
+// onOffsetsFetched sets up newly assigned partitions from their committed offsets and metadata. The client fetches
+// their records only after this callback returns.
 func (m *member) onOffsetsFetched(_ context.Context, _ *kgo.Client, response *kmsg.OffsetFetchResponse) error {
 	var endPoll func()
 	m.s.change(func() { endPoll = m.endPoll })
@@ -161,8 +162,8 @@ func (m *member) find(topics map[string][]int32) (found []*partition) {
 	return found
 }
 
-// onRevoked hands partitions over. Their running handlers get DrainTimeout, but at most half of the group's rebalance
-// timeout.
+// onRevoked stops delivering from revoked partitions, waits for their running handlers, and commits. The handlers get
+// DrainTimeout, but at most half of the group's rebalance timeout.
 func (m *member) onRevoked(ctx context.Context, client *kgo.Client, topics map[string][]int32) {
 	<-m.clientReady
 	s := m.s

@@ -15,7 +15,8 @@ func MessageOf(r *kgo.Record) (m redeliver.Message) {
 	return m
 }
 
-// fillMessage sets the fields that a record has. A message is too large to copy for each delivery.
+// fillMessage sets the fields of m from a record. It fills m in place, because the Message struct is too large to copy
+// for each delivery.
 func fillMessage(m *redeliver.Message, r *kgo.Record) {
 	m.ID, m.Body, m.Headers = record.ID(r), r.Value, record.Headers(r)
 	m.RoutingKey, m.Timestamp = string(r.Key), r.Timestamp

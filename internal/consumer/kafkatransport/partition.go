@@ -14,9 +14,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 )
 
-// crashTrackingSpan is how many offsets are tracked after a crash: their handler calls are committed before they begin.
-// The span starts at the committed Mark, the end of the delivered offsets. If the record that caused the crash lies
-// further on, the process crashes again, but each time this much closer.
+// crashTrackingSpan is how many offsets are tracked after a crash. Before a tracked record's handler is called, a
+// commit raises the record's crash count in the commit metadata. The partition's next owner can thus tell which record
+// was running. The span starts at [progress.State].Mark, the end of the delivered offsets in the last commit. If the
+// record that caused the crash lies further on, the process crashes again, but each time this much closer.
 const crashTrackingSpan = 1024
 
 // The phases of a partition.
@@ -30,8 +31,8 @@ const (
 
 // partition is one assignment of a partition to this consumer. The session's lock guards its fields.
 //
-// Records pass from the log through buffer to the list of entries, in the order of their offsets. Below next, only the
-// entries are unsettled. From next on, priorState says which offsets are unsettled.
+// Fetched records wait in p.buffer, and move to p.entries in offset order as they are delivered. Below the offset
+// p.next, only the entries are unsettled. From p.next on, p.priorState says which offsets are unsettled.
 type partition struct {
 	source
 	number int32
@@ -43,7 +44,7 @@ type partition struct {
 	hasPosition bool
 	// noOffset is true if no owner has committed.
 	noOffset bool
-	// next follows the last delivered offset, and end the last fetched one.
+	// next is the offset after the last delivered record. end is the offset after the last fetched record.
 	next, end int64
 	// maxTimestamp is the highest timestamp of the delivered records, in milliseconds.
 	maxTimestamp int64
@@ -54,7 +55,7 @@ type partition struct {
 
 	buffer      []bufferedRecord
 	bufferBytes int
-	// isQueued is true while the partition is in the session's ready list, or timer will put it there.
+	// isQueued is true while the partition is in the session's ready list, or p.timer will put it there.
 	isQueued bool
 	timer    *time.Timer
 
@@ -96,7 +97,8 @@ type entry struct {
 	isRedelivery, tracksCrashes bool
 	// isDetached is true if the record has its own memory.
 	isDetached bool
-	// reservedBytes and hasFailed are its part of the backlog.
+	// reservedBytes and hasFailed are its contribution to the partition's [backlog], which estimates the size of the
+	// commit metadata.
 	reservedBytes uint8
 	hasFailed     bool
 	// isRunning is true from the start of a handler call until the record waits or is settled.
@@ -180,7 +182,8 @@ func (p *partition) skipTo(start int64) (deletedOffsets int64) {
 	return deletedOffsets
 }
 
-// catchUp advances next past the offsets after the last delivery that have nothing to deliver.
+// catchUp advances p.next to the first buffered record, or to p.end if the buffer is empty. The offsets in between have
+// nothing to deliver.
 func (p *partition) catchUp() {
 	next := p.end
 	if len(p.buffer) > 0 {

@@ -42,7 +42,8 @@ type producer struct {
 	closed        bool
 }
 
-// checkWritable checks that Kafka topics exist, and that the user may write to them. Hold topics may be gone.
+// checkWritable checks that Kafka topics exist, and that the user may write to them. A hold topic that was removed is
+// not an error.
 func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
 	client, err := kafkaapi.Dial(ctx, cfg.Connection)
 	if err != nil {
@@ -58,7 +59,7 @@ func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
 	return nil
 }
 
-// client returns the client in a slot, and makes it if necessary.
+// client returns *slot, and creates that client if it is nil. The slot is batchClient or an element of singleClients.
 func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,7 +81,8 @@ func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, erro
 	return *slot, nil
 }
 
-// produce writes a record and does not block. It calls done on another goroutine, which must not block after a success.
+// produce writes a record and does not block. It calls done on another goroutine. After a success, done runs in the
+// client's callback and must not block.
 func (p *producer) produce(r *kgo.Record, done func(error)) {
 	client, err := p.client(&p.batchClient)
 	if err != nil {

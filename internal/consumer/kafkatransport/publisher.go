@@ -17,7 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Publisher writes a consumer's copies. Each target has its own producer, so a missing topic delays no other.
+// Publisher writes copies of consumed records to hold, dead-letter and parked topics. Each target has its own producer,
+// so a missing topic delays no other.
 type Publisher struct {
 	cfg       Config
 	producers map[string]*producer
@@ -35,7 +36,7 @@ func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redel
 	for _, target := range targets {
 		p.producers[target.Kafka.Topic] = &producer{cfg: cfg}
 	}
-	// If a hold topic is missing, the retry can wait in the consumer at once.
+	// Fail a write to a missing hold topic at once, because the retry can wait in the consumer instead.
 	holdOptions := []kgo.Opt{kgo.UnknownTopicRetries(0)}
 	// Linger only with the default prefetch window. In a fixed or small window, new records wait for each copy's
 	// confirm, so lingering would slow them down.
@@ -55,8 +56,8 @@ func (p *Publisher) Check(ctx context.Context, _ []*topology.ManifestTarget) err
 	return p.cfg.checkWritable(ctx, slices.Sorted(maps.Keys(p.producers))...)
 }
 
-// Publish implements consumer.Publisher. The copy is made from the record, so it keeps the details that a message
-// cannot express.
+// Publish implements consumer.Publisher. The copy is made from the original Kafka record, so it keeps the details that
+// a redeliver.Message cannot express.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 	m, e, topic := &p.cfg.Manifest, c.Entry.(*entry), c.Target.Kafka.Topic
 	maps.DeleteFunc(c.Set, func(_ string, value any) bool { return value == "" })

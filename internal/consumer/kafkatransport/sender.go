@@ -62,7 +62,8 @@ func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done f
 	s.produce(r, func(err error) { done(classify(err)) })
 }
 
-// classify gives a failure its public kind, and marks it if another attempt may succeed.
+// classify wraps a produce error in the matching exported error of package redeliver. It returns a TemporaryError if
+// another attempt may succeed.
 func classify(err error) error {
 	switch kind := kindOf(err); {
 	case err == nil:

@@ -15,17 +15,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// maxUnsettledBytes bounds the delivered records, whatever the window is.
+// maxUnsettledBytes bounds the total size of the delivered, unsettled records, whatever the prefetch window is.
 const maxUnsettledBytes = 96 << 20
 
-// maxPendingCopies is how many records may wait outside the window for the confirm of their copy. Without this
-// allowance, fast handlers would wait for each write.
+// maxPendingCopies is how many records do not count towards the window while a copy of them is being written to a hold,
+// dead-letter or parked topic. Without this allowance, fast handlers would wait for each write.
 const maxPendingCopies = 4096
 
 // maxBatch is how many records Receive takes under one lock.
 const maxBatch = 64
 
-// batch has the entries that are taken and, from next on, not yet received. Only Receive uses it.
+// batch holds records that were taken from the partitions under one lock. Receive has yet to return entries[next:].
+// Only Receive uses it.
 type batch struct {
 	entries []*entry
 	next    int
@@ -52,14 +53,14 @@ type session struct {
 	mu sync.Mutex
 	// receivable wakes Receive.
 	receivable sync.Cond
-	// ready are the partitions whose first record is due. They take turns.
+	// ready lists the partitions whose first buffered record is due. They are served round-robin.
 	ready      []*partition
 	readyIndex int
 	// requeuedEntries are delivered again.
 	requeuedEntries []*entry
 	unsettled       load
-	// window is the prefetch limit, which applies to inWindow(). A full window reopens at refillAt, so that deliveries
-	// come in bursts.
+	// window is the prefetch limit, which applies to inWindow(). A full window reopens when inWindow() drops to
+	// refillAt, so that deliveries come in bursts.
 	window, refillAt int
 	// maxWindow is the window when it is not narrowed. Sequenced partitions share it.
 	maxWindow int
@@ -116,7 +117,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 }
 
 // takeBatch waits for an entry, and adds those that are ready too. A redelivery ends the batch, because the engine may
-// narrow the window for it.
+// suspect it of causing a crash, and narrow the window to isolate it.
 func (s *session) takeBatch() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -246,8 +247,9 @@ func signal(c chan struct{}) {
 
 func entryOf(d *consumer.Delivery) *entry { return d.Entry.(*entry) }
 
-// Begin implements consumer.Journal. It waits for a commit if the next owner could not otherwise detect a crash: the
-// partition is not yet marked as open, or the record's handler calls are tracked.
+// Begin implements consumer.Journal. It runs before each handler call. In two cases it waits for a commit, so that the
+// partition's next owner can detect a crash: if no commit has marked the partition as in use yet, and if the record may
+// have caused an earlier crash.
 func (s *session) Begin(ctx context.Context, d *consumer.Delivery) error {
 	e := entryOf(d)
 	s.mu.Lock()
@@ -286,7 +288,8 @@ func (s *session) endCall(e *entry) {
 	}
 }
 
-// Lease implements consumer.Leaser. Begin has derived the context.
+// Lease implements consumer.Leaser. It returns the context that Begin created, which is cancelled when the partition is
+// lost.
 func (s *session) Lease(_ context.Context, d *consumer.Delivery) (context.Context, func()) {
 	return entryOf(d).ctx, func() {}
 }
@@ -355,8 +358,8 @@ func (s *session) Resize(w consumer.Window) {
 	})
 }
 
-// Retention implements consumer.Retainer. Kafka deletes a log from its start, so a record stays as long as any before
-// it, whatever its own timestamp is.
+// Retention implements consumer.RetentionReporter. Kafka deletes a log from its start, so a record stays as long as any
+// before it, whatever its own timestamp is.
 func (s *session) Retention(d *consumer.Delivery) time.Duration {
 	retention := time.Duration(s.retention.Load())
 	if retention == 0 {

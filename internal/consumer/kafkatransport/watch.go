@@ -22,7 +22,8 @@ const watchInterval = 5 * time.Second
 
 var errRecreated = fmt.Errorf("a Kafka topic was deleted and created again: %w", kerr.UnknownTopicID)
 
-// watch checks the member's topics until the session ends. The client retries failed fetches silently.
+// watch checks the member's topics until the session ends. It finds problems that polling does not report, because the
+// client retries failed fetches silently.
 func (m *member) watch() {
 	s := m.s
 	for sleep.For(s.lifetime, watchInterval) == nil {
@@ -37,7 +38,8 @@ func (m *member) watch() {
 	}
 }
 
-// check asks each partition's leader where the log starts.
+// check returns an error if a topic is missing, recreated or unreadable. It also asks each partition's leader where the
+// log starts, and skips and reports the offsets that Kafka has deleted.
 func (m *member) check() error {
 	ctx, cancel := context.WithTimeout(m.s.lifetime, failureTolerance)
 	defer cancel()
@@ -85,7 +87,8 @@ func (m *member) check() error {
 	return err
 }
 
-// readRetention reads how long the work topic keeps a record that waits in place. A failure keeps the last value.
+// readRetention reads the work topic's retention, which limits how long a record can wait in the consumer for a retry.
+// A failure keeps the last value.
 func (s *session) readRetention(ctx context.Context, client *kgo.Client) {
 	if !s.b.isWorkQueue || s.b.cfg.Manifest.Retry.Strategy == topology.Republish {
 		return

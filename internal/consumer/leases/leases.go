@@ -16,7 +16,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Lease is an unsettled delivery. K identifies its message in the stream, and M is the transport's own data.
+// Lease is an unsettled delivery. The broker reserves its message for this consumer for a limited time. A lease that is
+// not renewed in time is lost, and the message can be redelivered. K identifies its message in the stream, and M is the
+// transport's own data.
 type Lease[K comparable, M any] struct {
 	Key  K
 	Data M
@@ -97,7 +99,7 @@ func (t *Table[K, M]) FreeCapacity() int { return t.window.Capacity + t.window.H
 // Active counts the leases that a worker has or takes next.
 func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held }
 
-// Capacity is the size of the window without the waiting messages.
+// Capacity is the size of the window without the extra places for messages that wait, such as for a retry.
 func (t *Table[K, M]) Capacity() int { return t.window.Capacity }
 
 // Next waits for the next delivery. It returns the cause if sessionCtx has ended. It returns io.EOF if no delivery is

@@ -21,7 +21,7 @@ type version int
 const (
 	// v3: the delivery count is reset when a message is dead-lettered, and the delivery limit has no default.
 	v3 version = iota
-	// v4: counts are carried along to a dead-letter queue.
+	// v4: delivery counts are carried along to a dead-letter queue.
 	v4
 	// v43: basic.nack does not raise the delivery count, and a queue can delay requeued messages.
 	v43
@@ -58,7 +58,8 @@ type Broker struct {
 	constructors map[string]func() *queue
 	// routes maps an exchange and a routing key to queue names. An exchange without routes does not exist.
 	routes map[string]map[string][]string
-	// holds describes each hold queue, for a model whose queues have no arguments.
+	// holds maps the name of each hold queue to its settings. The Kafka emulation needs it, because its queues have no
+	// TTL or dead-letter arguments.
 	holds map[string]hold
 	// arrivals counts the messages that came to any queue.
 	arrivals uint64
@@ -203,7 +204,7 @@ func (b *Broker) Send(msg redeliver.Message, route topology.Destination) error {
 	return nil
 }
 
-// publish puts a copy into its queue.
+// publish routes a copy, which is a message that a consumer republishes, to its hold, dead-letter or parked queue.
 func (b *Broker) publish(c consumer.Copy) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -305,7 +306,7 @@ func (b *Broker) Remove(queue string) error {
 	return nil
 }
 
-// Unbind makes a queue unreachable for copies. It keeps its messages.
+// Unbind makes a queue unreachable for the messages that consumers republish. The queue keeps its messages.
 func (b *Broker) Unbind(queue string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

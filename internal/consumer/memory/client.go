@@ -25,8 +25,7 @@ func (b *Broker) Client() *Client {
 	return &Client{broker: b, activity: &activityShare{total: &b.activity}, rejectedMessages: make(map[*message]bool)}
 }
 
-// noJitter places a delay in the middle of its jitter, where it is as long as the
-// policy says.
+// noJitter replaces the random number for jitter. It is the middle of the range, which leaves a delay unchanged.
 const noJitter = 0.5
 
 // Attach sets the options that run an engine on this broker and its clock.
@@ -41,7 +40,7 @@ func (c *Client) Attach(o consumer.Options) consumer.Options {
 	return o
 }
 
-// Leave forgets a client whose engine has ended, so that its unfinished work does not block Wait.
+// Leave forgets a client whose engine has ended, so that its unfinished work does not block [Broker.Wait].
 func (c *Client) Leave() { c.activity.leave() }
 
 // Disconnect ends the client's subscriptions as a lost connection does.
@@ -120,8 +119,8 @@ type publisher struct {
 // Check implements consumer.Publisher: this broker checks no permissions.
 func (p *publisher) Check(context.Context, []*topology.ManifestTarget) error { return nil }
 
-// Publish implements consumer.Publisher. The copy is in its queue when it
-// returns, and confirmed later.
+// Publish implements consumer.Publisher. The message is in the target queue when Publish returns. Another goroutine
+// then confirms it by calling done.
 func (p *publisher) Publish(c consumer.Copy, done func(error)) {
 	p.client.activity.add(1)
 	err := errKilled

@@ -24,7 +24,7 @@ type kafka struct {
 	*queue
 	topic       string
 	recordCount int
-	// owners has each partition's session, and deliveries its unsettled records.
+	// owners holds the session that each partition is assigned to. deliveries holds each partition's unsettled records.
 	owners     [kafkaPartitions]*session
 	deliveries [kafkaPartitions]map[*message]*kafkaDelivery
 }

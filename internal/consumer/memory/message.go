@@ -24,12 +24,12 @@ type message struct {
 	// delay is the delay that its publisher requested from SQS.
 	delay time.Duration
 
-	// wasDelivered says that it was delivered before. count and acquiredCount are its delivery count and acquired count
-	// in this quorum queue. lostCount is how many of those deliveries ended with a lost session.
+	// wasDelivered says that it was delivered before. count and acquiredCount are its x-delivery-count and
+	// x-acquired-count in this quorum queue. lostCount is how many of those deliveries ended with a lost session.
 	wasDelivered                    bool
 	count, acquiredCount, lostCount int64
-	// carriedCount and carriedAcquired are the counts from the previous queue. They are shown while this queue's counts
-	// are zero.
+	// carriedCount and carriedAcquired are the counts from the previous queue. The headers report them while this
+	// queue's counts are zero.
 	carriedCount, carriedAcquired int64
 
 	// deaths is the x-death history, newest first. firstDeath is the earliest death, if the broker reports it.

@@ -37,14 +37,14 @@ type queue struct {
 	maxPriority uint8
 	// isSingleActive is true if only the oldest consumer gets messages (single active consumer).
 	isSingleActive bool
-	// unbound is true if no copy reaches the queue.
+	// unbound is true if consumers cannot republish messages to the queue, as if its binding were deleted.
 	unbound bool
 }
 
 // model is the behavior of a queue on one kind of broker. The broker's lock is held in every method.
 type model interface {
-	// accept converts a published message to its stored form. buildCopy returns the message that is published for a
-	// copy.
+	// accept converts a published message to its stored form. buildCopy returns the message that a consumer republishes
+	// to a hold, dead-letter or parked queue.
 	accept(m redeliver.Message) (*message, error)
 	buildCopy(c consumer.Copy) redeliver.Message
 	// enqueue puts a published or dead-lettered message into the queue.
@@ -78,7 +78,7 @@ func newQueue(b *Broker, kind string, spec topology.ManifestQueue) *queue {
 	return q
 }
 
-// schedule calls the function do at the time due. It first removes m from waiting and unroutable.
+// schedule calls the function do at the time due. It first removes m from q.waiting and q.unroutable.
 func (q *queue) schedule(due time.Time, m *message, do func()) {
 	q.events[m] = q.broker.clock.at(due, func() {
 		q.broker.mu.Lock()

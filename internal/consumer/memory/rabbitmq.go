@@ -49,11 +49,11 @@ type rabbitMQ struct {
 	deadKey      string
 	// isAtLeastOnce is true if a message that cannot be dead-lettered stays in the queue.
 	isAtLeastOnce bool
-	// limit is the delivery limit; unlimited is none.
+	// limit is the delivery limit, or the constant unlimited.
 	limit int64
 	// requeuesLast is true if requeued messages go to the back of the queue.
 	requeuesLast bool
-	// delaysRequeues is true if a requeued message waits for delayMin times its count, at most delayMax.
+	// delaysRequeues is true if a requeued message waits for delayMin times its delivery count, at most delayMax.
 	delaysRequeues     bool
 	delayMin, delayMax time.Duration
 }
@@ -236,8 +236,8 @@ func (r *rabbitMQ) deadLetter(m *message, reason string) {
 	}
 }
 
-// withDirectRoutes gives a custom topic's queues the routes that its manifest relies on and does not state. They all
-// take the default exchange.
+// withDirectRoutes adds dead-letter arguments to the work and hold queues of a topic with the convention "custom". Such
+// a manifest relies on these routes but does not state them. The added routes all use the default exchange.
 func withDirectRoutes(m topology.Manifest) topology.Manifest {
 	route := func(q *topology.ManifestQueue, to string) {
 		q.Arguments = q.Arguments.Clone()

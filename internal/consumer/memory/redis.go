@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// redis is the model of a stream with its consumer group on Redis. It delivers and counts like NATS, except that
-// VerbHandBack does not raise the delivery count.
+// redis is the model of a stream with its consumer group on Redis. It delivers messages and counts deliveries like
+// NATS, except that a requeue with [consumer.VerbHandBack] does not raise the delivery count.
 type redis struct {
 	nats
 	bodyField  string

@@ -21,10 +21,11 @@ type session struct {
 	// changed signals a new message in the inbox, or the end of the session.
 	changed sync.Cond
 
-	// inbox has the tags of deliveries that Receive has not returned yet. Each counts as activity. Tag 0 reports a
-	// revocation.
+	// inbox has the tags of deliveries that Receive has not returned yet. Each counts as activity, which is unfinished
+	// work that [Broker.Wait] waits for. Tag 0 makes Receive return consumer.ErrRevoked.
 	inbox []uint64
-	// isAdmitting is true from a delivery's return by Receive until the next call. That time counts as activity.
+	// isAdmitting is true after Receive has returned a delivery, until Receive is called again. That time counts as
+	// activity.
 	isAdmitting bool
 	lastTag     uint64
 	unsettled   map[uint64]*message

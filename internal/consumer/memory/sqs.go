@@ -117,7 +117,8 @@ func (q *sqs) receivableMessages() []*message {
 	index := make(map[string]int)
 	for _, m := range q.ready {
 		blocker := firstInFlight[m.RoutingKey]
-		// A consumer keeps a rejected message until it has settled the rest of the group.
+		// Skip a message behind an in-flight message of its group. Also skip a rejected message while any of its group
+		// is in flight, because a real consumer keeps it invisible until it has settled the rest of the group.
 		hasRejected := func(s *session) bool { return s.client.rejectedMessages[m] }
 		if blocker != nil && (blocker.arrival < m.arrival || slices.ContainsFunc(q.sessions, hasRejected)) {
 			firstInFlight[m.RoutingKey] = m

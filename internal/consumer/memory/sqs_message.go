@@ -67,7 +67,8 @@ func attribute(value any) (attrValue any, ok bool) {
 	}
 }
 
-// buildCopy keeps the routing key, which is the message group.
+// buildCopy returns the copy of a message that a consumer sends to a dead-letter or parked queue. It keeps the routing
+// key, which is the message group.
 func (q *sqs) buildCopy(c consumer.Copy) redeliver.Message {
 	m := *c.Message
 	m.ID, m.Headers = "", attributesOf(c)

@@ -26,7 +26,7 @@ type Config struct {
 	Manifest   topology.Manifest
 }
 
-// Broker is one queue: a stream and its durable consumer.
+// Broker is the transport for one queue: a stream and its durable consumer.
 type Broker struct {
 	cfg     Config
 	queue   topology.ManifestQueue
@@ -131,7 +131,8 @@ func (b *Broker) subscribe(ctx context.Context, conn *natsapi.Share, prefetch in
 	if err != nil {
 		return nil, err
 	}
-	// These requests test the permissions and change nothing: a malformed pull, and a heartbeat for no message.
+	// These requests test the permissions and change nothing: a malformed pull, and an in-progress ack for a message
+	// that does not exist.
 	q := b.queue.JetStream
 	for _, probe := range []*nats.Msg{
 		{Subject: b.pullSubject(), Data: []byte("{")},
@@ -150,7 +151,7 @@ func (b *Broker) pullSubject() string {
 	return natstopology.APIPrefix(b.cfg.Connection.Domain) + "CONSUMER.MSG.NEXT." + q.Stream + "." + q.Consumer
 }
 
-// subjects returns the subjects that a session publishes to. Acks have two formats.
+// subjects returns the subjects that a session publishes to. It lists both formats of JetStream's ack subject.
 func (b *Broker) subjects(conn *natsapi.Share) []string {
 	q := b.queue.JetStream
 	durable := q.Stream + "." + q.Consumer

@@ -3,14 +3,15 @@ package natstransport
 import "time"
 
 // confirmGroup lets acks share a confirmation. While one ack awaits its answer, later acks are sent without a reply
-// subject. The last of them is then repeated, and its answer confirms them all: the server takes a connection's acks in
-// order, and a leader election cannot happen between two prompt answers. If an answer is late, each ack is resent
-// separately.
+// subject. When the answer arrives, the last of them is sent again with a reply subject, and its answer confirms them
+// all: the server takes a connection's acks in order, and two answers in quick succession leave no time for a leader
+// election that could lose the acks between them. If an answer is late, each ack is resent separately.
 type confirmGroup struct {
 	// leadReply is the reply subject of the ack that asks for an answer, or "".
 	leadReply string
 	// earlierReplies are the reply subjects of the acks that its answer confirms. laterReplies are the reply subjects
-	// of the acks that were sent since.
+	// of the acks that were sent since. Those acks are sent without their reply subjects, which serve as their keys in
+	// session.unconfirmed.
 	earlierReplies, laterReplies []string
 }
 
@@ -28,7 +29,8 @@ func (s *session) submitAck(x settlement, now time.Time) {
 	s.unconfirmed[reply], g.laterReplies = x, append(g.laterReplies, reply)
 }
 
-// confirm ends a settlement that the server has answered, and the acks that share the answer. s.leases is locked.
+// confirm forgets a settlement (an ack or a nak) that the server has answered, and the acks that share the answer.
+// s.leases is locked.
 func (s *session) confirm(reply string) {
 	wasResent, g := s.unconfirmed[reply].wasResent, &s.group
 	s.release(reply)

@@ -23,8 +23,8 @@ const (
 
 var errLostTail = errors.New("the stream has lost its newest messages; set sync_interval or replicas to prevent that")
 
-// attach makes conn the session's connection, and sends the pending heartbeats, settlements and pull requests. The
-// inbox is new, so the server drops the pull requests of the last connection. s.leases is locked.
+// attach makes conn the session's connection, and sends the pending heartbeats (in-progress acks), acks, naks and pull
+// requests. The inbox is new, so the server drops the pull requests of the last connection. s.leases is locked.
 func (s *session) attach(conn *natsapi.Share) error {
 	s.conn, s.inbox = conn, conn.Inbox
 	if _, err := conn.Subscribe(s.inbox+".c.*", s.onConfirmation); err != nil {
@@ -103,8 +103,9 @@ func (s *session) inspect(conn *natsapi.Share) (*liveState, error) {
 	return state, cmp.Or(context.Cause(s.lifetime), err)
 }
 
-// reconnect dials until the session has a connection again. It ends the session if the server refuses the user, or if
-// no lease and no settlement is left to save.
+// reconnect dials until the session has a connection again. It ends the session if the server refuses the credentials
+// or a permission. It also ends the session if it has no unsettled delivery and no unconfirmed ack or nak, because a
+// new session then loses nothing.
 func (s *session) reconnect(err error) {
 	for attempt := 0; err != nil; attempt++ {
 		kind, cause := kindOf(err), err
