@@ -84,7 +84,8 @@ func (*runtime) Import(ctx context.Context, conn *natsapi.Conn, id tfutil.Import
 	return nil
 }
 
-// importID formats an import id. The id names the topic unless the other names imply it.
+// importID formats an import id. It omits the topic parameter if isImplied is true, which means that the topic's name
+// can be derived from the stream's or the consumer's name.
 func (m *queueModel) importID(topic types.String, isImplied bool, segments ...string) types.String {
 	params := tfutil.NamesParams(m.Convention, types.StringNull())
 	if !isImplied {

@@ -33,8 +33,8 @@ type model interface {
 	applyDefaults()
 	// desiredState converts the attributes to a stream and a consumer. Unknown attributes count as unset.
 	desiredState(context.Context, *diag.Diagnostics) desiredState
-	// validateAndSetOutputs validates the attributes and sets the id and other outputs. These stay unknown unless known
-	// is set.
+	// validateAndSetOutputs validates the attributes and sets the id and other outputs. The parameter known says
+	// whether all inputs are known. If it is false, the outputs stay unknown.
 	validateAndSetOutputs(ctx context.Context, known bool, diags *diag.Diagnostics)
 	// importFrom sets the attributes from an import id, the stream that it names, and the server.
 	importFrom(ctx context.Context, conn *natsapi.Conn, id tfutil.ImportID, stream natsapi.Stream) error
@@ -52,7 +52,7 @@ type desiredState struct {
 	retry         topology.ManifestRetry
 }
 
-// queueModel has the attributes of all three resources.
+// queueModel has the attributes that the topic, dead-letter queue and parked queue resources share.
 type queueModel struct {
 	lifecycle.Model
 	Consumer         types.String `tfsdk:"consumer"`

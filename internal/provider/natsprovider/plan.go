@@ -61,8 +61,7 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 }
 
 // replacementPaths lists the attributes that force a replacement, because they change in a way that an update cannot
-// apply, or are unknown and might do so. It returns nil unless delete_non_empty is set; the plan then refuses such a
-// change instead.
+// apply, or are unknown and might do so. Without delete_non_empty it returns nil, and the plan refuses such a change.
 func (c change) replacementPaths() (paths path.Paths) {
 	switch {
 	case !c.AcceptLoss || c.To != nil && c.Obstacle() == "":

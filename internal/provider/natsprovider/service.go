@@ -1,5 +1,5 @@
-// Package natsprovider is the provider's resources for NATS JetStream. Each is a stream and a durable consumer, so all share
-// one lifecycle.
+// Package natsprovider has the provider's resources for NATS JetStream. Each is a stream and a durable consumer, so all
+// share one lifecycle.
 package natsprovider
 
 import (
@@ -48,8 +48,8 @@ func configSchema() schema.Attribute {
 	}
 }
 
-// runtime implements [lifecycle.Driver], and holds the state that the NATS resources of one run share.
-// The first resource that needs the server connects.
+// runtime implements [lifecycle.Driver], and holds the state that the NATS resources of one run (a Terraform plan or
+// apply) share. The first resource that needs the server connects.
 type runtime struct {
 	*lifecycle.Run
 	settings natsadmin.Settings

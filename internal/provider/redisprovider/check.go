@@ -17,8 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// change describes the create, update or destroy of one resource. To is nil in a destroy, and while the queue is not
-// known.
+// change describes the create, update or destroy of one resource. The embedded fields From and To are its queue (a
+// stream and a group) before and after the change. To is nil in a destroy, and while the queue is not known.
 type change struct {
 	redisadmin.Change
 	lifecycle.ResourceType
@@ -133,14 +133,16 @@ func (rt *runtime) refuseExisting(c change, object string, diags *diag.Diagnosti
 	c.model.RefuseExisting(c.TypeName, object, cause, id.String(), diags)
 }
 
-// isPlannedElsewhere reports whether another resource of the plan has recorded one of the actions in claim for an
-// object. It is false during a write, which relies on the server alone. It is true when Terraform plans again during an
-// apply, so that the write decides.
+// isPlannedElsewhere reports whether another resource of the plan has recorded an action, such as a create or a
+// destroy, for the object with this key. The parameter claim is the set of actions to look for. The result is false
+// during a write, which relies on the server alone. It is true when Terraform plans again during an apply, so that the
+// write decides.
 func (rt *runtime) isPlannedElsewhere(ctx context.Context, c change, key string, claim tfutil.Claim) bool {
 	return !c.Applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, claim) })
 }
 
-// awaitStream reports whether another resource of the same plan creates or repairs the existing stream.
+// awaitStream reports whether another resource of the same plan creates or repairs the stream that existing_stream
+// names. It waits briefly for that resource to be planned.
 func (rt *runtime) awaitStream(ctx context.Context, c change) bool {
 	ownedBefore := c.From != nil && !c.From.Existing && c.From.Stream == c.To.Stream
 	return !ownedBefore && rt.isPlannedElsewhere(ctx, c, c.To.Stream, tfutil.Creates|tfutil.Keeps)

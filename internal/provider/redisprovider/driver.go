@@ -27,14 +27,14 @@ func (rt *runtime) Refresh(
 	return state.shared().refreshRetired(ctx, conn)
 }
 
-// Write implements [lifecycle.Driver]. It returns true once the current queue is written, so that the state is saved
-// even after an error.
+// Write implements [lifecycle.Driver]. It returns true once the planned stream and group are written, so that the state
+// is saved even if deleting an old stream or group then fails.
 func (rt *runtime) Write(
 	ctx context.Context, conn *redisapi.Conn, e edit, diags *diag.Diagnostics,
 ) (written bool, err error) {
 	c := rt.changeOf(ctx, e)
-	// Retry the checks. A literal name creates no dependency in Terraform, so another resource may still create a
-	// stream or delete a group.
+	// Retry failed checks until the deadline. If the configuration has a literal name instead of a reference, Terraform
+	// does not order the resources, so another resource may still create a stream or delete a group.
 	for deadline := time.Now().Add(tfutil.FailureQueueWait); err == nil; {
 		var objections diag.Diagnostics
 		err = rt.check(ctx, conn, c, &objections)
@@ -49,7 +49,8 @@ func (rt *runtime) Write(
 			written = written || err == nil && step.hasPlan
 		}
 	}
-	// If a delete failed, list all old queues as retired. The next refresh drops any that no longer exist.
+	// If a delete failed, list all old queues in the retired attribute, which tracks the resource's earlier streams and
+	// groups. The next refresh drops any that no longer exist.
 	if written && err != nil {
 		c.model.setRetired(c.queuesToDelete)
 	}

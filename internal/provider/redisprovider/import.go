@@ -102,7 +102,7 @@ func (m *topicModel) id() types.String {
 }
 
 // impliesExisting returns the default of the import id's "existing" parameter: true if the key or the group suggests
-// that the stream is managed elsewhere. group may be "".
+// that the stream is managed elsewhere. The parameter group is "" for the default group.
 func (m *topicModel) impliesExisting(key, group string) bool {
 	return key != m.Name.ValueString() || group != "" && group != redistopology.Identity{Names: m.Names(m.Name)}.DefaultGroup()
 }
@@ -121,7 +121,8 @@ func (m *topicModel) importFrom(ctx context.Context, conn *redisapi.Conn, id tfu
 		return fmt.Errorf("stream %q has no group %s: name one of its groups with ?group=, or create a topic with existing_stream instead; "+
 			"to let the topic own and trim the stream, add ?existing=false", key.Name, m.Group)
 	}
-	// The server does not store the retry policy, so use the default lease as a placeholder delay.
+	// The server does not store the retry policy, so use a placeholder delay: the default lease, the time after which a
+	// crashed consumer's messages are redelivered.
 	m.Retry = tfutil.RetryValue(types.Int64Null(), []time.Duration{redistopology.DefaultLease})
 	err := m.ImportFailureQueues(m.identity().FailureKey(topology.RoleDeadLetter), m.identity().FailureKey(topology.RoleParked), func(name string) (bool, error) {
 		key, err := conn.Inspect(ctx, name)

@@ -24,7 +24,8 @@ type (
 type model interface {
 	lifecycle.Modeler
 	shared() *queueModel
-	// applyDefaults sets the stream, the group and the defaults of a configuration. state may be empty.
+	// applyDefaults sets the stream, the group and the defaults of a configuration. The parameter state is the prior
+	// state, and may be empty.
 	applyDefaults(state *queueModel)
 	// desiredState converts the attributes to a stream and a group. Unknown attributes count as unset.
 	desiredState() desiredState
@@ -44,7 +45,7 @@ type desiredState struct {
 	start         string
 }
 
-// queueModel has the attributes of all three resources.
+// queueModel has the attributes that the topic, dead-letter queue and parked queue resources share.
 type queueModel struct {
 	lifecycle.Model
 	Group          types.String `tfsdk:"group"`
@@ -75,10 +76,12 @@ func (m *queueModel) queue(existing bool) topology.RedisQueue {
 	return topology.RedisQueue{Stream: m.Stream.ValueString(), Group: m.Group.ValueString(), Existing: existing}
 }
 
-// groupKey identifies a group across the run. No name contains a space.
+// groupKey identifies a group among all resources of a plan or an apply. A space is a safe separator, because no name
+// contains one.
 func groupKey(stream, group string) string { return stream + " " + group }
 
-// ownedKey identifies the object that a resource owns: its stream, or only its group.
+// ownedKey identifies the object that a resource owns: its stream, or only its group if the stream is managed
+// elsewhere.
 func ownedKey(q topology.RedisQueue) string {
 	if q.Existing {
 		return groupKey(q.Stream, q.Group)

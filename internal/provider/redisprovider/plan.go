@@ -24,7 +24,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	oldQueue := state.desiredState().RedisQueue
 	lifecycle.NotePrior(ctx, u.Private, oldQueue, diags)
 	changesStream := !c.model.Stream.Equal(oldModel.Stream)
-	// Skip these warnings after an import, and if the old stream is retired, which warnOfRetired reports instead.
+	// Skip these warnings after an import. Also skip them if the old stream is retired, which means that it stays on
+	// the server beside the new stream. warnOfRetired reports that case.
 	if (!changesStream || c.AcceptLoss) && !tfutil.WasImported(ctx, u.Private) {
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, state.manifest(), plan.manifest(), diags)
 		warnOfLease(state.manifest(), plan.manifest(), diags)
@@ -120,8 +121,8 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	}
 }
 
-// warnIfStillUsed warns of a dead-letter or parked queue that is destroyed while its topic's group is outside this
-// state.
+// warnIfStillUsed warns of a dead-letter or parked queue that is destroyed while its topic's group is on the server,
+// but not in this Terraform state.
 func (rt *runtime) warnIfStillUsed(ctx context.Context, conn *redisapi.Conn, c change, diags *diag.Diagnostics) {
 	topic := c.desired.topic
 	// Ignore a read error: a user without access to the topic just gets no warning.

@@ -18,7 +18,8 @@ import (
 )
 
 // Clients name a stream in every command, so they use the old stream until they are redeployed. A resource that moves
-// to another stream therefore retires its queue: the queue stays on the server, and is listed in the retired attribute.
+// to another stream therefore retires its old queue (the stream and group): the queue stays on the server, and is
+// listed in the retired attribute.
 
 var retiredType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"stream": types.StringType, "group": types.StringType, "existing": types.BoolType,
@@ -104,7 +105,8 @@ func (c change) planRetired() {
 	}
 }
 
-// steps are the writes of a change in order: the new queue exists before an old one is deleted.
+// steps splits a change into its writes: first the change itself, then one delete for each queue in queuesToDelete. The
+// new queue therefore exists before an old queue is deleted.
 func (c change) steps() []change {
 	steps := []change{c}
 	for _, q := range c.queuesToDelete {
@@ -116,7 +118,8 @@ func (c change) steps() []change {
 	return steps
 }
 
-// claimRetired refuses a queue that one resource has retired and another one manages: the first could delete it.
+// claimRetired records the resource's current and retired queues for the rest of the plan. It refuses a queue that one
+// resource has retired and another one manages: the first could delete it.
 func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
 	claim := func(q topology.RedisQueue, action, conflict tfutil.Claim) {
 		if rt.Claims.Add("retired "+ownedKey(q), action)&conflict != 0 {

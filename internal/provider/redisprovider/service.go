@@ -1,5 +1,5 @@
-// Package redisprovider is the provider's resources for Redis Streams. Each is a stream and a consumer group, so all share one
-// lifecycle.
+// Package redisprovider has the provider's resources for Redis Streams. Each is a stream and a consumer group, so all
+// share one lifecycle.
 package redisprovider
 
 import (
@@ -45,8 +45,8 @@ func configSchema() schema.Attribute {
 	}
 }
 
-// runtime implements [lifecycle.Driver], and holds the state that the Redis resources of one run share.
-// The first resource that needs the server connects.
+// runtime implements [lifecycle.Driver], and holds the state that the Redis resources of one run (a Terraform plan or
+// apply) share. The first resource that needs the server connects.
 type runtime struct {
 	*lifecycle.Run
 	settings redisadmin.Settings

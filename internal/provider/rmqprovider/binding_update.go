@@ -44,7 +44,8 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the binding", err)
 }
 
-// bind creates a binding, unless a pending queue rename is about to move the same binding to its queue.
+// bind creates a binding. It skips the create if a pending queue rename will move an identical binding to the
+// destination queue. It returns the vhost's journal, the list of pending changes (steps) that is stored on the broker.
 func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.Binding) (*journal.Journal, error) {
 	admin, err := r.Runtime.ClientForWrite()
 	if err != nil {
@@ -57,7 +58,7 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	lock := r.Runtime.RoutesLock(vhost)
 	lock.RLock()
 	defer lock.RUnlock()
-	// Lock the destination queue, because another resource may be migrating it.
+	// Lock the destination queue, because another resource may be migrating it (recreating it and moving its messages).
 	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))()
 	bindings := []rmqtopology.Binding{b}
 	j.Keep(rmqtopology.Objects{Bindings: bindings})
@@ -75,7 +76,8 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 
 // isUnfinished reports whether an unfinished change affects a binding: a pending step would remove it, or a rename of
 // its source or destination may have moved it. The binding must then stay in the state, so that Terraform plans an
-// update. A create would find the moved binding and refuse it.
+// update. A create would find the moved binding and refuse it. The parameter found says whether the broker has the
+// binding.
 func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View, vhost string, b rmqtopology.Binding, found bool) bool {
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {

@@ -17,6 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
+// isCustom reports whether the resource has convention = "custom". The configuration then states the names, arguments
+// and bindings, which other conventions derive from the topic.
 func (m *partModel) isCustom() bool { return m.Convention.ValueString() == string(topology.Custom) }
 
 // sideQueueModel has the attributes that dead-letter, parked and hold queues have in common.
@@ -77,9 +79,9 @@ func (m *sideQueueModel) customQueue(part *partModel, role topology.Role, extra 
 	}
 }
 
-// refuseUnsupported refuses attributes that the resource's convention does not use. customOnly has the attributes that
-// only the custom convention uses. derivedOnly has the attributes of the other conventions, which derive names from
-// the topic.
+// refuseUnsupported refuses attributes that the resource's convention does not use. The map customOnly holds the
+// attributes that only the custom convention uses. The map derivedOnly holds the attributes of the other conventions,
+// which derive names from the topic.
 func (m *sideQueueModel) refuseUnsupported(
 	part *partModel, customOnly, derivedOnly map[string]attr.Value, diags *diag.Diagnostics,
 ) {

@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// importCustomQueue reads a queue that is being imported under the custom convention, and fills in the attributes that
-// all queue resources share.
+// importCustomQueue reads a queue that is being imported with convention = "custom", which implies no names or
+// arguments. It fills in the attributes that all queue resources share.
 func importCustomQueue(
 	ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string,
 ) (*adopt.VHost, adopt.Queue, error) {

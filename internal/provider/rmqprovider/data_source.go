@@ -15,8 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// dataSource is the common part of the data sources. They read through the cached view of the broker that the run
-// shares.
+// dataSource is the common part of the data sources. They read through a view: a cache of the management API's
+// responses that all resources of one plan or apply share.
 type dataSource struct{ rmqconfig.Base }
 
 func (d *dataSource) Configure(ctx context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {

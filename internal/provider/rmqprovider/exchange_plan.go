@@ -113,7 +113,8 @@ func (r *exchangeResource) refuseRecreate(ctx context.Context, want rmqadmin.Liv
 	}
 }
 
-// planRename describes a rename, and adds the copied bindings to the plan's routes.
+// planRename adds a warning that describes a rename. Apply will copy the old exchange's bindings to the new exchange,
+// so planRename records those copies for the routing checks of other resources.
 func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost string, diags *diag.Diagnostics) {
 	client, err := r.Runtime.ReachableClient()
 	if err != nil || !r.Runtime.MayQueryBroker(true) {
@@ -134,7 +135,8 @@ func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost
 	diags.AddWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
 }
 
-// users returns the objects that use an exchange. It returns nothing during an apply, which checks again.
+// users returns the bindings, queues and exchanges that refer to an exchange. It returns nothing during an apply, which
+// checks again.
 func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags *diag.Diagnostics) []rmqadmin.ExchangeUser {
 	view, err := r.Runtime.View()
 	if err != nil || r.Runtime.Applying.Load() {
@@ -221,9 +223,9 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 // builtInTypes are the exchange types that need no plugin.
 var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
 
-// checkUse reports the remaining users of an exchange that the plan destroys. In a full destroy Terraform first plans
-// the resources that refer to the exchange, so other users belong to another configuration. It returns whether Delete
-// may leave the exchange in place.
+// checkUse reports the objects that still use an exchange that the plan destroys. In a full destroy Terraform first
+// plans the resources that refer to the exchange, so any objects that remain belong to another configuration. It
+// returns whether Delete may leave the exchange in place.
 func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (mayLeave bool) {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users := r.users(ctx, vhost, name, diags)
@@ -235,8 +237,9 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 	}
 	isBlocked := r.Runtime.BlocksDestroy(ctx, isUsed)
 	if !isUsed() {
-		// Unless this is a full destroy, Delete may still find the exchange in use: a binding that another resource
-		// drops is removed by that resource's update, which can run after the delete.
+		// Let Delete leave the exchange in place if the plan is not a full destroy. Delete may then still find the
+		// exchange in use: a binding that another resource drops is removed by that resource's update, which can run
+		// after the delete.
 		return r.Runtime.KeepsAny.Load()
 	}
 	summary := fmt.Sprintf("Exchange %q is still used", name)

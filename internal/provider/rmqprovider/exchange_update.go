@@ -126,8 +126,9 @@ func (r *exchangeResource) hasUnfinishedRename(
 	}, diags)
 }
 
-// finishBeforeDelete prepares the delete of an exchange. It runs the pending steps that keep the exchange in use or
-// wait for it, and cancels its remaining renames.
+// finishBeforeDelete prepares the delete of an exchange. It reads the journal, the list of pending changes that is
+// stored on the broker. It performs the changes that keep the exchange in use or wait for it, and cancels the
+// exchange's remaining renames.
 func (r *exchangeResource) finishBeforeDelete(ctx context.Context, vhost, name string, diags *diag.Diagnostics) error {
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 )
 
-// Runtime is the state that the resources of one run share.
+// Runtime is the state that the resources of one Terraform plan or apply share.
 type Runtime = rmqconfig.Runtime
 
 // The topic's resource type, and the values of on_argument_change. The diagnostics of rmqchange name them too.

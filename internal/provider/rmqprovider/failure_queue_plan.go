@@ -74,7 +74,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	}
 }
 
-// planKnown plans a queue whose configuration is known. state is nil if the queue is created.
+// planKnown plans a queue whose configuration is known. The parameter state is nil if the queue is created.
 func (r *failureQueueResource) planKnown(
 	ctx context.Context, plan, state *failureQueueModel, p rmqchange.PlannedResource, req resource.ModifyPlanRequest,
 	resp *resource.ModifyPlanResponse,
@@ -167,7 +167,8 @@ func (r *failureQueueResource) change(
 	return c
 }
 
-// queuePlan lists the queue before and after the apply. before is nil for a create, and after is nil for a destroy.
+// queuePlan lists the queue before and after the apply. The parameter before is nil for a create, and after is nil for
+// a destroy.
 func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchange.QueuePlan {
 	p := rmqchange.QueuePlan{
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
@@ -181,8 +182,8 @@ func (m *failureQueueModel) queuePlan(before, after *failureQueueModel) rmqchang
 	return p
 }
 
-// warnOfDrops warns if the queue can drop messages, unless that is acknowledged. settings includes the keys of a merged
-// policy.
+// warnOfDrops warns if the queue can drop messages. The attribute acknowledge_warnings can silence the warning. The
+// parameter settings holds the queue's settings, including any that merge_policy copies from another policy.
 func (r *failureQueueResource) warnOfDrops(
 	ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics,
 ) {

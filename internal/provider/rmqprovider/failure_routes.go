@@ -22,8 +22,8 @@ import (
 )
 
 // sharedRoutesKey is the private state key for a topic's shared routes. A failure route is the binding from a topic's
-// exchange to its dead-letter or parked queue. The queue's resource creates that binding for its own topic. Any other
-// topic that shares the queue creates the binding itself, and stores it as a shared route.
+// exchange to its dead-letter or parked queue. The queue's resource creates that binding for the topic that its topic
+// attribute names. Any other topic that shares the queue creates the binding itself, and stores it as a shared route.
 const sharedRoutesKey = "shared_routes"
 
 func sharedRoutes(ctx context.Context, private tfutil.PrivateState) (routes []rmqtopology.Binding) {
@@ -182,8 +182,8 @@ func (r *topicResource) missingFailureRoutes(
 
 const routePollInterval = 250 * time.Millisecond
 
-// createdRouteKey returns the key under which a run records that a topic creates a failure route. A binding resource
-// may declare the same binding.
+// createdRouteKey returns the key under which an apply records that a topic creates a failure route. A binding resource
+// that declares the same binding looks up this key, so that it does not fail because the binding exists.
 func createdRouteKey(vhost string, b rmqtopology.Binding) string {
 	return tfutil.ObjectKey("shared route", vhost, b.Key())
 }
@@ -234,7 +234,8 @@ func (r *topicResource) unbindFailureQueues(
 	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.referencedQueues(ctx), rmqchange.NamesOf(objects)), diags)
 }
 
-// markLostRoutes shows a missing failure route as drift of the topic's exchanges.
+// markLostRoutes appends an entry to exchanges for each of the topic's shared routes (ownRoutes) that is missing on the
+// broker. The plan then shows the route as drift of the exchanges attribute.
 func markLostRoutes(
 	ctx context.Context, admin rmqchange.BrokerReader, vhost string, ownRoutes []rmqtopology.Binding, exchanges []string,
 ) ([]string, error) {

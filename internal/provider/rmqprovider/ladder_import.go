@@ -17,8 +17,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// importDelays fills in a ladder's delays and hold queues from its import id. If the convention numbers its hold
-// queues, only the user knows the delay of a missing queue. That queue then shows as drift, and an update creates it.
+// importDelays fills in a ladder's delays and hold queues from its import id. If the convention names hold queues by
+// position instead of by delay, only the user knows the delay of a missing queue. That queue then shows as drift, and
+// an update creates it.
 func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderModel, text string) error {
 	if text == "" || m.isCustom() {
 		return nil
@@ -73,7 +74,8 @@ func delayTexts(delays []time.Duration) []string {
 	return out
 }
 
-// importCustomLadder fills in a custom hold queue that is being imported. It returns false if there is no such queue.
+// importCustomLadder fills in a ladder that is being imported with convention = "custom". Such a ladder is one named
+// hold queue. It returns false if there is no such queue.
 func (r *holdLadderResource) importCustomLadder(
 	ctx context.Context, admin rmqchange.BrokerReader, m *holdLadderModel,
 ) (bool, error) {

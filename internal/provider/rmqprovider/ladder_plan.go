@@ -74,7 +74,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	}
 }
 
-// planKnown plans a ladder whose configuration is known. state is nil if the ladder is created.
+// planKnown plans a ladder whose configuration is known. The parameter state is nil if the ladder is created.
 func (r *holdLadderResource) planKnown(
 	ctx context.Context, plan, state *holdLadderModel, p rmqchange.PlannedResource, req resource.ModifyPlanRequest,
 	diags *diag.Diagnostics,
@@ -142,8 +142,8 @@ func (r *holdLadderResource) change(
 	return c
 }
 
-// queuePlan lists the hold queues before and after the apply. before is nil for a create, and after is nil for a
-// destroy.
+// queuePlan lists the hold queues before and after the apply. The parameter before is nil for a create, and after is
+// nil for a destroy.
 func (m *holdLadderModel) queuePlan(before, after *holdLadderModel) rmqchange.QueuePlan {
 	p := rmqchange.QueuePlan{
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),

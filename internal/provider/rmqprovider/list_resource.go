@@ -92,8 +92,8 @@ func listResources() []func() list.ListResource {
 	}
 }
 
-// idOf returns the import id of one of a topic's resources. name is the queue's name, or "" if the convention derives
-// it.
+// idOf returns the import id of one of a topic's resources. The parameter name is the queue's name, or "" if the
+// convention derives it.
 func idOf(id rmqtopology.Identity, name string) tfutil.ImportID {
 	part := partModel{Convention: types.StringValue(string(id.Convention)), ConsumerGroup: types.StringValue(id.ConsumerGroup)}
 	params := part.importParams()
@@ -128,7 +128,8 @@ func conventionFinder(
 	}
 }
 
-// findCustomIDs finds the queues that appear to have the resource's role, for the custom convention.
+// findCustomIDs finds the queues that appear to have the resource's role, for convention = "custom", which has no
+// naming scheme to search for.
 func (l *listResource) findCustomIDs(
 	ctx context.Context, _ *rmqadmin.View, scope rmqtopology.Identity,
 ) ([]tfutil.ImportID, error) {

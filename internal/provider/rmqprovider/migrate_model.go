@@ -15,7 +15,8 @@ import (
 // defaultChangeTimeout is the default of timeouts.update and timeouts.delete.
 const defaultChangeTimeout = time.Hour
 
-// changeModel has the attributes of every resource whose queues can be migrated.
+// changeModel has the attributes of every resource whose queues can be migrated: recreated with new arguments or a new
+// name, while their messages are kept.
 type changeModel struct {
 	AllowDefaultExchangeLoss types.Bool     `tfsdk:"allow_default_exchange_loss"`
 	Migrating                types.Bool     `tfsdk:"migrating"`

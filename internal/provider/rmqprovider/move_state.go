@@ -103,7 +103,7 @@ func stateMovers(
 }
 
 // queueIDGuesser returns a function that guesses a queue's topic and convention from its name and arguments, because a
-// moved block cannot state them. The plan then changes them to the configuration's, in place.
+// moved block cannot state them. The plan then corrects a wrong guess to the configured values with an in-place update.
 func queueIDGuesser(role topology.Role) func(communityState) (tfutil.ImportID, error) {
 	return func(source communityState) (tfutil.ImportID, error) {
 		var args topology.Arguments

@@ -37,8 +37,8 @@ var bindingType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"exchange": types.StringType, "routing_key": types.StringType,
 }}
 
-// partAttributes adds the attributes of [partModel] to resourceAttrs. object names the resource's queues in the
-// documentation.
+// partAttributes adds the attributes of [partModel] to resourceAttrs. The parameter object is the phrase for the
+// resource's queues in the documentation, such as "the hold queues".
 func partAttributes(
 	object, importSyntax string, resourceAttrs map[string]schema.Attribute,
 ) map[string]schema.Attribute {
@@ -102,8 +102,8 @@ func argumentsAttribute(object string) schema.Attribute {
 	}
 }
 
-// resolveDefaults fills in the provider's defaults for the vhost, convention and consumer group. known is false if any
-// is unknown.
+// resolveDefaults fills in the provider's defaults for the vhost, convention and consumer group. The result known is
+// false if any is unknown.
 func (m *partModel) resolveDefaults(rt *Runtime, state *partModel) (known bool) {
 	m.VHost, m.Convention, m.ConsumerGroup = resolveIdentity(rt, m, state)
 	return tfutil.AllKnown([]attr.Value{m.VHost, m.Convention, m.ConsumerGroup})
@@ -132,7 +132,7 @@ func (m *partModel) importParams() map[string]string {
 	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
 }
 
-// extraArguments reads extra_arguments. known is false if extra_arguments or ignore_arguments is unknown.
+// extraArguments reads extra_arguments. The result known is false if extra_arguments or ignore_arguments is unknown.
 func (m *partModel) extraArguments(diags *diag.Diagnostics) (args topology.Arguments, known bool) {
 	args, known, err := tfutil.DynamicArguments(m.ExtraArguments)
 	if err != nil {
@@ -141,8 +141,9 @@ func (m *partModel) extraArguments(diags *diag.Diagnostics) (args topology.Argum
 	return args, known && tfutil.FullyKnown(m.IgnoreArguments)
 }
 
-// importExtraArguments fills in extra_arguments during an import. It takes the arguments and the settings of the
-// queues' own policies that the convention does not compute, except settings that were copied from another policy.
+// importExtraArguments fills in extra_arguments during an import. The parameter liveArgs holds each queue's arguments,
+// and the settings of the policy that settings_via = "policy" creates for it. Values that the convention computes are
+// left out. So are the values in mergedSettings, which were copied from another policy.
 func (m *partModel) importExtraArguments(
 	queues []rmqtopology.Queue, liveArgs map[string]map[string]string, mergedSettings topology.Arguments,
 ) {
@@ -239,7 +240,7 @@ func (m *partModel) fillPlanned(
 }
 
 // resolveIdentity returns the vhost, convention and consumer group from m, or else from the provider's defaults. If a
-// default is unknown, it keeps the state's value. Otherwise every queue would be replaced.
+// default is unknown, it keeps the state's value. Planning an unknown value instead would replace every queue.
 func resolveIdentity(rt *Runtime, m, state *partModel) (vhost, convention, group types.String) {
 	if state == nil {
 		state = &partModel{

@@ -18,8 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// planIdentity fills in the provider's defaults. Only a change of the vhost replaces a resource, because messages
-// cannot be routed between vhosts.
+// planIdentity fills in the provider's defaults for the vhost, convention and consumer group, and reports whether all
+// three are known. Only a change of the vhost replaces a resource, because messages cannot be routed between vhosts.
 func planIdentity(
 	ctx context.Context, rt *Runtime, m, state *partModel, resp *resource.ModifyPlanResponse,
 ) (known bool) {
@@ -54,7 +54,8 @@ func newChange(ctx context.Context, part *partModel, plan, state *changeModel, k
 	}
 }
 
-// planUnknownChange plans a change whose queues depend on values that are not known yet. Apply checks its steps.
+// planUnknownChange plans a change whose queues depend on values that are not known yet. It warns that a queue may be
+// recreated, and checks for a backlog if the change would not keep it. The remaining checks wait for the apply.
 func planUnknownChange(
 	ctx context.Context, rt *Runtime, c rmqchange.Change, inputs map[string]attr.Value, diags *diag.Diagnostics,
 ) {

@@ -97,7 +97,7 @@ func (r *bindingResource) Configure(ctx context.Context, req resource.ConfigureR
 	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
-// binding converts the model to a binding. known is false while its arguments are unknown.
+// binding converts the model to a binding. The result known is false while its arguments are unknown.
 func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err error) {
 	args, known, err := tfutil.DynamicArguments(m.Arguments)
 	return rmqtopology.Binding{
@@ -152,8 +152,9 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		return err
 	}
 	objects := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
-	// A topic of this run may have created the binding as the route to its dead-letter or parked queue. Or -replace
-	// may have left the binding in place, because dead letters need it.
+	// An existing binding is not a conflict in two cases. A topic in this apply may have created the binding as the
+	// route to its dead-letter or parked queue. Or -replace may have left the binding in place, because dead letters
+	// need it.
 	isOwned := r.Runtime.WasCreated(createdRouteKey(plan.VHost.ValueString(), b))
 	if j, err := r.Runtime.Journal(ctx, plan.VHost.ValueString()); err == nil {
 		isOwned = isOwned || j.Has(func(s journal.Step) bool { return s.Changes(objects) })

@@ -153,7 +153,8 @@ func (r *exchangeResource) completePlan(plan *exchangeModel) (rmqadmin.LiveExcha
 	return plan.toExchange(args), err
 }
 
-// refuseAdoption refuses an exchange that exists and is not the resource's, unless it may be adopted.
+// refuseAdoption refuses an existing exchange that the resource does not manage yet. It returns nil only if
+// adopt_existing is set and the exchange has the configured settings.
 func refuseAdoption(plan *exchangeModel, live, want rmqadmin.LiveExchange) error {
 	switch {
 	case !plan.AdoptExisting.ValueBool():

@@ -219,7 +219,8 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	if err != nil {
 		return
 	}
-	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
+	// Keep the old state while an earlier update is unfinished. That update may have deleted the queue in order to
+	// recreate or rename it, and moved its bindings elsewhere.
 	state.Migrating = migratingValue(isUnfinished)
 	if isUnfinished && !state.Arguments.IsNull() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)

@@ -273,7 +273,8 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if err != nil {
 		return
 	}
-	// During a change a queue may be missing and its bindings elsewhere, so the state stays as it is.
+	// Keep the old state while an earlier update is unfinished. That update may have deleted a queue in order to
+	// recreate or rename it, and moved its bindings elsewhere.
 	state.Migrating = migratingValue(isUnfinished)
 	if isUnfinished && !isImport {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)

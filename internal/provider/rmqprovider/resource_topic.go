@@ -17,9 +17,11 @@ import (
 
 // The warnings that a topic's acknowledge_warnings accepts.
 const (
-	// warningClassicInPlace accepts that a lost connection resets the retry count.
+	// warningClassicInPlace accepts that a lost connection resets the retry count of a message that is retried in place
+	// (kept unacked during its delay) on a classic queue.
 	warningClassicInPlace = "in_place_on_classic"
-	// warningUnusedHoldQueues confirms that the hold queues serve delays that handlers request.
+	// warningUnusedHoldQueues confirms that hold queues which the retry policy does not use are there for delays that
+	// handlers request.
 	warningUnusedHoldQueues = "unused_hold_queues"
 	// warningUnusedParkedQueue confirms that applications publish to the parked queue. Consumers that retry in place do
 	// not.
@@ -215,7 +217,8 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	// During a change the queue may be missing and its bindings elsewhere, so the state stays as it is.
+	// Keep the old state while an earlier update is unfinished. That update may have deleted the queue in order to
+	// recreate or rename it, and moved its bindings elsewhere.
 	state.Migrating = migratingValue(isUnfinished)
 	if isUnfinished && !isImport {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
@@ -321,8 +324,9 @@ func (m *topicModel) change(
 	if len(c.Before.Queues) == 0 {
 		c.Before.Queues = rmqchange.NamedQueues(state.workQueues())
 	}
-	// An update removes only the routes in c.Before. After a switch to the custom convention, leave out the old
-	// convention's routes, so that they stay. After an import, keep all routes, because their owner is unknown.
+	// An update removes only the routes in c.Before. After a switch to convention = "custom", which implies no routes,
+	// leave out the old convention's routes, so that they stay. After an import, keep all routes, because their owner
+	// is unknown.
 	if tfutil.WasImported(ctx, private) || m.isCustom() && !state.isCustom() {
 		c.Before.Exchanges, c.Before.Bindings = nil, state.bindings()
 		if tfutil.WasImported(ctx, private) {

@@ -76,8 +76,8 @@ func accessID(names ...types.String) types.String {
 	return types.StringValue(id.String())
 }
 
-// viewForPlan returns the view for a plan's checks, and the name of the provider's user. The view is nil if the checks
-// are to be skipped. Apply repeats them all.
+// viewForPlan returns a view (a caching reader of the management API) for a plan's checks, and the name of the
+// provider's user. The view is nil if the checks are to be skipped. Apply repeats them all.
 func (r *accessResource) viewForPlan(
 	ctx context.Context, diags *diag.Diagnostics,
 ) (view *rmqadmin.View, providerUser string) {
@@ -124,14 +124,16 @@ func (r *accessResource) checkCreate(
 	}
 }
 
-// claimRemoval and claimUse refuse a plan that removes a vhost or user which another resource still names. RabbitMQ
-// would delete that resource's object too. description names the vhost or user.
+// claimRemoval records that the plan removes a vhost or user. It adds an error if a permissions or policy resource
+// still names that vhost or user, because RabbitMQ would delete the permissions or policy too. The parameter
+// description names the vhost or user.
 func (r *accessResource) claimRemoval(key, description string, diags *diag.Diagnostics) {
 	if r.Runtime.Claims.Add(key, rmqchange.Destroys)&tfutil.Uses != 0 {
 		refuseRemoval(description, diags)
 	}
 }
 
+// claimUse records that a resource needs a vhost or user. It adds an error if the plan removes that vhost or user.
 func (r *accessResource) claimUse(key, description string, diags *diag.Diagnostics) {
 	if r.Runtime.Claims.Add(key, tfutil.Uses)&rmqchange.Destroys != 0 {
 		refuseRemoval(description, diags)
@@ -188,7 +190,7 @@ func tagSet(tags []string) types.Set {
 }
 
 // keepsState reports whether a failed refresh should keep the old state, and warns if so. That is the case if the
-// provider's user is not an administrator, except during an import, which has no old state.
+// provider's user is not an administrator. It is never the case during an import, which has no old state.
 func (r *accessResource) keepsState(err error, isImport bool, diags *diag.Diagnostics) bool {
 	shouldKeep := !isImport && errors.Is(err, rmqadmin.ErrPermission)
 	if shouldKeep {

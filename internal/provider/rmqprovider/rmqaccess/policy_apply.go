@@ -24,7 +24,8 @@ const (
 	// policyWait is how long an apply waits for other resources to complete a route or to delete a queue. The plan may
 	// have counted on such a resource although the policy does not depend on it, so Terraform can apply it later.
 	policyWait = 30 * time.Second
-	// policyWriteTimeout bounds the requests of one step, which Ctrl-C does not interrupt.
+	// policyWriteTimeout bounds the requests that write the new policy and delete the old policy. Ctrl-C does not
+	// interrupt them.
 	policyWriteTimeout = 2 * time.Minute
 	// exemptQueuesKey is the private state key under which the plan of a delete lists the queues that are allowed to
 	// lose messages, such as the queues that the same plan destroys.
@@ -106,7 +107,8 @@ func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, ex
 	}
 }
 
-// checkAndWrite repeats the plan's checks on fresh data. No other policy resource writes until it is done.
+// checkAndWrite repeats the plan's checks on fresh data, and then writes or deletes the policy. The parameter steps has
+// one entry for each affected vhost. No other policy resource writes until it is done.
 func (r *policyResource) checkAndWrite(
 	ctx context.Context, client *rmqadmin.Client, plan *policyModel, steps []policyStep, exemptQueues []string,
 ) error {
@@ -151,8 +153,9 @@ func (r *policyResource) checkStep(
 		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
 	}
 	risks := slices.DeleteFunc(v.Risks(step.Change, nil), func(risk impact.Risk) bool {
-		// Ignore discards from a queue that this apply created, because the plan may not have seen that queue. Also
-		// ignore a tie between two policies' priorities, which lasts only until the other policy changes.
+		// Ignore the risk that a queue discards messages if this apply created the queue, because the plan may not have
+		// seen that queue. Also ignore a tie between two policies' priorities, which lasts only until the other policy
+		// changes.
 		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
 		return !isBlocking(risk) || risk.Kind == impact.Tie ||
 			risk.Kind == impact.Discards && (isNew || slices.Contains(exemptQueues, risk.Queue))

@@ -205,7 +205,7 @@ func (r *policyResource) checkRisks(
 	}
 	if isDelete && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
 		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so their destroys are
-		// not known yet. Assume that idle queues are destroyed too, and only warn of their discards.
+		// not known yet. Assume that idle queues are destroyed too, and only warn that they would discard messages.
 		live, err := client.Snapshot(ctx, step.vhost)
 		if err != nil {
 			return nil, err

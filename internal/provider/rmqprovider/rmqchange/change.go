@@ -14,7 +14,8 @@ import (
 
 // Change is an update of a topic, a ladder of hold queues, or a dead-letter or parked queue. Terraform never replaces
 // these within a vhost, because it would delete the old queue first. Plan and apply derive the same steps from a
-// change.
+// change. A step is one operation, such as recreating a queue or moving its bindings and messages to another queue.
+// Steps that have to wait are stored on the broker, in a list called the journal.
 type Change struct {
 	VHost string
 	// Before has the state's objects, and After the plan's.
@@ -92,8 +93,8 @@ func (c Change) updateSteps() []journal.Step {
 	return steps
 }
 
-// moveSteps returns a step for each queue that the resource no longer has. It leaves out the steps that j already has,
-// unless delete_non_empty has changed since.
+// moveSteps returns a step for each queue that the resource no longer has. It leaves out a step if the journal j
+// already has that step with the same delete_non_empty setting.
 func (c Change) moveSteps(j *journal.Journal) []journal.Step {
 	var steps []journal.Step
 	names := QueueNames(c.After.Queues)
@@ -164,8 +165,8 @@ func (c Change) OldExchanges() []string { return c.exchangesOnlyIn(c.Before, c.A
 // newExchanges returns the convention's exchanges that the state does not have.
 func (c Change) newExchanges() []string { return c.exchangesOnlyIn(c.After, c.Before) }
 
-// exchangesOnlyIn returns the unshared exchanges that are in a or were created by an interrupted change, and are not in
-// b.
+// exchangesOnlyIn returns the exchanges that are in a but not in b, without the exchanges that topics share. An
+// exchange that an interrupted change has created counts as part of a.
 func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
 	names := slices.DeleteFunc(slices.Clone(c.leftoverExchanges), func(name string) bool {
 		return slices.Contains(ExchangeNames(b.Exchanges), name)

@@ -19,7 +19,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// describePause says how long a step pauses the queue's consumers. It returns "" if there are none.
+// describePause says how long a step, which recreates or renames a queue, pauses the queue's consumers. It returns ""
+// if there are none.
 func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.Step) string {
 	client, err := rt.ReachableClient()
 	if err != nil || s.Options.Discard || s.Role == topology.RoleHold {
@@ -46,7 +47,8 @@ func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.St
 	return text
 }
 
-// warnOfDefaultExchange warns if publishers may be using the name of a work queue that a step deletes.
+// warnOfDefaultExchange warns if publishers may be using the default exchange to reach a work queue that a step
+// deletes.
 func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
 	if s.Role != topology.RoleWork || s.Options.AllowDefaultExchangeLoss || s.Options.Discard {
 		return

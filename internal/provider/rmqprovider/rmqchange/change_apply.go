@@ -137,7 +137,7 @@ func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c
 }
 
 // createMissing creates the exchanges and the queues that the resource does not have yet, without their bindings. It
-// records the queues first, so that the next apply takes them over if this apply is interrupted.
+// records the queues in the journal first, so that the next apply takes them over if this apply is interrupted.
 func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Change, request CreateRequest) error {
 	request.Objects = rmqtopology.Objects{Exchanges: c.After.Exchanges, Queues: c.missingQueues()}
 	probe := creation{CreateRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
@@ -150,8 +150,8 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 		isDeclaring := slices.ContainsFunc(probe.missingQueues, func(q rmqtopology.Queue) bool {
 			return q.Name == name && q.Type == rmqtopology.Quorum
 		})
-		// Record each quorum queue that is about to be declared, and each queue that the state lacks. Such a queue may
-		// be linked to the resource only by an earlier step, which j.Keep below can cancel.
+		// Record each quorum queue that is about to be declared, and each queue that the state lacks. An earlier step
+		// may be the only record that such a queue belongs to this resource, and j.Keep below can cancel that step.
 		if isDeclaring || !slices.Contains(stateQueues, name) {
 			step := journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: name, Exchanges: c.newExchanges()}
 			steps = append(steps, step)
@@ -232,7 +232,9 @@ func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.
 	return rt.recreate(ctx, vhost, s, diags)
 }
 
-// AddUnbindSteps adds the steps that remove bindings, and the copies that renames have made of them.
+// AddUnbindSteps adds the steps that remove bindings. A rename may have duplicated a binding under the new
+// queue or exchange name, so these duplicates are removed too. If transient is true, the steps are not stored on the
+// broker.
 func AddUnbindSteps(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []string, transient bool) {
 	var steps []journal.Step
 	for _, b := range bindings {

@@ -18,7 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// PlanChange describes the steps of a change, and adds an error if apply would refuse a step. It reports whether a
+// PlanChange describes the steps of a change, and adds an error if apply would refuse a step. A step either recreates a
+// queue, or is a move: it transfers a queue's bindings and messages to another queue. PlanChange reports whether a
 // queue is deleted.
 func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnostics) (deletes bool) {
 	if rt.Applying.Load() {
@@ -111,8 +112,8 @@ func (rt *Runtime) checkSteps(
 	for _, s := range steps {
 		deletedQueues = append(deletedQueues, s.From)
 	}
-	// Look for a backlog only if the run has refreshed. Otherwise Terraform may be planning again inside an apply,
-	// which must not fail on a backlog that has built up since the first plan.
+	// Look for a backlog only if this Terraform run has refreshed a resource. Otherwise Terraform may be planning again
+	// inside an apply, which must not fail on a backlog that has built up since the first plan.
 	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.MayQueryBroker(true) {
 		rt.RefuseLoss(ctx, diags,
 			Loss{VHost: c.VHost, Queues: deletedQueues, Action: ActionRecreate, Accepted: c.Options.Discard})
@@ -196,7 +197,8 @@ func checkStep(ctx context.Context, o migration.Options, s journal.Step) error {
 	return migration.Check(ctx, o, live)
 }
 
-// checkRecordPermissions refuses a step that the provider's user could not record on the broker.
+// checkRecordPermissions refuses a step that the provider's user could not record in the journal, the list of pending
+// changes that is stored on the broker.
 func checkRecordPermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step) error {
 	if err := client.CheckPermissions(ctx, vhost, s.RecordName()); err != nil {
 		return fmt.Errorf("the change needs the configure, write and read permissions on names that start with %q and "+
@@ -245,7 +247,8 @@ func (rt *Runtime) WarnOfNeededBindings(
 	}
 }
 
-// CheckAddedBindings checks the bindings that a custom hold, dead-letter or parked queue gains.
+// CheckAddedBindings checks the bindings that the configuration adds to a hold, dead-letter or parked queue with
+// convention = "custom". The parameter exists is true if the resource is in the state.
 func (rt *Runtime) CheckAddedBindings(
 	ctx context.Context, c Change, exists, toFailureQueue bool, diags *diag.Diagnostics,
 ) {

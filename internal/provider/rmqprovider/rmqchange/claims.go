@@ -13,7 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Claim is a set of planned actions on an object.
+// Claim is a set of planned actions on a broker object. Each resource records its claims while it is planned, so that
+// conflicts between resources can be detected.
 type Claim = tfutil.Claim
 
 // The actions that a plan can claim. See [tfutil.Claim].
@@ -51,8 +52,9 @@ func (c *Claims) DestroysQueue(vhost, name string) bool {
 	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|RenamesFrom)
 }
 
-// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A destroy
-// finishes the migration first.
+// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A migration
+// recreates a queue, and meanwhile uses a temporary queue and exchange that are named after it. A destroy finishes the
+// migration first.
 func MigratedFrom(name string) string {
 	for strings.HasSuffix(name, topology.MigratingSuffix) {
 		name = strings.TrimSuffix(name, topology.MigratingSuffix)

@@ -18,8 +18,9 @@ import (
 const WarningRoute = "dead_letter_route"
 
 // CheckRoutes refuses queues whose dead letters miss their target because ignore_arguments keeps another route. The
-// target is deadLetterQueue for a work queue, and the topic for a hold queue. queues has the computed queues, and
-// plannedArgs has their arguments in the plan.
+// target is deadLetterQueue for a work queue, and the topic for a hold queue. The parameter queues holds the queues as
+// the configuration defines them. The parameter plannedArgs holds their arguments in the plan, which include the live
+// values of ignored arguments.
 func (rt *Runtime) CheckRoutes(
 	ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue,
 	plannedArgs map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics,
@@ -71,8 +72,8 @@ func (rt *Runtime) CheckRoutes(
 }
 
 // sameRoute reports whether the planned arguments give a queue its computed dead-letter route. An argument overrides
-// every policy, and a queue's own policy overrides other policies. If consumers publish the dead letters, there is no
-// route to compare.
+// every policy, and the policy that the provider creates for a queue overrides other policies. If consumers publish the
+// dead letters, there is no route to compare.
 func sameRoute(want rmqtopology.Queue, plannedArgs map[string]string) bool {
 	computedSettings := want.Settings()
 	if _, hasRoute := computedSettings[rmqtopology.ArgDeadLetterExchange]; !hasRoute || plannedArgs == nil {
@@ -91,7 +92,8 @@ func vhostWithPlannedQueue(q rmqtopology.Queue, plannedArgs map[string]string) r
 	return routes.VHost{Queues: []rmqtopology.Queue{q}}
 }
 
-// CheckCustomRoutes refuses a custom topic whose rejected or retried messages do not reach their queues.
+// CheckCustomRoutes checks a topic with convention = "custom", whose routes the configuration defines. It refuses the
+// topic if its rejected or retried messages do not reach their queues.
 func (rt *Runtime) CheckCustomRoutes(
 	ctx context.Context, spec rmqtopology.Spec, work rmqtopology.Queue, plannedArgs map[string]string,
 	acknowledged []string, diags *diag.Diagnostics,

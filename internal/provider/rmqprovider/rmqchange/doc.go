@@ -1,5 +1,6 @@
 // Package rmqchange checks and applies changes to RabbitMQ's queues, exchanges and bindings. It takes plain Go values,
 // and reads no Terraform schema, plan or state. It reports problems as Terraform diagnostics.
 //
-// Start with change.go, then change_plan.go and change_apply.go. [Runtime] has the state of one run.
+// Start with change.go, then change_plan.go and change_apply.go. [Runtime] has the state of one Terraform plan or
+// apply.
 package rmqchange

@@ -13,7 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// RemovesUser reports whether the plan destroys or renames an object that uses an exchange.
+// RemovesUser reports whether the plan destroys or renames a user of an exchange: a binding, queue or other exchange
+// that refers to it.
 func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
 	isRemoved := func(kind, name string) bool {
 		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|RenamesFrom)
@@ -23,7 +24,7 @@ func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUse
 		return rt.Claims.DestroysQueue(vhost, user.Queue) || isRemoved("exchange", user.Exchange)
 	}
 	if MigratedFrom(b.Destination) != b.Destination && rt.Claims.DestroysQueue(vhost, b.Destination) {
-		return true // an interrupted migration has moved the binding to its switch
+		return true // an interrupted queue migration has moved the binding to a temporary exchange
 	}
 	return isRemoved("binding", BindingID(vhost, *b)) || b.Source != exchange && isRemoved("exchange", b.Source) ||
 		(b.Source == exchange && isRemoved(b.DestinationType, b.Destination))
@@ -43,8 +44,9 @@ func CheckExchangeRename(
 }
 
 // TakeOverBindings prepares an exchange rename. relatedNames lists the resource's exchanges, including any from
-// unfinished renames. TakeOverBindings copies their bindings to the exchange want, and adds the journal steps that
-// delete all exchanges but want. isRevert is true if want existed before the other exchanges.
+// unfinished renames. TakeOverBindings copies their bindings to the target exchange, which the parameter want
+// describes. It schedules the deletion of the other exchanges in the journal, the list of pending changes that is
+// stored on the broker. isRevert is true if a rename is being undone, so the target existed before the other exchanges.
 func TakeOverBindings(
 	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, relatedNames []string,
 	isRevert bool,
@@ -99,7 +101,7 @@ func ExchangeBindings(ctx context.Context, admin BrokerReader, vhost, name strin
 }
 
 // RecreateExchange gives an exchange other settings under the same name. Messages are lost until it has its bindings
-// again, so it must be unused unless deleteInUse is set.
+// again, so an exchange that is in use is recreated only if deleteInUse is set.
 func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin.LiveExchange, deleteInUse bool) error {
 	users, err := admin.FreshView().ExchangeUsers(ctx, want.VHost, want.Name)
 	if err != nil {

@@ -125,7 +125,8 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l Lo
 		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(knownDepths), l.Action, pronoun, advice))
 }
 
-// refuseUncountableQueues refuses to delete queues that apply could not prove empty.
+// refuseUncountableQueues refuses to delete queues that apply could not prove empty, because it cannot count their
+// messages.
 func (rt *Runtime) refuseUncountableQueues(
 	ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics,
 ) {
@@ -183,7 +184,7 @@ func (rt *Runtime) CheckDeadLetterSources(
 	}
 	isUsed := func() bool {
 		sources = slices.DeleteFunc(sources, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
-		// The queue's own topic is usually destroyed with it.
+		// Ignore the topic that the queue belongs to, because the two are usually destroyed together.
 		return slices.ContainsFunc(sources, func(name string) bool { return MigratedFrom(name) != topic })
 	}
 	isBlocked := rt.BlocksDestroy(ctx, isUsed)

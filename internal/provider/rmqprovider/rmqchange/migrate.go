@@ -19,13 +19,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// recreate performs a [journal.Update]: it migrates a queue to new arguments under the same name. The caller holds the
-// queue's lock.
+// recreate performs a [journal.Update]: it migrates a queue to new arguments under the same name. A migration moves the
+// messages to a temporary queue, recreates the queue, and moves them back. The caller holds the queue's lock.
 func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
 	admin, q := rt.RabbitMQ.Client, s.Queue()
 	queues := []rmqtopology.Queue{q}
 	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
-		// The policy could not be written later, so fail now, before any message has moved.
+		// Writing the queue's policy would fail later, so fail now, before any message has moved.
 		return err
 	}
 	writePolicy := func(ctx context.Context, isEmpty bool) error {
@@ -83,7 +83,7 @@ func shouldCleanUpNow(err error) bool {
 }
 
 // move performs a [journal.Move]: it migrates a queue's bindings and messages to another queue. It keeps the old queue
-// if wait says so. The caller holds the locks of all queues involved.
+// if wait.KeepOld is set. The caller holds the locks of all queues involved.
 func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait journal.Wait, diags *diag.Diagnostics) error {
 	admin := rt.RabbitMQ.Client
 	o := migrationOf(ctx, admin, vhost, s)
@@ -94,7 +94,7 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
 		for _, holdStep := range wait.HoldQueueMoves {
 			keepOld := !andDelete
-			// Keep a hold queue that another queue still dead-letters to by name, as the old work queue does under the
+			// Keep a hold queue that another queue still dead-letters to by name, as the old work queue does with the
 			// dead_letter_loop strategy.
 			if andDelete {
 				sources, listErr := admin.DeadLetteringByName(ctx, vhost, holdStep.From)
@@ -201,9 +201,9 @@ func (rt *Runtime) SafeDelete(
 	return rt.forgetQueues(ctx, vhost, request.Queues, diags)
 }
 
-// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns the queues
-// to delete: the requested queues, and the old and new queues of their unfinished steps. An old queue is kept if other
-// queues still dead-letter to it.
+// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns the queues to
+// delete: the requested queues, and the old and new queues of their unfinished renames and creates. An old queue is
+// kept if other queues still dead-letter to it.
 func (rt *Runtime) finishMigrations(
 	ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics,
 ) ([]string, error) {
@@ -250,7 +250,7 @@ func (rt *Runtime) finishMigrations(
 	return queues, nil
 }
 
-// progressLogInterval is the minimum time between two log lines about one step.
+// progressLogInterval is the minimum time between two log lines about one step (a phase of a migration).
 const progressLogInterval = 5 * time.Second
 
 // LogProgress logs the start and the end of each step, and its progress in between.
