@@ -41,7 +41,7 @@ func (t discoveredTopic) Verify(ctx context.Context) (verify.Report, error) {
 	return t.Topic.Verify(ctx)
 }
 
-// checkChangeAllowed refuses to change a queue whose role is a guess.
+// checkChangeAllowed refuses to change a queue if only its name suggests that it is a dead-letter or parked queue.
 func (t discoveredTopic) checkChangeAllowed(role topology.Role) error {
 	switch q, err := FailedQueue(t.m, role); {
 	case err != nil || !slices.Contains(t.m.Discovery.ByName, q.Name):
@@ -131,8 +131,8 @@ func (t discoveredTopic) Importer(ctx context.Context, role topology.Role, to Im
 	return t.Topic.Importer(ctx, role, to)
 }
 
-// replay returns each message to the topic that it failed in. It scans the queue once for each such topic, so that the
-// guards of that topic's replay apply. The first scan also finds the topics.
+// replay returns each message to the topic that it failed in. It scans the queue once for each such topic, so that each
+// topic's checks against message loss apply. The first scan also finds the topics.
 func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	queue, err := FailedQueue(t.m, role)
 	if err != nil {
@@ -330,7 +330,8 @@ func (o originIndex) queuesOf(m *topology.Manifest) []string {
 }
 
 // topicOf returns the topic of the queue in which a message failed, or nil. If that queue is unknown (""), it returns
-// soleTopic, provided that soleTopic's manifest claims messages of unknown origin.
+// soleTopic. The exception is a soleTopic whose dead-letter or parked queue may be shared with other topics, as decided
+// by [topology.Manifest.Owns]: the result is then nil.
 func (o originIndex) topicOf(queue string) *topology.Manifest {
 	if m, known := o.byQueue[queue]; known || queue != "" || o.soleTopic == nil || !o.soleTopic.Owns("") {
 		return m

@@ -30,8 +30,9 @@ func (p *PeekResult) Coverage() string {
 	return fmt.Sprintf("the scan covered %s of %s", FormatCount(p.Scanned), MessageCount(p.Scanned+p.Missed))
 }
 
-// PurgeMatching deletes the messages that match Filter, or all. scan is a peek that deletes the matches if discard is
-// set. If Confirm is set, a first scan counts the matches, and the second deletes only those.
+// PurgeMatching deletes the messages that match Filter, or all messages if Filter is nil. The function scan reads the
+// queue, and deletes the matches if discard is true. If Confirm is set, a first scan counts the matches for the user to
+// confirm, and a second scan deletes only the confirmed messages.
 func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (PeekResult, error)) (PurgeResult, error) {
 	options := PeekOptions{
 		Filter: o.Filter, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: o.Progress,
@@ -87,7 +88,7 @@ func (k KeyCounts) add(msg *Message) bool {
 	return true
 }
 
-// Take reports whether a copy of the message is left, and decrements its count.
+// Take reports whether the count for the message's key is above zero, and if so decrements it.
 func (k KeyCounts) Take(msg *Message) bool {
 	key := msg.Key()
 	if k[key] == 0 {

@@ -9,19 +9,21 @@ import (
 
 // Retry is one retry of a message that always fails.
 type Retry struct {
-	// Number counts retries from 1. Where names the place in which the message waits.
+	// Number counts retries from 1. The field Where names the place in which the message waits.
 	Number int    `json:"retry"`
 	Where  string `json:"waits_in"`
 	// Delay is the wait before this retry, and At is the retry's time since the first delivery, both without jitter.
 	// DelayMin, DelayMax, Earliest and Latest are their bounds with jitter.
-	Delay     topology.Duration `json:"delay"`
-	DelayMin  topology.Duration `json:"delay_min"`
-	DelayMax  topology.Duration `json:"delay_max"`
-	Earliest  topology.Duration `json:"earliest"`
-	At        topology.Duration `json:"at"`
-	Latest    topology.Duration `json:"latest"`
-	GivenUp   bool              `json:"given_up,omitempty"`
-	MayGiveUp bool              `json:"may_be_given_up,omitempty"`
+	Delay    topology.Duration `json:"delay"`
+	DelayMin topology.Duration `json:"delay_min"`
+	DelayMax topology.Duration `json:"delay_max"`
+	Earliest topology.Duration `json:"earliest"`
+	At       topology.Duration `json:"at"`
+	Latest   topology.Duration `json:"latest"`
+	// GivenUp says that this retry never happens, because the message's age has reached the policy's GiveUpAfter.
+	// MayGiveUp says that this is the case if jitter makes all earlier delays as long as possible.
+	GivenUp   bool `json:"given_up,omitempty"`
+	MayGiveUp bool `json:"may_be_given_up,omitempty"`
 }
 
 // Schedule lists the retries of a message that always fails, if each attempt takes the handling time.
@@ -67,8 +69,9 @@ func retryWait(m topology.Manifest, n int) (location string, delay, minDelay, ma
 		}
 		return location, delay, minDelay, maxDelay
 	}
-	// The retry waits in a hold queue. A tier can have several shards with different delays, which give the bounds. The
-	// first shard gives the location.
+	// The retry waits in a hold queue. For jitter, one step of the ladder (a tier) can have several hold queues
+	// (shards) with different delays. Use their shortest and longest delays as the bounds, and the first shard as the
+	// location.
 	minDelay, maxDelay = delay, delay
 	for _, q := range m.HoldQueues {
 		if q.Tier == tier {

@@ -31,8 +31,8 @@ type Status struct {
 	Policy   string `json:"-"`
 	// CountsDelayed says that the broker counts delayed messages, and reports neither consumers nor rates.
 	CountsDelayed bool `json:"-"`
-	// DueIncludesRunning says that the broker distinguishes messages in a handler from waiting retries, so [Queue.Due]
-	// includes them.
+	// DueIncludesRunning says that [Queue.Due] includes the messages that handlers are processing. That is possible
+	// only if the broker distinguishes those messages from waiting retries.
 	DueIncludesRunning bool `json:"-"`
 }
 
@@ -73,7 +73,7 @@ type Queue struct {
 	// UnackedExcludesRetries says that Unacked excludes waiting retries, so a high Unacked does not mean that consumers
 	// are full.
 	UnackedExcludesRetries bool `json:"-"`
-	// Migration describes an unfinished migration.
+	// Migration describes an unfinished Terraform apply that recreates this RabbitMQ queue with new arguments.
 	Migration string `json:"-"`
 	// Problems are the reasons why a work queue's messages are blocked or were lost, a sentence each.
 	Problems []string `json:"-"`
@@ -192,8 +192,8 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 	return out
 }
 
-// pendingDeadLetters returns how many messages are neither ready, unacked nor delayed. Unless the queue itself delays
-// retries, such messages are waiting for the broker to dead-letter them.
+// pendingDeadLetters returns how many messages are neither ready, unacked nor delayed. Such messages are normally
+// waiting for the broker to dead-letter them. If q.DelaysRetries is set, they may be waiting for a retry instead.
 func pendingDeadLetters(q Queue) int64 {
 	if q.Messages == nil || q.Ready == nil || q.Unacked == nil {
 		return 0
@@ -205,7 +205,7 @@ func pendingDeadLetters(q Queue) int64 {
 	// Ignore up to one second's worth of a hold queue's traffic, because that many expired messages are normally in
 	// transit. Stuck messages would pile up beyond that.
 	if q.Role == topology.RoleHold && q.In != nil && *q.In > 0 && float64(n) <= 1+*q.In {
-		return 0 // one second's worth of expired messages is normally in transit; stuck messages would exceed that
+		return 0
 	}
 	return max(0, n)
 }

@@ -76,7 +76,7 @@ type PeekResult struct {
 	Matched, Missed int
 	// Lost is how many messages the broker dropped because of the scan.
 	Lost int
-	// Others is how many were skipped because they belong to another topic.
+	// Others is how many messages were skipped because they belong to another topic.
 	Others int
 	// Unacked is how many messages other consumers held unacked before the scan, or nil if that is unknown.
 	Unacked  *int64
@@ -87,8 +87,8 @@ type PeekResult struct {
 
 // MoveOptions select the messages and the target of a move.
 type MoveOptions struct {
-	// Replay returns messages to the topic's work queue, unless a target is named. It resets their retry counts unless
-	// KeepCount is set.
+	// Replay makes the topic's work queue the default target, and resets the messages' retry counts. With KeepCount, a
+	// replay keeps the retry counts.
 	Replay, KeepCount bool
 	// Queue, or Exchange with RoutingKey, is the target. Some brokers take a RoutingKey without an Exchange.
 	Queue, Exchange, RoutingKey string
@@ -100,7 +100,8 @@ type MoveOptions struct {
 	DryRun, AcceptLoss, OtherTopics bool
 	// Progress, if set, is called a few times a second.
 	Progress func(transfer.Report)
-	// Patch, if set, edits each copy's body. Patched, if set, then receives each message's id with its changes.
+	// Patch, if set, edits each body before it is published to the target. Patched, if set, then receives each
+	// message's id with its changes.
 	Patch   *mergepatch.Patch
 	Patched func(id string, changes []mergepatch.Change)
 	// Observer is passed on as [transfer.Selection.Observer].
@@ -112,7 +113,8 @@ type MoveResult struct {
 	transfer.Report
 	// Unacked is how many messages other consumers held when the move began, or nil if that is unknown.
 	Unacked *int64
-	// MissedAdvice says which messages the run did not reach though it should have, and what to do; "" if there are none.
+	// MissedAdvice describes the messages that the move should have read and did not, and says what to do. It is "" if
+	// there are none.
 	MissedAdvice string
 	Notes        []string
 }
@@ -127,7 +129,8 @@ type PurgeOptions struct {
 	// Confirm, if set, first receives the counts of the messages to discard. If it returns an error, Purge discards
 	// nothing and returns that error.
 	Confirm func(PurgeResult) error
-	// Filter, if set, selects the messages. The others are requeued as in a peek, and AcceptLoss skips the peek's guards.
+	// Filter, if set, selects the messages. The others are requeued as in a peek. AcceptLoss allows that even if
+	// requeuing may lose a message.
 	Filter     Filter
 	AcceptLoss bool
 	// Counted says that Filter selects only messages that an earlier scan counted and the user confirmed.

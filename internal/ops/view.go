@@ -107,7 +107,8 @@ type QueueRow struct {
 	CountsDelayed bool `json:"-"`
 }
 
-// VerifyView is the JSON form of a comparison between the broker and a manifest.
+// VerifyView is the JSON form of a comparison between the broker and a manifest. InOrder says that all objects exist
+// and match the manifest. Unseen describes the information that the broker does not show to this user.
 type VerifyView struct {
 	VHost   string       `json:"vhost,omitempty"`
 	Topic   string       `json:"topic"`

@@ -21,8 +21,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// options reads the object that a function takes as its last parameter, field by field. Reading a field adds its name
-// to knownNames, and finish rejects all other fields.
+// options reads the object that a provider function takes as its last parameter, field by field. Reading a field adds
+// its name to knownNames. The method finish then rejects all fields that were not read.
 type options struct {
 	fields     map[string]any
 	knownNames map[string]bool

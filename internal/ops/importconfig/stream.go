@@ -33,7 +33,7 @@ func NewStreamWriter(broker, location string, unreadable []ops.UnreadableStream)
 // Omit records why an object is left out.
 func (w *StreamWriter) Omit(object, reason string) { w.skipReasons[object] = reason }
 
-// Finish sorts the lists of objects.
+// Finish completes and returns the file. It sorts the imported objects, and adds the omitted objects by name.
 func (w *StreamWriter) Finish() *File {
 	slices.Sort(w.Adopted)
 	for _, name := range slices.Sorted(maps.Keys(w.skipReasons)) {
@@ -60,7 +60,8 @@ func (w *StreamWriter) FailureQueue(role topology.Role, stream string, names top
 	return body
 }
 
-// Topic begins the resource of a topic. object is its consumer or group.
+// Topic begins the resource of a topic. The parameter object names the topic's NATS consumer or consumer group, and id
+// is the import id.
 func (w *StreamWriter) Topic(object string, names topology.Names, id string) *hclwrite.Body {
 	w.Topics, w.Adopted = append(w.Topics, names.Base()), append(w.Adopted, object)
 	body := w.Import(w.resourceType(topology.RoleWork), w.Label(names.Base()), id)

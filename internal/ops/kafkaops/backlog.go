@@ -44,7 +44,8 @@ type partitionBacklog struct {
 	start, firstRecent, end int64
 	// firstDelayed is the first offset whose delay in a hold queue has not passed, or else the end.
 	firstDelayed int64
-	// firstUnread is the first unread offset that can have a record. gaps counts the unread offsets that have none.
+	// firstUnread is the first unread offset that can have a record. The field gaps counts the unread offsets that have
+	// no record, such as transaction markers.
 	firstUnread, gaps int64
 	// isGapGuessed says that the only unread offset could not be fetched, and is assumed to be a transaction marker.
 	isGapGuessed bool

@@ -112,8 +112,8 @@ func (w *configWriter) writeFailureQueue(name string) {
 	w.noteSizeLimit(q.Topic, name, q.TopicOptions)
 }
 
-// noteSizeLimit adds a note if a hold, dead-letter or parked queue has the same size limit as its work topic. The copy
-// of a failed record has extra headers, so it may not fit.
+// noteSizeLimit adds a note if a hold, dead-letter or parked queue has the same size limit as its work topic. Consumers
+// add headers when they republish a failed record to such a queue, so the record may not fit.
 func (w *configWriter) noteSizeLimit(topic, queue string, o kafkatopology.TopicOptions) {
 	limit := kafkatopology.Limit(w.discovery.Cluster.Topics[topic].Configs[kafkatopology.MaxMessageBytes])
 	if int64(o.MaxMessageBytes+kafkatopology.HeaderBytes) == limit {

@@ -25,6 +25,7 @@ func (b *Broker) CreateMissing(
 		return err
 	}
 	var (
+		// derivedParts are the Kafka topics other than the work topics, such as hold and dead-letter queues.
 		derivedParts []kafkatopology.Part
 		// largestConfigs belong to the work topic with the highest size limit. Topics can share a dead-letter queue,
 		// which must accept the records of all of them.
@@ -33,8 +34,9 @@ func (b *Broker) CreateMissing(
 	sizeLimit := func(configs map[string]string) int64 {
 		return kafkatopology.Limit(configs[kafkatopology.MaxMessageBytes])
 	}
-	// Create the work topics first, because the size limits of the other topics depend on theirs. A manifest has no
-	// configs for an Existing topic, so StandIn fills in defaults.
+	// Create the work topics first, because the size limits of the other topics depend on theirs. The field Existing
+	// marks a Kafka topic that is managed elsewhere. A manifest has no configs for such a topic, so StandIn fills in
+	// defaults.
 	for _, m := range ops.SortGuessedLast(manifests,
 		func(m topology.Manifest) bool { return m.WorkQueue.Kafka.Existing }) {
 		parts := kafkatopology.Parts(m)

@@ -23,8 +23,8 @@ type watchKey struct {
 	partition    int32
 }
 
-// observation is a partition's progress: its first unread offset (mark), the number of unsettled records before that
-// offset, and the time since which both have been unchanged.
+// observation is a partition's progress: its first unread offset (mark), the number of earlier records that the group
+// has not finished processing (unsettled), and the time since which both have been unchanged.
 type observation struct {
 	mark, unsettled int64
 	since           time.Time
@@ -149,7 +149,7 @@ func (b *backlog) countTrailingFailures() int64 {
 	return failedRecords
 }
 
-// countRecentlySettled counts the records below the backlog's age threshold that the group has settled.
+// countRecentlySettled counts the records that are younger than b.ageThreshold and that the group has finished.
 func (b *backlog) countRecentlySettled() (n int64) {
 	for _, s := range b.partitionBacklogs {
 		n += s.end - s.firstRecent - s.Count(s.firstRecent, s.end)

@@ -41,7 +41,8 @@ func (i *importer) Target() string { return i.route.Topic }
 
 func (i *importer) Close(context.Context) { i.route.Close() }
 
-// Guard has nothing to check: OpenRoute already refuses a target with a size limit.
+// Guard implements [ops.Importer]. The target cannot drop records by overflowing, because OpenRoute already refuses a
+// target with a size limit.
 func (i *importer) Guard(context.Context, int) error { return nil }
 
 func (i *importer) Check(r *jsonl.Record) (note string, err error) {

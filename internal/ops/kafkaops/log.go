@@ -115,7 +115,8 @@ func (all topicLogs) offsets(
 	return offsets
 }
 
-// listOffsets repeats a request while any answer is retriable. The shards keep their errors.
+// listOffsets sends a request, and repeats it after a retriable error. It returns the brokers' responses, which kgo
+// calls shards. The caller must check each shard for errors.
 func listOffsets(ctx context.Context, client *kgo.Client, r *kmsg.ListOffsetsRequest) (shards []kgo.ResponseShard) {
 	_ = kafkaapi.Retry(ctx, func() error {
 		if next := client.RequestSharded(ctx, r); shards == nil || ctx.Err() == nil {

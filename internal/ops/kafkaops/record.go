@@ -23,6 +23,8 @@ import (
 // messageOf converts a record, and parses the failure details in its headers.
 func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 	msg := kafkatransport.MessageOf(r)
+	// A manifest that was discovered from the broker only guesses the header names. Use the names of the shove
+	// convention if the message has that convention's header for the original queue.
 	if shove := kafkatopology.Headers(topology.Shove); m.Discovery != nil && msg.Headers[shove.OriginalQueue] != nil {
 		m.Headers = shove
 	}
@@ -60,7 +62,8 @@ const (
 	propertyKey = "key"
 	// propertyTombstone is "true" if the value is null.
 	propertyTombstone = "tombstone"
-	// propertyOrder lists the names of the headers, percent-encoded and separated by commas, unless they are sorted.
+	// propertyOrder lists the header names in their original order, percent-encoded and separated by commas. It is
+	// absent if the names are already sorted.
 	propertyOrder = "header_order"
 )
 

@@ -72,7 +72,8 @@ func (c *conn) statuses(ctx context.Context, w *watcher, manifests []topology.Ma
 	return statuses, nil
 }
 
-// backlogsOf lists a topic's backlogs, the work topic's first.
+// backlogsOf returns an unmeasured backlog for each Kafka topic of a manifest, starting with the work topic. A backlog
+// describes the records that the consumer group has not settled, that is, not finished processing.
 func backlogsOf(m topology.Manifest) (backlogs []*backlog) {
 	for _, part := range kafkatopology.Parts(m) {
 		b := &backlog{Part: part}

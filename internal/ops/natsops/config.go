@@ -80,8 +80,8 @@ func (w *configWriter) writeFailureQueue(s natsdiscover.Stream) (topics []natsdi
 	return nil
 }
 
-// writeNewDeadLetterQueue writes a queue that the apply creates, and returns its name. Without that queue, a topic
-// would discard messages that NATS has so far kept.
+// writeNewDeadLetterQueue writes the resource of a dead-letter queue that does not exist yet, and returns its name.
+// Without that queue, the topic's consumers would discard failed messages that NATS has so far kept.
 func (w *configWriter) writeNewDeadLetterQueue(names topology.Names, replicas int64) string {
 	name := names.DeadLetterQueue()
 	for w.usedNames[name] {

@@ -35,7 +35,8 @@ func (f consumerActivity) isInactive() bool {
 	return f.isOld(f.Delivered.Last) && f.isOld(f.AckFloor.Last)
 }
 
-// isFailing reports whether many messages have failed, and none was acked in the window or since the last delivery.
+// isFailing reports whether the handlers seem to fail on every message. That requires many unacked messages, no ack
+// within stallWindow, and no ack after the last delivery.
 func (f consumerActivity) isFailing() bool {
 	lastAck, lastDelivery := f.AckFloor.Last, f.Delivered.Last
 	if f.NumAckPending < ops.ManyMessages || lastDelivery == nil || !f.isOld(lastAck) ||

@@ -27,6 +27,8 @@ func messageOf(m topology.Manifest, stored *natstransfer.Message) ops.Message {
 	msg.ID = stored.ID()
 	maps.DeleteFunc(msg.Headers, func(name string, _ any) bool { return natstopology.IsServerHeader(name) })
 	h := m.Headers
+	// A manifest that was discovered from the broker only guesses the header names. Use the names of the shove
+	// convention if the message has that convention's header for the original queue.
 	if shove := natstopology.Headers(topology.Shove); m.Discovery != nil && stored.Header[shove.OriginalQueue] != nil {
 		h = shove
 	}
@@ -35,7 +37,7 @@ func messageOf(m topology.Manifest, stored *natstransfer.Message) ops.Message {
 	return out
 }
 
-// The properties of a record. They say where the message was stored, and an import ignores them.
+// The properties of an exported message. They say where the message was stored, and an import ignores them.
 const (
 	propertyStream   = "stream"
 	propertySequence = "sequence"

@@ -80,7 +80,7 @@ type Kind struct {
 	Flags []Flag
 	// ScopeFlag is the flag whose value is the scope of an [ops.Place], such as the region, if the broker has scopes.
 	ScopeFlag string
-	// RoutesByKey says that a routing key addresses a message without an exchange.
+	// RoutesByKey says that a routing key alone, such as a NATS subject, selects where a message is published.
 	RoutesByKey bool
 	// New must not connect, or read the environment.
 	New          func(Settings) Broker

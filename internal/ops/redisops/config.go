@@ -27,6 +27,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	}
 	w := importconfig.NewStreamWriter(redistopology.Name, db.Location, db.Unreadable)
 	var specs []redistopology.Spec
+	// The map owners gives the topic that each dead-letter or parked queue belongs to.
 	owners := map[string]redistopology.Identity{}
 	for _, t := range db.Topics() {
 		if !slices.Contains(conventions, t.Convention) {

@@ -39,7 +39,8 @@ func (i *importer) Target() string { return i.route.Stream }
 
 func (i *importer) Close(context.Context) {}
 
-// Guard has nothing to check: a stream has no length limit, and route.Add checks the target on every call.
+// Guard implements [ops.Importer]. It has no overflow to check for: a stream has no length limit, and route.Add checks
+// the target on every call.
 func (i *importer) Guard(context.Context, int) error { return nil }
 
 func (i *importer) Check(r *jsonl.Record) (note string, err error) {

@@ -20,6 +20,8 @@ import (
 func messageOf(m topology.Manifest, q topology.RedisQueue, e *redistransfer.Entry) ops.Message {
 	q.BodyField = bodyFieldOf(m, q, e)
 	fields, h := redistopology.Decode(e.ID, q.BodyField, e.Fields), m.Headers
+	// A manifest that was discovered from the broker only guesses the header names. Use the names of the shove
+	// convention if the message has that convention's header for the original queue.
 	if shove := redistopology.Headers(topology.Shove); m.Discovery != nil && fields.Headers[shove.OriginalQueue] != nil {
 		h = shove
 	}
@@ -66,8 +68,8 @@ func recordOf(q topology.RedisQueue, e *redistransfer.Entry) jsonl.Record {
 	return r
 }
 
-// entryOf is the reverse of recordOf, with the headers in the order of their names. bodyField holds the body if the
-// record names no field for it.
+// entryOf is the reverse of recordOf, with the headers in the order of their names. If the record names no field for
+// the body, the parameter bodyField supplies that name.
 func entryOf(r *jsonl.Record, bodyField string) (*redistransfer.Entry, error) {
 	if r.Broker != redistopology.Name {
 		return nil, r.WrongBrokerError(redistopology.Name, "Redis")

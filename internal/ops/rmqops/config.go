@@ -68,13 +68,16 @@ func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) 
 // configWriter writes the configuration of one vhost.
 type configWriter struct {
 	*importconfig.File
-	index  *rmqdiscover.Index
+	index *rmqdiscover.Index
+	// custom describes the queues for import under the custom convention, which keeps their names and arguments. It
+	// infers each queue's role from the vhost's routes.
 	custom *adopt.VHost
 	// isManaged holds the queues and exchanges that the configuration manages. addresses holds the resources whose name
 	// attribute other resources can refer to.
 	isManaged map[destination]bool
 	addresses map[destination]address
-	// policies finds policies by queue, and policyLabels has the names of their resources.
+	// The field policies looks up the policies that match a queue. policyLabels maps a policy's name to the name of its
+	// Terraform resource.
 	policies     *routes.Map
 	policyLabels map[string]string
 }

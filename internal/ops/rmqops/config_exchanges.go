@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 )
 
-// writeExchanges writes the exchanges that route to the queues or take their dead letters, directly or through other
-// exchanges.
+// writeExchanges writes Terraform resources for the exchanges that route to the queues or take their dead letters,
+// directly or through other exchanges.
 func (w *configWriter) writeExchanges(queues []string) {
 	var worklist []string
 	for _, name := range queues {

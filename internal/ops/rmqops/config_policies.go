@@ -29,6 +29,8 @@ func policySkipReason(p rmqtopology.Policy) string {
 	return ""
 }
 
+// isQueueOwnedPolicy reports whether a policy's name shows that the provider created it for a single queue, as part of
+// that queue's resource.
 func isQueueOwnedPolicy(p rmqtopology.Policy) bool {
 	return !p.Operator && strings.HasPrefix(p.Name, rmqtopology.OwnPolicyName(""))
 }

@@ -121,6 +121,8 @@ func (c vhostCreator) createTopics(ctx context.Context, manifests []topology.Man
 			return err
 		}
 	}
+	// A queue can be one topic's work queue and have another role in a second topic. Create it as the work queue first,
+	// because that topic's manifest has the real settings.
 	isAlsoWorkQueue := func(q rmqtopology.Queue) bool {
 		return q.Role != topology.RoleWork &&
 			slices.ContainsFunc(manifests, func(m topology.Manifest) bool { return m.WorkQueue.Name == q.Name })
@@ -142,8 +144,9 @@ func (c vhostCreator) createTopics(ctx context.Context, manifests []topology.Man
 	return nil
 }
 
-// requiredObjects returns the objects that the manifests need. It skips a custom topic that already matches its
-// manifest, because the real routes may differ from the guessed routes.
+// requiredObjects returns the objects that the manifests need. Under the custom convention, the user chooses a topic's
+// routes, so they have to be guessed here. Such a topic is skipped if the broker already matches its manifest, because
+// the real routes may differ from the guess.
 func (c vhostCreator) requiredObjects(
 	ctx context.Context, manifests []topology.Manifest,
 ) (objects rmqtopology.Objects, _ error) {

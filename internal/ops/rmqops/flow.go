@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// windowSamples is the number of samples in a minute.
+	// windowSamples is the number of samples in one minute of a queue's statistics from the management API.
 	windowSamples = 12
 	// unreliableSamples is the number of newest samples in which counters and depths can disagree, because channels and
 	// queues report at different times.

@@ -23,7 +23,8 @@ import (
 // closeTimeout bounds the closing of an importer's connections.
 const closeTimeout = 5 * time.Second
 
-// importer publishes exported records. It uses the routing and the header edits of a move to the same target.
+// importer publishes exported records. It routes them and edits their headers in the same way as moving messages from a
+// queue to the same target. The field move holds those settings.
 type importer struct {
 	m     topology.Manifest
 	to    ops.ImportTarget
@@ -31,7 +32,8 @@ type importer struct {
 	move  rmqtransfer.Options
 	// limits holds the length limits of the target queues that drop their oldest messages.
 	limits map[string]rmqtopology.Capacity
-	// initialCounts has the initial message counts of the target queues that may lose messages under AcceptLoss.
+	// initialCounts has the message counts, before the import, of the target queues that may drop messages. It is
+	// filled only with --accept-loss.
 	initialCounts map[string]int
 	// risks are the risks of message loss that do not depend on the number of messages.
 	risks []error
@@ -66,7 +68,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	return i, nil
 }
 
-// inspectTarget refuses a missing target, and sets limits and risks.
+// inspectTarget returns an error if the target queue is missing. It fills i.limits, i.initialCounts and i.risks.
 func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransfer.Queue) error {
 	targets := t.m.WorkQueues()
 	if i.move.Exchange == "" {
@@ -115,8 +117,8 @@ func (i *importer) readQueueCounts(ctx context.Context, queue string) (amqp091.Q
 	return q, amqp.FormatReply(err)
 }
 
-// restoreHeaders adds the original headers, with the dead-letter history, to a copy. It omits CC and BCC, which would
-// also route the copy elsewhere, and the old delivery counts.
+// restoreHeaders adds the original headers, with the dead-letter history, to the outgoing message. It omits the old
+// delivery counts. It also omits CC and BCC, which would route the message to further queues.
 func restoreHeaders(original *amqp091.Delivery, msg *amqp091.Publishing) {
 	headers := maps.Clone(original.Headers)
 	for _, name := range []string{topology.HeaderCC, topology.HeaderBCC, topology.HeaderDeliveryCount, topology.HeaderAcquiredCount} {

@@ -35,7 +35,7 @@ type statsReader interface {
 	DepthsNow(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 }
 
-// Statuses returns the status of each topic. It reads a vhost in bulk, unless only one of the topics is there.
+// Statuses returns the status of each topic. If several topics share a vhost, it reads that vhost's statistics in bulk.
 func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
 	client, err := b.Admin(ctx)
 	if err != nil {

@@ -61,7 +61,9 @@ type address struct {
 	label string
 }
 
-// write writes each group of resources under one label, and lists the queues that are left out.
+// write writes the resources, and lists the queues that are left out. Each group is either the queues of one topic or a
+// single queue. A group's resources share a Terraform name (label), except that a second resource with the same role is
+// named after its queue.
 func (w *configWriter) write(groups [][]sqsdiscover.Resource) {
 	skipReasons := maps.Clone(w.region.Unreadable)
 	for name := range w.region.Queues {

@@ -58,7 +58,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 
 func (i *importer) Target() string { return i.target.Name }
 
-// Guard returns nil: a queue has no length limit.
+// Guard implements [ops.Importer]. It returns nil, because an SQS queue has no length limit and cannot overflow.
 func (i *importer) Guard(context.Context, int) error { return nil }
 
 func (i *importer) Close(context.Context) {}

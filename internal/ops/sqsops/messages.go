@@ -41,7 +41,8 @@ func newTopic(r *Region, m topology.Manifest) *topic {
 	}}
 }
 
-// messageOf parses a message's failure. Filters see its group as its routing key.
+// messageOf converts an SQS message, and parses the failure details in its attributes. Filters see its message group id
+// as the routing key.
 func messageOf(m topology.Manifest, stored *types.Message) ops.Message {
 	msg := ops.NewMessage(m, consumer.ParseDead(sqstransport.MessageOf(stored), m.Headers))
 	msg.Group, msg.Record = msg.RoutingKey, func() jsonl.Record { return recordOf(stored) }
@@ -63,8 +64,9 @@ func forDisplay(msg ops.Message) ops.Message {
 	return msg
 }
 
-// Purge implements [ops.Topic]. It uses SQS's PurgeQueue request only if o.OtherTopics is set, because that request
-// also deletes in-flight messages and messages that arrive during the purge.
+// Purge implements [ops.Topic]. SQS's PurgeQueue request also deletes in-flight messages and messages that arrive
+// during the purge. Purge therefore uses that request only with o.OtherTopics, which allows deleting the messages of
+// all topics that share the queue.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)

@@ -42,8 +42,9 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 	return err
 }
 
-// check compares a change with the cluster, for both plan and apply. Diagnostics about the change itself go to
-// objections, and all others to diags.
+// check compares a change with the cluster, for both plan and apply. The parameter objections collects the diagnostics
+// about the change itself, and diags collects all others. They are separate so that PlanUpdate can turn the errors in
+// objections into warnings if the change only repairs drift.
 func (rt *runtime) check(
 	ctx context.Context, client *kgo.Client, c change, diags, objections *diag.Diagnostics,
 ) (kafkaadmin.Report, error) {
@@ -53,6 +54,7 @@ func (rt *runtime) check(
 	}
 	c.To.Topics = report.Planned
 	rt.recordPlannedConfigs(report.Planned)
+	// Do not report a missing Kafka topic if another resource of this plan creates it.
 	if report.MissingTopic != "" && rt.await(ctx, c,
 		func() bool { return rt.plannedConfigs(c, report.MissingTopic) != nil }) {
 		report.MissingTopic = ""

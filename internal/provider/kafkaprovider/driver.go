@@ -172,7 +172,8 @@ func (rt *runtime) Claim(ctx context.Context, e edit, diags *diag.Diagnostics) {
 	}
 }
 
-// claimHoldQueues warns of a second group that writes to a hold queue. Spring's names have no group, so they can clash.
+// claimHoldQueues records which consumer group writes to each hold queue, and warns if two groups share a queue. That
+// can happen under the spring convention, whose hold queue names do not include the group.
 func (rt *runtime) claimHoldQueues(s kafkatopology.Spec, diags *diag.Diagnostics) {
 	holdQueues, _ := s.Holds()
 	for _, q := range holdQueues {
@@ -209,8 +210,9 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 		return false, err
 	}
 	e.Plan.shared().setRetired(nil)
-	// List the removed topics as retired if they are kept, or if deleting them may have failed. The next refresh drops
-	// any that no longer exist.
+	// The attribute retired lists the Kafka topics that the resource no longer uses and has not deleted. Put the
+	// removed topics there if they are kept, or if deleting them may have failed. The next refresh drops any that no
+	// longer exist.
 	if err != nil || !c.Deletes() {
 		e.Plan.shared().setRetired(c.RemovedTopics())
 	}

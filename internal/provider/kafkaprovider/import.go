@@ -84,8 +84,8 @@ func readTopic(ctx context.Context, client *kgo.Client, name string) (kafkatopol
 	return live[name], err
 }
 
-// importOptions sets the options in which a Kafka topic differs from defaults. delay is a hold queue's delay, or else
-// 0. Other configs stay unmanaged, so that no apply removes them.
+// importOptions sets partitions, max_message_bytes and retention if the live Kafka topic t differs from the defaults.
+// Other configs stay unmanaged, so that no apply removes them. The parameter delay is a hold queue's delay, or else 0.
 func (m *queueModel) importOptions(defaults topology.KafkaQueue, t kafkatopology.Topic, delay time.Duration) {
 	for _, d := range kafkatopology.Diff(defaults, t) {
 		switch d.Key {
@@ -129,7 +129,8 @@ func (m *failureModel) importFrom(ctx context.Context, client *kgo.Client, id tf
 	return nil
 }
 
-// findLadder returns the ladder that the cluster has for a topic, which may have no delays, and all Kafka topics.
+// findLadder infers a topic's ladder from the names of the cluster's Kafka topics, and also returns all those Kafka
+// topics. If there are no hold queues, the ladder has no delays.
 func findLadder(
 	ctx context.Context, client *kgo.Client, id kafkatopology.Identity,
 ) (kafkatopology.Ladder, map[string]kafkatopology.Topic, error) {

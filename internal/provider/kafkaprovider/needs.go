@@ -149,5 +149,6 @@ func (rt *runtime) warnIfStillUsed(ctx context.Context, client *kgo.Client, c ch
 	}
 }
 
-// readerKey is the key under which the run records that a resource of the state reads a Kafka topic.
+// readerKey returns the key under which the provider records, during one plan or apply, that some topic resource
+// consumes from the given Kafka topic.
 func readerKey(topic string) string { return "reader of " + topic }

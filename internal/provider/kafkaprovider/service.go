@@ -49,7 +49,8 @@ func configSchema() schema.Attribute {
 	}
 }
 
-// runtime implements [lifecycle.Driver], and holds the state that the Kafka resources of one run share.
+// runtime implements [lifecycle.Driver], and holds the state that the Kafka resources share during one run, that is,
+// one Terraform plan or apply.
 type runtime struct {
 	*lifecycle.Run
 	settings kafkaadmin.Settings

@@ -14,7 +14,8 @@ import (
 // Driver implements the broker-specific steps of a resource's lifecycle. M is the interface of the broker's resource
 // models, and C is its connection type.
 type Driver[M Modeler, C any] interface {
-	// Connect returns the run's connection. It reports invalid settings as a [SettingsError].
+	// Connect returns the connection that all resources share during a plan or an apply. It reports invalid settings as
+	// a [SettingsError].
 	Connect(context.Context) (C, error)
 	// Import sets the attributes of a state that has only an id, a convention and delete_non_empty.
 	Import(ctx context.Context, conn C, id tfutil.ImportID, state M) error
@@ -30,8 +31,8 @@ type Driver[M Modeler, C any] interface {
 	// Claim records the objects that an edit affects, and reports conflicts with the edits planned before it. If two
 	// edits conflict, the error is reported for the second.
 	Claim(ctx context.Context, e Edit[M], diags *diag.Diagnostics)
-	// Check compares a planned edit with the server. It adds the reasons against the edit to objections, and all other
-	// diagnostics to diags.
+	// Check compares a planned edit with the server. The parameter objections collects the reasons to refuse the edit,
+	// and diags collects all other diagnostics. They are separate so that PlanUpdate can turn a refusal into a warning.
 	Check(ctx context.Context, conn C, e Edit[M], diags, objections *diag.Diagnostics) error
 	// Write repeats the checks, and writes if they pass. If isPartial is true, e.Plan is saved as the state despite an
 	// error.

@@ -50,7 +50,8 @@ func (r *Run) WarnOfMissingFailureQueues(
 }
 
 // WarnOfUnmanagedTopic warns if the plan destroys a dead-letter or parked queue whose topic exists on the server but is
-// not in this Terraform state. key identifies the topic's object in the run's claims.
+// not in this Terraform state. The parameter key identifies the topic in r.Claims, which records the actions that each
+// resource plans.
 func (r *Run) WarnOfUnmanagedTopic(ctx context.Context, stream, topic, key string, diags *diag.Diagnostics) {
 	if !r.Claims.Await(ctx, func() bool { return r.IsInState(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }) {
 		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.capitalizedStore(), stream),

@@ -46,7 +46,8 @@ func (r *lifecycle[M, C]) ModifyPlan(
 	diags.Append(resp.Plan.Set(ctx, e.Plan)...)
 }
 
-// checkPlan compares a planned edit with the rest of the plan and with the server. See [Driver.Check] for objections.
+// checkPlan compares a planned edit with the rest of the plan and with the server. The parameter objections collects
+// the reasons that [Driver.Check] finds to refuse the edit, and diags collects all other diagnostics.
 func (r *lifecycle[M, C]) checkPlan(ctx context.Context, e Edit[M], diags, objections *diag.Diagnostics) {
 	run := r.rt.Run
 	if !run.MayQueryBroker(false) {
@@ -68,7 +69,7 @@ func (r *lifecycle[M, C]) checkPlan(ctx context.Context, e Edit[M], diags, objec
 }
 
 // OnlyRepairs reports whether the plan only repairs drift, that is, whether it differs from the state in the named
-// attribute alone. live is that attribute's value in the state, which Read took from the server.
+// attribute alone. The parameter live holds that attribute's value in the state, which Read took from the server.
 func (u Update[M]) OnlyRepairs(ctx context.Context, attribute string, live attr.Value) bool {
 	planWithoutRepair := u.Request.Plan
 	diags := planWithoutRepair.Set(ctx, u.Plan)
@@ -76,8 +77,9 @@ func (u Update[M]) OnlyRepairs(ctx context.Context, attribute string, live attr.
 	return !diags.HasError() && tfutil.SameExceptPause(u.Request.State.Raw, planWithoutRepair.Raw)
 }
 
-// priorKey is the private state key for the queue as it was before the plan. Terraform plans a replacement twice, and
-// the second call has no state. Only that second call reveals a -replace.
+// priorKey is the private state key for the queue as it was before the plan. Terraform calls ModifyPlan twice for a
+// replacement: first as an update, then as a create without a state. The provider can detect the -replace flag only in
+// the second call, so the first call passes the old queue on under this key.
 const priorKey = "prior"
 
 // NotePrior stores the queue as it was before the plan, for [ReplacedQueue] to read.
@@ -87,7 +89,8 @@ func NotePrior[Q any](ctx context.Context, private tfutil.PrivateState, queue Q,
 }
 
 // ReplacedQueue returns the queue that a planned create replaces, or nil if the create is not part of a replacement.
-// newQueue is nil while it is unknown. key returns the key of the object that a queue's resource owns.
+// The parameter newQueue is nil while the planned queue is unknown. The function key returns the name under which a
+// refresh records that a queue is in the Terraform state.
 func ReplacedQueue[Q any](ctx context.Context, run *Run, private tfutil.PrivateState, newQueue *Q,
 	key func(Q) string,
 ) *Q {

@@ -27,7 +27,8 @@ var _ interface {
 	resource.ResourceWithIdentity
 } = (*lifecycle[Modeler, struct{}])(nil)
 
-// Resources returns the resources of a broker whose service configures a [Runtime] of M and C.
+// Resources returns a resource constructor for each kind. The broker's provider data must be a [Runtime] with the same
+// model type M and connection type C.
 func Resources[C any, M Modeler](kinds ...Kind[M]) (resources []func() resource.Resource) {
 	for _, kind := range kinds {
 		resources = append(resources, func() resource.Resource { return &lifecycle[M, C]{Kind: kind} })
@@ -49,6 +50,7 @@ func (r *lifecycle[M, C]) Read(ctx context.Context, req resource.ReadRequest, re
 		return
 	}
 	r.rt.Run.Refreshed.Store(true)
+	// ImportState sets only the id, so a state without a convention is being imported.
 	isImport := state.Common().Convention.IsNull()
 	tfutil.NoteImported(ctx, isImport, resp)
 	if isImport {

@@ -77,12 +77,15 @@ type Run struct {
 	Terms
 	// ConfigUnknown is true if the provider's configuration depends on a resource that is not applied yet.
 	ConfigUnknown bool
-	Claims        tfutil.Claims
+	// Claims records the actions that resources plan for each broker object, such as creating, using or destroying it.
+	// Each Claim method adds an action, and reports a conflict with the actions recorded before.
+	Claims tfutil.Claims
 
 	warnUncheckedOnce sync.Once
 }
 
-// NewRun starts a run with the provider's attribute for the broker.
+// NewRun returns the shared state for a plan or an apply. The parameter object holds the broker's connection settings
+// from the provider block.
 func NewRun(words Terms, object types.Object, setup tfutil.Setup) *Run {
 	run := tfutil.NewRun(setup.Convention, setup.ConsumerGroup)
 	return &Run{Run: run, Terms: words, ConfigUnknown: !tfutil.FullyKnown(object)}

@@ -31,9 +31,9 @@ type Policy struct {
 	Permissions      types.Map    `tfsdk:"permissions"`
 }
 
-// TopicAttributes adds name and the attributes of [Topic] to the broker's attributes, which must already include
-// existing_stream. delays and permissions are broker-specific sentences for the descriptions of the attributes with
-// these names.
+// TopicAttributes adds the name attribute and the attributes of [Topic] to the broker's attributes, which must already
+// include existing_stream. The parameters delays and permissions hold broker-specific sentences for the descriptions of
+// the attributes with these names.
 func TopicAttributes(broker, delays, permissions string, attributes map[string]schema.Attribute) map[string]schema.Attribute {
 	attributes["name"] = schema.StringAttribute{
 		Required:            true,

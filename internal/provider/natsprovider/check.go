@@ -85,8 +85,8 @@ func (rt *runtime) check(ctx context.Context, conn *natsapi.Conn, c change, diag
 	return rt.audit(ctx, conn, c, diags)
 }
 
-// drainTimeout is how long an update waits for consumers to finish the messages that it would put at risk. The plan saw
-// none, but messages keep arriving.
+// drainTimeout is how long an update waits for consumers to finish the messages that the update could lose. Such
+// messages can arrive after the plan has passed its checks.
 const drainTimeout = 10 * time.Second
 
 func (rt *runtime) checkChange(ctx context.Context, conn *natsapi.Conn, c change) (natsadmin.Report, error) {
@@ -159,7 +159,8 @@ func (rt *runtime) audit(ctx context.Context, conn *natsapi.Conn, c change, diag
 	return nil
 }
 
-// checkFailureQueue refuses a dead-letter or parked queue that is not a stream with its own name as a subject.
+// checkFailureQueue checks that a dead-letter or parked queue can receive messages: a stream with that name must exist,
+// and one of its subjects must match the name.
 func checkFailureQueue(ctx context.Context, conn *natsapi.Conn, topic, name string) error {
 	stream, err := conn.Stream(ctx, name)
 	if natsapi.IsMissing(err) || err == nil && !natstopology.OverlapsAny(natstopology.ListOf(stream.Settings(), natstopology.Subjects), name) {
@@ -168,7 +169,8 @@ func checkFailureQueue(ctx context.Context, conn *natsapi.Conn, topic, name stri
 	return err
 }
 
-// ownedKey identifies the object that a resource owns: its stream, or only its consumer.
+// ownedKey identifies the object that a resource manages. That is its stream, or only its consumer if the stream is
+// managed elsewhere (q.Existing).
 func ownedKey(q topology.JetStreamQueue) string {
 	if q.Existing {
 		return q.Stream + "/" + q.Consumer
