@@ -24,18 +24,20 @@ type Policy struct {
 	topology.Capabilities
 	// Strategy says where a message waits; "" is in_place.
 	Strategy topology.Strategy
-	// Queue is the work queue, whose rejections x-death counts under dead_letter_loop.
+	// Queue is the work queue. With the dead_letter_loop strategy, its rejections in the x-death header count as
+	// retries.
 	Queue string
 	// MaxRetries is the number of Retry outcomes that are honoured.
 	MaxRetries int
-	// Delays are the delays of the retry tiers, shortest first. Under broker_delayed, which has no tiers, the broker
-	// waits DelayMin times the number of the retry, up to DelayMax.
+	// Delays are the delays of the retry tiers, shortest first. With the broker_delayed strategy, which has no tiers,
+	// the broker waits DelayMin times the number of the retry, up to DelayMax.
 	Delays             []time.Duration
 	DelayMin, DelayMax time.Duration
 	// HoldTiers are the hold queues of each tier. It is empty unless the strategy republishes.
 	HoldTiers []holdTier
-	// RejectTarget is where a confirmed copy goes in place of a reject: a retry under dead_letter_loop, and otherwise a
-	// dead letter that the broker could drop. It is nil if rejects need no copy.
+	// RejectTarget is the queue to which the consumer publishes a copy of a message, with a confirm, instead of
+	// rejecting it. With the dead_letter_loop strategy, this applies to retries. Otherwise it applies to dead letters
+	// that the broker could drop. It is nil if rejects need no copy.
 	RejectTarget *topology.ManifestTarget
 	// HoldFrom is the shortest delay that uses a hold queue, if there are hold queues. With 0, every delay does.
 	HoldFrom time.Duration
@@ -57,8 +59,8 @@ type Policy struct {
 	PublishFinal bool
 	// Parked receives unreadable messages. If it is nil, they count as permanent failures.
 	Parked *topology.ManifestTarget
-	// Headers names the convention's headers for a message's history. They are read and written if messages are
-	// republished.
+	// Headers names the headers that record a message's history, as the topic's naming convention defines them. They
+	// are read and written if messages are republished.
 	Headers topology.Headers
 	// digest identifies the manifest.
 	digest string
@@ -289,8 +291,8 @@ func (p *Policy) brokerDelay(deliveries int) time.Duration {
 	return min(p.DelayMin*time.Duration(max(1, deliveries)), p.DelayMax)
 }
 
-// holdShard returns the hold queue for a retry without a requested delay. ok is false if the message waits in place.
-// With exceedsHold, the delay is too long to wait in place, so even a delay below HoldFrom uses its hold queue.
+// holdShard returns the hold queue for a retry without a requested delay. ok is false if the message waits in place. If
+// exceedsHold is true, the delay is too long to wait in place, so even a delay below HoldFrom uses its hold queue.
 func (p *Policy) holdShard(retryCount int, messageID string, exceedsHold bool) (shard holdShard, ok bool) {
 	if len(p.HoldTiers) == 0 {
 		return holdShard{}, false
@@ -303,9 +305,9 @@ func (p *Policy) holdShard(retryCount int, messageID string, exceedsHold bool) (
 	return tier[rmqtopology.ShardOf(messageID, len(tier))], true
 }
 
-// nextHop returns the next hold queue for a message that must still wait for remaining. last is true if the wait ends
-// after that queue. It uses a tier's first shard, because only that shard has the tier's exact delay, and a requested
-// delay must not end early.
+// nextHop returns the next hold queue for a message with the given remaining delay. The result last is true if the wait
+// ends after that queue. It uses a tier's first shard, because only that shard has the tier's exact delay, and a
+// requested delay must not end early.
 func (p *Policy) nextHop(remaining time.Duration) (shard holdShard, last, ok bool) {
 	if len(p.HoldTiers) == 0 {
 		return holdShard{}, false, false

@@ -7,8 +7,8 @@ import (
 
 var errSurplus = errors.New("every worker is busy, so another consumer may take the message")
 
-// scheduleReview sets the timer of the next review, if the prefetch window may have to shrink or has surplus messages.
-// q.mu is held.
+// scheduleReview sets the timer of the next call to [Consumer.review], if the prefetch window may have to shrink or the
+// consumer has more messages than the window allows. q.mu is held.
 func (q *scheduler) scheduleReview() {
 	if q.isReviewScheduled || q.onReview == nil || !q.started || q.stopping {
 		return

@@ -7,15 +7,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// scheduler drives an [intake] from several goroutines. After each change it wakes a worker, sets its one timer and
-// resizes the session's window, as far as the new state requires.
+// scheduler lets several goroutines share an [intake], the state machine that decides which task (a delivery in
+// progress) a worker handles next. After each change it wakes a worker, sets its one timer and resizes the session's
+// prefetch window, as far as the new state requires.
 type scheduler struct {
 	clock    Clock
 	activity activity
 	// onDue continues with a task whose wait is over.
 	onDue func(*task, Action)
-	// onReview is called twice in each bufferTime, while the window may need a change. It is nil on a clock that a test
-	// moves, because such a test would see the timer.
+	// onReview is called twice in each bufferTime, while the window may need a change. It is nil with a test's fake
+	// clock, because the test would see the extra timer.
 	onReview func()
 
 	mu sync.Mutex
@@ -30,8 +31,8 @@ type scheduler struct {
 	// closed is true once no further task can come.
 	closed bool
 
-	// settling has each worker's last message, from the end of its handler until the worker asks for the next task. A
-	// shutdown that times out names these messages.
+	// The settling slice has each worker's last message, from the end of its handler until the worker asks for the next
+	// task. A shutdown that times out names these messages.
 	settling []redeliver.Stranded
 
 	timerAt   time.Time
@@ -77,7 +78,7 @@ func (q *scheduler) unlock(now time.Time) {
 	}
 }
 
-// wakeAndUnlock ends a transition that has changed neither the next event nor the window.
+// wakeAndUnlock ends a transition that has changed neither the time of the next timer event nor the window.
 func (q *scheduler) wakeAndUnlock(now time.Time) {
 	q.scheduleReview()
 	wake := q.idleWorkers > 0 && !q.isWaking && q.mayStart(now)
@@ -173,7 +174,8 @@ func (q *scheduler) setSession(s *session) {
 // push adds a task that is due for its handler.
 func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now) }) }
 
-// pushNew is a faster push for the first delivery of a message, which needs no lookup in the history.
+// pushNew is a faster push for the first delivery of a message, which needs no lookup in the history of failed
+// messages.
 func (q *scheduler) pushNew(t *task) {
 	q.mu.Lock()
 	if q.isSteady() {
@@ -277,7 +279,8 @@ func (q *scheduler) close() {
 	defer q.callbackMu.Unlock()
 }
 
-// remove takes out a session's held tasks, and its tasks that wait for a worker unless keep returns true for them.
+// remove takes out a session's held tasks, and its tasks that wait for a worker. A task that waits for a worker stays
+// if the function keep returns true for it.
 func (q *scheduler) remove(s *session, keep func(*task, time.Time) bool) (queued []*task, waiting []*heldTask) {
 	q.change(func(now time.Time) {
 		queued = q.take(func(t *task) bool { return t.session == s && (keep == nil || !keep(t, now)) })

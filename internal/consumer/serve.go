@@ -63,7 +63,8 @@ func (c *Consumer) receive(s *session) {
 	}
 }
 
-// dropRevoked drops the lost deliveries that no worker has. They would use up the window, and block their keys.
+// dropRevoked drops the deliveries of revoked Kafka partitions that no worker has. They would use up the prefetch
+// window, and block later messages with the same key.
 func (c *Consumer) dropRevoked() {
 	if c.lanes != nil {
 		for _, t := range c.lanes.take((*task).isLost) {
@@ -142,8 +143,8 @@ func (c *Consumer) admit(t *task) {
 		c.log.Warn("the message may have crashed a consumer, so it is isolated", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
 	if waitLeft > c.policy().MaxUnacked && c.policy().limitsRequeues(t.session.Session) {
-		// Shorten the wait so that it ends before the consumer timeout. Another requeue would spend a delivery without
-		// an attempt.
+		// Shorten the wait so that it ends before the consumer timeout. Another requeue would count toward the queue's
+		// delivery limit without a handler call.
 		waitLeft = c.policy().MaxUnacked / 4 * 3
 	}
 	if waitLeft > 0 {
@@ -160,7 +161,8 @@ func (c *Consumer) admit(t *task) {
 			return
 		}
 		if !c.lanes.enter(t, key) {
-			// An empty transition recomputes the window, which grows for the task that now waits in its lane.
+			// The task now waits in its lane, behind an earlier message with the same key. An empty change makes the
+			// scheduler recompute the prefetch window, which grows for that task.
 			c.scheduler.change(func(time.Time) {})
 			return
 		}
@@ -179,7 +181,8 @@ func (c *Consumer) serve(ctx context.Context) error {
 			}
 			return nil
 		}
-		// Mark this goroutine as active while it reconnects. For a renewed session, renew has already done that.
+		// Mark this goroutine as active while it reconnects. If [Consumer.renew] ended the session, it has already done
+		// that.
 		if !c.current.isRenewed.Load() {
 			c.activity.add(1)
 		}
@@ -270,8 +273,9 @@ func (c *Consumer) requeueLate(s *session) {
 	}
 }
 
-// renew ends a session of a sequenced topic. The broker requeues all its messages in order; a message that is requeued
-// alone would come back behind its successors. Running handlers lose their outcome, as when a connection is lost.
+// renew ends a session of a sequenced topic, which handles the messages of each key in order. The broker requeues all
+// its messages in order; a message that is requeued alone would come back behind its successors. Running handlers lose
+// their outcome, as when a connection is lost.
 func (c *Consumer) renew(s *session) {
 	if s.isRenewed.Swap(true) {
 		return

@@ -9,7 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// A task's outcome takes these steps. Each takes over the ownership of the task.
+// A task is a delivery in progress. A held task waits unacked in this process. A task's copy is its message,
+// republished to a hold, dead-letter or parked queue. A task's outcome passes through these methods, and each takes
+// over the ownership of the task.
 //
 //	decide   asks the policy for an action
 //	begin    counts the action, and holds the task if the action has a wait
@@ -45,8 +47,8 @@ func (c *Consumer) facts(t *task) Facts {
 	return f
 }
 
-// begin records a retry, deferral or hop in the stats, and starts the action's wait. If limit tasks are already held,
-// the task blocks a worker.
+// begin records a retry, deferral or hop (a move to the next hold queue) in the stats, and starts the action's wait. If
+// limit tasks are already held, the task blocks a worker.
 func (c *Consumer) begin(t *task, a Action, limit int) {
 	if a.Fate.waits() {
 		c.noteWait(t, a)
@@ -65,8 +67,8 @@ func (c *Consumer) hold(t *task, a Action, limit int) {
 	}
 	if journal := t.session.journal; journal != nil {
 		if a.Verb == VerbPublish {
-			// The journal cannot store a pending copy, so the next consumer would have to call the handler again. Store
-			// the current retry count and no due time.
+			// The journal (the retry state stored in Kafka) cannot store a pending copy, so the next consumer would
+			// have to call the handler again. Store the current retry count and no due time.
 			journal.Wait(&t.Delivery, t.retries(), time.Time{})
 		} else {
 			journal.Wait(&t.Delivery, a.RetryCount, c.clock.Now().Add(a.Hold+a.RemainingDelay))
@@ -161,14 +163,16 @@ func (c *Consumer) settle(t *task, a Action) bool {
 	return true
 }
 
-// nextInLane starts the next message with a settled task's key.
+// nextInLane starts the next message with a settled task's key. A lane queues the messages of one key, if the topic is
+// sequenced (ordered by key).
 func (c *Consumer) nextInLane(t *task, a Action) {
 	if t.lane == nil {
 		return
 	}
 	switch a.Fate {
 	case FateDeadLettered, FateParked, FateDiscarded:
-		// ErrSequenceFailed must not fail the key again, because the key may have been reset since.
+		// Mark the key as failed. Skip that if the message was rejected because its key had already failed
+		// (ErrSequenceFailed): the application may have reset the key since.
 		if !errors.Is(a.Reason, redeliver.ErrSequenceFailed) {
 			c.lanes.fail(t)
 		}
@@ -178,8 +182,9 @@ func (c *Consumer) nextInLane(t *task, a Action) {
 	}
 }
 
-// requeue returns an unfinished task to the broker, uncounted if the broker allows that. If the broker can delay a
-// requeue, the rest of the wait happens there, so that the next restart does not requeue the message again.
+// requeue returns an unfinished task to the broker, without raising its delivery count if the broker allows that. If
+// the broker can delay a requeue, the rest of the wait happens there, so that the next restart does not requeue the
+// message again.
 func (c *Consumer) requeue(t *task, reason error, waitLeft time.Duration) {
 	if c.policy().Sequenced && !t.session.hasEnded.Load() && !t.isLost() {
 		// Leave the message unsettled. Requeued alone, it would come back behind its successors. Closing the session
@@ -232,7 +237,7 @@ func (c *Consumer) publish(t *task, a Action) {
 	})
 }
 
-// handleCopyFailure continues with a task whose copy was not accepted.
+// handleCopyFailure continues with a task whose copy could not be published.
 func (c *Consumer) handleCopyFailure(t *task, a Action, err error) {
 	next := c.policyOf(t).DecideUnpublished(c.facts(t), a, err)
 	c.noteUnpublished(t, a, next, err)

@@ -7,8 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Shards consume the work queue of a topic, or all shards of a sequenced topic. Each queue has its own engine, and the
-// engines shut down together.
+// Shards consume the work queue of a topic, or all queues (shards) over which a sequenced topic spreads its ordering
+// keys. Each queue has its own engine (a [Consumer]), and the engines shut down together.
 type Shards struct {
 	topic   string
 	engines []*Consumer

@@ -22,7 +22,8 @@ type staleCheck struct {
 	failedToCount, failedToDelay bool
 }
 
-// requeueKey identifies a message by its content, since an id is optional, and by the count that it should return with.
+// requeueKey identifies a message by its content, since an id is optional, and by the delivery count that it should
+// return with.
 type requeueKey struct {
 	sum   uint64
 	count int64

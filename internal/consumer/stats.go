@@ -51,7 +51,7 @@ func (c *Consumer) monitorReport() MonitorReport {
 	return MonitorReport{}
 }
 
-// waitingInLanes is how many messages wait behind another of their key.
+// waitingInLanes is how many messages wait behind an earlier message with the same ordering key.
 func (c *Consumer) waitingInLanes() int {
 	if c.lanes == nil {
 		return 0
@@ -183,7 +183,8 @@ func (c *Consumer) noteHandedBack(t *task, reason error) {
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: reason})
 }
 
-// noteUnpublished counts, logs and emits an event for a copy that could not be published.
+// noteUnpublished counts, logs and emits an event for a message whose copy could not be published to a hold,
+// dead-letter or parked queue.
 func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	if errors.Is(err, ErrNoRejectCopy) { // the message continues without a copy
 		return
@@ -219,8 +220,9 @@ func (c *Consumer) noteUnsent(s *session) {
 	}
 }
 
-// drop forgets a message that the broker will redeliver. reason is the transport's error. Unless the lease was lost,
-// errSessionEnded replaces it, because its details are useless once the session has ended.
+// drop forgets a message that the broker will redeliver. The parameter reason is the transport's error. ErrLeaseLost,
+// which means that the broker took back this delivery, is reported as such. Any other error is replaced by
+// errSessionEnded, because its details are useless once the session has ended.
 func (c *Consumer) drop(t *task, reason error) {
 	c.counters.dropped.Add(1)
 	if errors.Is(reason, redeliver.ErrLeaseLost) {

@@ -17,21 +17,22 @@ import (
 type task struct {
 	Delivery
 	session *session
-	// retryCount is the count with which the handler is called next. It is atomic because a shutdown names tasks that it
-	// does not own.
+	// retryCount is the retry count with which the handler is called next. It is atomic because a shutdown reads it to
+	// report unfinished tasks, which other goroutines own.
 	retryCount atomic.Int32
-	// cachedKey is the result of key, or 0.
+	// cachedKey is the result of [task.key], or 0.
 	cachedKey atomic.Uint64
-	// These belong to the intake. wasAttempted is true if this process has handled the message before. isProbe is true if
-	// the retry tests whether an outage has ended. isSuspect is true if the message may have crashed a process.
-	// queuedAt is when it began to wait for a worker. hangTimeout is the handler's time limit if an earlier call hung,
-	// and otherwise 0.
+	// These fields belong to the [intake], which decides which task a worker handles next. wasAttempted is true if this
+	// process has handled the message before. isProbe is true if the retry tests whether an outage, in which every
+	// handler call fails, has ended. isSuspect is true if the message may have crashed a process. queuedAt is when it
+	// began to wait for a worker. hangTimeout is the handler's time limit if an earlier call hung, and otherwise 0.
 	wasAttempted, isProbe, isSuspect bool
 	queuedAt, startedAt              time.Time
 	hangTimeout                      time.Duration
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	wasDeclined bool
-	// lane is the queue of the task's key. It is nil unless the topic is sequenced.
+	// lane queues the tasks that share this task's ordering key. It is nil unless the topic is sequenced (ordered by
+	// key).
 	lane *lane
 	// ctx is the handler's context as telemetry returned it. It is nil without telemetry.
 	ctx context.Context //nolint:containedctx // it belongs to this one message, and goes with it
@@ -106,7 +107,7 @@ type session struct {
 	number    int
 	startedAt time.Time
 
-	// policy replaces the consumer's once staleCheck has found the manifest out of date.
+	// The policy field replaces the consumer's policy once staleCheck has found the manifest out of date.
 	staleCheck staleCheck
 	policy     atomic.Pointer[Policy]
 
@@ -153,7 +154,8 @@ func (s *session) end() {
 	s.endLifetime()
 }
 
-// settle is [Session.Settle]. A failure ends the session, so that the next message of the task's key does not start.
+// settle is [Session.Settle]. A failure ends the session, so that the next message with the same ordering key does not
+// start.
 func (s *session) settle(t *task, verb Verb, after time.Duration) error {
 	if s.hasEnded.Load() {
 		return errSessionEnded

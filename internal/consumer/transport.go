@@ -28,8 +28,8 @@ type Session interface {
 
 	// Settle settles a delivery of this session, which then forgets d. An error means that the broker will redeliver
 	// the message, because the session or the delivery's lease has ended (see Leaser). Settle is safe for concurrent
-	// use. Acks may be batched for a few milliseconds. after is how long the broker should delay a requeued message. It
-	// is 0 unless the broker supports such delays.
+	// use. Acks may be batched for a few milliseconds. The parameter after is how long the broker should delay a
+	// requeued message. It is 0 unless the broker supports such delays.
 	Settle(d *Delivery, verb Verb, after time.Duration) error
 
 	// Resize changes the prefetch. It takes effect in the background, and never requeues a delivery.
@@ -69,8 +69,8 @@ type Holder interface {
 	Hold(d *Delivery)
 }
 
-// MigrationWatcher is a session whose queue can be recreated while it consumes. New messages are held back until the
-// old queue has no unacked message.
+// MigrationWatcher is a session whose queue can be recreated (migrated) while the session consumes. New messages are
+// held back until the old queue has no unacked message.
 type MigrationWatcher interface {
 	// AwaitMigration returns true when a migration asks for the waiting deliveries, and false if it never will. It
 	// polls the broker only while hasWaiting returns true.
@@ -142,7 +142,8 @@ type MonitorReport struct {
 	Down, Degraded []string
 }
 
-// Publisher publishes copies. A transport has no Publisher if its topic needs no copies.
+// Publisher publishes copies of consumed messages to hold, dead-letter and parked queues. A transport has no Publisher
+// if its topic needs no copies.
 type Publisher interface {
 	// Check returns a *redeliver.BindError if copies cannot be published to the targets' exchanges. It detects only the
 	// problems that show without delivering a message.
@@ -184,7 +185,8 @@ type Delivery struct {
 	// Received is when the client took it off the wire, as far as it can tell.
 	Received time.Time
 
-	// Prev, Next and Held belong to the session. They link its unsettled deliveries in order, and mark the held ones.
+	// Prev, Next and Held belong to the session. They link its unsettled deliveries in order, and mark the deliveries
+	// passed to [Holder.Hold].
 	Prev, Next *Delivery
 	Held       bool
 }
@@ -216,8 +218,9 @@ const (
 	// VerbRequeue requeues the message so that the broker counts a retry. RabbitMQ: basic.reject(requeue=true), which
 	// counts on a quorum queue of every version.
 	VerbRequeue
-	// VerbHandBack requeues the message uncounted if the broker allows that: it was not tried, or should not count.
-	// RabbitMQ: basic.nack(requeue=true), which is uncounted since 4.3 and counts like a reject before.
+	// VerbHandBack requeues the message without raising its delivery count, if the broker allows that: it was not
+	// tried, or should not count. RabbitMQ: basic.nack(requeue=true), which is uncounted since 4.3 and counts like a
+	// reject before.
 	VerbHandBack
 	// VerbDeadLetter rejects the message to the queue's dead-letter exchange. RabbitMQ: basic.reject(requeue=false).
 	VerbDeadLetter

@@ -11,13 +11,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// work is one worker. It handles one task at a time, until the scheduler is closed.
+// work is one worker. It handles one task (a delivery) at a time, until the scheduler is closed.
 func (c *Consumer) work(worker int) {
 	var current *task
 	defer func() {
 		if current == nil {
-			// Let the engine that replaces this engine start a worker. With batches it must wait until this engine has
-			// ended, or both together could exceed Batch.Concurrency.
+			// If a new Consumer is replacing this Consumer, let it start a worker in place of this worker. With a batch
+			// handler, the new Consumer must wait until this Consumer has ended, or both together could exceed
+			// Batch.Concurrency.
 			if c.cfg.Batch.Size == 0 {
 				c.workerHandoff.workerDone <- struct{}{}
 			}
@@ -110,7 +111,8 @@ func (c *Consumer) wasInterrupted(t *task, o redeliver.Outcome) bool {
 		isRetry && c.handlerCtx.Err() != nil
 }
 
-// handle returns the outcome for a task. If the session is a [Leaser], the handler's context derives from parent.
+// handle returns the outcome for a task. If the session is a [Leaser], the handler's context derives from the parameter
+// parent.
 func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 	if size := len(t.Message.Body); size > c.cfg.MaxMessageSize {
 		c.counters.oversized.Add(1)

@@ -40,7 +40,8 @@ type Exporter struct {
 
 	lastSnapshot atomic.Pointer[snapshot]
 	failures     atomic.Int64
-	// drift has the number of drifted objects by a topic's labels. The number is nil if its check failed.
+	// The drift map counts each topic's broker objects that are missing or differ from its manifest. Its keys are the
+	// topics' Prometheus labels. The number is nil if its check failed.
 	drift atomic.Pointer[map[string]*int64]
 }
 

@@ -12,7 +12,7 @@ import (
 type Audit struct {
 	// Queues is the number of queues that were checked.
 	Queues int `json:"queues"`
-	// Findings are sorted by severity, errors first, then by scope, object and rule.
+	// Findings are sorted by severity, errors first, then by scope (such as the vhost), object and rule.
 	Findings []Finding `json:"findings"`
 	// Ignored are the findings that [Audit.Ignore] removed.
 	Ignored []Finding `json:"ignored"`
@@ -43,8 +43,8 @@ func NewAudit(queues int, findings []topology.Finding, notes, unchecked []string
 	return a
 }
 
-// Ignore moves findings to Ignored. A pattern is a rule, an id, or an id without its scope. Ignore returns the patterns
-// that match no finding.
+// Ignore moves findings to Ignored. A pattern is RULE, RULE:OBJECT, or a whole id, RULE:OBJECTA pattern is a rule, an
+// id, or an id without its scope.SCOPE. Ignore returns the patterns that match no finding.
 func (a *Audit) Ignore(patterns []string) (unused []string) {
 	used := make(map[string]bool, len(patterns))
 	for _, pattern := range patterns {

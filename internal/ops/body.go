@@ -28,8 +28,8 @@ func bodyOf(msg *Message) (body, payload any) {
 }
 
 // bodyValue returns the value at a path such as customer.id, or nil if the field is missing. If the body is not a JSON
-// object, it returns a placeholder text instead of nil. Otherwise, a command without the schema flags would select
-// every binary body as lacking the field.
+// object, it returns a placeholder text instead of nil. Otherwise, a command without the flags that supply a schema for
+// decoding would select every binary body as lacking the field.
 func bodyValue(msg *Message, path string) any {
 	value, payload := bodyOf(msg)
 	_, isObject := payload.(map[string]any)

@@ -88,12 +88,12 @@ func (d Discovered) findUnlisted(name string) []topology.Manifest {
 	return nil
 }
 
-// FailedQueue returns the manifest through which to operate on the dead-letter or parked queue that a name selects.
-// topics are the result of [Discovered.Topics].
+// FailedQueue returns the manifest through which to operate on the dead-letter or parked queue that a name selects. The
+// parameter topics is the result of [Discovered.Topics].
 //
-// The name of a dead-letter or parked queue selects all messages of that queue, regardless of role. So does the name of
-// an idle queue that has no related queues. Any other name selects only its topic's messages, in the topic's queue with
-// that role.
+// The name of a dead-letter or parked queue selects all messages of that queue, regardless of the parameter role. So
+// does the name of an idle queue that has no related queues. Any other name selects only its topic's messages, in the
+// topic's queue with that role.
 func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role topology.Role) (topology.Manifest, error) {
 	hasSeveralQueues := func(m topology.Manifest) bool { return len(m.QueueNames()) > 1 }
 	if unlisted := d.findUnlisted(name); unlisted != nil && !slices.ContainsFunc(topics, hasSeveralQueues) {

@@ -14,7 +14,8 @@ import (
 var ErrIncomplete = errors.New("the export is incomplete")
 
 // Export writes the matching messages as JSON Lines and leaves them in the queue. [PeekResult.Matched] is how many were
-// written. After an error the export is incomplete, and its last line says so, unless the queue was not read at all.
+// written. After an error the export is incomplete, and its last line says so. If the error comes before any message
+// was read, nothing is written.
 func Export(ctx context.Context, t Topic, role topology.Role, o PeekOptions, to io.Writer) (PeekResult, error) {
 	w := jsonl.NewWriter(to)
 	o.Each = func(msg *Message) error {

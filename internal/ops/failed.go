@@ -17,7 +17,8 @@ type FailedMessages[M any] struct {
 	Open func(context.Context, topology.ManifestQueue) (transfer.Queue[M], error)
 	// Message converts a stored message of that queue, and parses how it failed.
 	Message func(topology.ManifestQueue, M) Message
-	// WithBody returns a copy of a stored message with another body, and with mark as its [topology.HeaderEdited].
+	// WithBody returns a copy of a stored message with another body, and with its header [topology.HeaderEdited] set to
+	// the parameter mark.
 	WithBody func(q topology.ManifestQueue, stored M, body []byte, mark string) M
 	// ForDisplay, if set, changes a message that a peek returns. Filters see it unchanged.
 	ForDisplay func(Message) Message

@@ -16,7 +16,8 @@ import (
 // Filter reports whether a message is selected.
 type Filter func(*Message) bool
 
-// Filters selects the messages that match every field that is set. It keeps state, so use a new value for each run.
+// Filters selects the messages that match every field that is set. It keeps state, so use a new value for each scan of
+// a queue.
 type Filters struct {
 	// Headers are NAME=VALUE pairs. Reason is a substring of the failure reason, and Where is an expression.
 	Headers       []string
@@ -25,7 +26,8 @@ type Filters struct {
 	Search, CorrelationID string
 	// OlderThan and NewerThan are durations since a message failed, or times.
 	OlderThan, NewerThan string
-	// Groups are ids from a [Summary], and Keys are values of [Message.Key]. A message matches a list if it matches any entry.
+	// Groups are ids from a [Summary], and Keys are message fingerprints from [Message.Key]. A message matches a list
+	// if it matches any entry.
 	Groups, Keys []string
 
 	// evalErrorCount counts the messages on which the expression failed, and firstEvalErr is the first such error.

@@ -31,7 +31,8 @@ func (q *Queue) ReportStall(window time.Duration) {
 		topology.FormatDuration(window))
 }
 
-// ReportOutage reports that messages fail and none succeeds. evidence is a clause that says how the broker shows it.
+// ReportOutage reports that messages fail and none succeeds. The parameter evidence is a clause that says how the
+// broker shows it.
 func (q *Queue) ReportOutage(evidence string) {
 	q.Stallf("makes no progress, because %s: check the logs of its consumers for the cause", evidence)
 }

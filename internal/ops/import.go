@@ -31,8 +31,8 @@ type ImportTarget struct {
 type Importer interface {
 	// Target is the name of the queue, or of the topic if an exchange spreads messages over its shards.
 	Target() string
-	// Check returns an error if a record cannot be published. note describes any data that the published copy would
-	// lose.
+	// Check returns an error if a record cannot be published. The result note describes any data that the published
+	// copy would lose.
 	Check(r *jsonl.Record) (note string, err error)
 	// ID returns the id that a checked record had when it was exported.
 	ID(r *jsonl.Record) string
@@ -44,15 +44,15 @@ type Importer interface {
 	Close(ctx context.Context)
 }
 
-// LossCounter is an [Importer] whose target can drop messages under AcceptLoss.
+// LossCounter is an [Importer] whose target can drop messages if [ImportTarget.AcceptLoss] is set.
 type LossCounter interface {
-	// Losses counts and describes the messages that the target dropped during the import. published is the number of
-	// messages that it confirmed.
+	// Losses counts and describes the messages that the target dropped during the import. The parameter published is
+	// the number of messages that it confirmed.
 	Losses(ctx context.Context, published int) (lost int, notes []string)
 }
 
-// CheckOrigin refuses to replay a message to a topic's work queue if it failed in another topic. origin is the queue in
-// which it failed, or "" if that is unknown.
+// CheckOrigin refuses to replay a message to a topic's work queue if it failed in another topic. The parameter origin
+// is the queue in which it failed, or "" if that is unknown.
 func (to ImportTarget) CheckOrigin(m topology.Manifest, origin string) error {
 	if !to.Replay || to.Queue != "" || origin == "" || m.Owns(origin) {
 		return nil

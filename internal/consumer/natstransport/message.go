@@ -56,8 +56,8 @@ func parseReceipt(subject string) (r receipt, ok bool) {
 	return r, ok
 }
 
-// copyID is the deduplication id of a message's copy. It is the same for all deliveries of the message, and differs after
-// the stream was recreated.
+// copyID is the deduplication id with which a failed message is published to the dead-letter or parked queue. It is the
+// same for all deliveries of the message, and differs after the stream was recreated.
 func (r receipt) copyID() string {
 	return fmt.Sprintf("%s.%s.%d.%d", r.stream, r.consumer, r.sequence, r.storedAt)
 }

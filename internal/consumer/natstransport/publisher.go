@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// Publisher publishes copies to the dead-letter and parked queues.
+// Publisher publishes copies of failed messages to the dead-letter and parked queues.
 type Publisher struct {
 	*link
 	b *Broker
@@ -61,7 +61,8 @@ func (p Publisher) check(ctx context.Context, target *topology.ManifestTarget) e
 	return err
 }
 
-// Publish implements consumer.Publisher. A copy waits while the session reconnects: a failure would spend a delivery.
+// Publish implements consumer.Publisher. A copy waits while the session reconnects: a failed publish would requeue the
+// original, which raises its delivery count.
 func (p Publisher) Publish(c consumer.Copy, done func(error)) {
 	s := p.b.session.Load()
 	go func() {

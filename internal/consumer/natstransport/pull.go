@@ -34,9 +34,9 @@ type pullState struct {
 	isBackingOff bool
 }
 
-// pull requests messages to fill the prefetch window, once half of its capacity beyond the workers is free. A request
-// asks for at least half as many messages as are pending, because the server limits the number of open requests
-// (max_waiting). s.leases is locked.
+// pull requests messages to fill the prefetch window, which has a slot for each worker and a buffer. It waits until the
+// free slots amount to half of the buffer. A request asks for at least half as many messages as are pending, because
+// the server limits the number of open requests (max_waiting). s.leases is locked.
 func (s *session) pull() {
 	free, minBatch := s.leases.FreeCapacity()-s.pendingMsgs, max(1, (s.leases.Capacity()-s.b.workers)/2, s.pendingMsgs/2)
 	if s.stopped || s.isBackingOff || free < minBatch || len(s.unconfirmed) >= maxUnconfirmed {

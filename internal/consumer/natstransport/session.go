@@ -13,8 +13,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
 )
 
-// session is one subscription. It survives a lost connection while its leases are valid. It sends under its lock, so no
-// heartbeat follows a message's nak: that would replace the delay with ack_wait.
+// session is one subscription. It survives a lost connection while its leases (unsettled deliveries) are within
+// ack_wait. It sends under its lock, so no heartbeat follows a message's nak: that would replace the delay with
+// ack_wait.
 type session struct {
 	b *Broker
 	// outage is why the session has no connection; nil if it has one.
@@ -23,10 +24,10 @@ type session struct {
 	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
 	endLifetime context.CancelCauseFunc
 
-	// leases has the lock for the fields below. Its condition variable also tells Close when the last settlement is
-	// confirmed.
+	// The lock of the leases table also guards the fields below. Its condition variable also tells Close when the last
+	// settlement is confirmed.
 	leases *leases.Table[int64, delivery]
-	// Only attach changes these three.
+	// Only the method attach changes conn, inbox and pullSub.
 	conn    *natsapi.Share
 	inbox   string
 	pullSub *nats.Subscription
@@ -113,7 +114,7 @@ func (s *session) maintain() {
 
 func (s *session) ackWait() time.Duration { return s.b.state.Load().ackWait }
 
-// Retention implements consumer.Retainer.
+// Retention implements consumer.RetentionReporter.
 func (s *session) Retention(*consumer.Delivery) time.Duration { return s.b.state.Load().maxAge }
 
 // Receive implements consumer.Session.

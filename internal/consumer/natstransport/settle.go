@@ -29,8 +29,8 @@ type settlement struct {
 	subject string
 	// wasResent is true if the settlement was sent again, so that more than one answer may come.
 	isAck, wasResent bool
-	// sentAt is zero until a connection has taken it. dueAt is when a nak's message should be redelivered. After
-	// expiresAt, another consumer may have the message.
+	// sentAt is zero until the settlement is written to a connection. dueAt is when a nak's message should be
+	// redelivered. After expiresAt, another consumer may have the message.
 	sentAt, dueAt, expiresAt time.Time
 }
 
@@ -67,7 +67,8 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	return nil
 }
 
-// settle ends a lease with an ack or a nak. It never terminates a message, which would delete it. s.leases is locked.
+// settle ends a lease (an unsettled delivery) with an ack or a nak. It never terminates a message, which would delete
+// it. s.leases is locked.
 func (s *session) settle(l *lease, verb consumer.Verb, after time.Duration) {
 	s.forget(l)
 	now := time.Now()
@@ -190,5 +191,5 @@ func (s *session) sendUnsentNaks() {
 	}
 }
 
-// Unsent implements consumer.Batcher.
+// Unsent implements consumer.AckBatcher.
 func (s *session) Unsent() int { return int(s.unsentAcks.Load()) }

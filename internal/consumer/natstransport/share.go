@@ -13,8 +13,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 )
 
-// These limit how many users share a connection. The server drops a connection that lags by 64 MiB, and a session can
-// account for twice pullBytes. Publishers have another connection, so that large messages delay no ack.
+// These limit how many sessions or publishers share a connection. The server drops a connection that lags by 64 MiB,
+// and a session can account for twice pullBytes. Publishers have another connection, so that large messages delay no
+// ack.
 const (
 	sessionsPerConn   = 7
 	publishersPerConn = math.MaxInt
@@ -34,8 +35,9 @@ type pooledConn struct {
 // Fits implements shared.Conn.
 func (p *pooledConn) Fits(users int) bool { return users <= p.capacity && len(p.status) == 0 }
 
-// dial returns a share of a connection that ends at its first failure. The caller dials again, so nothing is sent late
-// from a buffer.
+// dial returns a handle to a pooled connection, which has at most capacity handles. The connection closes at its first
+// failure, and the caller dials again. The client's automatic reconnect is off, because it would send buffered data
+// late.
 func (cfg Config) dial(ctx context.Context, capacity int) (*natsapi.Share, error) {
 	c := cfg.Connection
 	key := &shared.Key{

@@ -69,7 +69,8 @@ func (b *Broker) leaseDuration() time.Duration { return time.Duration(b.queue.Re
 func (b *Broker) trims() bool                  { return b.isWorkQueue && !b.queue.Redis.Existing }
 
 // deleteMode says when settle.lua deletes the entries that it acks. Trimming is cheaper and keeps the group's lag
-// known, but without XDEL one waiting retry would keep all later entries in memory.
+// known, but without XDEL one waiting retry would keep all later entries in memory. The mode "alone" deletes only if
+// the stream has no other consumer group.
 func (b *Broker) deleteMode() string {
 	switch {
 	case !b.isWorkQueue:

@@ -1,9 +1,10 @@
-// Package redistransport is the transport of the engine and of the publisher for Redis Streams. It declares nothing.
+// Package redistransport is the transport of the consumer engine and of the publisher for Redis Streams. It creates no
+// streams or groups. A lease is the time for which other consumers do not claim a pending entry.
 //
 //	link.go       the client that topics share, and the checks of keys and permissions
 //	errors.go     why binding or a session failed
 //	broker.go     one queue: binding, and its health
-//	session.go    a consumer of the group, and its window
+//	session.go    a consumer of the group, and its prefetch window
 //	lease.go      the entries that the engine has
 //	turn.go       the session's loop: each turn is a round trip that settles a batch and reads the next
 //	outage.go     how a session outlasts failed requests
@@ -11,7 +12,7 @@
 //	watcher.go    one XREAD for the idle streams of a client
 //	rest.go       the cheaper polling of a session without entries
 //	settle.go     acks, retries and renewals, also those of an ended session
-//	publisher.go  copies for the dead-letter and parked queues
+//	publisher.go  moving failed messages to the dead-letter and parked queues
 //	sender.go     new messages
 //	scripts.go    the scripts in lua/; common.lua explains how retries wait
 //

@@ -63,7 +63,7 @@ func (s *session) finishRead(read *redis.Cmd, want int) ([]entry, error) {
 	return entriesOf(list), nil
 }
 
-// entriesOf reads entries that have an id, fields, and a delivery count unless it is 1.
+// entriesOf parses the entries of a reply. Each has an id, fields, and an optional delivery count that defaults to 1.
 func entriesOf(list []any) []entry {
 	entries := make([]entry, len(list))
 	for i := range list {
@@ -77,7 +77,7 @@ func entriesOf(list []any) []entry {
 }
 
 // claim fetches retries that are due. After a sweep (the periodic maintenance) it also fetches entries whose leases
-// have expired.
+// have expired, because their consumer has stopped renewing them.
 func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
 	var lease time.Duration
 	// mayHaveExpired needs no lock, because only the session's loop uses it.
@@ -102,7 +102,7 @@ func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
 	return entriesOf(elementAt[[]any](reply, 0)), nil
 }
 
-// watch wakes the loop when an idle group gets a new entry.
+// watch wakes the session's loop when an idle group gets a new entry.
 func (s *session) watch() {
 	for {
 		select {

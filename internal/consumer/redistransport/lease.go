@@ -13,8 +13,9 @@ type entry struct {
 	id     string
 	fields []string
 	count  int64
-	// isMoved is true if a script has acked the entry and added its copy. isDeleted is true if another client has
-	// deleted it, so this process has the only copy. In both cases the entry is no longer pending.
+	// isMoved is true if a script has acked the entry and added its copy to the dead-letter or parked queue. isDeleted
+	// is true if another client has deleted it, so this process has the only copy. In both cases the entry is no longer
+	// pending.
 	isMoved, isDeleted bool
 }
 

@@ -16,7 +16,8 @@ import (
 const retryDelay = 250 * time.Millisecond
 
 // fail handles the error of a turn (one iteration of the session's loop), and makes the next turn test the server. It
-// ends the session if the failure is permanent, or if no lease and no settlement is left to save.
+// ends the session if the failure is permanent, or if the session has no lease (unsettled delivery) and no unsent
+// settlement.
 func (s *session) fail(err error) {
 	s.leases.Lock()
 	isIdle := s.leases.Len() == 0 && len(s.queue) == 0

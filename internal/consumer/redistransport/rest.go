@@ -23,7 +23,9 @@ const (
 // jitter shortens a time by up to half, so that topics which opened together do not send together.
 func jitter(d time.Duration) time.Duration { return d - rand.N(d/2) }
 
-// peek schedules a claim for the earliest waiting entry. It ends the rest if a lease may expire, or health may change.
+// peek schedules a claim for the retry that is due first. It ends the rest if a consumer has unsettled entries, because
+// they must be claimed if that consumer dies. It also ends the rest while health is degraded, so that a sweep checks it
+// again.
 func (s *session) peek(ctx context.Context) error {
 	q := s.b.queue.Redis
 	pending, err := s.b.conn.XPending(ctx, q.Stream, q.Group).Result()

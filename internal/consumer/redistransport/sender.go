@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// sendBytes bounds a batch of several messages. No server has a lower limit, so an oversized message fails alone.
+	// sendBytes bounds a batch of several messages. Every server accepts a request of this size. A larger message is
+	// sent alone, so its refusal fails no other message.
 	sendBytes = 1 << 20
 	// replicaTimeout is how long a batch waits for the replicas. It is below the client's default read timeout.
 	replicaTimeout = time.Second

@@ -15,7 +15,7 @@ import (
 )
 
 // session is one consumer of the group, under a name that is never used again. It survives failed requests while its
-// leases are valid.
+// leases are valid. A lease is an unsettled delivery, which other consumers may claim if it is not renewed in time.
 type session struct {
 	b     *Broker
 	owner string
@@ -29,7 +29,7 @@ type session struct {
 	// outage is why the last turn (an iteration of the loop) failed; nil if it did not.
 	outage atomic.Pointer[error]
 
-	// leases has the lock for the fields below.
+	// The lock of the leases table also guards the fields below.
 	leases *leases.Table[string, entry]
 	schedule
 	// bytes is the size of all unsettled entries. largestSize is the size of the largest recent entry. Until an entry
@@ -38,7 +38,7 @@ type session struct {
 	hasMeasured        bool
 	// queue has the settlements that were not sent yet.
 	queue []settlement
-	// stopped is true once nothing more is fetched. inTransit is how many entries may be in transit.
+	// stopped is true once nothing more is fetched. inTransit is how many entries the unanswered fetches may return.
 	stopped   bool
 	inTransit int
 }
@@ -147,5 +147,5 @@ func (s *session) Close(ctx context.Context) error {
 	}
 }
 
-// Unsent implements consumer.Batcher.
+// Unsent implements consumer.AckBatcher.
 func (s *session) Unsent() int { return int(s.unsentAcks.Load()) }

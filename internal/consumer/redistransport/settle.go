@@ -20,8 +20,11 @@ type verb uint8
 const (
 	verbAck verb = iota
 	verbRetry
+	// verbHandBack requeues an entry without counting a retry.
 	verbHandBack
+	// verbRenew renews an entry's lease, so that no other consumer claims the entry.
 	verbRenew
+	// verbCopy adds a copy of an entry to the dead-letter or parked queue, and acks the entry.
 	verbCopy
 )
 
@@ -58,7 +61,7 @@ func (x settlement) action() any {
 	return "+" + strconv.FormatInt(delay, 10)
 }
 
-// Settle implements consumer.Session. It queues the settlement for the next turn of the session's loop.
+// Settle implements consumer.Session. It queues the settlement for the next turn (iteration) of the session's loop.
 func (s *session) Settle(d *consumer.Delivery, engineVerb consumer.Verb, after time.Duration) error {
 	x := settlement{verb: verbAck}
 	if engineVerb != consumer.VerbAck {

@@ -14,8 +14,8 @@ import (
 const (
 	// linger is how long a settlement waits for others while the workers have enough to do.
 	linger = 2 * time.Millisecond
-	// sweepInterval is the longest time between two sweeps. A sweep renews and reclaims leases, trims, and checks
-	// health.
+	// sweepInterval is the longest time between two sweeps. A sweep renews the session's leases (its ownership of
+	// pending entries), claims entries whose leases have expired, trims the stream, and checks health.
 	sweepInterval = time.Second
 	// trimBatch is about how many entries one script deletes.
 	trimBatch = 20_000
@@ -48,9 +48,12 @@ type turn struct {
 	// because a lost reply may have delivered more entries.
 	maxPending int
 	// fetchLimit is how many entries to fetch, by a claim or a read.
-	fetchLimit               int
+	fetchLimit int
+	// These select the work. A claim fetches due retries and entries with expired leases, and a read fetches new
+	// entries. A peek is one XPENDING, which replaces the sweep while the session rests.
 	claim, read, sweep, peek bool
-	overlaps                 bool
+	// overlaps is true if the turn may run concurrently with another turn.
+	overlaps bool
 	// failure is the error of an earlier, concurrent turn. The loop handles it instead of running this turn.
 	failure error
 }

@@ -15,11 +15,12 @@ import (
 const (
 	// flushAfter is how long an acknowledgement waits for others at most.
 	flushAfter = 5 * time.Millisecond
-	// flushDivisor sets the batch size: acks are sent at once when 1/flushDivisor of the window is done, so the broker
-	// refills it while the rest is handled. The batch is large because each ack is a command that a quorum queue
-	// commits.
+	// flushDivisor sets the batch size: acks are sent at once when 1/flushDivisor of the prefetch window is done, so
+	// the broker refills it while the rest is handled. The batch is large because each ack is a command that a quorum
+	// queue commits.
 	flushDivisor = 2
-	// maxAckBatch bounds the batch size: with a window of 1000, a quarter measured faster than half (3.10).
+	// maxAckBatch bounds the batch size: with a window of 1000, batches of 250 were faster than batches of 500 on
+	// RabbitMQ 3.10.
 	maxAckBatch = 250
 )
 
@@ -43,9 +44,9 @@ type ackBatcher struct {
 	mu sync.Mutex
 	// head and tail are the unsettled deliveries, in order.
 	head, tail *consumer.Delivery
-	// A resize replaces the channel's AMQP consumer. boundaryTag is the last delivery tag of the earlier consumers, and
-	// prefetch is the present consumer's prefetch. currentCount counts its unsettled deliveries, and heldCount counts
-	// how many of them are held. unsettled counts the unsettled deliveries of all consumers.
+	// Changing the prefetch replaces the channel's AMQP consumer. boundaryTag is the last delivery tag of the earlier
+	// consumers, and prefetch is the present consumer's prefetch. currentCount counts its unsettled deliveries, and
+	// heldCount counts how many of them are held. unsettled counts the unsettled deliveries of all consumers.
 	boundaryTag                                  uint64
 	prefetch, currentCount, heldCount, unsettled int
 	// freshTags and agedTags are the tags to ack. The tags in agedTags have already skipped a flush.

@@ -95,7 +95,8 @@ func (s *session) closeIfDone(c *channel) {
 }
 
 // closeChannel closes a channel once. It first waits for other writers and requests: the broker ends the connection
-// over a frame that follows channel.close, and the library cannot tell two answers apart.
+// over a frame that follows channel.close, and the library cannot match the replies of two concurrent requests on a
+// channel.
 func (s *session) closeChannel(c *channel) {
 	c.acks.sendMu.Lock()
 	defer c.acks.sendMu.Unlock()

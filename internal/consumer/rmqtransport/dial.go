@@ -29,17 +29,18 @@ type Config struct {
 	TLS *tls.Config
 	// Name is shown for the connections in the management UI.
 	Name string
-	// Key says which brokers share connections; nil shares none.
+	// Key identifies the connection settings. Broker values with equal keys share connections; nil disables sharing.
 	Key *shared.Key
 	// Topic, VHost and Queue are the manifest's.
 	Topic, VHost, Queue string
 	// LoopQueue is the hold queue of a dead-letter loop; "" under other strategies.
 	LoopQueue string
-	// RejectQueue gets copies in place of rejects, if it is set. With RejectKeepsKey they keep their routing keys.
+	// RejectQueue, if set, is the queue to which the consumer publishes a copy of a message instead of rejecting it. If
+	// RejectKeepsKey is true, the copy keeps the message's routing key.
 	RejectQueue    string
 	RejectKeepsKey bool
-	// Headers are the manifest's. An error that a copy carries in one of them is truncated if the copy would not fit a
-	// frame.
+	// Headers are the manifest's header names. The error text in these headers is truncated if a republished message
+	// would not fit a frame.
 	Headers topology.Headers
 	// Quorum says that the queue is a quorum queue.
 	Quorum bool

@@ -1,7 +1,7 @@
-// Package rmqtransport is the RabbitMQ transport of the consumer engine: it dials,
-// subscribes, settles and publishes over AMQP 0-9-1. It decides nothing about
-// messages and declares nothing on the broker; the one declare it sends is a
-// passive one, which asks whether the work queue is there.
+// Package rmqtransport is the RabbitMQ transport of the consumer engine: it dials, subscribes, settles and publishes
+// over AMQP 0-9-1. It decides nothing about messages and declares nothing on the broker; the one declare it sends is a
+// passive one, which asks whether the work queue is there. A copy is a consumed message that is republished to a hold,
+// dead-letter or parked queue.
 //
 //	dial.go       connections: addresses, TLS, credentials that stay out of errors
 //	share.go      the connections that the topics of a process share

@@ -12,10 +12,11 @@ import (
 
 const (
 	// extraChannels is how many channels an extra connection keeps. It opens channelHeadroom more and closes them
-	// again, so that a channel limit leaves capacity for the user's other connections.
+	// again, so that a channel limit leaves capacity for the RabbitMQ user's other connections.
 	extraChannels, channelHeadroom = 16, 8
-	// maxExtraConns bounds the extra connections of a sharedConn. The limit on waiting messages does not bound them,
-	// because a single message with a long delay keeps its channel open.
+	// maxExtraConns bounds the extra connections of a sharedConn. The limit on waiting messages (those that stay
+	// unacked during a retry delay) does not bound them, because a single message with a long delay keeps its channel
+	// open.
 	maxExtraConns = 8
 	// extraDialBackoff is how long sessions stay on their channels after the broker has refused an extra connection.
 	extraDialBackoff = 10 * time.Minute

@@ -41,7 +41,7 @@ func MessageOf(delivery *amqp091.Delivery) redeliver.Message {
 	}
 }
 
-// copyOf converts a copy to an AMQP publishing.
+// copyOf builds the AMQP publishing that republishes a consumed message to a hold, dead-letter or parked queue.
 func copyOf(c consumer.Copy) amqp091.Publishing {
 	m := c.Message
 	publishing := amqp.Copy(&amqp091.Delivery{

@@ -8,8 +8,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// AwaitMigration implements consumer.MigrationWatcher. It polls the queue's consumer count, which a migration varies as
-// a signal. A migration diverts new messages first, so a session that receives deliveries does not poll.
+// AwaitMigration implements consumer.MigrationWatcher. A migration, which replaces the queue, signals that it needs the
+// unacked messages back by adding and removing consumers. AwaitMigration polls the queue's consumer count for that
+// pattern. A migration diverts new messages first, so a session that receives deliveries does not poll.
 func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bool {
 	for s.watchesMigration && !s.stopped.Load() {
 		last := s.lastTag.Load()

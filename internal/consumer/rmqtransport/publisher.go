@@ -19,10 +19,11 @@ import (
 var _ consumer.Publisher = (*Publisher)(nil)
 
 const (
-	// checkTimeout bounds the wait for the answer to a probe.
+	// checkTimeout bounds the wait for the answer to a probe, a test publish to an exchange.
 	checkTimeout = 5 * time.Second
-	// targetChannels limits the channels for one target queue, which allows 1,000 unconfirmed copies. Reordering across
-	// channels is harmless: workers finish in any order, and a sequenced key has one copy in flight at a time.
+	// targetChannels limits the channels for one target queue, which allows 1,000 unconfirmed copies (republished
+	// messages). Reordering across channels is harmless: workers finish in any order, and a topic that keeps messages
+	// in order by key has one copy per key in flight at a time.
 	targetChannels = 5
 )
 

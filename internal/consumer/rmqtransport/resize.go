@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// fillWait is how long acks are held back so that the broker fills the window, and fillCheckInterval how often that
-	// is checked.
+	// fillWait is how long acks are held back so that the broker fills the prefetch window (see Resize), and
+	// fillCheckInterval is how often that is checked.
 	fillWait          = 50 * time.Millisecond
 	fillCheckInterval = 500 * time.Microsecond
 	// fillRetryDelay is the pause before the next attempt to fill the window, if the broker had too few messages.
 	fillRetryDelay = time.Second
 	// quietAfter is how long a queue must have delivered nothing to count as quiet.
 	quietAfter = 900 * time.Millisecond
-	// maxWaitingPerChannel is how many messages wait on a channel before the next consumer gets a new one.
+	// maxWaitingPerChannel is how many messages may wait unacked on a channel, as for a retry delay, before the next
+	// AMQP consumer gets a new channel.
 	maxWaitingPerChannel = 64
 	// maxPrefetch is the largest prefetch count that AMQP can encode.
 	maxPrefetch = 65535
@@ -28,8 +29,9 @@ const (
 // for every ack. The old consumer is cancelled. Otherwise, when the connection is lost, the broker would redeliver each
 // closing channel's messages to the next channel, and raise their delivery count each time.
 //
-// A quorum queue requeues, and counts, the deliveries in transit to a cancelled consumer. So a consumer is replaced
-// only while its window is full and nothing can be on its way. [session.mayReplace] has the exception.
+// A quorum queue requeues the deliveries in transit to a cancelled consumer, and raises their delivery count. So a
+// consumer is replaced only while its window is full and nothing can be on its way. [session.mayReplace] has the
+// exception.
 func (s *session) Resize(w consumer.Window) {
 	s.window.Store(&w)
 	s.replaceIfNeeded(time.Now().UnixNano() >= s.nextFillAt.Load())
@@ -65,8 +67,8 @@ func (s *session) unsettled() int {
 	return int(s.lastTag.Load() - s.settledCount.Load()) //nolint:gosec // at most the window
 }
 
-// replaceIfNeeded starts to replace the consumer, if that is wanted and its window is full. With shouldFill, it holds
-// back acks to fill the window.
+// replaceIfNeeded starts to replace the consumer, if that is wanted and its window is full. If shouldFill is true, it
+// holds back acks to fill the window.
 func (s *session) replaceIfNeeded(shouldFill bool) {
 	prefetch := s.wantedPrefetch()
 	s.needsResize.Store(prefetch > 0)
@@ -75,7 +77,8 @@ func (s *session) replaceIfNeeded(shouldFill bool) {
 	}
 	if c := s.active.Load(); !s.isReplacing.Load() && (shouldFill || s.mayReplace(c)) && !s.isReplacing.Swap(true) {
 		c = s.active.Load()
-		// Hold back acks from here on, before the caller can settle another delivery. replace unlocks sendMu.
+		// Hold back acks from here on, before the caller can settle another delivery. The replace method unlocks
+		// sendMu.
 		c.acks.sendMu.Lock()
 		go s.replace(c)
 	}

@@ -19,7 +19,8 @@ type Sender struct{ out *amqp.Publisher }
 
 var _ publisher.Transport = (*Sender)(nil)
 
-// OpenSender connects. It does not probe exchanges, because an application's exchange may route a probe to consumers.
+// OpenSender connects. It does not probe exchanges with a test publish, because an application's exchange may route a
+// probe to consumers.
 func OpenSender(ctx context.Context, b *Broker) (*Sender, error) {
 	out := amqp.NewPublisher(amqp.Options{Dial: b.publisherDial(), Channels: targetChannels})
 	if err := out.Connect(ctx); err != nil {

@@ -55,7 +55,7 @@ type session struct {
 	mu           sync.Mutex
 	channels     []*channel
 	openChannels []*channel
-	// retiredErr is why the broker closed a retired channel.
+	// retiredErr is why the broker closed a retired channel, which is a channel that is no longer the active channel.
 	retiredErr atomic.Pointer[amqp091.Error]
 
 	// deliveries is the subscription of the consumer that Receive reads.
@@ -63,8 +63,8 @@ type session struct {
 	// cancel cancels the newest consumer. consumerMu is held while that consumer is replaced: see Resize.
 	cancel     func() error
 	consumerMu sync.Mutex
-	// successors counts the replacement consumers, and switchCount counts how many of them Receive has switched to.
-	// next passes the others to Receive.
+	// successors counts the replacement consumers, and switchCount counts how many of them Receive has switched to. The
+	// channel next passes the remaining consumers to Receive.
 	successors  atomic.Int64
 	switchCount int64
 	next        chan successor
@@ -88,21 +88,24 @@ type session struct {
 	// that.
 	lastSettledAt atomic.Int64
 	grace         atomic.Int64
-	// unsent is how many acknowledgements were taken and did not reach the broker; it is complete after Close.
+	// unsent is how many acknowledgements were accepted by Settle but did not reach the broker; it is complete after
+	// Close.
 	unsent atomic.Int64
 	// quorum43 is true if the queue is a quorum queue of RabbitMQ 4.3 or later. It cancels a consumer that exceeds the
 	// consumer timeout, and keeps separate counts of all deliveries and of failed deliveries.
 	quorum43 bool
 
-	// lastTag is the tag of the last delivery, and settledCount is how many deliveries were settled: see watch.
+	// lastTag is the tag of the last delivery, and settledCount is how many deliveries were settled: see
+	// [session.watch].
 	lastTag, settledCount atomic.Uint64
 	// boundaryTag is the last delivery tag of the earlier consumers.
 	boundaryTag atomic.Uint64
-	// isDetached is true if watch has ended the session, because the consumer was detached from its queue.
+	// isDetached is true if [session.watch] has ended the session, because the consumer was detached from its queue.
 	isDetached atomic.Bool
 
-	// watchesMigration is true if the user may read the consumer count. A migration varies that count as a signal,
-	// which migrationDetector recognizes.
+	// watchesMigration is true if the RabbitMQ user may read the queue's consumer count. A migration, which recreates
+	// the queue, varies that count to ask consumers to requeue their waiting messages. migrationDetector recognizes
+	// this signal.
 	watchesMigration  bool
 	migrationDetector rmqtopology.PulseDetector
 }
@@ -167,7 +170,7 @@ func (s *session) subscribe(version string, prefetch int) error {
 		return findErr
 	}
 	if b.cfg.LoopQueue != "" {
-		// Require the loop's hold queue, because without it the broker would drop every retry.
+		// Require the dead-letter loop's hold queue, because without it the broker would drop every retry.
 		if _, err := conn.FindQueue(b.cfg.LoopQueue); amqp.ReplyCode(err) == amqp091.NotFound {
 			return err // the broker's reply names the queue
 		}
@@ -256,7 +259,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	return nil
 }
 
-// RequeueUsesRetry implements consumer.Counter.
+// RequeueUsesRetry implements consumer.RequeueCounter.
 func (s *session) RequeueUsesRetry() bool { return !s.quorum43 }
 
 // Hold implements consumer.Holder.
@@ -311,7 +314,7 @@ func (s *session) Diagnose(err error) error {
 	// If a channel limit closed the shared connection, give the next session its own connection. Otherwise the next
 	// topic that exceeds the limit would end that session too.
 	s.broker.needsOwnConn.Store(code == amqp091.NotAllowed)
-	// If a quorum queue is deleted while its consumer is replaced, the broker fails or answers out of turn.
+	// If a quorum queue is deleted while its consumer is replaced, the broker fails or sends an unexpected reply.
 	if (code == amqp091.InternalError || code == amqp091.CommandInvalid) && !s.stopped.Load() {
 		if findErr := s.recheckQueue(); amqp.ReplyCode(findErr) == amqp091.NotFound {
 			return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: findErr}
@@ -395,7 +398,7 @@ func send(ch *amqp091.Channel, tag uint64, verb consumer.Verb) error {
 	}
 }
 
-// Unsent implements consumer.Batcher.
+// Unsent implements consumer.AckBatcher.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
 // Stop implements consumer.Session. After it, Receive returns what was on its

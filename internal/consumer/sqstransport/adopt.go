@@ -14,8 +14,8 @@ import (
 const maxBatchWindow = 5 * time.Minute
 
 // Adopt returns a session of messages that AWS Lambda has received. The session delivers them and then ends with
-// io.EOF. It extends and settles them like messages that it received itself. If lambdaDeletes is true, it leaves
-// acked messages to Lambda, unless Flush is called.
+// io.EOF. It extends their visibility timeouts and settles them like messages that it received itself. If lambdaDeletes
+// is true, it leaves the deletion of acked messages to Lambda. Flush still deletes them.
 func (b *Broker) Adopt(messages []types.Message, lambdaDeletes bool) consumer.BatchSession {
 	s := newSession(b, len(messages))
 	s.mu.Lock()
@@ -32,7 +32,8 @@ func (b *Broker) Adopt(messages []types.Message, lambdaDeletes bool) consumer.Ba
 	return s
 }
 
-// lambdaSession keeps the leases of acked messages until the invocation ends. Lambda then deletes the messages.
+// lambdaSession keeps extending the visibility timeouts (leases) of acked messages until the invocation ends. Lambda
+// then deletes the messages.
 type lambdaSession struct {
 	*session
 	// ackedTags has the tags of the acked messages. session.mu guards it.

@@ -16,11 +16,11 @@ import (
 // invalidHandle is an invalid receipt handle, used to test permissions.
 const invalidHandle = "redeliver-asks-whether-it-may"
 
-// firstPollWait is how long the first receive of a session waits.
+// firstPollWait is how long the first ReceiveMessage request (poll) of a session waits.
 const firstPollWait = time.Second
 
-// Subscribe implements consumer.Transport. It asks whether the caller may delete messages and change their visibility,
-// with an invalid receipt handle, and receives for the first time.
+// Subscribe implements consumer.Transport. It tests the permissions to delete messages and to change their visibility,
+// by sending an invalid receipt handle. It then makes the first poll.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*sqsapi.Timeout)
 	defer cancel()

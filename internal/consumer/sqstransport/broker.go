@@ -62,7 +62,8 @@ var (
 	_ consumer.Monitor   = (*Broker)(nil)
 )
 
-// minVisibility is the shortest lease: a shorter one could not be extended in time.
+// minVisibility is the shortest visibility timeout that the consumer requests: a shorter timeout could not be extended
+// in time.
 const minVisibility = 5 * time.Second
 
 // NewBroker returns the transport for a queue. It makes no request.
@@ -97,7 +98,7 @@ type failureStreak struct {
 const (
 	// reportFailuresFor is how long Monitor reports a problem after its last failure.
 	reportFailuresFor = time.Minute
-	// downAfter is how long receives must keep failing before the consumer is reported as down.
+	// downAfter is how long ReceiveMessage requests must keep failing before the consumer is reported as down.
 	downAfter = 30 * time.Second
 )
 

@@ -11,7 +11,7 @@
 //	batch.go      deletes and changes of visibility, up to ten in a request
 //	settle.go     sending those requests, and retrying failed entries
 //	redrive.go    messages that the redrive policy has yet to move
-//	publisher.go  copies for the dead-letter and the parked queue
+//	publisher.go  sending failed messages to the dead-letter and the parked queue
 //	message.go    converting messages and attributes to and from SQS
 //	errors.go     what a refusal means, and what to do about it
 //

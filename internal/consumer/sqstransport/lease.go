@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// A lease is extended when 1/renewDivisor of it has passed. Leases are checked at an interval of 1/checkDivisor of
-	// the visibility timeout. A lease counts as lost one such interval before SQS ends it, so that the handler is
-	// cancelled in time.
+	// A lease is the time for which a received message stays invisible. It is extended when 1/renewDivisor of it has
+	// passed. Leases are checked at an interval of 1/checkDivisor of the visibility timeout. A lease counts as lost one
+	// such interval before SQS ends it, so that the handler is cancelled in time.
 	renewDivisor, checkDivisor = 2, 20
 	// maxVisibilityMargin is subtracted from the 12 hours that a message can be invisible, because the service counts
 	// from a moment before its response arrives.
@@ -27,7 +27,8 @@ const (
 	leaseTries = 3
 )
 
-// lease is a message that this session has: its handle, and until when that may be used. session.mu guards its fields.
+// lease is a message that this session has: its receipt handle, and until when that may be used. session.mu guards its
+// fields.
 type lease struct {
 	tag          uint64
 	message      *types.Message
@@ -40,14 +41,14 @@ type lease struct {
 	// waits for that request, which could otherwise overtake and undo the change.
 	isRenewing     bool
 	deferredChange *visibilityChange
-	// awaitsRedrive is true if the message failed permanently. It is released once the session has no other message of
-	// its group.
+	// awaitsRedrive is true if the message failed permanently. It is released (made visible again), for the redrive
+	// policy to move, once the session has no other message of its group.
 	awaitsRedrive bool
 	// cancel cancels the context of its handler; nil while no handler has the message.
 	cancel context.CancelCauseFunc
 }
 
-// extend records that the message is invisible until from plus d.
+// extend records that the message is invisible for the duration d, starting at the given time.
 func (s *session) extend(l *lease, from time.Time, d time.Duration) {
 	l.expiresAt = from.Add(d - s.checkInterval())
 	l.renewAt = from.Add(d / renewDivisor)
@@ -99,7 +100,7 @@ func (s *session) lose(l *lease) {
 	}
 	for _, l := range lostLeases {
 		if s.leases[l.tag] == nil {
-			continue // take released it in an earlier iteration
+			continue // s.take released it in an earlier iteration
 		}
 		s.take(l)
 		s.b.leasesLost.Add(1)
@@ -246,7 +247,7 @@ func (s *session) renew(leases []*lease) {
 			// The failure is permanent, so the lease is lost. It is ignored for an acked message, which may be deleted
 			// by now.
 			s.b.cfg.Log.Warn("could not extend a message's visibility timeout", "message_id", l.id(), "error", err)
-			// Expire the lease first, so that lose does not use its invalid receipt handle.
+			// Expire the lease first, so that s.lose does not use its invalid receipt handle.
 			l.expiresAt = time.Time{}
 			s.lose(l)
 		}

@@ -29,7 +29,7 @@ const headerTrace = "AWSTraceHeader"
 // maxAttributes is how many attributes a message can have.
 const maxAttributes = 10
 
-// SystemAttributes returns the system attributes that a receive asks for.
+// SystemAttributes returns the system attributes that a ReceiveMessage request asks for.
 func SystemAttributes() []types.MessageSystemAttributeName {
 	return []types.MessageSystemAttributeName{
 		types.MessageSystemAttributeNameApproximateReceiveCount, types.MessageSystemAttributeNameSentTimestamp,
@@ -144,8 +144,8 @@ func sanitizeText(text string) string {
 	}, text)
 }
 
-// attributesOf returns a copy's attributes: the message's own, then as many failure attributes as fit. omitted names
-// the attributes that did not fit.
+// attributesOf returns the attributes with which a message is sent to another queue: its original attributes, then as
+// many attributes about its failure as fit. The result omitted names the attributes that did not fit.
 func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttributeValue, omitted []string) {
 	attributes = make(map[string]types.MessageAttributeValue)
 	original := maps.Clone(c.Message.Headers)

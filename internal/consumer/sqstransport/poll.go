@@ -20,8 +20,9 @@ const (
 	linger = 250 * time.Millisecond
 )
 
-// pollWait is how long a poll waits. The service may go on serving a cancelled poll, which hides a message and spends
-// one of its receives. So a shutdown lets polls end, and they must leave time to handle their messages.
+// pollWait is how long a poll waits. The service may go on serving a cancelled poll, which hides a message and raises
+// its receive count. So a shutdown lets polls end, and a poll must be short enough to leave time to handle its
+// messages.
 func (b *Broker) pollWait() time.Duration {
 	return min(max(time.Second, b.cfg.DrainTimeout/4), sqstopology.MaxReceiveWait).Truncate(time.Second)
 }
@@ -96,8 +97,8 @@ func (s *session) removePoller() {
 	}
 }
 
-// reserve waits for capacity for a full batch, and reserves it. After linger it accepts less, so that a slow message
-// does not block receiving. It returns false if the session has stopped.
+// reserve waits for capacity for a full batch, and reserves it. After waiting for the linger duration, it accepts less,
+// so that a slow message does not block receiving. It returns false if the session has stopped.
 func (s *session) reserve() (n int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,8 +165,8 @@ func (s *session) finishPoll(n int, messages []types.Message) (keepPolling bool)
 	return true
 }
 
-// admit creates leases for received messages. It releases the messages that wait for the redrive policy, and returns
-// the others. s.mu is held.
+// admit creates a lease, which tracks the visibility timeout, for each received message. It releases the messages that
+// have already failed permanently and wait for the redrive policy to move them, and returns the others. s.mu is held.
 func (s *session) admit(messages []types.Message) (newLeases []*lease) {
 	var redriveLeases []*lease
 	now := time.Now()
@@ -193,8 +194,8 @@ func (s *session) admit(messages []types.Message) (newLeases []*lease) {
 	return newLeases
 }
 
-// receive asks for n messages, and waits for them. attempt identifies the request: a FIFO queue returns the same
-// messages for a repeated attempt.
+// receive asks for n messages, and waits for them. The parameter attempt identifies the request: a FIFO queue returns
+// the same messages for a repeated attempt.
 func (b *Broker) receive(
 	ctx context.Context, n int, wait time.Duration, attempt string,
 ) (*sqs.ReceiveMessageOutput, error) {

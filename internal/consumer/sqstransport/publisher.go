@@ -18,8 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Publisher sends copies to the dead-letter and the parked queue, up to ten in a
-// request. It implements consumer.Publisher.
+// Publisher sends copies of failed messages to the dead-letter and the parked queue, up to ten in a request. It
+// implements consumer.Publisher.
 type Publisher struct {
 	b      *Broker
 	ctx    context.Context //nolint:containedctx // it ends with the publisher
@@ -70,8 +70,9 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 
 const sendAdvice = "deploy the current manifest or, if the consumer has it, allow " + sqstopology.ActionSend
 
-// redrivesInstead reports whether a copy is forbidden, and the redrive policy can move its message. An edit of
-// dead_letter_via takes the permission away from consumers that still have the previous manifest.
+// redrivesInstead reports whether a copy is forbidden, and the redrive policy can move its message. Changing the
+// topic's dead_letter_via attribute in Terraform can take the send permission away from consumers that still have the
+// previous manifest.
 func (p *Publisher) redrivesInstead(err error) bool {
 	denied, isKMS := sqsapi.Denied(err)
 	return denied && !isKMS && p.b.maxReceives.Load() > 0

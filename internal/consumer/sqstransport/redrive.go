@@ -19,11 +19,12 @@ const (
 	noRedriveDelay = 5 * time.Minute
 )
 
-// pendingRedrives remembers messages that failed permanently, until the redrive policy has moved them: that takes as
-// many more receives as they had left, and the handler sees none of them.
+// pendingRedrives remembers messages that failed permanently, until the redrive policy has moved them: SQS moves a
+// message only when its receive count exceeds maxReceiveCount. Until then the session receives the message and releases
+// it (makes it visible) repeatedly, without calling the handler.
 //
-// On a FIFO queue, each of those receives would also deliver the group's later messages and use up their receives. So
-// the session releases a failed message only when it has no other message of the group. Messages that arrive with it
+// On a FIFO queue, each of those receives would also deliver the group's later messages and raise their receive counts.
+// So the session releases a failed message only when it has no other message of the group. Messages that arrive with it
 // are then handled on their first receive.
 type pendingRedrives struct {
 	mu    sync.Mutex
@@ -83,7 +84,8 @@ func (s *session) redrive(l *lease, now time.Time) {
 }
 
 // releaseFailed releases a group's failed messages if the session has no other messages of the group. It releases them
-// in reverse order, like Close. On a standard queue it releases the given lease at once. s.mu is held.
+// in reverse order, like Close. On a standard queue it releases the message in the parameter single at once. s.mu is
+// held.
 func (s *session) releaseFailed(group string, single *lease) {
 	failedLeases := []*lease{single}
 	if s.b.fifo {
@@ -108,8 +110,8 @@ func (s *session) releaseFailed(group string, single *lease) {
 }
 
 // redriveDelay returns how long a failed message stays hidden. The queue may allow more receives than the manifest
-// says, and a consumer may not read its policy. Only a count above every possible limit proves that the queue has no
-// policy.
+// says, and a consumer may lack the permission to read the queue's redrive policy. Only a count above every possible
+// limit proves that the queue has no policy.
 func (b *Broker) redriveDelay(l *lease, now time.Time) (pause time.Duration) {
 	limit := b.maxReceives.Load()
 	if limit == 0 || l.receiveCount <= limit {

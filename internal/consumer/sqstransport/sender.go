@@ -68,7 +68,7 @@ func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done f
 	s.out.batcherFor(s.target).add(outgoing, false)
 }
 
-// checkHeaders refuses headers that pack would drop or change, or that SQS would refuse.
+// checkHeaders refuses headers that [Publisher.pack] would drop or change, or that SQS would refuse.
 func checkHeaders(headers map[string]any) error {
 	n := 0
 	for name, value := range headers {
@@ -114,7 +114,7 @@ func (s *Sender) sendError(err error) error {
 	}
 }
 
-// Close implements publisher.Transport. It gives up the messages of cancelled calls.
+// Close implements publisher.Transport. It abandons the unconfirmed messages, whose publish calls were cancelled.
 func (s *Sender) Close(ctx context.Context) error {
 	s.out.cancel()
 	return s.out.Close(ctx)

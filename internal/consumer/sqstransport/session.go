@@ -15,7 +15,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// session is one subscription, with the leases of its received messages.
+// session is one subscription, with the leases of its received messages. A lease tracks a message's receipt handle and
+// visibility timeout.
 type session struct {
 	b *Broker
 	// prefetch is how many messages it may have, and batchSize is how many it asks for at a time.
@@ -57,7 +58,7 @@ var (
 	_ consumer.Leaser  = (*session)(nil)
 )
 
-// maxWindow bounds a window that has grown.
+// maxWindow bounds how far Resize can raise the prefetch.
 const maxWindow = 1 << 14
 
 // Resize implements consumer.Session.
@@ -172,7 +173,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	return nil
 }
 
-// Unsent implements consumer.Batcher.
+// Unsent implements consumer.AckBatcher.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }
 
 // Stop implements consumer.Session. It waits for the open polls. It cancels them after two thirds of ctx's remaining

@@ -96,8 +96,8 @@ func (s *session) release(batch []*visibilityChange) {
 		})
 }
 
-// sendWithRetries sends a batch, and retries temporary failures until the leases expire. It counts the entries that
-// never succeed in unsent. SQS redelivers their messages.
+// sendWithRetries sends a batch, and retries temporary failures until the messages' visibility timeouts (leases)
+// expire. It adds the entries that never succeed to the counter unsent. SQS redelivers their messages.
 func sendWithRetries[E any](
 	s *session, batch []E, lease func(E) *lease, done func(E), unsent *atomic.Int64,
 	request func(context.Context, []E) batchResult,

@@ -64,7 +64,8 @@ func rootCommand() *cobra.Command {
 	return root
 }
 
-// sharePages lets the pages of dlq describe parked too, which has the same subcommands and flags.
+// sharePages lets the pages of the "dlq" command describe the "parked" command too, which has the same subcommands and
+// flags.
 func sharePages(root *cobra.Command) {
 	for _, group := range root.Commands() {
 		switch group.Name() {

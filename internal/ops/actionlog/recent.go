@@ -20,7 +20,8 @@ const (
 	maxRecentBytes   = 64 << 20
 )
 
-// Action is a run's end line, or its start line if it has not ended.
+// Action is one run: an execution of a replay, move, import or purge. Its Line is the run's end line in the log, or the
+// start line if the run has not ended.
 type Action struct {
 	Line
 	// Messages are its first messages, and Recorded counts all of them.

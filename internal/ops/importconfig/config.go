@@ -43,7 +43,8 @@ type SkippedQueue struct {
 
 // Options say which topics are looked for.
 type Options struct {
-	// Conventions names the conventions to look for; nil means all that the broker supports.
+	// Conventions names the conventions to look for; nil means all that the broker supports. A convention is a
+	// library's scheme for the names and arguments of a topic's queues.
 	Conventions []string
 	// Group is the consumer group. Prefix limits the search by queue name on a broker without vhosts.
 	Group, Prefix string
@@ -208,8 +209,8 @@ func Traversal(root string, rest ...string) hcl.Traversal {
 // EscapeID escapes text for use in an import id.
 func EscapeID(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
-// ImportID returns head with a query string for the consumer group and the convention. extraParams adds alternating
-// keys and values, for names that the convention does not derive.
+// ImportID returns a Terraform import id: the parameter head, followed by a query string for the consumer group and the
+// convention. extraParams adds alternating keys and values, for names that the convention does not derive.
 func ImportID(head string, convention topology.Convention, group string, extraParams ...string) string {
 	if convention == topology.Redeliver {
 		convention = ""
