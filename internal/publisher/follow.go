@@ -43,6 +43,7 @@ func Open(ctx context.Context, m redeliver.Manifest, cfg redeliver.PublisherConf
 	return f, nil
 }
 
+// apply connects a publisher for a version of the manifest, and closes the previous publisher in the background.
 func (f *follower) apply(ctx context.Context, m redeliver.Manifest) error {
 	transport, err := f.connect(ctx, m.Contract())
 	if err != nil {

@@ -119,7 +119,8 @@ func (p *Publisher) Close() error {
 func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 	out, isSequenced := e.outgoing, p.manifest.Sequence != nil
 	delay := max(0, out.Delay)
-	// A delayed message is first seen when it is due. Otherwise the delay would use up give_up_after.
+	// Use the time at which the message is due as its timestamp. Otherwise the delay would count toward give_up_after,
+	// the age at which consumers stop retrying a message.
 	dueAt := p.now().Add(delay)
 	// The body is copied because the transport may still send it after a cancelled call has returned.
 	e.msg = &redeliver.Message{

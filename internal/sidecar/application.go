@@ -27,9 +27,11 @@ type application struct {
 	// readyURL is nil without a readiness URL.
 	url, readyURL *url.URL
 	dialer        *dialer
-	// client posts the messages, each with header.
-	client  client
-	header  http.Header
+	// client posts the messages. The field header holds the HTTP headers that every request gets.
+	client client
+	header http.Header
+	// queue estimates how long requests wait inside the server. The field resends tracks interrupted requests that must
+	// be sent again, and limiter bounds the number of concurrent requests.
 	queue   serverQueue
 	resends resends
 	limiter limiter

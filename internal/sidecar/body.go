@@ -35,7 +35,7 @@ func propertyOrHeader(m *redeliver.Message, property string, names []string) str
 func contentType(m *redeliver.Message) string { return propertyOrHeader(m, m.ContentType, typeHeaders) }
 
 // detectType recognizes a JSON object or array. A malformed object counts too, so that the application's web framework
-// refuses it: Express gives a handler an empty object for any other type.
+// refuses it: with any other content type, Express would give its handler an empty object instead.
 func detectType(body []byte) string {
 	body = bytes.TrimLeft(bytes.TrimPrefix(body, []byte("\uFEFF")), " \t\r\n")
 	if len(body) > 0 && (body[0] == '{' && utf8.Valid(body) || body[0] == '[' && json.Valid(body)) {
@@ -44,8 +44,8 @@ func detectType(body []byte) string {
 	return DefaultContentType
 }
 
-// decode decompresses the handler's copy of a message that is declared as gzip. Most web frameworks do not decompress
-// requests.
+// decode decompresses m.Body if the message is declared as gzip. That changes only the handler's Message value, not the
+// message on the broker. Most web frameworks do not decompress requests.
 func (s *Sidecar) decode(m *redeliver.Message) error {
 	if s.cfg.KeepEncoding || !bytes.HasPrefix(m.Body, []byte("\x1f\x8b")) ||
 		!strings.Contains(strings.ToLower(propertyOrHeader(m, m.ContentEncoding, encodingHeaders)), "gzip") {

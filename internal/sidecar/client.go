@@ -39,7 +39,8 @@ func (c *client) do(request *http.Request) (r response, wasSent bool, err error)
 		r, err = readResponse(httpResponse)
 		_ = httpResponse.Body.Close()
 	}
-	// Look for the id as a substring, because servers join repeated headers into one value.
+	// The application may echo the request's id in a response header. Look for the id as a substring, because servers
+	// join repeated headers into one value.
 	r.hasWrongID = r.id != "" && !strings.Contains(r.id, request.Header.Get(requestIDHeader))
 	if err != nil || !isSuccess(r.status) || r.outcome != "" && r.outcome != "ack" || r.hasWrongID {
 		conn.CloseIdleConnections()

@@ -6,12 +6,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// requestIDHeader is the header that can match an answer to its request. An application that echoes it is protected
-// against a placeholder page's 2xx. X-Request-Id would prove nothing, because proxies copy it into answers themselves.
+// requestIDHeader is the header that can match an answer to its request. If the application echoes it, a 2xx from
+// something else, such as a proxy's placeholder page, cannot acknowledge a message. X-Request-Id would prove nothing,
+// because proxies copy it into answers themselves.
 const requestIDHeader = "Redeliver-Request-Id"
 
-// checkID returns an error if an answer may not be the application's. Error pages have no id, so it requires the id
-// only for an ack, and for a reject or park that is set by a header or has no dead-letter queue.
+// checkID returns an error if an answer may not be the application's. Error pages have no id, so only some outcomes
+// need the id. An ack needs it. A reject or park needs it if the Redeliver-Outcome header chose that outcome, or if the
+// topic has no dead-letter queue.
 func (s *Sidecar) checkID(r response, o redeliver.Outcome) error {
 	isFinal := o.Kind() == redeliver.OutcomeReject || o.Kind() == redeliver.OutcomePark
 	needsID := o.Kind() == redeliver.OutcomeAck || isFinal && (r.outcome != "" || s.policy.Load().DeadLetter == nil)

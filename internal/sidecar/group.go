@@ -13,7 +13,7 @@ import (
 // TopicPlaceholder stands for the topic's name in --url.
 const TopicPlaceholder = "{topic}"
 
-// Group has the topics of one process. They share the application.
+// Group has one Sidecar for each topic of the process. They all post to the same HTTP application.
 type Group []*Sidecar
 
 // New checks the configuration, and returns a sidecar for each manifest. It connects to nothing.

@@ -14,7 +14,7 @@ import (
 type result uint8
 
 const (
-	// resultDecided means that the outcome applies.
+	// resultDecided means that the request counts as an attempt, and its outcome settles the message.
 	resultDecided result = iota
 	// resultUnsent means that the application is down, and has seen nothing.
 	resultUnsent
@@ -24,14 +24,16 @@ const (
 	resultLost
 )
 
+// notAttempted makes the message wait for a worker again, without using up an attempt.
 var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 
-// handle makes one attempt. closing is closed when the consumer begins to shut down.
+// handle makes one attempt to post a message to the application. The channel closing is closed when the consumer begins
+// to shut down.
 //
-// A restart, or a crash that one message causes, interrupts every open request. Each interrupted request is sent once
-// more while no other request starts, and only that second result counts. So a message uses up an attempt only for a
-// crash that it caused. A resend does not wait for requests that are still open, because they survived the
-// interruption.
+// A restart of the application, or a crash that one message causes, interrupts every open request. Each interrupted
+// request is sent once more while no other request starts, and only that second result counts. So a message uses up an
+// attempt only for a crash that it caused. A resend does not wait for requests that are still open, because they
+// survived the interruption.
 func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
 	if err := s.decode(m); err != nil {
 		return redeliver.Park(err)
@@ -51,7 +53,8 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		s.lastAttempts.Add(1)
 		defer s.lastAttempts.Add(-1)
 	}
-	// Only a request that was interrupted alone, before a shutdown, can be blamed without a second try.
+	// Note whether this was the only open request, and the shutdown had not begun. Only then does the failure count as
+	// an attempt if a shutdown prevents the resend.
 	wasOnlyRequest := s.app.resends.add(1) == 1 && s.app.queue.isIdleFor(0) && !isClosed(closing)
 	defer s.app.resends.add(-1)
 	for {
@@ -71,8 +74,8 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	}
 }
 
-// awaitTurn waits for a request slot from the limiter. A shutdown ends the wait, except on a broker that is polled
-// (SQS): its open polls still bring messages, and a release would cost each of them an attempt. There, a message that
+// awaitTurn waits for a request slot from the limiter. A shutdown normally ends the wait. SQS is different: its open
+// long polls still bring messages, and returning a message to the queue costs it an attempt. So on SQS, a message that
 // arrives during the shutdown waits up to maxQueueWait, and a message without retries left waits until ctx ends.
 func (s *Sidecar) awaitTurn(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) bool {
 	switch {

@@ -18,8 +18,8 @@ type limiter struct {
 	maxQueueWait time.Duration
 
 	mu sync.Mutex
-	// limit is 0, which means no limit, if --workers is set. waiters has a channel for each worker that waits for a
-	// request slot, oldest first.
+	// limit is the number of request slots. If --workers is set, it is 0, which means no limit. The field waiters has a
+	// channel for each worker that waits for a request slot, oldest first.
 	limit, inUse int
 	waiters      []chan struct{}
 	// usualDuration is the duration of the last request that hardly waited in the server's queue.

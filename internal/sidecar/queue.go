@@ -35,8 +35,8 @@ type timing struct {
 	timeout *time.Timer
 }
 
-// add adds a request, and calls expire after the timeout. With excludeQueue, time in the server's queue does not count,
-// unless the server hangs.
+// add adds a request, and calls expire after the timeout. If excludeQueue is true, time in the server's queue does not
+// count toward the timeout. That time does count once the server hangs: see hangThreshold.
 func (q *serverQueue) add(timeout time.Duration, excludeQueue bool, expire func()) *timing {
 	now := time.Now()
 	t := &timing{sentAt: now, startedAt: now}

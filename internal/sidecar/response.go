@@ -75,8 +75,9 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 		return redeliver.Ack()
 	}
 	err, delay := s.statusError(r), min(retryAfter(r.retryAfter, time.Now()), s.maxDelay())
-	// If a deferral spends a retry, treat a 429 as a failure. The consumer then detects an outage and slows down,
-	// before the whole backlog has used up its retries.
+	// A 429 normally defers the message: it is delivered again later, and no failure is counted. But if a deferral uses
+	// up a retry on this broker, or the topic is sequenced, treat a 429 as a failure. The consumer then detects an
+	// outage and slows down, before the whole backlog has used up its retries.
 	canDefer := !s.policy.Load().DeferCounts() && !s.policy.Load().Sequenced
 	switch {
 	case r.outcome == "reject", byStatus && slices.Contains(s.cfg.RejectOn, r.status):
@@ -113,7 +114,8 @@ func retryAfter(text string, now time.Time) time.Duration {
 	return 0
 }
 
-// checkFinalStatuses refuses the statuses that a wrong route or a failing server gives to every message.
+// checkFinalStatuses validates --reject-on and --park-on. It refuses the statuses that a wrong route or a failing
+// server gives to every message.
 func checkFinalStatuses(rejectOn, parkOn []int) error {
 	unsafeStatuses := []int{
 		http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusRequestTimeout, http.StatusTooManyRequests,

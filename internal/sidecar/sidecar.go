@@ -64,7 +64,8 @@ type Config struct {
 	RejectOn, ParkOn []int
 	OrderingHeader   string
 	ContentType      string
-	// Timeout bounds a request. ReleaseAfter is how long the consumer stays open without an application; 0 is forever.
+	// Timeout bounds a request. ReleaseAfter is how long the consumer stays open while the application is down; 0 is
+	// forever. Closing the consumer releases its messages to other replicas.
 	Timeout, ReleaseAfter time.Duration
 	Consumer              redeliver.Config
 }
@@ -81,9 +82,10 @@ type Sidecar struct {
 	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
 	log         *slog.Logger
 
-	// limiterGate admits one worker at a time to the limiter, so that topics take turns.
+	// limiterGate lets only one worker of this topic at a time wait for a request slot. All topics share the slots, and
+	// so get them in rotation.
 	limiterGate chan struct{}
-	// hasEchoedID is true once an answer has had its request's id.
+	// hasEchoedID is true once the application has echoed a request's id in a response header.
 	hasEchoedID atomic.Bool
 	// openRequests counts the requests that wait for their answers.
 	openRequests atomic.Int64
@@ -99,7 +101,7 @@ type Sidecar struct {
 	// closed when the application is ready again.
 	downErr  error
 	upSignal chan struct{}
-	// consumer is nil between two consumers. pastStats has the counters of the earlier consumers.
+	// consumer is nil while no consumer is open. The field pastStats has the counters of the earlier consumers.
 	consumer  Consumer
 	pastStats redeliver.Stats
 }
@@ -183,8 +185,8 @@ func (s *Sidecar) Run(ctx context.Context, b Broker) error {
 	}
 }
 
-// awaitStart waits for the application. Meanwhile it logs in to the broker, so that wrong credentials show at once.
-// It returns the broker's refusal.
+// awaitStart waits for the application. Meanwhile it logs in to the broker, so that wrong credentials show at once. It
+// returns an error only if the broker refuses the login.
 func (s *Sidecar) awaitStart(ctx context.Context, login Login) (refusal error) {
 	var loggedIn, hasWarned bool
 	s.awaitReady(ctx, 0, func() bool {
@@ -272,7 +274,8 @@ func (s *Sidecar) watch(ctx context.Context, c Consumer) {
 	}
 }
 
-// mayClose reports whether closing a consumer would neither interrupt a request nor dead-letter a message.
+// mayClose reports whether closing a consumer would neither interrupt a request nor dead-letter a message. Closing can
+// dead-letter a message that is waiting for the application on its last allowed delivery.
 func (s *Sidecar) mayClose(c Consumer) bool {
 	return s.openRequests.Load() == 0 && s.lastAttempts.Load() == 0 && c.Stats().LastDeliveries == 0
 }

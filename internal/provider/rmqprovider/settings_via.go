@@ -131,9 +131,9 @@ func withPolicies(
 	return objects, nil
 }
 
-// mergesAtApply reports whether the plan must leave the queues' own policies unknown. They copy other policies, which
-// may change before the apply, and Terraform rejects a result that differs from the plan. An unchanged resource is not
-// written, so its policies stay known.
+// mergesAtApply reports whether the plan must leave the queues' own policies unknown. With merge_policy they include
+// the keys of other policies, which may change before the apply, and Terraform rejects a result that differs from the
+// plan. An unchanged resource is not written, so its policies stay known.
 func (m *partModel) mergesAtApply(
 	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
 ) bool {
@@ -156,8 +156,8 @@ func (m *partModel) mergesAtApply(
 	return false
 }
 
-// planPolicies plans the queues' own policies. statePolicies has the policies in the state, or is nil if there is
-// nothing to compare with.
+// planPolicies plans the queues' own policies. The parameter statePolicies holds the policies in the state, or is nil
+// if there is nothing to compare with.
 func planPolicies(
 	ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, statePolicies map[string]map[string]string,
 	diags *diag.Diagnostics,
@@ -294,7 +294,7 @@ func warnOfOrphanedPolicies(diags *diag.Diagnostics, vhost string, policies map[
 }
 
 // importSettingsVia infers settings_via during an import. It returns the queues' arguments, combined with the settings
-// of their own policies. mergedSettings has the settings that may have been merged from another policy.
+// of their own policies. The result mergedSettings holds the settings that may have been merged from another policy.
 func (m *partModel) importSettingsVia(
 	ctx context.Context, admin rmqchange.BrokerReader, liveArgs map[string]map[string]string,
 ) (settings map[string]map[string]string, mergedSettings topology.Arguments, err error) {

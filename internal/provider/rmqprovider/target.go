@@ -30,8 +30,8 @@ func planTargetDestroy(
 		&resp.Diagnostics)
 }
 
-// awaitUsersTimeout is how long the delete of a ladder waits for the topics that move to another vhost with it.
-// Deleting a topic includes proving its queue empty, which can take a minute.
+// awaitUsersTimeout is how long the delete of a ladder waits for its users, the topics that retry through it, if they
+// move to another vhost together. Deleting a topic includes proving its queue empty, which can take a minute.
 const awaitUsersTimeout = 90 * time.Second
 
 // deleteTarget deletes a queue that other queues may dead-letter to. If the queue is still a dead-letter target, the
@@ -62,8 +62,9 @@ func deleteTarget(
 	}
 }
 
-// deadLetterSources names the queues that dead-letter to a custom topic, except its hold queues. They must be empty
-// when it is deleted. Under the other conventions, no other queue dead-letters to the work queue.
+// deadLetterSources names the queues that dead-letter to a topic with convention = "custom", except its hold queues.
+// The named queues must be empty when the topic is deleted. Under the other conventions, no other queue dead-letters to
+// the work queue.
 func deadLetterSources(ctx context.Context, rt *Runtime, topic *topicModel) ([]string, error) {
 	if !topic.isCustom() {
 		return nil, nil

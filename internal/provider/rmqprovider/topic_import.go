@@ -38,8 +38,8 @@ func (r *topicResource) importShards(ctx context.Context, admin rmqchange.Broker
 	return nil
 }
 
-// importAttributes fills in an imported topic's attributes from the broker. liveArgs has the arguments of its work
-// queue or shards.
+// importAttributes fills in an imported topic's attributes from the broker. The parameter liveArgs holds the arguments
+// of its work queue or shards.
 func (r *topicResource) importAttributes(
 	ctx context.Context, admin rmqchange.BrokerReader, state *topicModel, liveArgs map[string]map[string]string,
 ) error {
@@ -89,7 +89,8 @@ func (r *topicResource) importAttributes(
 	if err != nil {
 		return err
 	}
-	// The resource's bindings have no arguments. A binding with arguments belongs to a binding resource.
+	// Skip bindings with arguments. The topic's bindings attribute cannot express them, so they need a separate binding
+	// resource.
 	ownBindings := slices.DeleteFunc(rmqchange.SubtractBindings(bindings, requiredBindings),
 		func(b rmqtopology.Binding) bool {
 			return len(b.Arguments) > 0
@@ -121,8 +122,8 @@ func (r *topicResource) importAttributes(
 	return nil
 }
 
-// inferFromArguments infers sequenced and the broker_delayed strategy, which only the arguments reveal. It skips a
-// setting that the topic cannot have.
+// inferFromArguments infers the attribute sequenced and the broker_delayed strategy, which only the queue's arguments
+// reveal. It skips a setting that the topic cannot have.
 func (r *topicResource) inferFromArguments(ctx context.Context, state *topicModel, live topology.Arguments) {
 	applyIfValid := func(change func(*topicModel)) {
 		candidate := *state

@@ -68,7 +68,8 @@ type bindingModel struct {
 	RoutingKey types.String `tfsdk:"routing_key"`
 }
 
-// resetToConfig resets the optional computed attributes, except the identity, to their configured values.
+// resetToConfig resets the optional computed attributes, except vhost, convention and consumer_group, to their
+// configured values.
 func (m *topicModel) resetToConfig(config *topicModel) {
 	m.QueueType, m.Park, m.Retry = config.QueueType, config.Park, config.Retry
 }
@@ -91,7 +92,7 @@ func (m *topicModel) markComputedUnknown(ctx context.Context) {
 // nonComputedRetryAttrs lists the attributes of retry that stay null if they are not configured.
 var nonComputedRetryAttrs = []string{"delay_min", "delay_max", "last_delay_repeats", "give_up_after"}
 
-// retryWithUnknowns keeps the configured parts of retry and sets the computed parts to unknown.
+// retryWithUnknowns keeps the configured parts of the retry attribute and sets the computed parts to unknown.
 func (m *topicModel) retryWithUnknowns(ctx context.Context) types.Object {
 	if m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return types.ObjectUnknown(retryAttrTypes)
@@ -228,7 +229,7 @@ func (m *topicModel) defaultSettingsVia(ctx context.Context) types.String {
 	return types.StringValue(string(rmqtopology.DefaultSettingsVia(topology.Strategy(r.Strategy.ValueString()))))
 }
 
-// spec converts the model to a spec. known is false if names or arguments depend on an unknown value.
+// spec converts the model to a spec. The result known is false if names or arguments depend on an unknown value.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extraArguments(diags)
 	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
@@ -270,7 +271,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 }
 
 // queueSpec reads only the attributes that the work queue's arguments depend on. The arguments can thus be planned
-// while a binding, for example, is unknown. known is false if one of these attributes is unknown.
+// while a binding, for example, is unknown. The result known is false if one of these attributes is unknown.
 func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extraArguments(diags)
 	for _, value := range []attr.Value{m.Name, m.VHost, m.Convention, m.ConsumerGroup, m.QueueType, m.DeadLetterQueue, m.Sequenced, m.SequenceShards, m.DeliveryLimit, m.MaxPriority} {
@@ -340,7 +341,7 @@ func (m *topicModel) dependsOnUnknownRetry(ctx context.Context) bool {
 	return !tfutil.AllKnown([]attr.Value{r.Strategy, r.DelayMin, r.DelayMax}) || r.MaxRetries.IsUnknown() && m.DeliveryLimit.IsNull()
 }
 
-// retryPolicy reads retry, with the provider's defaults for unset attributes.
+// retryPolicy reads the retry attribute, with the provider's defaults for unset attributes.
 func (m *topicModel) retryPolicy(
 	ctx context.Context, holdDelays []time.Duration, diags *diag.Diagnostics,
 ) topology.RetryPolicy {

@@ -108,7 +108,7 @@ type topicPlan struct {
 	isSecondPlan bool
 }
 
-// planKnown plans a topic whose configuration is known. exists is true if the state has the resource.
+// planKnown plans a topic whose configuration is known. The parameter exists is true if the state has the resource.
 func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopology.Spec, exists bool, resp *resource.ModifyPlanResponse) {
 	plan, diags := p.plan, &resp.Diagnostics
 	objects, ok := r.setComputed(ctx, plan, spec, diags)
@@ -161,7 +161,8 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 	refuseRecreateOnImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 }
 
-// warnOfLostBindings names other configurations' bindings, which cannot follow a topic to another vhost.
+// warnOfLostBindings warns of bindings to the topic's queues that this resource does not manage. They are lost if the
+// topic moves to another vhost.
 func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicModel, diags *diag.Diagnostics) {
 	view, err := r.Runtime.View()
 	ownObjects, stateErr := state.baseObjects(ctx)
@@ -185,8 +186,8 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 	}
 }
 
-// queuePlan lists the work queues before and after the apply. before is nil for a create, and after is nil for a
-// destroy.
+// queuePlan lists the work queues before and after the apply. The parameter before is nil for a create, and the
+// parameter after is nil for a destroy.
 func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) rmqchange.QueuePlan {
 	p := rmqchange.QueuePlan{
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
@@ -203,8 +204,8 @@ func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) r
 	return p
 }
 
-// planWorkQueues plans the arguments and policies of the work queue or the shards, and the steps that apply them.
-// mergeErr is set if the policies to merge could not be read, which leaves the planned policies unknown.
+// planWorkQueues plans the arguments and policies of the work queue or the shards, and checks the broker changes that
+// they require. mergeErr is set if the policies to merge could not be read, which leaves the planned policies unknown.
 func (r *topicResource) planWorkQueues(
 	ctx context.Context, p topicPlan, objects rmqtopology.Objects, mergeErr error, resp *resource.ModifyPlanResponse,
 ) {

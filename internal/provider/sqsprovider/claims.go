@@ -14,8 +14,9 @@ func queueKey(arn string) string { return tfutil.ObjectKey("sqs", "", arn) }
 
 // claim records the plan's action on a queue, such as creating, keeping or destroying it. It adds an error if another
 // resource has recorded a conflicting action: Terraform does not order the two resources, so either would fail or
-// delete the other's queue. Ensures means create or adopt, RenamesTo means adopt in a rename, and RenamesFrom means
-// that the queue is retired: it remains from before a rename.
+// delete the other's queue. The action [tfutil.Ensures] creates or adopts the queue. [tfutil.RenamesTo] adopts it as
+// the new queue of a rename. [tfutil.RenamesFrom] marks a retired queue, which is an old queue that a rename has left
+// in place.
 func (rt *runtime) claim(arn string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	conflicts := map[tfutil.Claim]tfutil.Claim{
 		tfutil.Keeps:       tfutil.Creates | tfutil.Destroys | tfutil.RenamesFrom,
@@ -72,7 +73,8 @@ const (
 	redriveTarget queueUse = "target "
 )
 
-// claimUse records that a topic Uses a queue or that the plan Destroys it. It adds an error once both are recorded.
+// claimUse records that a topic needs a queue ([tfutil.Uses]) or that the plan deletes it ([tfutil.Destroys]). It adds
+// an error once both are recorded.
 func (rt *runtime) claimUse(u queueUse, arn string, claim tfutil.Claim, diags *diag.Diagnostics) {
 	if rt.Applying.Load() || rt.claims.Add(string(u)+arn, claim)|claim != tfutil.Uses|tfutil.Destroys {
 		return

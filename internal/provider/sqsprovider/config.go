@@ -18,8 +18,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// runtime is the shared state of a run's SQS resources. The first resource that needs the client creates it, so a
-// configuration without SQS resources never contacts AWS.
+// runtime is the shared state of the SQS resources in one run, which is one plan or apply. The first resource that
+// needs the client creates it, so a configuration without SQS resources never contacts AWS.
 type runtime struct {
 	*tfutil.Run
 
@@ -43,6 +43,7 @@ type runtime struct {
 	// failureQueueNames has the names of the planned dead-letter and parked queues.
 	failureQueueNames map[failureQueueKey]string
 
+	// claims records which queues the resources plan to create, keep, use or destroy, to detect conflicts.
 	claims        tfutil.Claims
 	deletedQueues tfutil.Deletions
 

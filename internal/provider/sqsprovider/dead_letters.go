@@ -21,14 +21,14 @@ import (
 // deadLetterCheck returns an error if a queue with these attributes cannot accept a topic's dead letters.
 type deadLetterCheck func(sqstopology.Attributes) error
 
-// withDeadLetterQueue adds the limits of its dead-letter queue to a topic.
+// withDeadLetterQueue returns the topic's spec with the retention and maximum message size of its dead-letter queue.
 func withDeadLetterQueue(spec sqstopology.Spec, dlqAttributes sqstopology.Attributes) sqstopology.Spec {
 	spec.DeadLetterRetention, spec.DeadLetterMessageSize = dlqAttributes.Retention(), dlqAttributes.MaxMessageSize()
 	return spec
 }
 
-// newDeadLetterCheck returns a topic's check of its dead-letter queue, for both plan and apply. sources are the queues
-// that must be allowed to redrive.
+// newDeadLetterCheck returns a topic's check of its dead-letter queue, for both plan and apply. The parameter sources
+// lists the queues that must be allowed to redrive.
 func newDeadLetterCheck(spec sqstopology.Spec, sources []string) deadLetterCheck {
 	return func(dlqAttributes sqstopology.Attributes) error {
 		if i := slices.IndexFunc(sources, func(name string) bool { return !dlqAttributes.Allows(spec.ARN(name)) }); i >= 0 {
@@ -55,7 +55,8 @@ func (m *queueModel) redriveTarget(ctx context.Context) string {
 	return arn
 }
 
-// claimRedriveTarget records that an existing topic still uses its current dead-letter queue.
+// claimRedriveTarget records that an existing topic still uses its current dead-letter queue, so that a plan that
+// destroys this queue can be refused.
 func (p *resourcePlan) claimRedriveTarget(ctx context.Context) {
 	if arn := p.state.redriveTarget(ctx); arn != "" {
 		p.rt.claimUse(redriveTarget, arn, tfutil.Uses, &p.resp.Diagnostics)
@@ -239,8 +240,8 @@ func (p *resourcePlan) warnOfExcludedSources(ctx context.Context, name string, p
 			"or set allowed_sources = %q.", strings.Join(sources, ", "), sqstopology.SourcesAll))
 }
 
-// warnOfRetention warns if a dead-letter queue gets a shorter retention than its live source. The same apply may
-// change the source too, which is planned later.
+// warnOfRetention warns if a dead-letter queue gets a shorter retention than its live source. It is no error, because
+// the same apply may also change the source queue, which Terraform plans later.
 func (p *resourcePlan) warnOfRetention(ctx context.Context, source string, retention time.Duration) {
 	if !p.mayQuerySQS() {
 		return

@@ -110,7 +110,8 @@ func (r *failureQueueResource) Configure(_ context.Context, req resource.Configu
 	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
-// spec converts the model, without its settings. loc may be empty.
+// spec converts the model, but leaves QueueSettings unset. The parameter loc is empty if the region and account are
+// unknown.
 func (r *failureQueueResource) spec(ctx context.Context, m *failureQueueModel, loc location) sqstopology.FailureQueue {
 	return sqstopology.FailureQueue{
 		Identity: loc.qualify(m.identityOf(m.Topic)), Role: r.role, Name: m.Name.ValueString(),
@@ -194,7 +195,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
-// apply creates or updates the queue. It reports whether plan is the new state.
+// apply creates or updates the queue. It reports whether the caller must save the parameter plan as the new state.
 func (r *failureQueueResource) apply(
 	ctx context.Context, w queueWrite, plan *failureQueueModel, diags *diag.Diagnostics,
 ) bool {

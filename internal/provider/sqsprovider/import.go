@@ -142,7 +142,7 @@ func (rt *runtime) resolveImport(ctx context.Context, text string, role topology
 	})
 }
 
-// queueAt identifies the queue of an ARN. If names has no topic, the topic is read from the queue's name.
+// queueAt identifies the queue of an ARN. If names.Topic is empty, the topic is read from the queue's name.
 func queueAt(arn string, role topology.Role, names topology.Names) (q importedQueue, err error) {
 	if q.Identity, q.name, err = sqstopology.ParseARN(arn); err != nil {
 		return q, err

@@ -23,7 +23,8 @@ func needsGrant(key types.String) bool {
 	return key.IsUnknown() || key.ValueString() != "" && !attributes.HasManagedKey()
 }
 
-// planKey records the queue's key for its topics, and warns if stored messages still need the old key.
+// planKey records the queue's KMS key for the plans of the topics that send to it, and warns if stored messages still
+// need the old key.
 func (p *resourcePlan) planKey(ctx context.Context) {
 	var oldKey types.String
 	if p.state != nil {
@@ -42,8 +43,9 @@ func (p *resourcePlan) planKey(ctx context.Context) {
 	}
 }
 
-// warnOfMissingKeys warns if the manifest lacks the key of a dead-letter or parked queue. It is silent if neither the
-// key nor the queue's use changes, because the user may grant the key elsewhere. state is nil in a create.
+// warnOfMissingKeys warns if the manifest lacks the key of a dead-letter or parked queue. IAM policies are built from
+// the manifest. It warns only if the plan changes the key or how the topic uses its queues, because another IAM policy
+// may already grant access to the key. The parameter state is nil in a create.
 func (p *resourcePlan) warnOfMissingKeys(plan, state *topicModel) {
 	isNewUse := state == nil || p.changesQueues || !plan.DeadLetterVia.Equal(state.DeadLetterVia) ||
 		!plan.Park.Equal(state.Park)

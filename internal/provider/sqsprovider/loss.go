@@ -89,7 +89,8 @@ func (rt *runtime) depth(ctx context.Context, name string, diags *diag.Diagnosti
 	return live.Depth()
 }
 
-// checkRetention refuses a shorter retention while the queue has a backlog, and warns if it has other messages.
+// checkRetention refuses a shorter retention while the queue has a backlog. It only warns if the queue has messages but
+// its consumers keep up, or if delete_non_empty is set.
 func (p *resourcePlan) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
 	acceptsLoss, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
 	queue.DeleteNonEmpty = false
@@ -109,8 +110,8 @@ func (p *resourcePlan) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQu
 }
 
 // checkRedriveSources refuses to destroy a dead-letter queue and its topic if another queue still redrives to it,
-// because the topic would be deleted first. If no topic is destroyed, it only warns: another provider may destroy that
-// queue.
+// because the apply would delete the topic and then fail. If the plan destroys none of the source queues, it only
+// warns: another provider may destroy them.
 func (rt *runtime) checkRedriveSources(
 	ctx context.Context, loc location, name, workQueue string, diags *diag.Diagnostics,
 ) {

@@ -40,7 +40,8 @@ type resourcePlan struct {
 	resourceType string
 }
 
-// beginPlan recomputes the shared attributes from the configuration, so that removing one unsets it.
+// beginPlan recomputes the shared attributes from the configuration, so that removing an attribute unsets it. These are
+// the attributes that all SQS resources have.
 func (rt *runtime) beginPlan(
 	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
 	config, plan, state *queueModel, resourceType string,
@@ -186,8 +187,8 @@ func (p *resourcePlan) recreates() bool {
 	return p.state == nil && p.rt.IsInState(key)
 }
 
-// explainDrift warns of the attributes in which the queue differs from the last apply's configuration, unless the
-// plan changes them anyway.
+// explainDrift warns of queue attributes that were changed outside Terraform. It skips an attribute whose configured
+// value has also changed since the last apply.
 func (p *resourcePlan) explainDrift(ctx context.Context, planned, lastApplied sqstopology.Attributes) {
 	if planned == nil || lastApplied == nil || p.isRename() {
 		return

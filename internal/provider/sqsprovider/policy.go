@@ -78,8 +78,8 @@ func sameAccessPolicy(a, b types.String) bool {
 	return errA == nil && errB == nil && canonicalA == canonicalB
 }
 
-// checkSenders refuses a KMS key that the services in the access policy cannot use. It only warns if the queue has that
-// fault already, so that it can be imported and edited.
+// checkSenders refuses a KMS key that the AWS services in the access policy cannot use. It only warns if the queue has
+// that fault already, so that it can be imported and edited.
 func (p *resourcePlan) checkSenders(ctx context.Context, name string, planned sqstopology.Attributes) {
 	if p.plan.AccessPolicy.IsUnknown() && planned.HasManagedKey() {
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("kms_key"), fmt.Sprintf("Queue %q has the AWS managed key", name),

@@ -54,8 +54,9 @@ func (m *queueModel) setComputed(
 	}
 }
 
-// writeQueue creates, adopts or updates the planned queue. Queues from before a rename are then kept as retired, or
-// deleted if delete_non_empty is set. It reports whether the plan is the new state, which can be true after an error.
+// writeQueue creates, adopts or updates the planned queue. Queues from before a rename are then kept and listed in the
+// attribute retired, or deleted if delete_non_empty is set. It reports whether the caller must save w.plan as the new
+// state, which can be true after an error.
 func (rt *runtime) writeQueue(ctx context.Context, w queueWrite, diags *diag.Diagnostics) (shouldSave bool) {
 	operation, oldPolicy := "create", types.StringNull()
 	if w.state != nil {
@@ -85,7 +86,7 @@ func (rt *runtime) writeQueue(ctx context.Context, w queueWrite, diags *diag.Dia
 	return shouldSave
 }
 
-// ensureQueue makes the planned queue exist with the planned settings. created can be true despite an error.
+// ensureQueue makes the planned queue exist with the planned settings. The result created can be true despite an error.
 func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool, err error) {
 	client, queue, key := w.loc.client, w.queue, queueKey(w.queue.ARN)
 	defer rt.Locks.Lock(key)()
@@ -175,7 +176,8 @@ func (rt *runtime) deleteQueue(ctx context.Context, loc location, name string, d
 	return nil
 }
 
-// read refreshes the shared attributes. found is false if the queue is gone, and ok is false if it could not be read.
+// read refreshes the attributes that all SQS resources share. The result found is false if the queue is gone, and ok is
+// false if it could not be read.
 func (rt *runtime) read(
 	ctx context.Context, m *queueModel, name string, diags *diag.Diagnostics,
 ) (live sqsadmin.LiveQueue, loc location, found, ok bool) {

@@ -17,7 +17,8 @@ import (
 )
 
 // queueModel has the attributes that topics, dead-letter queues and parked queues share. A refresh leaves the
-// configured attributes alone, and sets ARN, URL, Attributes, TagsAll and Retired to the live values.
+// configured attributes alone, and sets ARN, URL, Attributes, TagsAll and Retired to the live values. Retired lists the
+// old queues that renames have left in place.
 type queueModel struct {
 	ID                        types.String   `tfsdk:"id"`
 	Convention                types.String   `tfsdk:"convention"`
@@ -56,7 +57,8 @@ func emptyQueueModel() queueModel {
 	}
 }
 
-// applyDefaults applies the provider's defaults. known is false if the convention, group or type is still unknown.
+// applyDefaults applies the provider's defaults. The result known is false if convention, consumer_group or fifo is
+// still unknown.
 func (m *queueModel) applyDefaults(rt *runtime, state *queueModel) (known bool) {
 	oldState := &queueModel{Convention: types.StringUnknown(), ConsumerGroup: types.StringUnknown()}
 	if state != nil {
@@ -91,8 +93,8 @@ func (m *queueModel) importParams() map[string]string {
 	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
 }
 
-// settings reads the configured settings and tags. known is false if a setting is unknown. An unknown access policy
-// or tag is left out instead, because nothing else depends on it.
+// settings reads the configured settings and tags. The result known is false if a setting is unknown. An unknown access
+// policy or tag is left out instead, because nothing else depends on it.
 func (m *queueModel) settings(ctx context.Context, diags *diag.Diagnostics) (q sqstopology.QueueSettings, known bool) {
 	for _, value := range []attr.Value{
 		m.VisibilityTimeout, m.Retention, m.Delay, m.ReceiveWait, m.MaxMessageSize, m.Encryption, m.KMSKey, m.KMSDataKeyReuse,

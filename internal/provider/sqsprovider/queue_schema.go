@@ -25,8 +25,9 @@ const defaultTimeout = 5 * time.Minute
 // renameNote ends the description of an attribute that the queue's name depends on.
 const renameNote = "Changing it creates a queue and retires the old one."
 
-// queueAttributes adds the attributes of [queueModel] to a resource's own. object names the queue in the
-// documentation, and retention is its default retention.
+// queueAttributes adds the attributes of [queueModel] to resourceAttributes. Three parameters go into the
+// documentation: object (a phrase such as "the work queue"), params (the query of the import id) and retention (the
+// default retention).
 func queueAttributes(
 	ctx context.Context, object, params string, retention time.Duration, resourceAttributes map[string]schema.Attribute,
 ) map[string]schema.Attribute {

@@ -17,8 +17,8 @@ import (
 // SQS cannot rename a queue, and has no delete-if-empty operation. Clients also use the old URL until they are
 // redeployed. A rename therefore creates the new queue and retires the old one, which stays until the user removes it.
 
-// successorTag is set on the old queue before the new one is created. If the apply is killed before it saves the state,
-// the tag shows that the new queue belongs to the resource.
+// successorTag is set on the old queue before the new queue is created, and its value is the new queue's name. If the
+// apply is killed before it saves the state, the tag shows that the new queue belongs to the resource.
 const successorTag = "redeliver:renamed-to"
 
 // queueName is the name of the resource's current queue.

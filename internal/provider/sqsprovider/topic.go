@@ -47,7 +47,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		// A custom topic may be the dead-letter queue of other topics.
+		// A topic with convention = "custom" may be the dead-letter queue of other topics.
 		r.rt.planDestroy(ctx, &state.queueModel, state.isCustom(), "", &resp.Diagnostics)
 		return
 	}
@@ -128,7 +128,7 @@ func (m *topicModel) specOrNil(ctx context.Context, loc location) *sqstopology.S
 	return &spec
 }
 
-// warn adds the topic's warnings that are not acknowledged. state is nil in a create.
+// warn adds the topic's warnings that acknowledge_warnings does not list. The parameter state is nil in a create.
 func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *topicModel, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
 	if state != nil && state.Retry.Equal(m.Retry) {
@@ -156,7 +156,7 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *top
 	}
 }
 
-// apply creates or updates the topic. It reports whether plan is the new state.
+// apply creates or updates the topic. It reports whether the caller must save the parameter plan as the new state.
 func (r *topicResource) apply(
 	ctx context.Context, w queueWrite, state, plan *topicModel, diags *diag.Diagnostics,
 ) (save bool) {

@@ -104,8 +104,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 	}
 }
 
-// spec converts the model. loc may be empty. known is false if a value that the queue's attributes depend on is
-// unknown.
+// spec converts the model. The parameter loc is empty if the region and account are unknown. The result known is false
+// if a value that the queue's attributes depend on is unknown.
 func (m *topicModel) spec(
 	ctx context.Context, loc location, diags *diag.Diagnostics,
 ) (spec sqstopology.Spec, known bool) {

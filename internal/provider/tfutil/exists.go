@@ -14,7 +14,8 @@ func ImportBlock(resourceType, importID string) string {
 const ExistsCause = "An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, " +
 	"or inherits it from a dependent resource, remove that setting: the old queue must be destroyed first."
 
-// WarningForeignFailureQueue acknowledges that a topic shares another topic's dead-letter or parked queue.
+// WarningForeignFailureQueue is the acknowledge_warnings value which accepts that a topic shares another topic's
+// dead-letter or parked queue.
 const WarningForeignFailureQueue = "foreign_dead_end"
 
 // FailureQueueWait is how long a topic waits for a dead-letter or parked queue that the same apply creates
@@ -22,7 +23,8 @@ const WarningForeignFailureQueue = "foreign_dead_end"
 const FailureQueueWait = 10 * time.Second
 
 // AddressChangeAdvice tells the user what to do if a queue moves from one resource address to another. Terraform cannot
-// move an instance to an index that is already in the state, so a count list cannot be repaired in place.
+// move an instance to an index that is already in the state, so moved blocks alone cannot repair a resource with count
+// whose indexes have shifted.
 const AddressChangeAdvice = "If only the address changed, such as a for_each key, add a moved block. " +
 	"If the items of a list have shifted, change count to for_each, " +
 	"and add a moved block from each old index to its key."

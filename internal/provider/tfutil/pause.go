@@ -9,8 +9,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// PausedAttribute returns the schema of a topic's paused attribute. It has no default, so that an older state gives an
-// empty plan.
+// PausedAttribute returns the schema of a topic's paused attribute. It has no default, so that a state from before the
+// attribute existed still gives an empty plan.
 func PausedAttribute() schema.Attribute {
 	return schema.BoolAttribute{
 		Optional: true,

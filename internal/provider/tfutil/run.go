@@ -53,10 +53,11 @@ func (rt *Run) Names(convention, group, stateConvention, stateGroup types.String
 	return convention, group
 }
 
-// MayQueryBroker reports whether ModifyPlan should query the broker. exists is true if the resource is in the state.
-// Terraform plans every resource again during an apply, where the queries can be skipped. A run is recognised as an
-// apply once it writes, or if it plans an existing resource without a refresh. A create before the first write looks
-// like a plan, so it repeats its queries. That affects at most as many resources as Terraform runs in parallel.
+// MayQueryBroker reports whether ModifyPlan should query the broker. The parameter exists is true if the resource is in
+// the state. Terraform plans every resource again during an apply, where the queries can be skipped. A run is
+// recognised as an apply once it writes, or if it plans an existing resource without a refresh. A create before the
+// first write looks like a plan, so it repeats its queries. That affects at most as many resources as Terraform runs in
+// parallel.
 func (rt *Run) MayQueryBroker(exists bool) bool {
 	return !rt.Applying.Load() && (!exists || rt.Refreshed.Load())
 }
@@ -138,8 +139,8 @@ func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 	}
 }
 
-// ValueOrDefault returns the configured value, or the provider's default, fallback, if that value is null. It returns
-// the state's value in place of a default that is not known yet.
+// ValueOrDefault returns the configured value if it is not null. Otherwise it returns fallback, which is the provider's
+// default. If that default is not known yet, it returns the state's value.
 func ValueOrDefault(configured, fallback, state types.String) types.String {
 	switch {
 	case !configured.IsNull():

@@ -41,7 +41,8 @@ var openers = map[string]opener{
 	redistopology.Name: redisFactory, kafkatopology.Name: kafkaFactory,
 }
 
-// Openers checks the connection settings of each manifest's broker. It connects to nothing.
+// Openers returns, for each manifest, the functions that open its consumer and publisher. It checks the connection
+// settings of each broker. It connects to nothing.
 func Openers(ctx context.Context, all opsbrokers.Brokers, manifests []redeliver.Manifest,
 ) (out []sidecar.Broker, err error) {
 	type location struct{ broker, vhost, url, domain string }

@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 )
 
-// checkCoverage checks that every configurable attribute in the provider's schemas has a generator that edits it, or an
-// exemption. It also fails for a generator or an exemption that has no effect.
+// checkCoverage checks that every configurable attribute in the provider's schemas has a generator, which makes random
+// edits of it, or an entry in Driver.Exemptions. It also fails for a generator or an exemption that has no effect.
 func (d Driver) checkCoverage(t *testing.T) {
 	attributes := d.configurableAttributes(t)
 	d.Exemptions = maps.Clone(d.Exemptions)
@@ -54,7 +54,8 @@ func exemptionCovers(exemption, attribute string) bool {
 	return attribute == exemption || strings.HasPrefix(attribute, exemption+".")
 }
 
-// usedGenerators draws scenarios without running them, until every generator has made a change.
+// usedGenerators generates random Terraform configurations (estates) and edits without applying them, until every
+// generator has made a change. It returns the keys of the generators that did.
 func (d Driver) usedGenerators(t *testing.T) map[string]bool {
 	used := map[string]bool{}
 	for seed := 0; seed < 2000 && len(used) < len(d.Generators); seed++ {

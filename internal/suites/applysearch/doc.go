@@ -14,10 +14,11 @@
 //
 // # One step
 //
-// A [Scenario] is an [Estate], which is a Terraform configuration, and a list of steps. A [Step] starts its [Load],
-// saves a plan of its edit, and applies that plan. If the step interrupts the apply, it then applies the old or the new
-// configuration. Finally it sends one message on every [Route], drains the broker, compares the received ids with its
-// ledger of sent messages, plans once more, and runs "redeliver verify". Start reading at step.go.
+// A [Scenario] is an [Estate], which is a Terraform configuration, and a list of steps. A [Step] starts its [Load] (the
+// message traffic), saves a plan of its edit, and applies that plan. If the step interrupts the apply, it then applies
+// the old or the new configuration. Finally it sends one message on every [Route], drains the broker, compares the
+// received ids with its ledger of sent messages, plans once more, and runs "redeliver verify". Start reading at
+// step.go.
 //
 // A refused plan must leave the broker unchanged. The step counts the refusal by [Cause], and follows the advice in the
 // error: it plans with each suggested setting or drains the queues, and applies the result (refusal.go). If the error
@@ -33,9 +34,9 @@
 //	func TestApply(t *testing.T) { applysearch.Test(t, driver()) }
 //
 // [Test] has four subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a
-// generator nor an exemption. "cases" runs [Driver.Cases] and the scenarios in testdata/*.json. "search" runs
-// generated scenarios. A failure is saved as JSON: move the file to testdata to keep it as a case. "shifts" removes,
-// inserts and swaps the items of count lists (shift.go).
+// generator nor an exemption. "cases" runs [Driver.Cases] and the scenarios in testdata/*.json. "search" runs generated
+// scenarios. A failure is saved as JSON: move the file to testdata to keep it as a case. "shifts" removes, inserts and
+// swaps the items of lists that resources use with count (shift.go).
 //
 // # Running
 //
@@ -51,6 +52,7 @@
 //	REDELIVER_SEARCH_PROVIDER  a provider binary to use instead of building one, such as an older release
 //	REDELIVER_SEARCH_COMMAND   the same for the command redeliver
 //
-// rapid draws the values. Its own runner is not used, because it runs one case at a time and needs hundreds of
-// repeatable runs to shrink. A run takes seconds here, so shrink.go removes whole steps and changes instead.
+// The property-testing library pgregory.net/rapid draws the random values. Its own runner is not used, because it runs
+// one case at a time and needs hundreds of repeatable runs to shrink. A run takes seconds here, so shrink.go removes
+// whole steps and changes instead.
 package applysearch

@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Driver adapts the search to one kind of broker.
+// Driver adapts the search for unsafe Terraform edits to one kind of broker. The search runs scenarios. A scenario is a
+// configuration, called an estate, and a list of steps, each of which plans and applies one edit.
 type Driver struct {
 	// Name selects the resource types: those that start with "redeliver_NAME_".
 	Name string
@@ -22,15 +23,16 @@ type Driver struct {
 	Exemptions map[string]string
 	// Cases are fixed scenarios, by name, that reproduce reported bugs and earlier failures of the search.
 	Cases map[string]Scenario
-	// Lists are independent resources, by address, that the "shifts" subtest repeats with count. Their names contain
-	// [Item].
+	// Lists are independent resources, by address, that the "shifts" subtest repeats with Terraform's count. Their
+	// names contain the placeholder [Item].
 	Lists map[string]Attributes
 	// Open returns an empty broker, or a private part of one, for one scenario. It cleans up when the test ends.
 	Open func(t *testing.T, e Estate) Broker
-	// Loads are the loads to draw from, with equal probability. Defaults to [Empty], [Full] and twice [Live].
+	// Loads are the kinds of message traffic that a step can have, drawn with equal probability. Defaults to [Empty],
+	// [Full] and twice [Live].
 	Loads []Load
-	// MaxProgress is the largest [Interruption.After] to draw. Defaults to 3, which suits a broker that is not a
-	// [WriteWatcher].
+	// MaxProgress is the largest [Interruption.After] to draw: the number of broker writes or Terraform events after
+	// which an apply is interrupted. Defaults to 3, which suits a broker that is not a [WriteWatcher].
 	MaxProgress int
 	// IsException, if set, reports whether docs/guarantees.md lists an edit as an exception. The search then draws another
 	// edit.
@@ -53,7 +55,8 @@ type Broker interface {
 	Config() string
 	// Env returns the variables, as NAME=VALUE, with which Terraform and "redeliver verify" reach the broker.
 	Env() []string
-	// Deployed is called after every successful apply. The first call can add another team's objects.
+	// Deployed is called after every successful apply. The first call can add objects that the configuration does not
+	// manage, as another team would.
 	Deployed(ctx context.Context, d Deployment) error
 	// Routes returns the ways in which messages reach a queue. It must not change the broker, because the deployment
 	// may be only planned.
@@ -89,7 +92,7 @@ type RenameWatcher interface {
 // FoundFunc reports a message by its id, and the place where it was read: see [Route.To].
 type FoundFunc func(id, place string)
 
-// ErrUnconfirmed is wrapped by [Route.Send] if the message may or may not arrive, and neither breaks a promise.
+// ErrUnconfirmed is wrapped by [Route.Send] if the message may or may not arrive, and the test accepts both results.
 var ErrUnconfirmed = errors.New("the message is unconfirmed")
 
 // Route is one way in which a message reaches exactly one place, which is a destination queue.

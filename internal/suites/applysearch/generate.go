@@ -92,7 +92,8 @@ func drawFromSeed[T any](seed int, draw func(*rapid.T) T) T {
 
 func (d Driver) drawEstate(seed int) Estate { return drawFromSeed(seed, d.Estate) }
 
-// drawStep draws a step for the estate as it is now, which depends on the earlier steps that were refused or reverted.
+// drawStep draws a step: an edit, the message traffic during its apply, and perhaps an interruption. The estate e is
+// the current Terraform configuration, which lacks the earlier edits that were refused or reverted.
 func (d Driver) drawStep(e Estate, seed, index int) Step {
 	loads := d.Loads
 	if len(loads) == 0 {
@@ -159,7 +160,8 @@ func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change) {
 }
 
 func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {
-	// Most applies are short, so favour early events: halve the limit up to three times before drawing After.
+	// After is the number of broker writes or Terraform events before the signal. Most applies are short, so favour
+	// early events: halve the limit up to three times before drawing After.
 	limit := cmp.Or(d.MaxProgress, 3)
 	i := Interruption{
 		Signal: Pick(t, Interrupt, Kill),

@@ -17,7 +17,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// vhostChanges is the state that one run's changes share in a vhost.
+// vhostChanges is the state that the changes of one run (one plan or apply) share in a vhost. Its journal lists the
+// pending steps, and is stored on the broker. A step is a part of a change that may have to wait for a later apply,
+// such as moving an old queue's messages or removing a binding.
 type vhostChanges struct {
 	// routesMu is held for reading while queues change, and for writing while a step relies on a snapshot of the routes.
 	routesMu sync.RWMutex
@@ -139,8 +141,9 @@ func saveJournal(ctx context.Context, j *journal.Journal) error {
 	return j.Save(ctx)
 }
 
-// FinishUpdate is [Runtime.FinishSteps] for a resource whose new state is set. It also cancels the steps of the given
-// kind that recorded the resource's new objects, because the state has these objects now.
+// FinishUpdate is [Runtime.FinishSteps] for a resource whose new state is set. The parameter ownNames lists the
+// resource's queues or exchanges. Steps of the given kind record which new objects belong to the resource, in case the
+// apply is interrupted. FinishUpdate cancels these steps, because the state has the objects now.
 func (rt *Runtime) FinishUpdate(
 	ctx context.Context, vhost string, kind journal.Kind, ownNames, names []string, diags *diag.Diagnostics,
 ) error {
@@ -197,8 +200,8 @@ func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
 	})
 }
 
-// mayRun is false for another configuration's step if this provider's user lacks the permissions to run it. The plan of
-// that configuration shows the step.
+// mayRun is false if a step is inherited from an earlier run, and the provider's RabbitMQ user lacks the permissions to
+// run it. Such a step may belong to another Terraform configuration, whose plan then shows it.
 func (f *finisher) mayRun(ctx context.Context, s journal.Step) bool {
 	return !s.Inherited || checkRecordPermissions(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
 }
@@ -209,7 +212,8 @@ func (f *finisher) markFinished(ctx context.Context, s journal.Step) error {
 	return f.rt.deleteExchanges(ctx, f.vhost, s.Exchanges)
 }
 
-// finishQueues runs updates and moves. Work queues move first: their consumers use the other old queues until then.
+// finishQueues runs the steps that give a hold queue new settings (Update), or that move a queue's bindings and
+// messages to another queue (Move). Work queues move first: their consumers use the other old queues until then.
 func (f *finisher) finishQueues(ctx context.Context) error {
 	var queues []string
 	for _, s := range f.steps(journal.Update, journal.Move) {
@@ -287,14 +291,15 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 	return nil
 }
 
-// remove performs a [journal.Rename] or a [journal.Unbind].
+// remove deletes the old exchange of a [journal.Rename], or the binding of a [journal.Unbind].
 func (f *finisher) remove(ctx context.Context, s journal.Step) error {
 	admin := f.rt.RabbitMQ.Client
 	var err error
 	if s.Kind == journal.Rename {
 		err = admin.DeleteExchange(ctx, f.vhost, s.From)
 	} else {
-		// Lock the destination queue, because another resource may be migrating it.
+		// Lock the destination queue, because another resource may be migrating (recreating) it. A migration moves the
+		// queue's bindings to a temporary exchange, the switch, so remove the binding there too.
 		unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination))
 		if err = admin.Unbind(ctx, f.vhost, *s.Binding); err == nil && s.Binding.DestinationType != rmqtopology.BindingToExchange {
 			err = admin.Unbind(ctx, f.vhost, bindingToSwitch(*s.Binding))

@@ -43,11 +43,12 @@ type PlannedResource struct {
 	Exists, IsReplacementCreate bool
 	// Adopt, Ignore and Acknowledged are the values of adopt_existing, ignore_arguments and acknowledge_warnings.
 	Adopt bool
-	// Extra has extra_arguments. StateArguments holds the arguments in the state, by queue name.
+	// Extra is the value of extra_arguments. StateArguments holds the arguments in the state, by queue name.
 	Extra                topology.Arguments
 	StateArguments       map[string]map[string]string
 	Ignore, Acknowledged []string
-	// Merge is true if the queues' own policies copy other matching policies.
+	// Merge is the value of merge_policy: the policy that the provider creates for each queue also gets the keys of
+	// another policy that matches the queue.
 	Merge bool
 	// ResourceType and ImportID are for the import block in a diagnostic.
 	ResourceType, ImportID string
@@ -96,7 +97,8 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p PlannedResource, diags *diag
 	return !diags.HasError()
 }
 
-// noteAdoptable notes the queues that a replacement could adopt.
+// noteAdoptable records in rt.Claims which queues already have the planned arguments. A replacement with adopt_existing
+// could take these queues over, with their messages.
 func (p PlannedResource) noteAdoptable(ctx context.Context, rt *Runtime, view *rmqadmin.View) {
 	for _, q := range p.Objects.Queues {
 		liveArgs := p.StateArguments[q.Name]
@@ -135,7 +137,7 @@ func (p PlannedResource) checkArguments(ctx context.Context, client *rmqadmin.Cl
 	var argumentErr error
 	for _, q := range p.Objects.Queues {
 		if q.Custom && p.StateArguments[q.Name] != nil && len(queueDifferences(q, p.StateArguments[q.Name], p.Ignore)) == 0 {
-			// Accept an existing custom queue that already has these arguments.
+			// With convention = "custom", accept an existing queue that already has these arguments.
 			continue
 		}
 		if argumentErr = q.CheckArguments(broker.Version); argumentErr != nil {
@@ -196,7 +198,7 @@ func (p PlannedResource) tryQueue(ctx context.Context, rt *Runtime, _ *rmqadmin.
 			fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or "+
 				"leave it out.", q.Name, p.VHost, refusal))
 	}
-	// A ladder that only gains hold queues deletes nothing.
+	// Decide whether q replaces an existing queue. It does not if q is a new hold queue in a ladder that grows.
 	replaces := p.Exists && (p.StateArguments[q.Name] != nil || len(p.Objects.Queues) <= len(p.StateArguments))
 	rt.WarnOfSkippedTrial(ctx, diags, QueueObject(p.VHost, q.Name), replaces, err)
 	return nil
@@ -248,10 +250,10 @@ func (p PlannedResource) checkExisting(
 	return nil
 }
 
-// RefuseExisting refuses to create an object that exists. It adds an error only if this is certainly a plan, which a
-// refreshed resource proves. An apply plans its creates again, and with create_before_destroy the old object still
-// exists then. An error would keep Terraform from restoring that object to the state. So without a refresh, as in a
-// configuration's first plan, it only warns, and Create refuses.
+// RefuseExisting refuses to create an object that exists. It adds an error only if Terraform is certainly running a
+// plan: isPlan is true, or a resource has been refreshed. An apply plans its creates again, and with
+// create_before_destroy the old object still exists then. An error would keep Terraform from restoring that object to
+// the state. So without a refresh, as in a configuration's first plan, it only warns, and Create refuses.
 func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, isPlan bool, summary, detail string) {
 	if isPlan || rt.Refreshed.Load() {
 		diags.AddError(summary, detail)
@@ -314,8 +316,8 @@ func (p PlannedResource) checkPolicies(
 			}
 		}
 		for _, e := range q.Contradictions(effects) {
-			// Do not warn of a policy that this configuration manages, unless it overrides a computed argument, on
-			// which retries depend.
+			// If this configuration manages the policy, assume that its effect is intended. But still warn if the
+			// policy overrides an argument that the provider computes, because retries depend on these arguments.
 			_, isExtra := p.Extra[e.Key]
 			mayBeIntended := e.Argument == "" || isExtra
 			if !isAcknowledged && (!mayBeIntended || !rt.managesPolicy(ctx, p.VHost, e.Policy)) {
@@ -411,7 +413,8 @@ func (p PlannedResource) checkCycle(
 		}
 		var cycle []string
 		rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
-			// A retry loop is safe while only consumers send messages into it.
+			// The dead_letter_loop strategy forms a cycle on purpose, which is safe while only consumers send messages
+			// into it. Report that cycle only if the broker can also dead-letter without a rejection.
 			if p.Spec == nil || p.Spec.Retry.Strategy != topology.DeadLetterLoop ||
 				rmqtopology.DeadLettersWithoutReject(q.Type, settings(q.Name)) {
 				cycle = m.Cycle(settings, q.Name)

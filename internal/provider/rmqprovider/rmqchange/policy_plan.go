@@ -47,8 +47,8 @@ func (rt *Runtime) PlannedPolicies(
 	return r.applyPlannedPolicies(policies), nil
 }
 
-// managesPolicy reports whether a resource of this run has the policy. That resource reports the policy's risks when it
-// changes. Only the first call for a policy waits for the plans of other resources.
+// managesPolicy reports whether a resource in the current plan manages the policy. That resource reports the policy's
+// risks when it changes. Only the first call for a policy waits for the plans of other resources.
 func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) bool {
 	key := tfutil.ObjectKey("policy", vhost, p.Name)
 	isManaged := func() bool { return rt.Claims.Has(key, Keeps) }

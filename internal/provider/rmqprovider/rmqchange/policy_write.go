@@ -46,8 +46,8 @@ func differingPolicies(
 	return changedQueues, backups, requirePolicymaker(ctx, admin)
 }
 
-// putPolicies writes the queues' own policies that differ, and deletes unwanted policies. backups has the old values
-// of the policies that it has changed so far.
+// putPolicies writes the queues' own policies that differ, and deletes unwanted policies. The result backups holds the
+// old values of the policies that it has changed so far.
 func (rt *Runtime) putPolicies(
 	ctx context.Context, admin *rmqadmin.Client, vhost string, merge bool, queues []rmqtopology.Queue,
 ) (backups []policyBackup, err error) {
@@ -68,7 +68,8 @@ func (rt *Runtime) putPolicies(
 	return backups, nil
 }
 
-// repairPolicies is putPolicies for existing queues, which may hold messages that a policy would drop.
+// repairPolicies is putPolicies for existing queues, which may hold messages. If a policy would drop messages and
+// deleteNonEmpty is false, it fails before it writes any policy.
 func (rt *Runtime) repairPolicies(ctx context.Context, vhost string, merge, deleteNonEmpty bool, queues []rmqtopology.Queue) error {
 	admin, err := rt.ClientForWrite()
 	if err != nil {

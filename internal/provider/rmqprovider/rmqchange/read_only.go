@@ -10,8 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 )
 
-// A pipeline often plans as a user who may only read, and applies as another. A missing permission therefore fails a
-// plan only if the user may change the object itself, and is thus likely to apply it. Apply checks again.
+// A CI pipeline often plans as a RabbitMQ user who may only read, and applies as another user. A missing permission
+// therefore fails a plan only if the user may change the object itself, and is thus likely to run the apply too. Apply
+// checks again.
 
 // PlansReadOnly reports whether the provider's user may not change an object. If so, it warns, at most once per run.
 func (rt *Runtime) PlansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {

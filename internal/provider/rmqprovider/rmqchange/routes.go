@@ -19,7 +19,8 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, v
 	}
 	live, err := admin.View().Exchange(ctx, vhost, e.Name)
 	if err == nil {
-		// The exchange may have been deleted or recreated since the view read it.
+		// Read the exchange again from the broker. View is a cache, and the exchange may have been deleted or recreated
+		// since it was cached.
 		live, err = admin.Exchange(ctx, vhost, e.Name)
 	}
 	switch {
@@ -50,8 +51,8 @@ func refuseMismatchedExchange(vhost string, e rmqtopology.Exchange, live rmqadmi
 	return nil
 }
 
-// conventionExchangeKey returns the key under which a run records that it created a convention's exchange. The topic's
-// other resources then need not check the exchange.
+// conventionExchangeKey returns the key under which a run (one apply) records that it created a convention's exchange.
+// The topic's other resources then need not check the exchange.
 func conventionExchangeKey(vhost string, e rmqtopology.Exchange) string {
 	return tfutil.ObjectKey(e.Type+" exchange of the contract", vhost, e.Name)
 }

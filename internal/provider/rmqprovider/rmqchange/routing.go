@@ -12,10 +12,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// Routing has a vhost's live routes, and the changes that this run has planned so far.
+// Routing has a vhost's live routes, and the changes that this Terraform run has planned so far.
 type Routing struct {
 	mu sync.Mutex
-	// index is nil until its first use, and after a binding is removed. It includes plannedObjects[:indexedCount].
+	// The field index combines the live routes with plannedObjects[:indexedCount]. It is built on first use, and reset
+	// to nil if the plan removes a binding or changes a policy.
 	index           *routes.Map
 	indexedCount    int
 	plannedObjects  []routes.VHost

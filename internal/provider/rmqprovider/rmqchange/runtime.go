@@ -41,9 +41,10 @@ type Runtime struct {
 	reportedCycles map[string]bool
 	// routing has the live and planned routes, by vhost.
 	routing map[string]*Routing
-	// changes are the pending steps and their locks, by vhost.
+	// changes holds, by vhost, the unfinished parts of changes, such as an old queue still to be deleted, and their
+	// locks.
 	changes map[string]*vhostChanges
-	// snapshotReaders has a function for each vhost that reads it once, for imports under the custom convention.
+	// snapshotReaders has a function for each vhost that reads it once, for imports with convention = "custom".
 	snapshotReaders map[string]func() (*adopt.VHost, error)
 	// Claims has this run's planned actions on objects.
 	Claims     *Claims
@@ -95,9 +96,9 @@ func (rt *Runtime) Client() (*rmqadmin.Client, error) {
 	return rt.RabbitMQ.Client, nil
 }
 
-// Reader returns the view of the broker for a refresh. If the provider's configuration is unknown, it warns, and the
-// caller keeps its state. Only the first resource reports an unreachable broker: that fails the whole refresh, and
-// keeps every state.
+// Reader returns the view, a shared cache of reads from the broker, for a refresh. If the provider's configuration is
+// unknown, it warns, and the caller keeps its state. Only the first resource reports an unreachable broker: that fails
+// the whole refresh, and keeps every state.
 func (rt *Runtime) Reader(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	rt.Refreshed.Store(true)
 	client, err := rt.Client()

@@ -33,8 +33,8 @@ func (t *TrialCache) Once(key string, try func() (refusal string, err error)) (r
 	return result()
 }
 
-// WarnOfSkippedTrial reports a trial that could not be made. A missing permission matters only if an object is
-// recreated.
+// WarnOfSkippedTrial reports a trial that could not be made. If the RabbitMQ user may change the object o but may not
+// declare the temporary object, it warns only if the parameter replaces is true, which means that the plan recreates o.
 func (rt *Runtime) WarnOfSkippedTrial(
 	ctx context.Context, diags *diag.Diagnostics, o Object, replaces bool, err error,
 ) {
