@@ -88,8 +88,8 @@ type RetryPolicy struct {
 	Delays []time.Duration
 	// LastDelayRepeats allows fewer delays than retries if each attempt has a hold queue of its own ([RabbitKit]).
 	LastDelayRepeats bool
-	// DelayMin and DelayMax replace Delays under [BrokerDelayed]: the broker delays a message by min(DelayMin *
-	// retries, DelayMax).
+	// DelayMin and DelayMax replace Delays with the [BrokerDelayed] strategy. The broker then delays a message by
+	// min(DelayMin * retries, DelayMax).
 	DelayMin, DelayMax time.Duration
 	// HoldFrom is the shortest delay for which [Hybrid] uses a hold queue; 0 is [DefaultHoldFrom].
 	HoldFrom time.Duration
@@ -103,9 +103,9 @@ type RetryPolicy struct {
 // DeliveryHeadroom is the number of extra deliveries that the default delivery limit allows for consumer crashes.
 const DeliveryHeadroom = 10
 
-// DefaultDeliveryLimit returns the work queue's delivery limit: the smallest of a few fixed steps that allows
-// maxRetries plus ten deliveries lost to crashes. With steps, a small increase of max_retries does not replace a live
-// queue. Beyond the last step it returns 0, and the user must configure the limit.
+// DefaultDeliveryLimit returns the work queue's delivery limit: maxRetries plus ten deliveries lost to crashes, rounded
+// up to one of a few fixed values. Rounding keeps a small increase of max_retries from replacing a live queue. Above
+// the largest value it returns 0, and the user must configure the limit.
 func DefaultDeliveryLimit(maxRetries int) int {
 	for _, step := range []int{50, 100, 200, 500, 1000} {
 		if maxRetries <= step-DeliveryHeadroom {

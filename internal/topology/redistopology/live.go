@@ -32,10 +32,10 @@ type Group struct {
 	OldestID string
 	// LastDeliveredID is the group's position.
 	LastDeliveredID string
-	// Active counts the consumers that were seen within [ActiveWithin], or within their lease if they have entries.
+	// Active counts the consumers that were seen within [ActiveWithin]. A consumer with pending entries counts if it
+	// was seen within its lease: the idle time after which other consumers may claim its entries.
 	Active int
-	// Overdue is true if some waiting retries should have been checked [ActiveWithin] ago, and no consumer has checked
-	// them.
+	// Overdue is true if consumers are more than [ActiveWithin] late in checking whether waiting retries are due.
 	Overdue bool
 	// Missed is a lower bound of the entries that were trimmed before the group read them. MaybeMissed takes its place
 	// if the server's counters can be stale.

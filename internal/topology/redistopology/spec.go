@@ -14,14 +14,15 @@ const Name = "redis"
 // MinServerVersion is the oldest supported Redis. Valkey reports a later one.
 const MinServerVersion = "7.0"
 
-// Defaults and limits.
+// Defaults and limits. A lease is the idle time after which another consumer may claim a pending entry.
 const (
 	DefaultBodyField = "payload"
 	DefaultLease     = 30 * time.Second
 	MinLease         = time.Second
 	MaxLease         = time.Hour
-	// MaxDelay is the longest delay of a retry. A waiting entry is due when its idle time reaches MaxDelay, so this
-	// constant must never change.
+	// MaxDelay is the longest delay of a retry. A consumer schedules a retry by setting the pending entry's idle time
+	// to MaxDelay minus the delay, and the entry is due when its idle time reaches MaxDelay. Stored entries therefore
+	// depend on this constant, and it must never change.
 	MaxDelay = 30 * topology.Day
 )
 
@@ -87,7 +88,7 @@ type Spec struct {
 	// Group, BodyField and Lease replace their defaults.
 	Group, BodyField string
 	Lease            time.Duration
-	// KeepAcked is the age until which acked entries stay in the topic's own stream.
+	// KeepAcked is the age until which acked entries stay in the stream. It cannot be combined with ExistingStream.
 	KeepAcked time.Duration
 	// DeadLetterQueue and ParkedQueue are keys of streams; "" is none.
 	DeadLetterQueue, ParkedQueue string

@@ -46,8 +46,9 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	}
 	_, c.NativeDeadLetter = m.WorkQueue.Arguments[ArgDeadLetterExchange]
 	c.DropsDeadLetters = m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once"
-	// For a custom topic, trust the manifest's Final mode instead of the argument: a policy may set the dead-letter
-	// exchange, and the exchange may not route to the dead-letter queue.
+	// If the topic follows no convention, the argument does not show whether a reject reaches the dead-letter queue: a
+	// policy may set the dead-letter exchange, and the exchange may route elsewhere. So use m.Final, which says whether
+	// the broker or the consumer moves a failed message there.
 	if m.Convention == topology.Custom {
 		c.NativeDeadLetter = m.DeadLetter != nil && m.Final == topology.FinalBroker
 	}

@@ -25,7 +25,8 @@ type Queue struct {
 	// Tier and Shard are a hold queue's position in its ladder (the topic's hold queues, with one tier for each
 	// delay), both from 0. Shard also numbers the work queues of a sequenced topic.
 	Tier, Shard int
-	// Custom is true if policies may decide any setting that the queue does not state.
+	// Custom is true if the queue follows no convention ([topology.Custom]). Policies may then decide any setting that
+	// the queue does not state.
 	Custom bool
 }
 

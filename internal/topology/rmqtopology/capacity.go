@@ -43,8 +43,8 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 	}
 }
 
-// PlannedCapacity returns the capacity after the apply, which replaces the queue's own policy with q.Policy, or deletes
-// it if q.Policy is nil.
+// PlannedCapacity returns the capacity after terraform apply. The provider may write a policy for this queue alone,
+// called its own policy. The apply replaces that policy with q.Policy, or deletes it if q.Policy is nil.
 func (q Queue) PlannedCapacity(policies []Policy) Capacity {
 	return q.Capacity(q.withoutOwnPolicy(policies))
 }

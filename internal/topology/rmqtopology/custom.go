@@ -9,8 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// CustomQueue is a hold, dead-letter or parked queue under [topology.Custom]. It belongs to no topic, so topics can
-// share it. It has the arguments and bindings that it states, and no exchanges.
+// CustomQueue is a hold, dead-letter or parked queue of the convention [topology.Custom], which implies no names or
+// arguments. It belongs to no topic, so topics can share it. It has the arguments and bindings that it states, and no
+// exchanges.
 type CustomQueue struct {
 	Role        topology.Role
 	VHost, Name string
@@ -108,14 +109,14 @@ func RejectsTo(m topology.Manifest) string {
 	}
 }
 
-// RejectTarget returns the queue of [RejectsTo] with the work queue's dead-letter route, if consumers publish a
-// confirmed copy instead of rejecting a message; otherwise nil. Consumers do so for retries under dead_letter_loop,
-// and for dead letters that the broker would drop if they were unroutable. If [RejectsByKey] is true, each
-// message's own routing key replaces the target's.
+// RejectTarget returns the destination for a consumer that imitates a reject: it publishes the message along the work
+// queue's dead-letter route, to the queue of [RejectsTo], and waits for the confirm. Consumers do so for retries with
+// the dead_letter_loop strategy, and for dead letters that the broker would drop if they were unroutable. In other
+// cases the result is nil. If [RejectsByKey] is true, each message's own routing key replaces the target's.
 //
-// If a policy sets the route, the manifest does not name it. Retries under dead_letter_loop then use the default
-// exchange. For dead letters the result is then nil, so consumers reject them: a copy sent directly to the dead-letter
-// queue would miss any other queues on the policy's route.
+// If a policy sets the route, the manifest does not name it. Retries then use the default exchange. For dead letters
+// the result is then nil, so consumers reject them: publishing directly to the dead-letter queue would miss any other
+// queues on the policy's route.
 func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
 	exchange, hasExchange := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
 	var target topology.ManifestTarget

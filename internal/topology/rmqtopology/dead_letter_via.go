@@ -17,8 +17,8 @@ const (
 )
 
 // finalMode returns how a permanently failed message leaves the work queue. Consumers must publish it if they republish
-// retries anyway, if a reject would retry it, or if the convention has no dead-letter exchange. The last case
-// excludes a custom topic, which can get its exchange from a policy.
+// retries anyway, if a reject would retry it, or if the convention has no dead-letter exchange. The last rule does not
+// apply to [topology.Custom], because such a topic can get its dead-letter exchange from a policy.
 func (s Spec) finalMode() topology.FinalMode {
 	mustPublish := schemeOf(s.Convention).deadLetterExchange == nil && !s.isCustom() ||
 		s.Retry.Strategy == topology.Republish || s.Retry.Strategy == topology.DeadLetterLoop

@@ -20,7 +20,8 @@ const (
 // DeathExpired is the broker's reason for a message whose TTL has expired. Every message leaves a hold queue this way.
 const DeathExpired = "expired"
 
-// History returns a message's raw x-death entries, or else the entries that were saved when it was moved.
+// History returns a message's raw x-death entries. Without that header, it returns the entries that were saved in
+// [topology.HeaderMovedDeath] when the message was moved to another queue.
 func History(headers map[string]any) []any {
 	entries, ok := headers[topology.HeaderDeath].([]any)
 	if !ok {
@@ -81,8 +82,8 @@ func parseDeath(table map[string]any) Death {
 	return d
 }
 
-// RecordReject adds to set the headers that the broker would write if the message were rejected from queue. headers
-// are the message's current headers.
+// RecordReject computes the headers that the broker would write if the message were rejected from queue, and stores
+// them in the map set. The parameter headers holds the message's current headers.
 func RecordReject(set, headers map[string]any, queue, expiration string, route topology.Route, now time.Time) {
 	const reason = "rejected"
 	entry := map[string]any{

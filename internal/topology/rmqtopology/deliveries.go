@@ -22,7 +22,7 @@ var ErrMayLose = errors.New("may lose messages")
 
 // Deliveries has the known settings that decide a queue's delivery limit.
 type Deliveries struct {
-	// VHost, if known, lets the advice be a complete command.
+	// VHost is optional. If it is set, errors and warnings can include a complete rabbitmqctl command.
 	VHost string
 	Queue Queue
 	// Policies are the vhost's policies. Policy names the policy that the broker reports for the queue.

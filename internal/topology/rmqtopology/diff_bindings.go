@@ -23,8 +23,9 @@ func (b Binding) Key() string {
 	return topology.CanonicalJSON([]any{b.Source, kind, b.Destination, b.RoutingKey, args})
 }
 
-// DiffBindings compares bindings by value. missing are only in want, and unexpected are only in live. Both keep their
-// order and have no duplicates. Bindings to the default exchange are ignored, because they cannot be added or removed.
+// DiffBindings compares bindings by value. It returns the wanted bindings that the broker lacks, and the live bindings
+// that are not wanted. Both lists keep their order and have no duplicates. Bindings to the default exchange are
+// ignored, because they cannot be added or removed.
 func DiffBindings(want, live []Binding) (missing, unexpected []Binding) {
 	return subtractBindings(want, live), subtractBindings(live, want)
 }

@@ -10,7 +10,9 @@ import (
 // Drift compares a manifest's queue with the live queue. Settings from the vhost's policies count as arguments.
 // livePolicy names the policy that the broker reports for the queue, or is "".
 //
-// A difference that a Terraform plan would leave alone needs no repair: see [Queue.isUnstated].
+// A difference in an argument that the manifest does not state is marked [topology.NotStated]. It needs no repair,
+// because a Terraform plan would leave it alone. The result overriddenBy lists the policy settings that contradict the
+// queue's arguments.
 func (q Queue) Drift(
 	c topology.Convention, live LiveQueue, policies []Policy, livePolicy string,
 ) (differences []topology.Difference, overriddenBy []Effect) {
@@ -39,7 +41,8 @@ func (q Queue) Drift(
 			}
 		}
 	}
-	// Extra limits in the queue's own policy are intended: they were configured, or merged from another policy.
+	// Expect any extra limits in the queue's own policy, which the provider writes for this queue alone. They were
+	// configured, or merged from another policy.
 	if ownPolicy := OwnPolicy(q.Name, policies); ownPolicy != nil {
 		for _, key := range []string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL} {
 			if limit, ok := ownPolicy.Definition[PolicyKey(key)]; ok && expectedQueue.Arguments[key] == nil {

@@ -45,9 +45,9 @@ type goPattern struct{ *regexp.Regexp }
 
 func (p goPattern) MatchString(name string) (bool, error) { return p.Regexp.MatchString(name), nil }
 
-// Compiled returns the policy with its pattern compiled, for matching many queues. Erlang accepts patterns that Go
-// does not, such as "^(?!amq\.)". fallback, if not nil, compiles such patterns. If that fails too, matches are
-// unknown.
+// Compiled returns the policy with its pattern compiled, for matching many queues. Erlang accepts patterns that Go does
+// not, such as "^(?!amq\.)". The optional function fallback compiles such patterns. If that fails too, it is unknown
+// which names the policy matches.
 func (p Policy) Compiled(fallback ReadPattern) Policy {
 	// Every queue may have its own policy, so such policies are compared by name, without a regexp.
 	p.ownerQueue = p.owner()

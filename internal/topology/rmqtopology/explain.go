@@ -19,8 +19,8 @@ const (
 // explanation states how a difference in one argument affects messages. In its texts, {want} is the computed
 // value and {live} is the broker's value.
 type explanation struct {
-	// changed is the text if the two values differ, missing if the broker lacks the argument, and added if only the
-	// broker has it.
+	// These are the texts for three cases: the two values differ, the broker lacks the argument, or only the broker has
+	// it.
 	changed, missing, added string
 	// format formats a value for display. If it is nil, the value's JSON is displayed.
 	format func(canonical string) string

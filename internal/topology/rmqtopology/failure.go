@@ -20,17 +20,18 @@ func OriginOf(headers map[string]any, body []byte, h topology.Headers) topology.
 	return LatestFailure(headers, body, h).Origin
 }
 
-// LatestFailure chooses among the failures that the broker, the convention and other frameworks recorded. A message
-// keeps the headers of earlier failures when it is republished. The result has the route of the first publish, if a
-// republished copy recorded it.
+// LatestFailure returns a message's most recent failure. Failures are recorded by the broker (in x-death), by consumers
+// (in the convention's headers, which h names) and by other frameworks such as NServiceBus. Several records may be
+// present, because a republished message keeps its headers. The result has the route of the first publish, if that
+// route was saved in the headers on republishing.
 func LatestFailure(headers map[string]any, body []byte, h topology.Headers) Failure {
 	headers, h = topology.WithBodyStamps(headers, body), h.OfDeadLetter()
 	deaths, byConvention := Deaths(headers), conventionFailure(headers, h)
 	byFramework, hasFrameworkFailure := topology.FrameworkFailure(headers)
 	if _, hasFailedIn := headers[topology.HeaderFailedIn]; hasFailedIn &&
 		byConvention.Error == "" && byConvention.At.IsZero() {
-		// A move on Amazon SQS adds HeaderFailedIn without an error or a time. The header then names the queue of the
-		// framework's failure, and is not a separate failure.
+		// Moving a message between queues on Amazon SQS adds HeaderFailedIn without an error or a time. The header then
+		// names the queue of the framework's failure, and is not a separate failure.
 		byFramework.Queue = byConvention.Queue
 	}
 	var f Failure
@@ -61,8 +62,8 @@ func conventionFailure(headers map[string]any, h topology.Headers) topology.Fail
 	text := func(name string) string { return topology.LastHeaderText(headers[name]) }
 	f := topology.Failure{Cause: text(topology.HeaderCause), Error: text(h.Error)}
 	f.Queue = text(topology.HeaderFailedIn)
-	// A replay removes the cause header, so HeaderFailedIn without a cause may be left from an earlier failure. Unless
-	// both are present, prefer the convention's header for the original queue.
+	// A replay removes the cause header, so HeaderFailedIn without a cause may be left from an earlier failure. If
+	// either header is missing, prefer the convention's header for the original queue.
 	if isCurrent := f.Queue != "" && f.Cause != ""; !isCurrent && h.OriginalQueue != "" {
 		f.Queue = cmp.Or(text(h.OriginalQueue), f.Queue)
 	}

@@ -17,9 +17,10 @@ type HoldRef struct {
 	Name string
 	// Delay is how long the queue holds a message.
 	Delay time.Duration
-	// Shard is the sub-queue's number if the tier is split, and otherwise 0.
+	// Shard numbers the hold queues of one tier, from 0. A tier has several queues if its delay is staggered for
+	// jitter, or if a sequenced topic has several work queues.
 	Shard int
-	// Route is the route to a custom topic's hold queue. Nil is the default exchange.
+	// Route is the route to the hold queue, and is allowed only with [topology.Custom]. Nil is the default exchange.
 	Route *topology.ManifestRoute
 }
 

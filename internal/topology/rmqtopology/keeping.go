@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// WithOldArguments returns q with the named arguments taken from old, the queue that it replaces. A named argument that
-// old lacks is removed. If this broker version would refuse an old value, the computed value stays, because the old
-// queue is already deleted when q is declared. The computed dead-letter exchange also stays if a routing key needs it.
+// WithOldArguments returns q with the named arguments copied from the old queue, which q replaces. If the old queue
+// lacks a named argument, the argument is removed. There are two exceptions. If this broker version would refuse an old
+// value, q keeps its value: declaring q must not fail, because the old queue is already deleted by then. And q keeps
+// its dead-letter exchange if a dead-letter routing key remains, because the key requires an exchange.
 func (q Queue) WithOldArguments(names []string, old LiveQueue, version string) Queue {
 	result := q
 	result.Arguments = maps.Clone(q.Arguments)

@@ -7,8 +7,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// LibraryMismatch compares the queue's arguments with those that the convention's library declares by default. extra
-// are only on the queue. missing are only in the library's declaration, because the queue has them in its policy.
+// LibraryMismatch compares the queue's arguments with the default declaration of the convention's library: the
+// third-party client, such as shove, that the convention comes from. The result extra lists the arguments that only the
+// queue has. The result missing lists the arguments that the library declares, but the queue has in its policy instead.
 func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) {
 	if c.OrDefault() == topology.Redeliver || c == topology.Custom {
 		return nil, nil // no library declares its queues
@@ -44,8 +45,9 @@ func (q Queue) LibraryMismatch(c topology.Convention) (extra, missing []string) 
 	return extra, missing
 }
 
-// LibraryDeadLetterType is the type that the convention's library gives the dead-letter queue if that follows the work
-// queue's type. It is "" under other conventions, and for a queue with a custom name, which no library declares.
+// LibraryDeadLetterType returns the work queue's type if the convention's library declares the dead-letter queue with
+// that same type. It returns "" for other conventions. It also returns "" if the dead-letter queue does not have the
+// convention's name, because no library declares such a queue.
 func (s Spec) LibraryDeadLetterType() topology.QueueType {
 	if s.isCustom() || schemeOf(s.Convention).failureQueueType != "" || s.DeadLetterQueue != s.DeadLetterQueueName() {
 		return ""

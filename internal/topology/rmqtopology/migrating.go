@@ -15,8 +15,8 @@ const ArgAlternateExchange = "alternate-exchange"
 // ArgConsumerPriority is the consumer argument that decides which of a queue's consumers is served first.
 const ArgConsumerPriority = "x-priority"
 
-// RabbitMQ stores unknown arguments and ignores them. These arguments record the progress of a change on the
-// broker.
+// RabbitMQ stores unknown arguments and ignores them. These arguments record the progress of a change on the broker.
+// [Migrating] describes the switch exchange and the lock queue.
 const (
 	argReplacing = "x-redeliver-replacing" // on a switch exchange: the queue's old arguments
 	argSuccessor = "x-redeliver-successor" // on a switch exchange: the queue that takes over
@@ -29,8 +29,9 @@ const (
 type Migrating struct {
 	// Queue stores the messages while the real queue is recreated.
 	Queue Queue
-	// Switch is the exchange that the queue's bindings route through, and Branch is its alternate exchange. Both are
-	// durable fanouts.
+	// Switch and Branch name two durable fanout exchanges. During the migration, the queue's bindings route through the
+	// switch. The branch is the switch's alternate exchange, so it gets the messages while no queue is bound to the
+	// switch.
 	Switch, Branch string
 	// Lock is an empty queue that is exclusive to the running migration. It has the branch's name, so it needs no
 	// other permissions.
@@ -104,7 +105,8 @@ func Holder(lockArguments topology.Arguments) string {
 	return holder
 }
 
-// StepRecord returns the name and arguments of the exchange that records a pending step of an object.
+// StepRecord returns the name and arguments of an exchange that only stores a step: a pending operation on the named
+// broker object, encoded as JSON.
 func StepRecord(object, step string) (name string, arguments topology.Arguments) {
 	return hashedName(strings.TrimPrefix(object, "amq."), step), topology.Arguments{argStep: step}
 }

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// A pulse is a migration's request that consumers requeue their waiting messages. The migration repeatedly subscribes
-// and cancels PulseConsumers idle consumers, so that the queue's consumer count alternates. That count is the only
-// signal that needs just read permission on the queue, is never delivered to other consumers, and stops if the
-// migration is killed.
+// A pulse asks consumers to requeue the unacked messages that wait in them for a retry. It is sent by a migration,
+// which recreates a queue without losing its messages. The migration repeatedly subscribes and cancels PulseConsumers
+// idle consumers, so that the queue's consumer count alternates. That count is the only signal that needs just read
+// permission on the queue, is never delivered to other consumers, and stops if the migration is killed.
 //
 // Deployed consumers depend on these values.
 const (
@@ -16,7 +16,7 @@ const (
 	PulseConsumers = 5
 	// PulsePoll is how often a consumer reads the count.
 	PulsePoll = 500 * time.Millisecond
-	// PulseStep is how long the migration keeps each count.
+	// PulseStep is how long the migration waits before it changes the consumer count again.
 	PulseStep = 600 * time.Millisecond
 	// ArgReleases is a consumer argument. It says that the consumer responds to a pulse by requeuing the messages that
 	// wait in it.

@@ -10,8 +10,8 @@ import (
 // from the body.
 const HeaderQueueyAttempt = "x-attempt"
 
-// RestartQueueyJob returns a copy of a job's envelope at its first attempt. All other bytes stay the same. It reports
-// false if the body is not the envelope of the job with this id.
+// RestartQueueyJob returns a copy of a job's JSON body with the field "attempt" reset to 1. All other bytes stay the
+// same. It reports false if the body is not the queuey job with this id.
 func RestartQueueyJob(id string, body []byte) ([]byte, bool) {
 	var envelope struct {
 		ID      string `json:"job_id"`

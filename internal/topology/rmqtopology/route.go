@@ -47,8 +47,9 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 	return r, nil
 }
 
-// selectBinding returns the exchange and routing key for a message. A manifest does not state exchange types. So binding
-// keys are read as topic patterns, and an empty one, as fanout and headers exchanges have, leaves the decision to the broker.
+// selectBinding returns the exchange and routing key for a message. A manifest does not state exchange types, so
+// binding keys are read as topic patterns. If no pattern matches, it chooses a binding with an empty key, as fanout and
+// headers exchanges have. The broker then decides whether the message is routable.
 func selectBinding(all []topology.ManifestBinding, exchange, key string) (string, string, error) {
 	bindings := all
 	if exchange != "" {

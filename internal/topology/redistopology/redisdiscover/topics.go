@@ -40,7 +40,8 @@ func RoleOf(key string) topology.Role {
 type Topic struct {
 	topology.Names
 	Stream redistopology.Stream
-	// Group is missing from the stream if only the name of a dead-letter or parked queue points to the topic.
+	// Group names the consumer group. The group may not exist: a stream without groups still counts as a topic if a
+	// dead-letter or parked queue is named after it.
 	Group string
 	// DeadLetterQueue and ParkedQueue are the streams that are named after the topic, or "".
 	DeadLetterQueue, ParkedQueue string
@@ -106,8 +107,9 @@ func (d Database) Topics() []Topic {
 	return topics
 }
 
-// mainGroup is the group whose topic is named after the stream: a convention's group, or else the only group that
-// can own the queues which are named after the stream.
+// mainGroup returns the group whose topic is named after the stream. It prefers a group with the name of the stream or
+// of a convention. Otherwise a dead-letter or parked queue must be named after the stream. The result is then the only
+// group that has no such queue named after itself, or the default group if the stream has no groups.
 func (d Database) mainGroup(s redistopology.Stream) (group string, found bool) {
 	for _, name := range []string{s.Name, string(topology.Redeliver), string(topology.Shove)} {
 		if _, found := s.Group(name); found {

@@ -1,5 +1,6 @@
-// Package adopt describes existing queues under the custom convention, by following their routes. It is pure.
-// import-config and the provider's import both use it, so a generated configuration plans no change.
+// Package adopt describes existing queues under the custom convention, which implies no names or arguments. It infers
+// their roles by following their routes, and does no I/O. The import-config command and the provider's import both use
+// it, so a generated configuration plans no change.
 package adopt
 
 import (
@@ -102,7 +103,7 @@ func (v *VHost) Role(name string) topology.Role {
 // Queue is the Terraform configuration of an existing queue.
 type Queue struct {
 	rmqtopology.CustomQueue
-	// Ignore names arguments that the resource computes and a policy supplies.
+	// Ignore lists the arguments that the Terraform resource would declare, but the live queue gets from a policy.
 	Ignore []string
 	// ViaPolicy is true if the queue has a policy that the provider wrote. Arguments include its settings.
 	ViaPolicy bool
@@ -140,8 +141,8 @@ type Topic struct {
 	Holds []rmqtopology.HoldRef
 }
 
-// Topic describes a queue as a topic. The broker does not know how often consumers retry, so the retry policy is the
-// first one that fits.
+// Topic describes a queue as a topic. The broker does not know how often consumers retry, so the retry policy is a
+// guess from the queue's hold queues and dead-letter queue.
 func (v *VHost) Topic(name string) Topic {
 	q, failures := v.Queue(topology.RoleWork, name), v.failures[name]
 	t := Topic{Spec: rmqtopology.Spec{

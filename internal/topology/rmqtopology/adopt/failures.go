@@ -19,8 +19,12 @@ type failureQueues struct {
 	isPublishedTo bool
 }
 
+// hasFailureName reports whether a queue's name suggests failed messages, either clearly (the hint Failure, as for
+// "dlq") or weakly (the hint Exit, as for "error").
 func (v *VHost) hasFailureName(name string) bool { return v.hints[name].Failure || v.hints[name].Exit }
 
+// findFailureQueues finds the dead-letter and parked queues of the named queues, and assigns their roles. It follows
+// dead-letter routes first, and then compares stems. A stem is a name without its role words: "mail" for "mail-error".
 func (v *VHost) findFailureQueues(names []string) {
 	byStem, parked := map[string][]string{}, map[string]string{}
 	for _, name := range names {

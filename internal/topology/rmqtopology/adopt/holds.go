@@ -9,6 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
+// findHoldQueues assigns the hold role. It first finds dead-letter loops, in which a work queue dead-letters to a hold
+// queue that dead-letters back, and records each loop's hold queue in v.loopHolds. It then finds the hold queues that
+// consumers publish to.
 func (v *VHost) findHoldQueues(names []string) {
 	isTarget := map[string]bool{}
 	for _, name := range names {
@@ -46,6 +49,7 @@ func (v *VHost) loopsThrough(work, hold string) bool {
 			return false
 		}
 	}
+	// Follow returns the hops at which the path from work to hold and back may fail. Only a certain failure counts.
 	breaks := v.routes.Follow(v.settingsOf, nil, work, hold, work)
 	return len(breaks) == 0 || !breaks[0].Certain
 }
@@ -78,6 +82,7 @@ func (v *VHost) findWorkQueues(hold string) {
 			inboundRoutes = append(inboundRoutes, &topology.ManifestRoute{Exchange: key.Exchange, RoutingKey: key.Text})
 		}
 	}
+	// The nil route stands for the default exchange.
 	for _, route := range append(inboundRoutes, nil) {
 		inbound := cmp.Or(route, &topology.ManifestRoute{RoutingKey: hold})
 		returnKey := returnRoute.Key

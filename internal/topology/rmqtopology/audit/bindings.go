@@ -15,6 +15,7 @@ import (
 // dead-letter exchange. A matching queue without such a binding is ignored, because consumers probably publish their
 // failures to it directly.
 func (v *vhost) checkUnusedQueues() {
+	// Names match if they have the same stem, which is the name without its role words: "mail" for "mail-dlq".
 	unusedByStem, stemHasRoute := map[string]rmqtopology.Binding{}, map[string]bool{}
 	for _, q := range v.queues {
 		stemHasRoute[q.hints.Stem] = stemHasRoute[q.hints.Stem] || q.hasRoute && !q.isHold && !q.hints.Hold && !q.isDLQ

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// deliveries converts the queue for the delivery limit checks that plans use. It sets the dead-letter role, because
-// those checks warn only about dead-letter and parked queues.
+// deliveries converts the queue for the delivery limit checks that also run during a Terraform plan. It gives every
+// queue the dead-letter role, because those checks warn only about dead-letter and parked queues.
 func (q *queue) deliveries() rmqtopology.Deliveries {
 	return rmqtopology.Deliveries{Queue: rmqtopology.Queue{Role: topology.RoleDeadLetter, Name: q.Name, Type: q.Type, Arguments: q.settings}}
 }

@@ -85,8 +85,8 @@ func (v *vhost) findHoldQueues() {
 		if q.hints.Hold || q.hints.Failure {
 			continue
 		}
-		// Another queue in q's loop is a hold queue if its messages expire sooner than q's, or if it has neither a TTL
-		// nor consumers.
+		// The field q.loop lists the queues through which q's dead letters return to q. Such a queue is a hold queue if
+		// its messages expire sooner than q's, or if it has neither a TTL nor consumers.
 		for _, step := range q.loop {
 			switch {
 			case step == q:
@@ -102,6 +102,8 @@ func (v *vhost) findHoldQueues() {
 // findDeadLetterQueues sets isDLQ for the targets of work queues, and for queues with a typical dead-letter queue
 // name.
 func (v *vhost) findDeadLetterQueues() {
+	// A word such as "error" (the hint Exit) also occurs in the names of ordinary events. It marks a dead-letter queue
+	// only if a queue without such a word has the same stem, or base name, as "mail" and "mail-error" do.
 	stems := map[string]bool{}
 	for _, q := range v.queues {
 		stems[q.hints.Stem] = stems[q.hints.Stem] || !q.hints.Exit

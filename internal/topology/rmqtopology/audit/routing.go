@@ -22,11 +22,12 @@ func (v *vhost) checkRoute(q *queue) {
 func (v *vhost) findUnroutableKey(q *queue) *routes.Key {
 	switch {
 	case q.unroutableKey == nil, q.receivesDeadLetters && (q.isHold || q.isDLQ):
-		// Hold and dead-letter queues get their keys from other queues, not from publishers.
+		// Use the key of messages that other queues dead-letter to q. A hold or dead-letter queue gets its messages
+		// that way, so the keys that publishers could use do not matter.
 		return q.unroutableForwardedKey
 	case q.hints.Hold && q.unroutableKey.IsWildcard && !v.routes.DeadLetters(q.Name, q.route).IsEmpty():
-		// Ignore the example key of the wildcard binding. Consumers publish to a hold queue with the message's original
-		// key, which routes back to the work queue.
+		// Ignore q.unroutableKey, which is only a made-up key that matches a wildcard binding. Consumers publish to a
+		// hold queue with the message's original key, which routes back to the work queue.
 		return q.unroutableForwardedKey
 	}
 	return q.unroutableKey
@@ -92,6 +93,7 @@ func (v *vhost) checkHoldReturn(q *queue) {
 
 // checkCycle finds dead letters that return without a rejection on their way. RabbitMQ does not deliver those.
 func (v *vhost) checkCycle(q *queue) {
+	// Nothing is lost if dead letters never return to q, or if a queue outside the loop also receives them.
 	if q.loop == nil || q.hasOutsideCopy {
 		return
 	}
@@ -134,6 +136,8 @@ func describeLoop(q *queue) string {
 // checkExits finds retry loops without a queue for final failures. Only the consumer can end a loop, so a queue whose
 // name suggests failures counts as its exit. Work queues that share a hold queue get one finding.
 func (v *vhost) checkExits() {
+	// An exit serves the queues with the same stem, which is the name without its role words: "mail" for "mail-error".
+	// An exit with an empty stem, such as "errors", serves all queues.
 	stemHasExit := map[string]bool{}
 	for _, q := range v.queues {
 		if (q.hints.Failure || q.hints.Exit) && !q.isHold && q.loop == nil {

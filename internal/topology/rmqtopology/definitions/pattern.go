@@ -12,7 +12,7 @@ import (
 const matchTimeout = time.Second
 
 // ReadPattern compiles policy patterns that package regexp rejects, such as lookarounds. It is not in package
-// rmqtopology, because applications link that package.
+// rmqtopology, so that applications, which import that package, do not depend on regexp2.
 func ReadPattern(pattern string) (rmqtopology.Matcher, error) {
 	re, err := regexp2.Compile(pattern, regexp2.RE2)
 	if err != nil {

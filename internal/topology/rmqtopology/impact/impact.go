@@ -166,7 +166,8 @@ func (o object) candidates(policies []rmqtopology.Policy) []rmqtopology.Policy {
 	return append(policies, rmqtopology.Policy{})
 }
 
-// risks compares the object's policy before and after each step of every order of the changes.
+// risks tries the changes in every order, and compares the policy that applies to the object before and after each
+// change.
 func (o object) risks(change Change, concurrent []Change, compare func(before, after rmqtopology.Policy) []Risk) []Risk {
 	changes := []Change{change}
 	for _, c := range concurrent {
@@ -206,6 +207,7 @@ func (o object) risks(change Change, concurrent []Change, compare func(before, a
 	return risks
 }
 
+// stepRisks returns the risks of one step: making the change c while the given policies exist.
 func (o object) stepRisks(
 	policies []rmqtopology.Policy, c Change, compare func(before, after rmqtopology.Policy) []Risk,
 ) []Risk {

@@ -255,7 +255,8 @@ func (a *analysis) reachesOtherQueue(s settings, key string) bool {
 	)
 }
 
-// cycle returns the queues through which dead letters return to a queue, if forwards accepts all the other queues.
+// cycle returns the queues through which the dead letters of s return to s, or nil. The search passes through another
+// queue only if the function forwards returns true for that queue.
 func (a *analysis) cycle(s settings, forwards func(settings) bool) []string {
 	cycle := a.Routes.Cycle(func(name string) topology.Arguments {
 		if name == s.Name {
@@ -266,8 +267,8 @@ func (a *analysis) cycle(s settings, forwards func(settings) bool) []string {
 		}
 		return nil
 	}, s.Name)
-	// Ignore a queue that dead-letters directly to itself. Dropping that copy loses nothing if another queue gets the
-	// message too.
+	// Ignore a queue that dead-letters directly to itself. RabbitMQ drops the message on that route, but nothing is
+	// lost if the exchange also routes it to another queue.
 	if len(cycle) < 2 {
 		return nil
 	}

@@ -123,8 +123,8 @@ func (v *Index) mergedSettings(name string) topology.Arguments {
 	return nil
 }
 
-// Topics returns the topics of these conventions that keep accepts. If several conventions match a topic, the closest
-// match wins. A queue belongs to one topic.
+// Topics returns the topics that follow one of the conventions, filtered by the function keep. If several conventions
+// match a topic, the closest match wins. A queue belongs to one topic.
 func (v *Index) Topics(conventions []topology.Convention, group string, keep func(Topic) bool) []Topic {
 	candidatesByName := map[string][]rmqtopology.Recognised{}
 	var names []string
@@ -193,8 +193,9 @@ func (v *Index) withInferredGroup(r rmqtopology.Recognised) rmqtopology.Recognis
 	return r
 }
 
-// closestCandidate picks the candidate with the most parts that exist under its convention's names. A tie goes
-// to the candidate whose computed queues are closest to the live queues.
+// closestCandidate picks the candidate with the most parts (work queue, dead-letter queue, parked queue and ladder)
+// that exist under its convention's names. A tie goes to the candidate whose computed queues are closest to the live
+// queues.
 func (v *Index) closestCandidate(candidates []rmqtopology.Recognised) rmqtopology.Recognised {
 	maxParts := 0
 	for _, c := range candidates {

@@ -1,5 +1,6 @@
-// Package rmqdiscover finds the topics of a vhost. It is pure. find.go, fit.go and drift.go recognise the conventions, for
-// import-config too. [Manifests] adds the remaining queues as package adopt describes them.
+// Package rmqdiscover finds the topics of a vhost. It does no I/O. The files find.go, fit.go and drift.go recognise
+// topics that follow a convention, and the import-config command uses them too. [Manifests] adds the remaining queues,
+// with the roles that package adopt infers from their routes.
 package rmqdiscover
 
 import (
@@ -38,6 +39,7 @@ func Manifests(s definitions.Snapshot) []topology.Manifest {
 
 type finder struct {
 	*Index
+	// custom infers roles from routes and names, for the queues that follow no convention.
 	custom *adopt.VHost
 	// roles has the queues whose role a convention states.
 	roles map[string]topology.Role
@@ -69,8 +71,9 @@ func (f *finder) conventionTopics() []topology.Manifest {
 	return topics
 }
 
-// role returns a queue's role. It is stricter than an import: an apparent dead-letter queue that is in use, or is bound
-// to a publishers' exchange, is a work queue unless its name suggests failures.
+// role returns a queue's role. Unlike an import, it treats an apparent dead-letter queue as a work queue if the queue
+// is in use or is bound to a publishers' exchange. A name with a word such as "dlq" (the hint Failure) overrides both
+// signs. A weaker word such as "error" (the hint Exit) overrides only the binding.
 func (f *finder) role(name string) topology.Role {
 	if role, ok := f.roles[name]; ok {
 		return role

@@ -21,6 +21,8 @@ func newRouter(vhost *adopt.VHost, topics []topology.Manifest) *router {
 		for _, q := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 			if q != nil {
 				_, isShared := r.isDedicated[q.Name]
+				// Owns("") is false if the names of the topic's dead-letter or parked queues suggest that other topics
+				// may share them.
 				r.isDedicated[q.Name] = !isShared && m.Owns("")
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// argMatch says whether all or any of a headers binding's arguments must match. Arguments that start with "x-" count
-// only if its value ends in "-with-x".
+// argMatch says whether all or any of a headers binding's arguments must match. Arguments that start with "x-" are
+// compared only if the value of x-match ends in "-with-x".
 const argMatch = "x-match"
 
 // headersMatch reports whether a binding matches a message with these headers.

@@ -78,8 +78,9 @@ func (v VHost) DeadLetterExchanges(settings SettingsOf) map[string]bool {
 	return visited
 }
 
-// DuplicateReceivers returns the other queues that get a copy of the retries or dead letters that a binding routes to
-// its queue. Work queues that share a key do not count, because that is ordinary publish/subscribe.
+// DuplicateReceivers returns the other queues that also receive the retries or dead letters that a binding routes to
+// its queue. Work queues that share a key do not count, because that is ordinary publish/subscribe. The parameter
+// carriesFailures is true if the binding's destination is a dead-letter or parked queue.
 func (m *Map) DuplicateReceivers(b rmqtopology.Binding, settings SettingsOf, carriesFailures bool) []string {
 	targetsHold := isHold(settings, b.Destination)
 	if !targetsHold && !carriesFailures {

@@ -13,7 +13,7 @@ import (
 // policyIndex finds policies by the literal start of their patterns. A vhost can have one policy for each queue.
 type policyIndex struct {
 	all []rmqtopology.Policy
-	// byPrefix has positions in all. Patterns that can match any start are under "".
+	// byPrefix maps a literal prefix to indexes into the slice above. Patterns without such a prefix have the key "".
 	byPrefix map[string][]int
 }
 

@@ -29,7 +29,7 @@ type Reached struct {
 // IsEmpty reports whether the message certainly reaches no queue.
 func (r Reached) IsEmpty() bool { return len(r.Certain)+len(r.Possible) == 0 }
 
-// match says whether a message takes a step.
+// match says how certain it is that an exchange routes a message to a destination.
 type match int
 
 const (
