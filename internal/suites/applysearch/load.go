@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// storedPerRoute is the number of messages that [Full] sends on each route.
+	// storedPerRoute is the number of messages that the [Full] load stores before the plan on each route (a path from a
+	// publisher to one queue).
 	storedPerRoute = 5
-	// publishInterval is the time between two messages of [Live].
+	// publishInterval is the time between two messages of the [Live] load, which publishes throughout an apply.
 	publishInterval = 25 * time.Millisecond
 	// drainInterval is the time between two passes over the queues.
 	drainInterval = 100 * time.Millisecond
@@ -21,8 +22,8 @@ const (
 	drainTimeout = 4 * time.Minute
 )
 
-// startLoad starts the step's traffic and sets s.stopLoad. For [Live], it returns once the consumers are busy and each
-// has a message that waits for a retry.
+// startLoad starts the message traffic for one step (a Terraform edit under test), and sets s.stopLoad. For [Live], it
+// returns once the consumers are busy and each has a message that waits for a retry.
 func (s *stepRun) startLoad(ctx context.Context, load Load) {
 	if load == Full {
 		for range storedPerRoute {
@@ -72,8 +73,8 @@ func (s *stepRun) stopAndDrain(ctx context.Context, deployments ...Deployment) e
 	return errors.Join(s.stopLoad(), s.drain(ctx, func() bool { return true }, deployments...))
 }
 
-// drain empties the queues and records their messages in the ledger. It ends when no message is on its way, and either
-// isComplete returns true or lossTimeout has passed.
+// drain empties the queues and records their messages as found in s.ledger, the list of sent messages. It ends when no
+// message is on its way, and either isComplete returns true or lossTimeout has passed.
 func (s *stepRun) drain(ctx context.Context, isComplete func() bool, deployments ...Deployment) error {
 	ticker := time.NewTicker(drainInterval)
 	defer ticker.Stop()

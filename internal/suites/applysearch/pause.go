@@ -9,20 +9,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// The longest time that a consumer may pause, as measured by [ledger.now]. Runs with fixed seeds and saved cases share
-// the machine with other tests, so their limit is looser: it only has to stay well below [RetryDelay].
+// The longest time that a consumer may pause, as measured by [ledger.now]. maxPauseExploring applies to the random
+// scenarios of "make explore". Runs with fixed seeds and saved cases share the machine with other tests, so their limit
+// is looser: it only has to stay well below [RetryDelay].
 const (
 	maxPauseExploring = 22 * time.Second
 	maxPauseFixed     = time.Minute
 )
 
-// now reads a clock that advances with each message of a live load. It slows down with the machine and the broker, and
-// stands still while the search holds back a response to the provider.
+// now reads a clock that advances with each message of the live load, the background traffic during an apply. The clock
+// slows down with the machine and the broker, and stands still while the test delays a broker's response to the
+// provider.
 func (l *ledger) now() time.Duration { return time.Duration(l.ticks.Load()) * publishInterval }
 
-// stalledRoute returns the name of a route whose consumer has stalled, or "". A consumer has stalled if a message was
-// confirmed by cutoff, and neither it nor a later message has been handled. Messages that wait for a retry do not
-// count. Only routes that keep their consumer in newRoutes are considered.
+// stalledRoute returns the name of a route (a path from a publisher to one queue) whose consumer has stalled, or "". A
+// consumer has stalled if a message was confirmed by cutoff, and neither it nor a later message has been handled.
+// Messages that wait for a retry do not count. Only routes that keep their consumer in newRoutes, the routes after the
+// edit, are considered.
 func (l *ledger) stalledRoute(cutoff time.Duration, newRoutes []Route) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -42,8 +45,8 @@ func (l *ledger) stalledRoute(cutoff time.Duration, newRoutes []Route) string {
 	return ""
 }
 
-// checkPause reports a consumer that has paused for too long. It then ends the load, and with it the waiting retries,
-// so that an apply does not wait for them.
+// checkPause reports a consumer that has paused for too long, which breaks promise A6 in doc.go. It then ends the load,
+// and with it the waiting retries, so that an apply does not wait for them.
 func (s *stepRun) checkPause(when phase, newRoutes []Route) {
 	if route := s.ledger.stalledRoute(s.ledger.now()-s.maxPause, newRoutes); route != "" {
 		s.addViolation("A6", "healthy messages waited over "+s.maxPause.String()+" "+string(when), route)

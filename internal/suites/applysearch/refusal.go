@@ -14,20 +14,21 @@ type Cause struct {
 	Name string
 	// Pattern is a regular expression for the error's summary and detail.
 	Pattern string
-	// OnlyUnderLiveLoad limits the cause to plans during which consumers keep up.
+	// OnlyUnderLiveLoad limits the cause to plans that run while the test's publishers and consumers are active.
 	OnlyUnderLiveLoad bool
-	// IsNeedless is true if the search never creates the hazard that the refusal names. The refusal is then a failure.
+	// IsNeedless is true if no generated scenario has the risk that the error warns of. Such a refusal fails the test.
 	IsNeedless bool
 	// Fix, if set, returns the edit for advice that gives no value, such as "choose another name". The search plans
 	// that edit but does not apply it.
 	Fix func(Target) []Change
 }
 
-// maxAdviceRounds limits how often in a row a step follows a refusal's advice.
+// maxAdviceRounds limits how often in a row the test makes the change that a refusal suggests and plans again.
 const maxAdviceRounds = 4
 
 var (
-	// settingAdvicePattern matches an attribute, its value, and the words that point to another resource.
+	// settingAdvicePattern matches advice such as "set x = true". Groups 2 and 3 are the attribute and its value. Group
+	// 1 or 4 matches if the attribute belongs to a resource other than the refused resource.
 	settingAdvicePattern = regexp.MustCompile(
 		`(?:\b[Ss]et (its )?|, or |loss with |policy \()([a-z_]+) = ("[^"]*"|true|\d+)( on its| on the dead)?`)
 	drainAdvicePattern = regexp.MustCompile(
@@ -76,8 +77,8 @@ func (s *stepRun) checkRefusal(ctx context.Context, plan result, oldSnapshot str
 }
 
 // followAdvice plans with each setting that a refusal suggests, and keeps the first that works without accepting
-// message loss. If there is none, it stops the load and drains the queues, provided the refusal suggests that. The
-// result is zero if no advice helps.
+// message loss. If there is none, it stops the test traffic and drains the queues, provided the refusal suggests that.
+// The result is zero if no advice helps.
 func (s *stepRun) followAdvice(ctx context.Context, refusal diagnostic) (next result, err error) {
 	cause := s.causeOf(refusal)
 	tryAdvice := func(advice string, e Estate, file string) (plan result, works bool) {

@@ -8,9 +8,10 @@ import (
 
 // Scenario is a Terraform configuration and the edits that follow its first apply.
 type Scenario struct {
+	// Estate is the initial Terraform configuration, with the broker setup that it is applied to.
 	Estate Estate `json:"estate"`
 	Steps  []Step `json:"steps"`
-	// MayRefuseEstate accepts a refusal of the first plan.
+	// MayRefuseEstate lets the test pass if the provider rejects the plan of the initial configuration.
 	MayRefuseEstate bool `json:"may_refuse_estate,omitempty"`
 }
 
@@ -32,7 +33,7 @@ type Load string
 const (
 	// Empty leaves all queues empty.
 	Empty Load = "empty"
-	// Full stores messages on every route before the plan.
+	// Full stores messages before the plan, on every route (a path from a publisher to one queue).
 	Full Load = "full"
 	// Live runs a confirming publisher on every route and a consumer, from before the plan until after the apply.
 	Live Load = "live"
@@ -52,8 +53,8 @@ const (
 // Interruption stops an apply. The zero value lets it finish, and so does an apply that ends before the signal.
 type Interruption struct {
 	Signal Signal `json:"signal"`
-	// After counts the apply's progress from 1: the writes that a [WriteWatcher] reports, or else the starts and ends
-	// of resource changes.
+	// After is the number of the event that triggers the signal, counted from 1. If the broker is a [WriteWatcher], the
+	// events are the provider's writes to it. Otherwise they are the starts and ends of resource changes.
 	After int `json:"after"`
 	// Delay is the time between that event and the signal.
 	Delay time.Duration `json:"delay,omitempty"`
@@ -73,8 +74,8 @@ func (s Step) String() string {
 	return b.String()
 }
 
-// violation is a broken promise. promise is an id from the package documentation, such as "A4" (applies converge), or
-// "test" for a fault of the search itself.
+// violation is a broken guarantee about applies. The field promise holds an id from the package documentation, such as
+// "A4" (applies converge), or "test" for a fault of the search itself.
 type violation struct {
 	promise string
 	// summary names the kind of fault, without ids or counts, so that equal faults compare as equal.
@@ -93,7 +94,7 @@ func (v violation) leavesUnknownState() bool {
 type failure struct {
 	scenario   Scenario
 	violations []violation
-	// estateBefore is the estate that the last step edited.
+	// estateBefore is the configuration that the last step edited.
 	estateBefore Estate
 	// transcript has the configurations and Terraform's output.
 	transcript string

@@ -18,13 +18,15 @@ import (
 )
 
 const (
-	// fixedSeeds is the number of scenarios in "make test", and fixedSteps is their length.
+	// fixedSeeds is the number of scenarios in "make test", and fixedSteps is the number of Terraform edits in each.
 	fixedSeeds, fixedSteps = 2, 4
-	// exploredSteps is the length of a scenario in "make explore".
+	// exploredSteps is the number of edits in a scenario in "make explore".
 	exploredSteps = 10
 )
 
-// Test runs the subtests "coverage", "cases", "shifts" and "search" for a broker.
+// Test runs four subtests for a broker. "coverage" checks that each configurable attribute has a value generator or an
+// exemption. "cases" runs fixed scenarios, "shifts" edits lists that resources use with count, and "search" runs
+// generated scenarios.
 func Test(t *testing.T, d Driver) {
 	t.Parallel()
 	t.Run("coverage", func(t *testing.T) {
@@ -120,7 +122,8 @@ func envSetting[T any](t *testing.T, name string, parse func(string) (T, error),
 // search runs generated scenarios, several at once, and continues after a failure.
 func (d Driver) search(t *testing.T, o options) {
 	counts, start := newTally(), time.Now()
-	// The limit on attempts ends a search in which nothing applies.
+	// The variable attempts counts generated configurations and edits. Limiting it ends the search even if every
+	// initial configuration fails, so that no edit is ever tried.
 	var scenarioCount, attempts atomic.Int64
 	var isAborted atomic.Bool
 	reachedLimit := func() bool {

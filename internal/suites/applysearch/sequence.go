@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// scenarioRun is one scenario in progress.
+// scenarioRun is one scenario in progress: an initial Terraform configuration (an [Estate]), followed by steps that
+// each apply one edit.
 type scenarioRun struct {
 	t             *testing.T
 	maxPause      time.Duration
@@ -85,7 +86,7 @@ func (d Driver) runScenario(t *testing.T, scenario Scenario, counts *tally, next
 	}
 }
 
-// create applies the first configuration, and checks that its routes deliver.
+// create applies the first configuration, and checks that test messages reach its queues.
 func (s *stepRun) create(ctx context.Context, mayRefuse bool) (created bool, err error) {
 	if err := s.workspace.writeConfig(s.edited); err != nil {
 		return false, err

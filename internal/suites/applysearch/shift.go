@@ -14,8 +14,8 @@ import (
 const Item = "ITEM"
 
 // listEstate returns a configuration that repeats each resource of [Driver.Lists] once per letter, by count or
-// for_each. Each resource also gets a copy with delete_non_empty, because even that setting must not delete a queue
-// that is still configured.
+// for_each. Each resource is declared a second time, under another name and with delete_non_empty = true, because even
+// that setting must not delete a queue that is still configured.
 func (d Driver) listEstate(letters string, useForEach bool) Estate {
 	items := "[" + topology.QuotedList(strings.Split(letters, "")) + "]"
 	metaArguments, item := Attributes{"count": fmt.Sprint(len(letters))}, items+"[count.index]"
@@ -37,8 +37,10 @@ func (d Driver) listEstate(letters string, useForEach bool) Estate {
 	return e
 }
 
-// checkShifts edits count lists, so that queues pass from one address to another. Terraform orders none of those
-// changes, so the plan must refuse each list. The queues are empty, because messages would be another reason to refuse.
+// checkShifts removes, inserts and swaps items of lists that resources index with count.index, so that queues pass from
+// one resource address to another. Terraform orders none of those changes, so the plan must refuse each list. The
+// queues are empty, because messages would be another reason to refuse. The labels A2, A4 and A5 in failures name the
+// guarantees in doc.go.
 func (d Driver) checkShifts(t *testing.T) {
 	broker := d.Open(t, d.listEstate("abc", false))
 	if watcher, ok := broker.(WriteWatcher); ok {

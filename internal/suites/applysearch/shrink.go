@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// shrink returns a smaller scenario that has the failure's first kind of violation. It starts no run after the limit.
+// shrink reruns ever simpler versions of a failed scenario. It returns the failure of the simplest version that still
+// has a violation of the same kind as f.violations[0]. It starts no rerun after the time limit.
 func (d Driver) shrink(t *testing.T, f *failure, limit time.Duration) *failure {
 	deadline, kind := time.Now().Add(limit), f.violations[0].kind()
 	for candidates := f.simplerScenarios(); len(candidates) > 0 && time.Now().Before(deadline); {

@@ -21,12 +21,12 @@ const (
 // duplicateWarning matches the summary of a warning that announces duplicates.
 var duplicateWarning = regexp.MustCompile(`(?i)twice|duplicat|more than once`)
 
-// duplicateWait is how long a step waits for duplicates that a plan has warned of. A duplicate can take a slower route
-// than its original.
+// duplicateWait is how long a step (one Terraform edit under test) waits for duplicates that a plan has warned of. A
+// duplicate can take a slower route than its original.
 const duplicateWait = 2 * time.Second
 
-// trafficRefusal matches the refusal of a step that is safe only without traffic. Promise A1 (a plan that passes
-// applies) does not cover traffic that starts after the plan, but the other promises in doc.go do.
+// trafficRefusal matches the provider's error for an edit that is safe only without traffic. Promise A1 (a plan that
+// passes applies) does not cover traffic that starts after the plan, but the other promises in doc.go do.
 var trafficRefusal = regexp.MustCompile(`has consumers|holds \d+ message`)
 
 // defaultExchangeRefusal matches the error of an apply that has rolled back because publishers use the default
@@ -63,9 +63,10 @@ type stepRun struct {
 	Step
 	old    Deployment
 	edited Estate
-	// routes are the old configuration's routes, which the load uses.
+	// routes are the old configuration's paths from a publisher to a queue. The load (the test traffic) uses them.
 	routes []Route
 
+	// ledger records each sent message and the queues in which it was found.
 	ledger      *ledger
 	hasLiveLoad atomic.Bool
 	// stopLoad ends the load, and returns the consumer's error. It may be called again.
@@ -74,7 +75,7 @@ type stepRun struct {
 	// plans has every plan that passed, for its warnings and changes.
 	plans     []result
 	wasKilled bool
-	// mayBeUnsaved is true if the kill came after a finished change, which Terraform may not have saved.
+	// mayBeUnsaved is true if Terraform was killed after a finished rename, which its state may not yet record.
 	mayBeUnsaved bool
 	violations   []violation
 }
@@ -147,7 +148,8 @@ func (s *stepRun) run(ctx context.Context) error {
 	return s.applyAgain(ctx)
 }
 
-// apply runs an apply. After each write, it sends on each route of a live load and notifies the interrupter.
+// apply runs an apply. After each of the provider's writes to the broker, it sends a message on every route if
+// background traffic is running. It also reports the write to the interrupter, which may then signal Terraform.
 func (s *stepRun) apply(ctx context.Context, in *interrupter, arg string) (result, error) {
 	s.ledger.setPhase(duringApply)
 	s.setWriteHook(func() {
@@ -234,8 +236,9 @@ func (s *stepRun) takeFinishedRename() bool {
 	return ok && watcher.Finished()
 }
 
-// checkSuccess checks the broker after an apply of the target. planned is the edit's result if the target may be
-// the old configuration, and otherwise nil.
+// checkSuccess checks the broker after an apply of the target. If that apply followed a failed or interrupted apply,
+// target may be the old configuration, and the parameter planned holds the values from the edit's saved plan. Otherwise
+// planned is nil.
 func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Deployment) (err error) {
 	if s.current, err = s.workspace.readState(target); err != nil {
 		return err
@@ -295,8 +298,8 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 	return err
 }
 
-// checkMessages drains the broker and compares the received messages with the sent messages. next is the result of the
-// edit, even if it was reverted.
+// checkMessages drains the broker and compares the received messages with the sent messages. The parameter next holds
+// the result of the edit, even if the edit was reverted.
 func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) error {
 	if err := s.stopLoad(); err != nil {
 		return err

@@ -9,7 +9,8 @@ import (
 	"sync"
 )
 
-// outcome is a result of an edit or a scenario. Its value is the label in the report.
+// outcome is a result of a Terraform edit, or of a scenario: an initial configuration (an estate) and its edits. Its
+// value is the label in the report.
 type outcome string
 
 const (

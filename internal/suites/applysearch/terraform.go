@@ -98,7 +98,7 @@ func (r result) firstError() diagnostic {
 	return r.errors[0]
 }
 
-// run runs plan or apply. The interrupter may be nil.
+// run runs plan or apply. The parameter in, if not nil, sends Terraform a signal partway through.
 func (w *workspace) run(ctx context.Context, in *interrupter, command string, args ...string) (result, error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()

@@ -14,7 +14,7 @@
 //	state_test.go    Terraform states and manifests: the same configuration plans nothing
 //
 // The tests know few names of internal packages, so that those can change. Only main.tf and definitions.json are
-// written by hand. To add a release, append it to releases, make it the constant latest, add those files, and write the
-// others with its code: go test ./internal/suites/compat -update, in the environment of scripts/test.sh. Then repeat that with
-// -run TestOfflineOutput, which reads the manifests.
+// written by hand. To add a release, append it to the list named releases, set the constant latest to it, add those two
+// files, and generate the other files with that release's code: go test ./internal/suites/compat -update, in the
+// environment of scripts/test.sh. Then repeat that with -run TestOfflineOutput, which reads the manifests.
 package compat

@@ -1,3 +1,3 @@
 // Package following has only tests. Real Terraform edits a topic on each broker, while two consumers and a publisher
-// follow its manifest. Every message is accounted for by its id.
+// keep running and reload its manifest as it changes. Every message is accounted for by its id.
 package following

@@ -1,2 +1,2 @@
-// Package imports tests which packages may link which, including everything that they import.
+// Package imports tests that packages have no forbidden dependencies, direct or transitive.
 package imports

@@ -1,6 +1,7 @@
 // Package interop runs other libraries on the queues that the provider creates. "make test-interop" runs its tests.
 //
-// Each library has a small program in testdata, pinned to one release. Start reading at check in check_test.go.
+// Each library has a small program in testdata, pinned to one release. Start reading at the function check in
+// check_test.go.
 //
 // A program consumes one topic and lets the test decide each outcome:
 //
@@ -10,5 +11,5 @@
 //     "ok" means success. Any other line is the text of the error to fail with.
 //   - It may print other lines, which a failed test shows. It runs until it is killed.
 //
-// The package also runs "redeliver consume" with web frameworks (frameworks_test.go), and from its image.
+// The package also runs "redeliver consume" with web frameworks (frameworks_test.go), and from its container image.
 package interop

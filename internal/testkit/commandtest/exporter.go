@@ -74,7 +74,8 @@ func (e *Exporter) Await(path string, patterns ...string) (response string) {
 	return response
 }
 
-// AwaitBacklog waits until a topic has these counts.
+// AwaitBacklog waits until the exporter's /backlog endpoint reports these message counts for a topic. The parameter due
+// is compared with the JSON field "backlog".
 func (e *Exporter) AwaitBacklog(topic string, due, unsettled int) {
 	e.shell.T.Helper()
 	e.Await("/backlog/"+topic, fmt.Sprintf(`^200 {"backlog":%d,"unsettled":%d,`, due, unsettled))

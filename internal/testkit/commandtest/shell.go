@@ -1,4 +1,4 @@
-// Package commandtest runs the command in a process of its own, for the tests of one broker.
+// Package commandtest runs the redeliver command in a process of its own, for the tests of one broker.
 package commandtest
 
 import (
@@ -43,7 +43,7 @@ type Shell struct {
 	env      []string
 }
 
-// New returns a shell whose users have this password.
+// New returns a shell with a temporary directory. All broker users passed to [Shell.SetUser] must have this password.
 func New(t *testing.T, password string) *Shell {
 	t.Helper()
 	return &Shell{T: t, Dir: t.TempDir(), password: password}

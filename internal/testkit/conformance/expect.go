@@ -26,7 +26,7 @@ type expectation struct {
 	stats       redeliver.Stats
 }
 
-// expect computes a story's expected result, independently of the engine.
+// expect computes a story's expected result, independently of the consumer's implementation.
 func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) expectation {
 	e := expectation{stats: redeliver.Stats{Delivered: 1}}
 	retryLimit := cfg.EffectiveMaxRetries(doc.Retry.MaxRetries)
@@ -114,7 +114,7 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) exp
 	return e
 }
 
-// addWait appends a wait, and counts the deliveries and copies that it causes.
+// addWait appends a wait, and counts the deliveries and the publishes to hold queues that it causes.
 func (e *expectation) addWait(w wait) {
 	e.waits = append(e.waits, w)
 	switch w.location {

@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// faultScenes returns the test cases in which a queue is missing or a session is lost. They apply to brokers that have
-// connections, and on which the consumer publishes to queues.
+// faultScenes returns the test cases in which a queue is missing or the consumer loses its session (its connection to
+// the broker). They apply to brokers that have connections, and on which the consumer publishes to queues.
 func faultScenes() []scene {
 	return []scene{
 		{name: "hold queue missing", skip: func(v variant) bool { return !v.hasHoldQueues() }, run: holdQueueMissing},

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// keyHeader is the header with the key of a sequenced message.
+// keyHeader is the header with a message's ordering key. A sequenced topic handles the messages of each key in order.
 const keyHeader = "customer"
 
 // orderScenes returns the test cases for the order of messages.
@@ -102,8 +102,8 @@ func failAll(w *world, cfg redeliver.Config) {
 	w.checkStats(c.Stats(), redeliver.Stats{Delivered: 4, Handled: 2, Acked: 1, DeadLettered: 3})
 }
 
-// deferredInSequence checks that a deferred message of a sequenced topic is retried, because its successors wait for
-// it.
+// deferredInSequence checks that a deferred message of a sequenced topic spends a retry, because later messages with
+// its key wait for it.
 func deferredInSequence(w *world, cfg redeliver.Config) {
 	all := []story{
 		{id: "a1", key: "a", outcomes: outcomeList(redeliver.Defer(), redeliver.Ack())},

@@ -25,8 +25,9 @@ func productionScenes() []scene {
 	}
 }
 
-// cannotAccumulateRetries reports whether retries cannot pile up in the consumer. Either no more messages wait in it
-// than it has workers, or it cannot prefetch more without reordering them.
+// cannotAccumulateRetries reports whether retries cannot pile up in the consumer. With the broker_delayed strategy, no
+// more messages wait in the consumer than it has workers. On a sequenced or FIFO topic, it cannot prefetch more
+// messages without reordering them.
 func cannotAccumulateRetries(v variant) bool {
 	spec := v.spec()
 	return spec.Sequenced || v.fifo || spec.Retry.Strategy == topology.BrokerDelayed

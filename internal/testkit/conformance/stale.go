@@ -11,7 +11,7 @@ import (
 
 // Outdater is a broker that can give its consumers a manifest that no longer matches its queues.
 type Outdater interface {
-	// Outdate gives later consumers the manifest of this topic.
+	// Outdate makes later consumers use the manifest built from the spec old. Existing queues stay unchanged.
 	Outdate(old rmqtopology.Spec)
 }
 
@@ -44,7 +44,7 @@ func staleManifestScenes() []scene {
 }
 
 // checkOutdatedManifest returns a test whose consumer has the manifest that configureOld describes. It checks that a
-// message still gets its attempts and its delays, and that health names the cause.
+// message still gets its attempts and its delays, and that the consumer reports degraded health with wantReason.
 func checkOutdatedManifest(configureOld func(*rmqtopology.Spec), delay time.Duration, wantReason string) func(*world) {
 	return func(w *world) {
 		spec := w.v.spec()

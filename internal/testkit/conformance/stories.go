@@ -159,8 +159,9 @@ func forgedCountStories(doc topology.Manifest) []story {
 		return h
 	}
 	countBase := int64(doc.Headers.RetryCountFrom)
-	// wantCount returns the first retry count: the header's value, clamped. The broker's count is trusted only on a
-	// redelivery.
+	// wantCount returns the retry count that the first handler call should see. If the topic has hold queues and a
+	// retry count header, that is the header's value, up to maxRetries. Otherwise it is 0, because the broker's
+	// delivery count is trusted only on a redelivery.
 	wantCount := func(header int) func(variant) int {
 		return func(v variant) int {
 			if v.hasHoldQueues() && doc.Headers.RetryCount != "" {

@@ -55,9 +55,10 @@ type (
 )
 
 // Run runs the suite on the brokers that open creates. If they are real, openModel creates an in-memory broker of the
-// same version, and each scene must give the same results on both. Otherwise openModel is nil. isAtLeast43 says whether
-// the brokers are of version 4.3 or later, which some topics need. On a real broker, the quick tier runs every strategy
-// on a quorum queue, and one other library's convention for each queue type.
+// same version, and each scene (test case) must give the same results on both. Otherwise openModel is nil. isAtLeast43
+// says whether the brokers are of version 4.3 or later, which some topics need. On a real broker, the quick tier ("make
+// test") runs every strategy on a quorum queue, and one other library's convention (its queue names and headers) for
+// each queue type.
 func Run(t *testing.T, isAtLeast43 bool, open, openModel Open) {
 	all := variants()
 	if openModel != nil {
@@ -209,7 +210,7 @@ func (v variant) run(t *testing.T, scenes []scene, setUp func(t *testing.T, spec
 // scene is one test case on one topic.
 type scene struct {
 	name string
-	// skip excludes the variants to which the scene does not apply.
+	// skip excludes the variants (ways to provision the topic) to which the scene does not apply.
 	skip func(v variant) bool
 	// configure changes the topic.
 	configure func(s *rmqtopology.Spec)

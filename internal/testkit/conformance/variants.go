@@ -30,12 +30,13 @@ type variant struct {
 	usesExistingStream bool
 	// hasUncountedRequeue means that a deferral or a shutdown does not raise the delivery count.
 	hasUncountedRequeue bool
-	// brokerStories returns the stories that are specific to this broker. assignsIDs means that the broker assigns its
-	// own message ids.
+	// brokerStories returns the stories (test messages with their handler outcomes) that are specific to this broker.
+	// assignsIDs means that the broker assigns its own message ids.
 	brokerStories func(doc topology.Manifest) []story
 	assignsIDs    bool
 
-	// capabilities holds the broker's capabilities for the scene's topic, and sequenced means that the topic is sequenced.
+	// capabilities holds the broker's capabilities for the topic under test. The field sequenced is true if that topic
+	// handles the messages of each key in order.
 	capabilities topology.Capabilities
 	sequenced    bool
 }
@@ -92,6 +93,7 @@ const (
 	giveUpAfter = 24 * time.Hour
 )
 
+// tick returns the unit of time of which the variant's delays are multiples.
 func (v variant) tick() time.Duration {
 	if v.unit == 0 {
 		return defaultTick
@@ -162,7 +164,8 @@ func (v variant) natsSpec(common rmqtopology.Spec) natstopology.Spec {
 
 // redisSpec is a topic on Redis Streams.
 func (v variant) redisSpec(common rmqtopology.Spec) redistopology.Spec {
-	// The lease is long enough that it never expires during a test case.
+	// The lease, after which another consumer may take over an unacked message, is long enough that it never expires
+	// during a test case.
 	s := redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: common.Topic, Convention: v.convention}},
 		Lease:    5 * time.Minute, AllowMessageLoss: common.AllowMessageLoss, Retry: common.Retry,
@@ -171,8 +174,8 @@ func (v variant) redisSpec(common rmqtopology.Spec) redistopology.Spec {
 	if v.usesExistingStream {
 		s.ExistingStream = "events"
 	}
-	// Always use the redeliver convention's keys for the dead-letter and parked queues. shove's keys have no hash tag,
-	// so a Redis cluster would refuse to move messages to them.
+	// Always use the redeliver convention's keys for the dead-letter and parked queues. The shove library's keys have
+	// no hash tag, so a Redis cluster would refuse to move messages to them.
 	hashTagged := redistopology.Identity{Names: topology.Names{Topic: s.Topic}, ExistingStream: s.ExistingStream}
 	if common.DeadLetterQueue != "" {
 		s.DeadLetterQueue = hashTagged.FailureKey(topology.RoleDeadLetter)

@@ -157,7 +157,7 @@ func (w *world) untilEvent(kind redeliver.EventKind) {
 	w.Until(func() (bool, string) { return w.countEvents(kind) > 0, fmt.Sprintf("no event %q", kind) })
 }
 
-// untilEnded lets time pass until all stories have ended.
+// untilEnded lets time pass until each story's message is acked, dead-lettered, parked or discarded.
 func (w *world) untilEnded(all ...story) {
 	w.t.Helper()
 	w.Until(func() (bool, string) {
@@ -288,7 +288,7 @@ func (w *world) checkStats(got, want redeliver.Stats) {
 	}
 }
 
-// compare reports the differences from the same scene on the in-memory broker.
+// compare reports the differences from the same test case on the in-memory broker.
 func (s *observations) compare(t *testing.T, memory *observations) {
 	t.Helper()
 	for _, id := range slices.Sorted(maps.Keys(s.calls)) {

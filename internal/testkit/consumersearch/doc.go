@@ -9,6 +9,7 @@
 //	search.go    running many scenarios, and shrinking one that fails
 //	real.go      scenarios on a real broker
 //
-// This package's tests run the engine against the brokers in memory, on the virtual clock of testing/synctest. Each
-// broker's public package runs shorter scenarios on the real broker, so that a wrong model is noticed.
+// This package's tests run the consumer against in-memory models of the brokers, on the virtual clock of
+// testing/synctest. Each broker's public package runs shorter scenarios on the real broker, so that a wrong model is
+// noticed.
 package consumersearch

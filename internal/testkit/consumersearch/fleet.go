@@ -24,16 +24,17 @@ type Broker interface {
 	Counts() Counts
 }
 
-// Editor is a [Broker] that can cause the fault [Edit].
+// Editor is a [Broker] that can cause the fault [Edit]: a change to the topic that deletes its hold queues under
+// running consumers.
 type Editor interface {
 	RemoveHoldQueues()
 }
 
 // Counts describes the events that a broker counts as a delivery although no handler has failed. The checks allow for
-// these exceptions to the promises.
+// these exceptions to the consumer's guarantees (docs/guarantees.md).
 type Counts struct {
-	// Losses is the number of deliveries that a kill or a lost connection can cost a message. Shutdowns is the same for
-	// a shutdown.
+	// Losses is how much a killed consumer or a lost connection can add to a message's delivery count. Shutdowns is the
+	// same for a shutdown.
 	Losses, Shutdowns int
 	// Deferrals is true if a deferral spends a retry.
 	Deferrals bool
@@ -79,10 +80,11 @@ type run struct {
 	earlyCalls    []earlyCall
 	deadLetterIDs map[string]bool
 	outageEnd     time.Duration
-	// sessionEnds are the times at which sessions ended.
+	// sessionEnds are the times at which a consumer's session with the broker ended, by a disconnection or an exit.
 	sessionEnds []time.Duration
 	faultCounts
-	// lastAllFailing is when every message of some process was last seen to fail.
+	// lastAllFailing is the last time at which some process had at least as many consecutive handler failures as
+	// workers.
 	lastAllFailing time.Duration
 	// areHoldQueuesRemoved is true once the hold queues are gone.
 	areHoldQueuesRemoved bool
@@ -91,8 +93,9 @@ type run struct {
 	violations      map[string]string
 }
 
-// faultCounts counts the ends of sessions. losses and shutdowns count injected faults, crashes counts the processes
-// that a message killed, and timeouts counts every disconnection that a consumer has noticed.
+// faultCounts counts the ends of sessions. The field losses counts injected kills and disconnections, shutdowns counts
+// injected graceful stops, crashes counts the processes that a message killed, and timeouts counts every disconnection
+// that a consumer has noticed.
 type faultCounts struct{ losses, shutdowns, crashes, timeouts int }
 
 // process is one run of a consumer instance, from its start to its exit. The run's lock guards its counters.

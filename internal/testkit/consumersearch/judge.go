@@ -18,15 +18,15 @@ const (
 	slowHandlerTime = 15 * time.Second
 )
 
-// recordViolation records the first example of a kind of violation. promise is the label of the broken promise in
-// reports, such as C3. r.mu is held.
+// recordViolation records the first example of a kind of violation. The parameter promise is the label that reports
+// give the broken consumer guarantee, such as C3. r.mu is held.
 func (r *run) recordViolation(promise, kind, format string, args ...any) {
 	if key := promise + ": " + kind; r.violations[key] == "" {
 		r.violations[key] = fmt.Sprintf("at %s: ", r.now()) + fmt.Sprintf(format, args...)
 	}
 }
 
-// earlyCall is a call that came before its message's wait was over.
+// earlyCall is a handler call that came before its message's retry or deferral delay was over.
 type earlyCall struct {
 	entry
 	at time.Duration
@@ -42,8 +42,9 @@ func (r *run) recordIfEarly(e *entry, now time.Duration) {
 	}
 }
 
-// judgeEarly checks that no retry comes early (C3). An early call is allowed if a session ended around that time: the
-// handler's outcome may not have reached the broker, and a message that waited in the consumer is redelivered at once.
+// judgeEarly checks that no retry comes early (C3). An early call is allowed if a consumer's session (its broker
+// connection) ended around that time: the handler's outcome may not have reached the broker, and a message that waited
+// in the consumer is redelivered at once.
 func (r *run) judgeEarly(e earlyCall) {
 	margin := time.Second + e.HandlerTime + r.slack/2
 	from, to := e.lastCallEnd-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
@@ -52,8 +53,8 @@ func (r *run) judgeEarly(e earlyCall) {
 		from, to = e.lastCallEnd-margin, e.lastCallEnd+margin
 	}
 	isExcuse := func(at time.Duration) bool {
-		// A fault during a call can lose the ack after the message's copy was published. That leaves two messages, each
-		// with its own schedule.
+		// A fault during a call can lose the ack after the message was republished for its retry. That leaves two
+		// messages, each with its own schedule.
 		mayDuplicate := (r.Version != "" || r.Topic.Strategy != "") && r.Topic.Strategy != "in_place" &&
 			slices.ContainsFunc(e.callEnds, func(end time.Duration) bool {
 				return at >= end-e.HandlerTime-r.slack/10 && at <= end+r.slack/10
@@ -152,13 +153,14 @@ func (r *run) judgeDeadLetter(e *entry) {
 		r.recordViolation("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
 	}
 	counts := r.broker.Counts()
-	// If a dead process can still receive a message, also count the losses from before the message was published.
+	// If a dead process can still receive a message, also count the kills and disconnections from before the message
+	// was published.
 	if counts.LateLosses {
 		e.faultsAtPublish.losses = 0
 	}
 	losses := e.faultsAtDeadLetter.losses - e.faultsAtPublish.losses
 	shutdowns := e.faultsAtDeadLetter.shutdowns - e.faultsAtPublish.shutdowns
-	// faultCost is the number of deliveries that injected faults may have cost the message. A shutdown that has to
+	// faultCost is how much injected faults may have added to the message's delivery count. A shutdown that has to
 	// abandon a handler costs as much as a lost connection.
 	faultCost := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptionCost(counts))
 	isSlow := func(b Burst) bool { return b.HandlerTime >= 2*time.Second || b.Delay >= 15*time.Minute }
@@ -179,8 +181,8 @@ func (r *run) judgeDeadLetter(e *entry) {
 	case e.failures > 0:
 	case counts.NoHeadroom && (r.hasKind(Bad, Flaky, Asks) || r.outageEnd > 0) && faultCost+neighbourCost > limit:
 	case counts.NoHeadroom && faultCost+min(neighbourCost, 3) > limit:
-		// This is allowed: the broker leaves too few deliveries for the consumer to isolate the message (handle it
-		// alone) twice.
+		// This is allowed: the broker's delivery limit is reached before the consumer can isolate the message twice. To
+		// isolate a message is to handle it alone, which shows whether it causes the crashes.
 	case faultCost < limit+topology.DeliveryHeadroom-deliveriesBeforeIsolation:
 		r.recordViolation("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
 	}

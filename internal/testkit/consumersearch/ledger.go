@@ -16,7 +16,8 @@ const idHeader = "search-id"
 
 var errFailed = errors.New("the handler failed")
 
-// entry is the record of one message. The run's lock guards it.
+// entry is the record of one message. A call is one invocation of the handler, and a run is one execution of a test
+// scenario. run.mu guards the entry.
 type entry struct {
 	Burst
 	id string
@@ -31,8 +32,8 @@ type entry struct {
 	timeouts int
 	// minWait is the least time that must follow the last call.
 	minWait time.Duration
-	// dueAt is the latest time at which the next call is due. It equals the constant never during a call, and after the
-	// last call.
+	// dueAt is the latest time at which the next call is due. During a call and after the last call, it holds the
+	// sentinel value [never].
 	dueAt time.Duration
 	// faultsAtPublish and faultsAtDeadLetter are the run's fault counts when the message was published, and when it was
 	// found in the dead-letter queue.
@@ -48,7 +49,7 @@ type call struct {
 	isFirst, isAcked bool
 }
 
-// publish sends a burst.
+// publish sends a group of messages of one kind, and adds an entry for each.
 func (r *run) publish(b Burst) error {
 	body := make([]byte, max(1, b.Size))
 	for i := range body {

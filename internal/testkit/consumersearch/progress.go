@@ -15,7 +15,8 @@ const (
 	outageDelay = time.Minute
 )
 
-// hasOnlyCleanExits reports whether every session has ended cleanly so far. r.mu is held.
+// hasOnlyCleanExits reports whether no consumer has crashed, been killed or lost its connection so far, and the
+// scenario has no hanging handlers. r.mu is held.
 func (r *run) hasOnlyCleanExits() bool {
 	return r.losses+r.crashes+r.timeouts == 0 && !r.hasKind(Hangs, Deaf)
 }
@@ -37,8 +38,8 @@ func (r *run) longestDelay(e *entry, o redeliver.Outcome) time.Duration {
 	}
 }
 
-// judgeIdle checks that no due message waits while the process has a free worker. Reports label this promise C7.
-// Neither a deploy (C8) nor an edit of the topic (C9) excuses a wait. r.mu is held.
+// judgeIdle checks that no due message waits while the process has a free worker. Failure reports label this guarantee
+// C7. It also applies during a rolling restart (C8) and an edit of the topic (C9). r.mu is held.
 func (r *run) judgeIdle(p *process) {
 	if p.isDraining || p.runningCalls == redeliver.DefaultWorkers || !r.hasOnlyCleanExits() || !r.canShare() {
 		return
@@ -80,8 +81,8 @@ func (r *run) canShare() bool {
 	case r.Topic.Strategy == "broker_delayed" && r.shutdowns > 0: // the broker delays a shutdown's requeues too
 		return false
 	case r.shutdowns*r.broker.Counts().Shutdowns >= r.maxRetries()+3:
-		// After that many counted requeues, consumers suspect the messages of causing crashes, and handle them one at a
-		// time.
+		// After that many requeues that each raised the delivery count, consumers suspect the messages of causing
+		// crashes, and handle them one at a time.
 		return false
 	case r.Instances == 1:
 		return true
@@ -111,12 +112,15 @@ func (r *run) mayWait(e *entry) bool {
 	staysInProcess := r.Topic.QueueType == "classic" || r.areHoldQueuesRemoved || r.Topic.Sequenced ||
 		!r.isRequeueHarmless() && e.Kind == Defers
 	deliveries := e.calls + r.shutdowns*counts.Shutdowns
+	// Near the broker's delivery limit, a consumer may suspect the message of causing crashes. The message then waits
+	// until it can be handled alone.
 	mayBeIsolated := counts.NoHeadroom && deliveries >= max(1, r.maxRetries()-1) && r.Instances+r.shutdowns > 1
 	return staysInProcess && r.Instances > 1 && deliveries > 0 || mayBeIsolated ||
 		r.lastAllFailing > 0 && r.maxRetries() == 0
 }
 
-// mustSurviveOutage reports whether the scenario is one short outage, with enough messages to recognize it.
+// mustSurviveOutage reports whether the scenario is one short outage (a period in which every handler call fails), with
+// enough messages for each consumer to detect it. No message may be dead-lettered in such a scenario.
 func (r *run) mustSurviveOutage() bool {
 	if len(r.Faults) != 1 || len(r.Bursts) != 1 || r.maxRetries() == 0 {
 		return false

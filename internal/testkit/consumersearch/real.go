@@ -40,7 +40,7 @@ func (s Scenario) Retry() topology.RetryPolicy {
 }
 
 // RunOnRealBroker runs scenarios on a real broker. version is the RabbitMQ version, if the broker is RabbitMQ. A
-// failure is not shrunk, because a run is slow.
+// failing scenario is not reduced to a minimal example, because a run is slow.
 func RunOnRealBroker(t *testing.T, broker string, provision func(*testing.T, Scenario) Topic, version ...string) {
 	t.Helper()
 	for _, seed := range Seeds(t, testtier.Size(2, 30)) {

@@ -28,7 +28,8 @@ type Kind string
 // The kinds.
 const (
 	Healthy Kind = "healthy"
-	// Flaky fails Times times. Asks does the same with RetryAfter(Delay), and Defers with DeferFor(Delay).
+	// Flaky makes the handler return Retry for the first [Burst.Times] calls, and then Ack. The kinds Asks and Defers
+	// return RetryAfter and DeferFor instead of Retry, with [Burst.Delay].
 	Flaky  Kind = "flaky"
 	Asks   Kind = "asks"
 	Defers Kind = "defers"
@@ -37,7 +38,7 @@ const (
 	Invalid Kind = "invalid"
 	// Crashes kills the process.
 	Crashes Kind = "crashes"
-	// Hangs waits for its context, and Deaf never returns.
+	// Hangs blocks the handler until its context is cancelled. The kind Deaf also ignores the cancellation.
 	Hangs Kind = "hangs"
 	Deaf  Kind = "deaf"
 )
@@ -83,7 +84,8 @@ type Fault struct {
 type Scale struct {
 	HandlerTimes, StartTimes, Delays, Outages []time.Duration
 	Counts                                    []int
-	// Tiers are the topic's delays, and Lease is its lease, ack_wait or visibility timeout.
+	// Tiers are the topic's retry delays. Lease is the time after which an unacked message can be redelivered: the
+	// lease on Redis, ack_wait on NATS, or the visibility timeout on SQS.
 	Tiers []time.Duration
 	Lease time.Duration
 	// Virtual allows the cases that take too long on a real clock: hanging handlers and large bodies.
@@ -92,7 +94,7 @@ type Scale struct {
 
 const ms = time.Millisecond
 
-// Simulated is the scale of the virtual clock.
+// Simulated returns the values for scenarios on a virtual clock.
 func Simulated() Scale {
 	return Scale{
 		HandlerTimes: []time.Duration{ms, 20 * ms, 300 * ms, 2 * time.Second, 15 * time.Second, 3 * time.Minute},
@@ -105,7 +107,7 @@ func Simulated() Scale {
 	}
 }
 
-// Real is the scale of a real broker.
+// Real returns the smaller values for scenarios on a real broker.
 func Real() Scale {
 	return Scale{
 		HandlerTimes: []time.Duration{ms, 20 * ms, 300 * ms},

@@ -55,7 +55,7 @@ func Seeds(t *testing.T, count int) []int {
 	return seeds
 }
 
-// Shrink returns a smaller scenario for which fails still holds.
+// Shrink returns a reduced scenario. It removes faults and messages for as long as the callback fails returns true.
 func Shrink(s Scenario, fails func(Scenario) bool) Scenario {
 	for {
 		i := slices.IndexFunc(smallerScenarios(s), fails)

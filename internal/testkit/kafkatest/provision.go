@@ -17,7 +17,7 @@ import (
 )
 
 // Apply creates the Kafka topics of a spec: work, replay, hold, dead-letter and parked. It leaves a topic that exists
-// alone, and does not create the work topic of an Existing spec. Hold topics get the spec's number of partitions.
+// alone, and does not create the work topic if spec.Existing is set. Hold topics get the spec's number of partitions.
 func (c *Cluster) Apply(ctx context.Context, spec kafkatopology.Spec) (topology.Manifest, error) {
 	m, err := spec.Manifest()
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *Cluster) Provision(t testing.TB, spec kafkatopology.Spec) topology.Mani
 	return m
 }
 
-// ConvertACLs returns computed ACLs in the form that [Cluster.AddUser] takes.
+// ConvertACLs converts the result of [kafkatopology.ACLs] to the form that [Cluster.AddUser] takes.
 func ConvertACLs(computed []kafkatopology.ACL) (acls []ACL, err error) {
 	for _, acl := range computed {
 		resource, resourceErr := kmsg.ParseACLResourceType(acl.ResourceType)
@@ -80,7 +80,7 @@ func ConvertACLs(computed []kafkatopology.ACL) (acls []ACL, err error) {
 	return acls, err
 }
 
-// ACLsFor returns the computed ACLs of a role.
+// ACLsFor returns the ACLs that a client in the given role, such as a consumer, needs on the manifest's topic.
 func ACLsFor(t testing.TB, m topology.Manifest, role topology.AccessRole) []ACL {
 	t.Helper()
 	computed, err := kafkatopology.ACLs(m, role)
@@ -90,7 +90,7 @@ func ACLsFor(t testing.TB, m topology.Manifest, role topology.AccessRole) []ACL 
 	return acls
 }
 
-// UserFor creates a user who has exactly the computed ACLs of a role.
+// UserFor creates a Kafka user who has exactly the ACLs that [ACLsFor] returns.
 func (c *Cluster) UserFor(t testing.TB, m topology.Manifest, role topology.AccessRole) kafkaapi.Config {
 	t.Helper()
 	return c.User(t, ACLsFor(t, m, role)...)

@@ -19,7 +19,8 @@ func (c *Cluster) Environ() []string {
 	return []string{EnvBrokers + "=" + c.Address(), EnvSASLBrokers + "=" + strings.Join(c.addresses[SASL], ",")}
 }
 
-// StartShared starts a cluster for many tests. No test kills its nodes, so they may be slow without being fenced.
+// StartShared starts a cluster for many tests. No test kills its nodes, so it sets a long broker session timeout, which
+// keeps the controller from fencing a slow node.
 func StartShared(ctx context.Context, nodes int) (*Cluster, error) {
 	return Start(ctx, Options{Nodes: nodes, Properties: map[string]string{"broker.session.timeout.ms": "60000"}})
 }

@@ -91,7 +91,8 @@ func (s *Server) Provision(t testing.TB, spec natstopology.Spec) topology.Manife
 	return m
 }
 
-// URLForRole returns the URL of a new user who has exactly the computed permissions of a role.
+// URLForRole returns the URL of a new user who has exactly the permissions that a client in the given role, such as a
+// consumer, needs on the manifest's topic.
 func (s *Server) URLForRole(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
 	t.Helper()
 	grant, err := natstopology.Broker.Grant(m, role)

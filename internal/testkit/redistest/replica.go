@@ -11,7 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
-// NewReplica starts a replica that ends with the test, and waits until it has the data. It gets the users that exist now.
+// NewReplica starts a replica that ends with the test, and waits until it has the data. The replica starts with the
+// master's current ACL users.
 func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 	t.Helper()
 	opts.master = s

@@ -16,8 +16,9 @@ import (
 // MasterName is the name under which a sentinel monitors its master.
 const MasterName = "main"
 
-// NewSentinel starts a sentinel of this server that ends with the test, and returns its address once it knows a replica.
-// It starts no failover by itself: call failover. password is the sentinel's own, and may be "".
+// NewSentinel starts a sentinel of this server that ends with the test, and returns its address once it knows a
+// replica. It starts no failover by itself: call the returned function for that. The parameter password sets the
+// sentinel's requirepass, and may be "".
 func (s *Server) NewSentinel(t testing.TB, password string) (address string, failover func()) {
 	t.Helper()
 	ports, err := testproc.Ports(1)

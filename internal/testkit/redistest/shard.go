@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
-// NewMaster adds a master without slots to the cluster, until the test ends. It gets the users that exist now.
+// NewMaster adds a master without slots to the cluster, until the test ends. The new master starts with the current ACL
+// users of s.
 func (s *Server) NewMaster(t testing.TB) *Server {
 	t.Helper()
 	newMaster, ctx := New(t, Options{Cluster: true, master: s}), t.Context()

@@ -16,7 +16,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// New starts a server that ends with the test. It skips the test under -short, or if its build is unavailable.
+// New starts a server that ends with the test. It skips the test under -short, or if the Redis or Valkey version in
+// opts.Build cannot be installed.
 func New(t testing.TB, opts Options) *Server {
 	t.Helper()
 	if testing.Short() {
@@ -79,7 +80,8 @@ func (s *Server) Provision(t testing.TB, spec redistopology.Spec) topology.Manif
 	return m
 }
 
-// URLForRole returns the URL of a new user who has exactly the computed permissions of a role.
+// URLForRole returns the URL of a new user who has exactly the permissions that a client in the given role, such as a
+// consumer, needs on the manifest's topic.
 func (s *Server) URLForRole(t testing.TB, m topology.Manifest, role topology.AccessRole) string {
 	t.Helper()
 	grant, err := redistopology.Broker.Grant(m, role)

@@ -30,7 +30,7 @@ const (
 // docker runs the official image. Each boot is a container of its own; the data lives in a volume.
 type docker struct{ image string }
 
-// newDocker returns the source for a RabbitMQ series, and pulls its image if that is missing.
+// newDocker returns a runner for a RabbitMQ release series, such as "4.3", and pulls its image if that is missing.
 func newDocker(ctx context.Context, series string, progress io.Writer) (docker, error) {
 	if series == "" {
 		series = "4"

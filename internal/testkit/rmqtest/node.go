@@ -42,7 +42,7 @@ type node struct {
 	opts     Options
 
 	server *process // nil before boot
-	epmd   *process // nil if the source provides epmd; shared by the nodes of a cluster
+	epmd   *process // nil in Docker, where the container runs epmd; shared by the nodes of a cluster
 }
 
 // startNode makes a directory, picks ports and boots a node. On failure it leaves nothing behind.
@@ -133,8 +133,8 @@ func (n *node) boot(ctx context.Context) error {
 	return nil
 }
 
-// bootEpmd starts the node's epmd and waits until it listens, unless epmd already runs or the source provides it.
-// Otherwise the node would start epmd as a daemon and leave it behind.
+// bootEpmd starts the node's epmd and waits until it listens. Without a running epmd, the node would start it as a
+// daemon and leave it behind. bootEpmd does nothing if epmd already runs, or if the node runs in Docker.
 func (n *node) bootEpmd(ctx context.Context) error {
 	cmd := n.src.epmdCommand(n)
 	if cmd == nil || (n.epmd != nil && !n.epmd.hasExited()) {
@@ -185,7 +185,7 @@ func isEpmdListening(ctx context.Context, port int) bool {
 func (n *node) awaitReady(ctx context.Context) error {
 	amqp, _, _ := n.src.listeners(n.ports)
 	url := fmt.Sprintf("http://127.0.0.1:%d/api/health/checks/port-listener/%s", n.ports.management, portOf(amqp))
-	var epmdDone <-chan struct{} // stays nil, and never fires, if the source provides epmd
+	var epmdDone <-chan struct{} // stays nil, and never fires, if the node runs in Docker
 	if n.epmd != nil {
 		epmdDone = n.epmd.done
 	}

@@ -15,7 +15,7 @@ const (
 	EnvAMQPURL = "REDELIVER_TEST_AMQP_URL"
 	// EnvManagementURL is the address of its management API, with the same credentials.
 	EnvManagementURL = "REDELIVER_TEST_MANAGEMENT_URL"
-	// EnvVersion is the series that Dedicated starts, such as "4.3". It is the shared broker's series.
+	// EnvVersion is the RabbitMQ release series that Dedicated starts, such as "4.3". It is the shared broker's series.
 	EnvVersion = "REDELIVER_TEST_BROKER_VERSION"
 )
 

@@ -11,7 +11,7 @@ const (
 	QueuePolicyEnforced Rule = "queue policy is enforced"
 	// TotalVisibility: a message stays invisible for 12 hours at most.
 	TotalVisibility Rule = "12 hours of invisibility in total"
-	// ReceiveAttempt: a receive that is repeated under its ReceiveRequestAttemptId is answered with the same messages.
+	// ReceiveAttempt: a ReceiveMessage call that repeats a ReceiveRequestAttemptId returns the same messages.
 	ReceiveAttempt Rule = "a receive is repeated by its attempt id"
 	// GroupBlocks: while a message of a group is in flight, nothing else of the group is delivered.
 	GroupBlocks Rule = "a message in flight blocks its group"
@@ -33,7 +33,7 @@ const (
 	DeadLetterSource Rule = "DeadLetterQueueSourceArn"
 	// DeadLetterSources: the queues that redrive to a queue can be listed.
 	DeadLetterSources Rule = "ListDeadLetterSourceQueues"
-	// EntryFails: an entry of a batch fails by itself, and the others do not.
+	// EntryFails: an invalid entry of a batch fails, and the other entries succeed.
 	EntryFails Rule = "an entry of a batch fails by itself"
 )
 
