@@ -16,8 +16,8 @@ const DefaultBatchWait = 100 * time.Millisecond
 
 // BatchConfig limits the batches of a handler from [TypedBatch] or [JSONBatch].
 type BatchConfig struct {
-	// Size is the most messages in a batch. It sets the default of Config.Workers, which counts messages: enough for the
-	// running batches and the next one.
+	// Size is the most messages in a batch. Each message occupies one worker, so Config.Workers then defaults to enough
+	// workers for the running batches and the next batch.
 	//
 	// Required for a batch handler.
 	Size int

@@ -33,8 +33,8 @@ var ErrDeferCounts = errors.New("the message was deferred, and on this broker ev
 // ErrLeaseLost is the cause (see context.Cause) with which a handler's context is cancelled if another consumer may
 // have received the message. The handler's outcome is dropped, and the message is redelivered. On RabbitMQ this happens
 // after a lost connection or the consumer timeout. On Amazon SQS it happens if the visibility timeout was not extended
-// in time, or 12 hours after the receive. On NATS and Redis it happens if the lease was not renewed in time.
-// On Kafka it happens if the partition goes to another consumer.
+// in time, or 12 hours after the receive. On NATS and Redis it happens if the lease, the time for which the message is
+// reserved for this consumer, was not renewed in time. On Kafka it happens if the partition goes to another consumer.
 var ErrLeaseLost = errors.New("the lease of the message was lost: another consumer may have it")
 
 // Permanent marks err as not retryable: [FromError] converts it to [Reject], and a [Retry] with it is treated as
@@ -236,8 +236,8 @@ type Stranded struct {
 	DeliveryTag uint64
 	// RetryCount is how often the message had been retried.
 	RetryCount int
-	// State is what the message was waiting for: "handler", "confirm" if its copy was being published, or "connection"
-	// if a blocked connection prevented requeueing it.
+	// State is what the message was waiting for: "handler", "confirm" if it was being published to a hold, dead-letter
+	// or parked queue, or "connection" if a blocked connection prevented requeueing it.
 	State string
 	// Since is when it began to wait for that.
 	Since time.Time

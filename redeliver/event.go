@@ -14,7 +14,8 @@ type Event struct {
 	Message *Message
 	// Delay is how long the message waits from now, or zero if it does not wait.
 	Delay time.Duration
-	// Target is the queue that a copy was published to, or "" if the event involves no copy.
+	// Target is the hold, dead-letter or parked queue that the consumer published the message to, or "" if the event
+	// involves no publishing.
 	Target string
 	// Err is the reason, or nil.
 	Err error
@@ -42,12 +43,13 @@ const (
 	EventParked EventKind = "parked"
 	// EventDiscarded: the message failed permanently and the topic has no dead-letter queue.
 	EventDiscarded EventKind = "discarded"
-	// EventHandedBack: the message was requeued before its delay ended or before it was started.
+	// EventHandedBack: the message was requeued before its delay ended or before its handler was called.
 	EventHandedBack EventKind = "handed_back"
-	// EventDropped: the outcome could not be applied, because the delivery's session had ended or its lease was lost.
+	// EventDropped: the outcome could not be applied, because the subscription that delivered the message had ended, or
+	// the broker had taken the message back (see [ErrLeaseLost]).
 	EventDropped EventKind = "dropped"
-	// EventSetAsideFailed: Target did not accept a copy. The message waits for Delay and is published again. If Delay
-	// is zero, it was rejected instead.
+	// EventSetAsideFailed: publishing the message to Target failed. The message waits for Delay and is published again.
+	// If Delay is zero, it was rejected instead.
 	EventSetAsideFailed EventKind = "set_aside_failed"
 	// EventHoldQueueMissing: the hold queue Target does not exist. The message waits for Delay in this process.
 	EventHoldQueueMissing EventKind = "hold_queue_missing"

@@ -8,8 +8,9 @@ import (
 	"maps"
 )
 
-// ErrEventBridgeEnvelope is why [JSONCodec] refuses an Amazon EventBridge event for a type that describes its detail.
-// The message is parked, because the handler would get the event's id and none of the detail.
+// ErrEventBridgeEnvelope is why [JSONCodec] refuses an Amazon EventBridge event if the target Go type matches the
+// event's "detail" field instead of the whole event. The message is parked, because the handler would get the event's
+// id and none of the detail.
 var ErrEventBridgeEnvelope = errors.New("it is an Amazon EventBridge event; wrap the handler in " +
 	`redeliver.UnwrapEventBridge, or set input_path = "$.detail" on the rule's target`)
 

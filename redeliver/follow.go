@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// DefaultPollInterval is how often a followed manifest is read.
+// DefaultPollInterval is how often a followed manifest, which is a manifest from [FollowManifest], is read.
 const DefaultPollInterval = 3 * time.Second
 
 // sourceTimeout bounds one read of a source.
@@ -55,8 +55,8 @@ func (m Manifest) PollInterval() time.Duration {
 	return m.feed.interval
 }
 
-// Latest returns the newest valid version of a followed manifest, and any other manifest itself. It reads the source
-// unless that was done within the interval. If the last read failed, it also returns the error.
+// Latest returns the newest valid version of a followed manifest. Any other manifest is returned unchanged. Latest
+// reads the source at most about once per poll interval. If the last read failed, it also returns the error.
 func (m Manifest) Latest(ctx context.Context) (Manifest, error) {
 	f := m.feed
 	if f == nil {

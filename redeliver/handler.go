@@ -7,8 +7,8 @@ import "context"
 // Up to Config.Workers goroutines call Handle concurrently, never two for the same delivery. It should return soon
 // after ctx is done. That happens after Config.HandlerTimeout (the cause is a *[TimeoutError]), when the broker has
 // taken the message back ([ErrLeaseLost]), and when a shutdown is running out of time ([ErrDraining]), but not when a
-// shutdown begins. A message whose handler fails because of a shutdown is requeued, and keeps its retries. A handler
-// that ignores ctx keeps its worker.
+// shutdown begins. A message whose handler fails because of a shutdown is requeued, and that failure spends no retry. A
+// handler that ignores ctx blocks its worker until it returns.
 //
 // A panic is recovered and counts as [Retry].
 //

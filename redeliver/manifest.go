@@ -25,8 +25,9 @@ type Manifest struct {
 // ParseManifest reads a manifest of up to 8 MiB, in UTF-8 or UTF-16, with or without a byte order mark. It accepts the
 // output of "terraform output NAME" with -raw, with -json or with neither.
 //
-// It refuses a version that is newer than this library, unknown fields, and edited names or arguments. The fingerprint
-// does not cover the retry policy.
+// It refuses a version that is newer than this library, unknown fields, and names or arguments that no longer match the
+// manifest's fingerprint (a checksum). The fingerprint does not cover the retry policy, so edits to the policy are not
+// detected.
 func ParseManifest(text []byte) (Manifest, error) {
 	doc, err := brokers.All.Decode(text)
 	if err != nil {

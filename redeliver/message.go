@@ -3,7 +3,8 @@ package redeliver
 import "time"
 
 // Message is a message as a handler receives it. The handler owns the struct, but shares the contents of Body and
-// Headers with the library, which needs them for retries and copies. Do not modify those contents.
+// Headers with the library, which needs them to retry the message or to copy it to another queue. Do not modify those
+// contents.
 //
 // All fields are exported, so that an application's tests can build one.
 type Message struct {
@@ -13,10 +14,10 @@ type Message struct {
 	Body []byte
 	// Headers are the message's headers, or nil if it has none. Integers have the Go type of their AMQP width (int8 to
 	// int64, byte, uint16, uint32); tables are map[string]any, arrays []any and timestamps time.Time. A table or array
-	// that RabbitMQ delivers inside 100 others is a []byte, here and in copies of the message. On Amazon SQS they are
-	// the message attributes, each an int64, a float64, a string, bytes or an Attribute. On NATS and Redis each is a
-	// string, or a []any of strings if its name repeats. Kafka is the same, except that a value that is not UTF-8 is
-	// bytes, and Spring's binary numbers are int64.
+	// that RabbitMQ delivers nested inside 100 other tables or arrays is a []byte, here and in copies of the message.
+	// On Amazon SQS they are the message attributes, each an int64, a float64, a string, bytes or an Attribute. On NATS
+	// and Redis each is a string, or a []any of strings if its name repeats. Kafka is the same, except that a value
+	// that is not UTF-8 is bytes, and Spring's binary numbers are int64.
 	Headers map[string]any
 
 	// Exchange and RoutingKey are what the message was last published with, so a hold queue or a replay changes them.

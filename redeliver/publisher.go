@@ -34,7 +34,7 @@ type Publisher interface {
 //   - degraded after those 30 seconds, and after any other failure, such as a missing queue or permission;
 //   - ok before the first attempt, and as soon as a message is confirmed.
 //
-// The publishers of this module are their own reporters. Any other is always ok, unless it implements [HealthReporter].
+// The publishers of this module implement [HealthReporter]. A Publisher that does not is always reported as ok.
 func PublisherHealth(p Publisher) HealthReporter {
 	if reporter, ok := p.(HealthReporter); ok {
 		return reporter
@@ -68,8 +68,9 @@ type Outgoing struct {
 	// must be empty or equal to OrderingKey. Other brokers ignore it.
 	MessageGroup string
 
-	// Delay is the shortest time before a handler gets the message. On RabbitMQ it is rounded up to the next delay of the
-	// ladder, and on Amazon SQS to whole seconds. A delay that the topic cannot keep fails with [ErrUnsupportedDelay].
+	// Delay is the shortest time before a handler gets the message. On RabbitMQ it is rounded up to the next delay of
+	// the ladder, and on Amazon SQS to whole seconds. A delay that the topic does not support fails with
+	// [ErrUnsupportedDelay].
 	//
 	// Defaults to none.
 	Delay time.Duration
@@ -121,7 +122,7 @@ type PublishTelemetry interface {
 var (
 	// ErrUnroutable means that no binding matches the message, or that its queue or exchange does not exist.
 	ErrUnroutable = topology.ErrUnroutable
-	// ErrUnsupportedDelay means that the topic cannot keep the message's delay.
+	// ErrUnsupportedDelay means that the topic does not support the message's delay.
 	ErrUnsupportedDelay = topology.ErrUnsupportedDelay
 	// ErrInvalidMessage means that the topic or the broker cannot accept the message as it is.
 	ErrInvalidMessage = topology.ErrInvalidMessage

@@ -47,8 +47,9 @@ type ReplayOptions struct {
 	// user may not write to it, the messages count as Failed and the error says why. A dry run cannot tell whether an
 	// exchange other than the default routes to a queue.
 	//
-	// Every message is read and requeued. On a quorum queue before RabbitMQ 4.3 that counts toward the delivery limit. A
-	// message that has used half of a low limit is copied to the back of the queue instead.
+	// Every message is read and requeued. On a quorum queue before RabbitMQ 4.3 that counts toward the delivery limit.
+	// If that limit is low and a message's delivery count has reached half of it, the message is copied to the back of
+	// the queue instead.
 	DryRun bool
 
 	// AcceptLoss allows a replay that may lose messages. The report's Lost counts the losses that can be detected.
@@ -61,9 +62,9 @@ type ReplayOptions struct {
 	// KeepCount preserves each message's retry count and age. Amazon SQS, NATS and Redis reset both on every move, so it
 	// is an error there.
 	//
-	// By default both are reset. The convention's count and earliest delivery time are removed, and its first-seen
-	// header is set to now. If the topic has a give_up_after, the timestamp property is also set to now, so that the
-	// message is not too old again. Headers that record the failure are kept.
+	// By default both are reset. The headers with the retry count and the earliest delivery time are removed, and the
+	// first-seen header is set to now. If the topic has a give_up_after, the timestamp property is also set to now, so
+	// that the message is not too old again. Headers that record the failure are kept.
 	KeepCount bool
 
 	// Rate is the maximum number of messages replayed per second, to protect a service that has just recovered. On

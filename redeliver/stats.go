@@ -36,16 +36,18 @@ type Stats struct {
 	// Panicked counts the handler calls that panicked, and TimedOut those that exceeded HandlerTimeout.
 	Panicked, TimedOut uint64
 
-	// Republished counts the copies published to a hold queue, for retries, deferrals and hops.
+	// Republished counts the messages published to a hold queue, for a retry, a deferral or the rest of a long delay
+	// (see Hopped).
 	Republished uint64
 	// Hopped counts the messages that left a hold queue before their requested delay had passed, and kept waiting
 	// without being handled.
 	Hopped uint64
 	// HoldQueueMissing counts the waits that happened in this process because the hold queue was missing.
 	HoldQueueMissing uint64
-	// SetAsideFailed counts the copies that a parked, dead-letter or hold queue did not accept, except for missing hold
-	// queues. The message is published again later; under republish and hybrid, one that was to be dead-lettered or
-	// parked is rejected once. SetAsideFailures has the same counts by queue, or is nil if there are none.
+	// SetAsideFailed counts the failures to publish a message to a parked, dead-letter or hold queue, except for
+	// missing hold queues. The message is published again later. With the strategies republish and hybrid, a message
+	// for the dead-letter or parked queue is instead rejected once, which leaves the dead-lettering to the broker.
+	// SetAsideFailures has the same counts by queue, or is nil if there are none.
 	SetAsideFailed   uint64
 	SetAsideFailures map[string]uint64
 	// HeldFull counts the messages that had to wait while the limit of waiting messages was reached (see
@@ -54,8 +56,8 @@ type Stats struct {
 	// HandedBack counts the messages that were requeued before they were started, or before their delay ended because
 	// of the consumer timeout or a shutdown. It includes those that busy workers left to other consumers.
 	HandedBack uint64
-	// Dropped counts the outcomes that could not be applied, because the delivery's session had ended or its lease was
-	// lost. The broker redelivers those messages.
+	// Dropped counts the outcomes that could not be applied, because the subscription that delivered the message had
+	// ended, or the broker had taken the message back (see [ErrLeaseLost]). The broker redelivers those messages.
 	Dropped uint64
 	// SessionsLost counts the subscriptions that ended unexpectedly, and Reconnects those that were restored.
 	SessionsLost, Reconnects uint64
@@ -77,8 +79,8 @@ type Stats struct {
 	Waiting int
 	// Running is how many workers are currently busy with a handler or, beyond MaxHeld, with a waiting message.
 	Running int
-	// LastDeliveries is how many messages have a worker or wait for one, with no receive left (Amazon SQS). If the
-	// consumer closes without handling them, SQS dead-letters them.
+	// LastDeliveries is how many messages are being handled or wait for a worker, and have reached the queue's
+	// maxReceiveCount (Amazon SQS). If the consumer closes without handling them, SQS dead-letters them.
 	LastDeliveries int
 }
 

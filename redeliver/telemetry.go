@@ -35,8 +35,9 @@ type Probe interface {
 	// called after Close for a handler that outlived the shutdown.
 	End(ctx context.Context, msg *Message, o Outcome, took time.Duration)
 
-	// Copy is called before a copy of a message is published to a queue, with the context from Begin, and usually after
-	// End. It may add headers to the copy, such as a trace context, and must not keep the map.
+	// Copy is called before the consumer publishes a copy of a message to a hold, dead-letter or parked queue, with the
+	// context from Begin, and usually after End. It may add headers to the copy, such as a trace context, and must not
+	// keep the map.
 	Copy(ctx context.Context, queue string, headers map[string]any)
 
 	// Close is called once, when the consumer has ended and its Stats are final.

@@ -17,7 +17,7 @@ var (
 
 // Publishing is a new message that needs a route.
 type Publishing struct {
-	// ID is never empty. Generated says that the application did not choose it.
+	// ID is never empty. Generated is true if the library chose the ID, and not the application.
 	ID        string
 	Generated bool
 	// Exchange and RoutingKey select one of the topic's bindings.

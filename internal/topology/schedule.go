@@ -81,7 +81,7 @@ func ExplicitTier(delays []time.Duration, delay time.Duration) (tier int, ok boo
 }
 
 // NextHop returns the next tier for a message with this remaining delay: the shortest tier that covers it. If no tier
-// does, it returns the longest tier, after which the message needs another hop.
+// does, it returns the longest tier, after which the message must pass through a hold queue again. Each pass is a hop.
 func NextHop(delays []time.Duration, remaining time.Duration) int {
 	if tier, ok := ExplicitTier(delays, remaining); ok || len(delays) == 0 {
 		return tier
@@ -118,8 +118,8 @@ func RoundUp(delay, granularity time.Duration) time.Duration {
 	return rounded + granularity
 }
 
-// ValidateTiers is [Convention.ValidateDelays] for delays that have hold queues. Hold queues are named after their
-// delays, so a delay cannot repeat unless the convention numbers them.
+// ValidateTiers is [Convention.ValidateDelays] for delays that have hold queues. If the convention names hold queues
+// after their delays, a delay cannot repeat. If it numbers its hold queues, delays may repeat.
 func (c Convention) ValidateTiers(delays []time.Duration) error {
 	for i := 1; i < len(delays) && !c.naming().numbersHoldQueues; i++ {
 		if delays[i] == delays[i-1] {
@@ -130,8 +130,8 @@ func (c Convention) ValidateTiers(delays []time.Duration) error {
 	return c.ValidateDelays(delays)
 }
 
-// ValidateDelays refuses delays that are not positive or longer than a hold queue can hold. They must not decrease
-// unless the convention numbers its hold queues.
+// ValidateDelays refuses delays that are not positive or too long for a hold queue's TTL. A convention that numbers its
+// hold queues allows delays in any order. Other conventions need the shortest first.
 func (c Convention) ValidateDelays(delays []time.Duration) error {
 	rules := c.naming()
 	longest, reason := MaxDelay, "RabbitMQ refuses a longer TTL"

@@ -20,8 +20,9 @@ var (
 	phpUnescape       = strings.NewReplacer(`\\`, `\`, `\0`, "\x00", `\"`, `"`, `\'`, `'`)
 )
 
-// WithBodyStamps adds the failure in a Symfony envelope to a copy of the headers, as Symfony's JSON serializer would
-// write it. For any other body it returns the headers themselves.
+// WithBodyStamps reads the stamps that describe a failure from a body that is a Symfony envelope. It adds them to a
+// copy of the headers, as Symfony's JSON serializer would write them. For any other body it returns the headers
+// themselves.
 func WithBodyStamps(headers map[string]any, body []byte) map[string]any {
 	if bytes.HasPrefix(body, symfonyEnvelope64) {
 		body, _ = base64.StdEncoding.AppendDecode(nil, body) // it returns the valid part

@@ -20,15 +20,16 @@ import (
 // previewTTL is how long a preview can be confirmed.
 const previewTTL = 10 * time.Minute
 
-// jobRequest asks for a scan, or for the preview of an action. Without Groups, Keys and Search it selects all
-// messages.
+// jobRequest asks for a scan, or for the preview of an action. Without Groups, Keys and Search it selects all messages.
+// Groups names groups of a summary. Keys has message fingerprints: see [ops.Message.Key].
 type jobRequest struct {
 	Topic  string        `json:"topic"`
 	Role   topology.Role `json:"role"`
 	Action action        `json:"action"`
 	Groups []string      `json:"groups"`
 	Keys   []string      `json:"keys"`
-	// Whole includes the messages of other topics. Only a discovered topic allows it.
+	// Whole selects from the whole queue, including the messages of other topics that share it. It is allowed only for
+	// a topic that was discovered on the broker, and not for a topic from a manifest file.
 	Whole bool `json:"whole"`
 	// Search selects the messages that contain this text.
 	Search string `json:"search"`
@@ -84,7 +85,8 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	if err != nil {
 		return badRequest(err)
 	}
-	// Pass no abort function: only a Where expression calls it, and the page does not offer those.
+	// Pass nil as the function that aborts the scan. Only a filter with a Where expression calls it, and the page does
+	// not offer Where.
 	filter, err := (&ops.Filters{Groups: req.Groups, Keys: req.Keys, Search: req.Search}).Filter(s.ctx, nil)
 	switch {
 	case err != nil:
@@ -235,7 +237,8 @@ func (s *Server) startAction(j *job, user string, a action, rate float64) (jobVi
 	return view, apiErr
 }
 
-// replay replays the messages that o selects. move has the target, the rate and whether it is a dry run.
+// replay replays the messages that o selects. The parameter move holds the target, the rate and whether it is a dry
+// run.
 func replay(
 	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, move ops.MoveOptions,
 ) (result, error) {
@@ -305,8 +308,8 @@ func export(ctx context.Context, topic ops.Topic, role topology.Role, o ops.Peek
 	return r, nil
 }
 
-// download serves a complete export until it is saved. Its Content-Length makes the browser reject a transfer that
-// breaks off.
+// download serves a complete export until the browser reports that it has saved the file. Its Content-Length makes the
+// browser reject a transfer that breaks off.
 func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	job, apiErr := s.showJob(r)
 	if apiErr == nil && job.file == nil {

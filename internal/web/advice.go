@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// rewordings replace flags in the command's advice with the page's fields. They keep the flags of redeliver ui, and
-// advice on tasks that only the command can do.
+// rewordings lists replacements for errors and notes that were written for the command line. They turn flags into the
+// web page's form fields. The flags of "redeliver ui" itself stay, and so does advice on tasks that the page cannot do.
 var rewordings = []struct {
 	pattern     *regexp.Regexp
 	replacement string

@@ -54,14 +54,14 @@ func (s *Server) isOwnOrigin(origin string, r *http.Request) bool {
 		publicURL != nil && origin == publicURL.Scheme+"://"+publicURL.Host
 }
 
-// tokenHeader carries the token. It is not Authorization, which a proxy may need for its login, and not a cookie, which
-// a browser would send to every port of the host. The page sends this header even without a token, as a defence against
-// CSRF: a cross-site form cannot set it.
+// tokenHeader carries the access token from the link that "redeliver ui" prints. It is not Authorization, which a proxy
+// may need for its login, and not a cookie, which a browser would send to every port of the host. The page sends this
+// header even without a token, as a defence against CSRF: a cross-site form cannot set it.
 const tokenHeader = "X-Redeliver-Token" //nolint:gosec // a header's name
 
 func sameSecret(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
-// authorize wraps the API's handler, and rejects the requests that admit refuses.
+// authorize wraps the API's handler, and rejects the requests that [Server.admit] refuses.
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if apiErr := s.admit(r); apiErr != nil {

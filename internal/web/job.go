@@ -58,6 +58,8 @@ type target struct {
 	isWholeQueue bool // all messages of the queue, and not only the topic's
 }
 
+// jobView is a job's state as the API returns it. A job is a background scan, replay, export or purge of one queue. The
+// last three start with a preview: a dry run that selects messages, which the user then confirms.
 type jobView struct {
 	ID      string    `json:"id"`
 	Action  action    `json:"action"`
@@ -68,7 +70,7 @@ type jobView struct {
 	Ended   time.Time `json:"ended,omitzero"`
 	// To is the target queue of a replay, or empty for the topic's work queue.
 	To string `json:"to,omitempty"`
-	// MarksDone says that the broker deletes no message: a purge only marks it.
+	// MarksDone is true if the broker cannot delete single messages, so that a purge only marks them as done.
 	MarksDone bool `json:"marks_done,omitempty"`
 	// Done and Total give the progress. They count scanned messages or, for a confirmed action, the messages of its
 	// preview.

@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 )
 
-// actionLogRequest describes a confirmed job for the action log.
+// actionLogRequest describes an action that the user has confirmed, for the action log, which records replays and
+// purges.
 func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
 	options := map[string][]string{"group": v.request.Groups, "key": v.request.Keys, "search": {v.request.Search}}
 	maps.DeleteFunc(options, func(_ string, values []string) bool { return len(values) == 0 || values[0] == "" })
@@ -18,6 +19,8 @@ func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
 	return actionlog.Request{User: v.user, Via: "page", Options: options}.WithQueue(t.manifest, t.name)
 }
 
+// actionsView is the API's list of recent actions. Skipped counts the log's lines that are damaged or have another
+// version.
 type actionsView struct {
 	pollView
 	Actions []actionlog.Action `json:"actions"`

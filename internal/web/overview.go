@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// pollView is the state of the poller. At is zero until a poll has succeeded.
+// pollView is the part of an API response that describes the last poll of the broker and the server's settings. At is
+// zero until a poll has succeeded.
 type pollView struct {
 	At         time.Time `json:"at,omitzero"`
 	Error      string    `json:"error,omitempty"`
@@ -38,6 +39,7 @@ type overviewView struct {
 	Topics     []topicRow `json:"topics"`
 }
 
+// topicRow is one topic in the overview. Unseen lists the checks that could not be made.
 type topicRow struct {
 	ID        string   `json:"id"`
 	Name      string   `json:"name"`
@@ -48,7 +50,7 @@ type topicRow struct {
 	Paused    bool     `json:"paused,omitempty"`
 	Consumers *int     `json:"consumers"`
 	Acked     *float64 `json:"acked_per_second"`
-	// First and Last are the oldest and newest samples of the history.
+	// First and Last are the oldest and newest samples of the topic's recent message counts.
 	First sample `json:"first"`
 	Last  sample `json:"last"`
 }

@@ -64,8 +64,8 @@ func (s *snapshot) find(id string) (*topicState, *apiError) {
 	return s.byID[id], nil
 }
 
-// coversWholeQueue reports whether jobs always cover all messages of a queue. They do if the queue has no topic, or if
-// only its name links it to a topic.
+// coversWholeQueue reports whether scans, replays, exports and purges always cover all messages of a queue, instead of
+// only the topic's messages. They do if the queue has no topic, or if only its name links it to a topic.
 func coversWholeQueue(m topology.Manifest, queue string) bool {
 	return m.Discovery != nil && (m.Discovery.WholeQueue || slices.Contains(m.Discovery.ByName, queue))
 }
@@ -78,8 +78,8 @@ func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 	if err != nil || !t.isWholeQueue {
 		return t, err
 	}
-	// Find the discovery by the place of its manifests. A map lookup could miss it, because the key of the default
-	// region has an empty scope.
+	// Find the topics that were discovered in the queue's place (its vhost or region). Compare the places of their
+	// manifests instead of indexing s.places, because the map key of the default region lacks the region's name.
 	for _, discovery := range s.places {
 		if m.Discovery == nil || len(discovery.Manifests) == 0 || ops.PlaceOf(discovery.Manifests[0]) != t.place {
 			continue

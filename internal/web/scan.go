@@ -22,7 +22,8 @@ const (
 	maxListBytes = 16 << 20 // bytes of text in one list
 )
 
-// messageView has the headers and the body as text: JavaScript would round a large number in JSON.
+// messageView is a message as the API returns it. The headers and the body are text, because JavaScript would round a
+// large number in JSON.
 type messageView struct {
 	ops.MessageView
 	Headers map[string]string `json:"headers"`
@@ -107,8 +108,8 @@ func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFun
 	}
 }
 
-// listMessages lists the matching messages that were not listed before. It goes by their keys and not by an offset,
-// because the order of a queue can change between scans.
+// listMessages lists the matching messages that were not listed before. It recognises listed messages by their
+// fingerprints (see [ops.Message.Key]) and not by an offset, because the order of a queue can change between scans.
 func (s *Server) listMessages(t target, filter ops.Filter, earlierKeys ops.KeyCounts) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 		var messages []messageView

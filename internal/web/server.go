@@ -33,8 +33,8 @@ type Source interface {
 type Topics struct {
 	Shown []topology.Manifest
 	Notes []string
-	// Places has all discovered topics, shown or not, by location such as a vhost or region. The replay of a whole
-	// queue sends each message to its topic among them.
+	// Places has all discovered topics, shown or not, by location such as a vhost or region. A replay of a queue that
+	// several topics share looks up each message's topic here.
 	Places map[ops.Place]ops.Discovered
 }
 
@@ -52,7 +52,7 @@ type Config struct {
 	Remote   bool
 	// PublicURL, if set, is the page's address at a reverse proxy: see [ParsePublicURL].
 	PublicURL *url.URL
-	// Token replaces the random token.
+	// Token is the access token that API requests must carry. It defaults to a random token.
 	Token string
 	// A request with ProxySecret in [SecretHeader] needs no token, and has its user's name in UserHeader.
 	UserHeader, ProxySecret string

@@ -24,13 +24,15 @@ type topicDetail struct {
 	ID       string   `json:"id"`
 	Location string   `json:"location"`
 	History  []sample `json:"history"`
-	// A discovered topic has no Policy, Schedule or Drift.
+	// Discovered is true if the topic was read from the broker instead of a manifest. It then has no Policy, Schedule
+	// or Drift.
 	Discovered bool                       `json:"discovered"`
 	Policy     string                     `json:"policy,omitempty"`
 	Schedule   []ops.Retry                `json:"schedule,omitempty"`
 	Drift      loadResult[ops.VerifyView] `json:"drift"`
 	Audit      loadResult[ops.Audit]      `json:"audit"`
-	// Whole is true for a queue whose jobs always cover all of its messages.
+	// Whole is true for a queue whose jobs (scans, replays, exports and purges) always cover all of its messages, and
+	// not only this topic's.
 	Whole map[topology.Role]bool `json:"whole"`
 	// Jobs has each queue's running job, or else its last replay or purge, so that a reloaded page can show it.
 	Jobs map[topology.Role]jobView `json:"jobs"`

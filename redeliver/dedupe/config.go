@@ -38,7 +38,8 @@ type Config struct {
 	// new id, so set Key to catch a producer's resend there.
 	Key func(msg *redeliver.Message) string
 
-	// Lease is how long the claim of a crashed process delays its message. It does not limit the handler's time.
+	// Lease is how long a claim lasts without renewal, and so how long a message waits after its process has crashed.
+	// It does not limit the handler's time, because the claim is renewed while the handler runs.
 	//
 	// Defaults to DefaultLease. The minimum is one second.
 	Lease time.Duration

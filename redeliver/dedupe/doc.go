@@ -1,7 +1,8 @@
 // Package dedupe is middleware that skips a message which was already handled successfully. It works on every broker.
 //
-// The guard claims the message's key in a [Store], calls the handler, and records a success before it acks. It releases
-// the claim after any other outcome, so retries and replays of a failed message reach the handler.
+// The middleware, called the guard, claims (locks) the message's key in a [Store], calls the handler, and records a
+// success before it acks. It releases the claim after any other outcome, so retries and replays of a failed message
+// reach the handler.
 //
 //   - A duplicate of a success is acked without a call of the handler.
 //   - A concurrent duplicate waits for the outcome of the first message.
@@ -11,8 +12,9 @@
 //
 // # Waiting
 //
-// A message waits in its worker, because a deferral uses a retry on Amazon SQS and in a sequenced topic. It is
-// deferred only if the handler's timeout ends the wait. A shutdown requeues it once the handlers are cancelled.
+// A waiting message blocks its worker instead of being deferred, because a deferral spends a retry on Amazon SQS and in
+// a sequenced topic. It is deferred only if the handler's timeout ends the wait. A shutdown requeues it once the
+// handlers are cancelled.
 //
 // # The window that remains
 //

@@ -118,9 +118,9 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 }
 
 // HandleDead opens a consumer of the topic's dead-letter queue. The handler receives why each message failed. If it
-// returns nil, the queue's cursor passes the message, as after a replay. Otherwise the message is handled again, with
-// backoff from one second to five minutes and no retry limit. Messages of other topics that share the queue stay
-// there: see Config.OtherTopics.
+// returns nil, the message is marked as done by moving the queue's cursor past it, as a replay does. Otherwise the
+// message is handled again, with backoff from one second to five minutes and no retry limit. Messages of other topics
+// that share the queue stay there: see Config.OtherTopics.
 //
 // The cursor is the committed position of a consumer group on the dead-letter topic, and this consumer joins that
 // group. Close it before a replay or a purge, which cannot move the cursor of an active group.

@@ -24,15 +24,16 @@
 //
 // # Retries
 //
-// Under in_place, a failed record waits in memory while later ones run, and nothing is written to the work topic. The
-// committed offset stays at the waiting record, so other tools report a growing lag. The commit's metadata lists the
-// waiting records with their retry counts and due times, and the next owner of the partition continues from there.
+// With the in_place strategy, a failed record waits in memory while later ones run, and nothing is written to the work
+// topic. The committed offset stays at the waiting record, so other tools report a growing lag. The commit's metadata
+// lists the waiting records with their retry counts and due times, and the next owner of the partition continues from
+// there.
 //
 // The metadata holds 500 to 1,000 waiting records for each partition. If more wait, health is degraded: a restart or a
 // rebalance would repeat the records after those, and restart their counts. None is lost.
 //
-// Under republish, a failed record is copied to a hold topic, which the consumer reads when the copy is due. Use it for
-// long delays, high failure rates, scaling by lag, and groups shared with other clients.
+// With the republish strategy, a failed record is copied to a hold topic, which the consumer reads when the copy is
+// due. Use it for long delays, high failure rates, scaling by lag, and groups shared with other clients.
 //
 // # Rebalances and crashes
 //

@@ -16,15 +16,15 @@ import (
 )
 
 // Replay copies messages from the topic's dead-letter or parked queue to its replay topic, which only its group reads.
-// Without a replay topic they go to the work topic. Every group then receives them, and the log names the others.
+// Without a replay topic they go to the work topic. Every group then receives them, and the log names the other groups.
 //
 // Kafka cannot delete single records, so a cursor (a group's committed position) marks them as replayed. The cursor
 // moves past a record after all in-sync replicas have its copy, and the record stays until the retention of its Kafka
 // topic ends. Replay refuses to run while [HandleDead] is running.
 //
 // Replay is safe to interrupt; run it again to resume. It ignores messages that arrive after it began. A replayed
-// message keeps its ID and key and starts with a count of 0, so KeepCount is an error. Replay returns an error if it
-// stopped early. Failures of single messages are in the report.
+// message keeps its ID and key and starts with a retry count of 0, so setting KeepCount is an error. Replay returns an
+// error if it stopped early. Failures of single messages are in the report.
 //
 // It does not use cfg.Handler or most of cfg.Consumer. The user needs the ACLs of the role operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {

@@ -53,7 +53,8 @@ type Config struct {
 	TLS *tls.Config
 
 	// Options are further options of the client, such as nats.UserCredentials. Those for reconnecting have no effect,
-	// because the library reconnects by itself. The computed permissions allow only the library's own inbox prefix.
+	// because the library reconnects by itself. The permissions that "redeliver permissions" lists allow only the
+	// library's own inbox prefix.
 	//
 	// Defaults to none.
 	Options []nats.Option

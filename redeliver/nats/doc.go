@@ -23,7 +23,8 @@
 // # Connections
 //
 // Consumers and publishers share connections if they have the same URL and domain, and the very same TLS and Options
-// values. One connection serves seven consumers, and another one publishes. Each is named after its first user.
+// values. One connection serves seven consumers, and another one publishes. Each is named after the consumer or
+// publisher that opened it.
 //
 // # Retries
 //

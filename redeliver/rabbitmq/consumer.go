@@ -121,8 +121,8 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // A quorum queue with a low delivery limit drops messages that are requeued too often; the default limit is 20 since
 // RabbitMQ 4.0. This provider sets a high limit, except under conventions that declare no arguments for that queue. On
 // RabbitMQ 4, HandleDead refuses a queue with a low limit, because one shutdown would drop the messages that arrived
-// with a count above it. Raise the limit with a policy and then set Config.AcceptLoss, since AMQP does not show
-// policies.
+// with a delivery count above the limit. Raise the limit with a policy and then set Config.AcceptLoss, since AMQP does
+// not show policies.
 //
 // It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs read
 // permission on the dead-letter queue (the role operator of build_permissions includes it). Run and close the consumer

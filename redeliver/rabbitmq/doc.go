@@ -22,9 +22,10 @@
 // Most manifests need only read permission on the work queue: configure "^$", write "^$", read "^orders$". The consumer
 // declares nothing, and publishes nothing under the strategies in_place and broker_delayed.
 //
-// A consumer that publishes copies also needs write permission on an exchange, which [Open] checks. This applies to the
-// strategies republish and hybrid, to park = "publish", and to a convention whose work queue has no dead-letter
-// exchange. The provider function build_permissions returns what a manifest needs.
+// A consumer that publishes copies of messages to a hold, dead-letter or parked queue also needs write permission on an
+// exchange, which [Open] checks. This applies to the strategies republish and hybrid, to park = "publish", and to a
+// convention whose work queue has no dead-letter exchange. The provider function build_permissions returns what a
+// manifest needs.
 //
 // # Connections
 //

@@ -69,8 +69,8 @@
 // # Traces
 //
 // The span "process <queue>", of kind consumer, covers the handler call. Its parent is the context in the message's
-// headers (traceparent and tracestate), which comes from the producer or from the attempt that published the copy; see
-// [Config].NewTrace to use links instead. The handler's context carries the span and the baggage.
+// headers (traceparent and tracestate), which comes from the producer or from the attempt that republished the message
+// to another queue; see [Config].NewTrace to use links instead. The handler's context carries the span and the baggage.
 //
 // A message that waits in place returns with unchanged headers. If they have no context, each attempt's parent is the
 // previous attempt, provided that this process handled it and the message has an id. A copy for a hold, dead-letter or

@@ -123,14 +123,15 @@ func (p *probe) setSpanAttributes(span trace.Span, msg *redeliver.Message, o red
 	span.SetAttributes(list...)
 }
 
-// Copy writes the context of a message's span to the headers of its copy.
+// Copy writes the context of a message's span to the headers of the copy that the consumer publishes to a hold,
+// dead-letter or parked queue.
 func (p *probe) Copy(ctx context.Context, _ string, headers map[string]any) {
 	if p.tracer != nil && headers != nil {
 		p.propagator.Inject(ctx, carrier(headers))
 	}
 }
 
-// Close saves the consumer's final counts in its series.
+// Close saves the consumer's final counts in its queue's metric series, so that the counters do not drop.
 func (p *probe) Close() {
 	p.closeOnce.Do(func() {
 		if p.metrics != nil {

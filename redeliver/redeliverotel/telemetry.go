@@ -34,11 +34,12 @@ type Config struct {
 
 	// TracerProvider creates the spans.
 	//
-	// Defaults to none: there are no spans, trace contexts are not read from messages, and copies keep their original
-	// context.
+	// Defaults to none: there are no spans, trace contexts are not read from messages, and messages that are
+	// republished to a hold, dead-letter or parked queue keep their original context.
 	TracerProvider trace.TracerProvider
 
-	// Propagator reads a trace context from a message's headers and writes it to those of a copy.
+	// Propagator reads a trace context from a message's headers and writes it to the headers of a message that is
+	// published or republished.
 	//
 	// Defaults to W3C Trace Context and Baggage.
 	Propagator propagation.TextMapPropagator

@@ -186,7 +186,7 @@ func (s *sharedState) heldMessages(doc topology.Manifest) []redeliver.Message {
 // with backoff; use [Broker.Advance] to pass that time.
 //
 // Amazon SQS has no connections, so there it emulates a process crash: messages return after their visibility timeout,
-// with one more receive.
+// with their receive count raised by one.
 func (b *Broker) Disconnect() { b.memory.Disconnect() }
 
 // Remove deletes a queue and its messages, to test a missing hold queue or dead-letter queue.

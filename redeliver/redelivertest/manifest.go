@@ -39,9 +39,9 @@ type Topic struct {
 	// Defaults to 5s, 30s and 2m, to 5s under "dead_letter_loop", or to none under "broker_delayed".
 	Delays []time.Duration
 	// DelayMin and DelayMax are the waits of "broker_delayed": DelayMin times the number of retries, at most DelayMax.
-	// Default to 5s and 2m there.
+	// Default to 5s and 2m with that strategy.
 	DelayMin, DelayMax time.Duration
-	// HoldFrom is the shortest delay that "hybrid" waits in a hold queue. Defaults to 30s there.
+	// HoldFrom is the shortest delay that "hybrid" waits in a hold queue. Defaults to 30s with that strategy.
 	HoldFrom time.Duration
 	// GiveUpAfter is the age at which a message is no longer retried. Defaults to no limit.
 	GiveUpAfter time.Duration
@@ -51,8 +51,9 @@ type Topic struct {
 	ParkedQueue bool
 	// MaxPriority is the classic work queue's highest priority. Defaults to the convention's.
 	MaxPriority int
-	// Sequenced keeps the messages of a key in order; on Amazon SQS the queues are FIFO queues, and a message's RoutingKey is
-	// its group. Shards are the queues that such a topic is spread over under "shove".
+	// Sequenced keeps the messages of a key in order; on Amazon SQS the queues are FIFO queues, and a message's
+	// RoutingKey is its group. Shards is the number of queues that such a topic is spread over with the convention
+	// "shove".
 	Sequenced bool
 	Shards    int
 

@@ -65,9 +65,9 @@ type Config struct {
 	// Defaults to TLS with the system's roots if the URL starts with rediss://.
 	TLS *tls.Config
 
-	// Client replaces URL and TLS, for token providers or several cluster addresses. It must
-	// send all commands to masters. Idle consumers block up to three connections of a *redis.Client together, and one
-	// each of any other client. The library never closes it.
+	// Client replaces URL and TLS, for token providers or several cluster addresses. It must send all commands to
+	// masters. Idle consumers wait in blocking reads. With a *redis.Client, they share up to three connections for
+	// that. With any other type of client, each consumer uses one connection. The library never closes the client.
 	//
 	// Defaults to a client of the library's own.
 	Client redis.UniversalClient

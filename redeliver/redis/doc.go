@@ -35,8 +35,9 @@
 // that the consumer had. After max_retries + 10 deliveries, a message is dead-lettered without calling the handler,
 // which ends a crash loop.
 //
-// The consumer renews the leases of its messages, so a handler may run longer than the topic's lease. If it cannot renew
-// one in time, the handler's context is cancelled with redeliver.ErrLeaseLost as its cause, and its outcome is dropped.
+// A lease is the time for which a delivered message is reserved for its consumer. The consumer renews its leases, so a
+// handler may run longer than the topic's lease. If it cannot renew one in time, the handler's context is cancelled
+// with redeliver.ErrLeaseLost as its cause, and its outcome is dropped.
 //
 // # Dead letters
 //
@@ -46,7 +47,7 @@
 // # Trimming
 //
 // Consumers delete the oldest entries of the topic's own stream once every group has acked them. A waiting retry blocks
-// that trimming, so they delete later entries as they ack them, unless the stream has another group or keep_acked is
-// set. An existing stream, which the topic did not create, is never trimmed. If another client deletes a pending entry,
-// the consumer logs the message as lost, and health is degraded.
+// that trimming, so consumers then delete each later entry as they ack it. They do not delete those entries if the
+// stream has another group or keep_acked is set. An existing stream, which the topic did not create, is never trimmed.
+// If another client deletes a pending entry, the consumer logs the message as lost, and health is degraded.
 package redis

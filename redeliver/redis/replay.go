@@ -16,9 +16,10 @@ import (
 // Replay moves messages from the topic's dead-letter or parked queue back to its stream. Other groups of the stream receive
 // them too, and the log names those.
 //
-// One script adds each copy and deletes its original. Replay is safe to interrupt; run it again to resume. It
-// ignores messages that arrive after it began. A replayed message keeps its ID and starts with a count of 0, so KeepCount
-// is an error. Replay returns an error if it stopped early. Failures of single messages are in the report.
+// One Lua script adds each copy and deletes its original. Replay is safe to interrupt; run it again to resume. It
+// ignores messages that arrive after it began. A replayed message keeps its ID and starts with a retry count of 0, so
+// setting KeepCount is an error. Replay returns an error if it stopped early. Failures of single messages are in the
+// report.
 //
 // It does not use cfg.Handler or most of cfg.Consumer. The user needs the permissions of the role operator.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {

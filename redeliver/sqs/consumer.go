@@ -75,8 +75,8 @@ var _ redeliver.Runner = (*Consumer)(nil)
 // redrive policy moves failed messages.
 //
 // After Open, up to Prefetch messages are received and wait in this process until [Consumer.Run] is called. Call Run or
-// [Consumer.Close] soon. Each of those messages has used one receive, so if the consumer is closed without running, SQS
-// dead-letters those with no retry left.
+// [Consumer.Close] soon. SQS has counted that receive toward each message's maxReceiveCount, so if the consumer is
+// closed without running, SQS dead-letters those with no retry left.
 //
 // The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {

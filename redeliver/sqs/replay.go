@@ -18,17 +18,17 @@ import (
 // RoutingKey.
 //
 // To replay all dead letters at full speed, it starts an SQS message move task, which may also move messages that
-// arrive while it runs. If ctx ends, the task is cancelled, and moved messages stay moved. It starts no task
-// under the shove convention, because a task keeps shove's retry count.
+// arrive while it runs. If ctx ends, the task is cancelled, and moved messages stay moved. It starts no task under the
+// shove convention, because a task would not reset the retry count that the shove library stores in the message.
 //
 // With a filter, a limit, a rate or a dry run, or from a parked queue, it sends each message and deletes it after SQS
 // has accepted the copy. This is safe to interrupt; run it again to resume. Only messages in transit can be duplicated,
-// and the report counts them. It ignores messages sent after it began. A filter or a dry run counts as a receive, so
-// both need AcceptLoss on a queue that has a redrive policy of its own.
+// and the report counts them. It ignores messages sent after it began. A filter or a dry run raises the receive count
+// of the messages that stay, so both need AcceptLoss on a queue that has a redrive policy of its own.
 //
-// Either way, a replayed message has a new id and a count of 0, so KeepCount is an error. Replay returns an error if it
-// stopped early or could not reach some messages. In a FIFO queue, for example, a message that stays hides those behind
-// it in its group. Failures of single messages are in the report and are not an error.
+// Either way, a replayed message has a new id and a retry count of 0, so setting KeepCount is an error. Replay returns
+// an error if it stopped early or could not reach some messages. In a FIFO queue, for example, a message that stays
+// hides those behind it in its group. Failures of single messages are in the report and are not an error.
 //
 // It does not use cfg.Handler or most of cfg.Consumer. The caller needs what build_iam_policy returns for the role
 // operator.

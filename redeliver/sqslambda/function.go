@@ -40,16 +40,18 @@ type Config struct {
 	Consumer redeliver.Config
 
 	// ReportBatchItemFailures declares that every event source mapping of the queue has that response type. The
-	// function then lists unfinished records in a partial batch response, and Lambda deletes the others. Mappings is not
-	// used. A mapping without that response type deletes the unfinished records too, so they are lost.
+	// function then lists unfinished records in a partial batch response, and Lambda deletes the others. The field
+	// Mappings is then ignored. A mapping without that response type deletes the unfinished records too, so they are
+	// lost.
 	//
 	// Defaults to false: the function deletes finished records itself.
 	ReportBatchItemFailures bool
 
-	// Mappings is a Lambda client, such as lambda.NewFromConfig returns. If it is set, unfinished records are listed in a
-	// partial batch response, so that retries do not count as errors of the function. Before each one, the function
-	// checks that every event source mapping of the queue has the response type ReportBatchItemFailures. That needs the
-	// action lambda:ListEventSourceMappings. After a failed or throttled check, it stops checking for five minutes.
+	// Mappings is a Lambda client, such as lambda.NewFromConfig returns. If it is set, unfinished records are listed in
+	// a partial batch response, so that retries do not count as errors of the function. Before each such response, the
+	// function checks that every event source mapping of the queue has the response type ReportBatchItemFailures. That
+	// needs the action lambda:ListEventSourceMappings. After a failed or throttled check, it stops checking for five
+	// minutes.
 	//
 	// Defaults to none: the invocation fails with [ErrUnfinished].
 	Mappings lambda.ListEventSourceMappingsAPIClient

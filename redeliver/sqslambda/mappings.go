@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// pauseAfterFailedCheck spares Lambda's control plane, which allows an account only a few requests a second.
+	// pauseAfterFailedCheck is how long checks are skipped after a check has failed. It spares Lambda's control plane,
+	// which allows an account only a few requests a second.
 	pauseAfterFailedCheck = 5 * time.Minute
 	listTimeout           = time.Second
 )

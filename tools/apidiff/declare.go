@@ -12,16 +12,18 @@ import (
 	"strings"
 )
 
-// mark stands between a package's number and a name of it, until it is known which names the text leads to.
+// mark ends a placeholder for a package name, as in "p3ˑ.Config", where 3 is an index into writer.packages. The
+// function declarations searches its output for placeholders to find the referenced types, and then replaces them.
 const mark = "ˑ"
 
 var marked = regexp.MustCompile(`p(\d+)` + mark + `\.(\w+)`)
 
-// module is where the packages are that applications cannot import.
+// module is the prefix of this module's import paths. Its packages count as internal if they are not in writer.public.
 const module = "github.com/redeliver/terraform-provider-redeliver/"
 
-// textMethods are the methods of internal types that stay: fmt, encoding/json and errors call them. Others are no part of
-// the API: redeliver.Manifest.Contract says that its type is internal, and what applications read of it is its fields.
+// textMethods lists the methods of internal types that count as API, because fmt, encoding/json and errors call them.
+// Other methods are left out: redeliver.Manifest.Contract says that its type is internal, and applications read only
+// its fields.
 var textMethods = []string{"Error", "String", "MarshalJSON", "MarshalText", "UnmarshalJSON", "UnmarshalText"}
 
 // writer writes the declarations of one package.
@@ -32,7 +34,7 @@ type writer struct {
 	out      bytes.Buffer
 }
 
-// declarations is the exported API of a package as Go source, with the internal types that it leads to.
+// declarations returns the exported API of a package as Go source, with the internal types that it references.
 func declarations(pkg *types.Package, public []string) ([]byte, error) {
 	w := &writer{pkg: pkg, public: public}
 	for _, name := range pkg.Scope().Names() {
@@ -80,12 +82,13 @@ func number(text string) int {
 	return n
 }
 
-// declares reports whether the file declares a package's types: its own, and those that applications cannot import.
+// declares reports whether the generated file declares a package's types instead of importing them. It does so for
+// w.pkg and for internal packages.
 func (w *writer) declares(from *types.Package) bool {
 	return from == w.pkg || strings.HasPrefix(from.Path(), module) && !slices.Contains(w.public, from.Path())
 }
 
-// named is how the file names a type.
+// named returns a type's name in the generated file.
 func (w *writer) named(from *types.Package, name string) string {
 	switch {
 	case from == w.pkg:
@@ -97,7 +100,7 @@ func (w *writer) named(from *types.Package, name string) string {
 	}
 }
 
-// qualify marks every name of a type.
+// qualify is a [types.Qualifier] that returns a package's placeholder: see [mark].
 func (w *writer) qualify(from *types.Package) string {
 	i := slices.Index(w.packages, from)
 	if i < 0 {
@@ -158,8 +161,8 @@ func (w *writer) typeName(object *types.TypeName) {
 	}
 }
 
-// visible is a type without what applications cannot see: a struct's unexported fields become one, which is as comparable
-// as they are. Embedded fields stay for what they promote.
+// visible replaces a struct's unexported fields with one blank field, which is comparable only if they all are.
+// Embedded fields stay, because they promote fields and methods. Other types are returned unchanged.
 func visible(t types.Type) types.Type {
 	whole, ok := t.(*types.Struct)
 	if !ok {

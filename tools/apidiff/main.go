@@ -1,12 +1,13 @@
-// Command apidiff compares the Go API of packages with what it was in a release, and prints what breaks applications.
+// Command apidiff compares the Go API of packages with their API in a release, and prints the incompatible changes.
 //
 //	apidiff [-write] DIR PACKAGE...
 //
-// DIR has one file for each package: its exported declarations as Go source, which any later version of Go reads.
-// -write writes them anew.
+// DIR has one file for each package: its exported declarations as Go source, which any later version of Go reads. The
+// flag -write regenerates the files.
 //
-// Types of internal packages that an exported declaration leads to are declared in the same file, unexported. As
-// applications cannot name them, they may get other names and move to other packages, but keep their fields and methods.
+// Types of internal packages that an exported declaration references are declared in the same file, unexported. As
+// applications cannot name them, they may be renamed or moved to other packages, but must keep their fields and
+// methods.
 package main
 
 import (
@@ -100,7 +101,7 @@ func run(dir string, paths []string, write bool) error {
 	return nil
 }
 
-// compiled imports packages and all that they link, as this version of Go compiles them.
+// compiled compiles the packages and their dependencies, and returns an importer that reads their export data.
 func compiled(paths []string) (types.Importer, error) {
 	list := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
 	list.Stderr = os.Stderr
@@ -121,10 +122,11 @@ func compiled(paths []string) (types.Importer, error) {
 	}), nil
 }
 
-// sources are packages by their paths, each as one file.
+// sources maps an import path to the package's declarations, as one Go source file.
 type sources map[string][]byte
 
-// checked imports the packages from their sources, and others from elsewhere.
+// checked returns an importer that type-checks the packages in s from source. It passes any other import path to the
+// given importer.
 func (s sources) checked(others types.Importer) types.Importer {
 	return &sourceImporter{sources: s, others: others, done: map[string]*types.Package{}}
 }

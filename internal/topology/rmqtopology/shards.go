@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// shardTTL returns the TTL in milliseconds of one shard of a tier. A tier is one retry delay, and its shards are
-// the hold queues that it is split into. The TTL is computed, unless the ladder resource has supplied it.
+// shardTTL returns the TTL in milliseconds of one shard of a tier. A tier is one retry delay, and its shards are the
+// hold queues that it is split into. The shards of a sequenced topic all have the tier's delay. Other shards have the
+// delay that the ladder's Terraform resource supplied, or else a delay computed from the jitter factor.
 func (s Spec) shardTTL(tier, shard int) int64 {
 	if s.SequenceShards > 0 {
 		return s.HoldDelays[tier].Milliseconds()

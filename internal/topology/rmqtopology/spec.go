@@ -29,9 +29,11 @@ type Spec struct {
 	JitterShards int
 	// JitterFactor is how far the delays of shards spread, from 0 to below 1.
 	JitterFactor float64
-	// shardDelays are the delays of each tier's shards, as the ladder supplied them. If it is nil, they are computed.
+	// shardDelays are the delays of each tier's shards, as the ladder's Terraform resource supplied them. If it is nil,
+	// they are computed.
 	shardDelays [][]time.Duration
-	// customHolds are the hold queues of a custom topic, one for each of HoldDelays.
+	// customHolds are the hold queues that the configuration names, one for each of HoldDelays. Only a topic with the
+	// convention [topology.Custom], which derives no names, has them.
 	customHolds []HoldRef
 	// DeliveryLimit is the work queue's x-delivery-limit. 0 uses the convention's default.
 	DeliveryLimit int
@@ -44,8 +46,8 @@ type Spec struct {
 	// SequenceShards is the number of queues that a sequenced topic is spread over, by the hash of the routing key. 0
 	// means a single work queue. [topology.Shove] requires shards.
 	SequenceShards int
-	// Park says how a message is parked if retries wait in place. "" is [topology.ParkReject]. [topology.Republish]
-	// always publishes to the parked queue if there is one.
+	// Park says how a message is parked if retries wait in place, that is, unacked in the consumer. "" is
+	// [topology.ParkReject]. [topology.Republish] always publishes to the parked queue if there is one.
 	Park topology.ParkMode
 	// DeadLetterVia says how a message that failed permanently reaches the dead-letter queue; "" leaves it to the
 	// strategy and the convention.

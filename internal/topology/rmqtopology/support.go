@@ -138,8 +138,8 @@ func (q Queue) CheckReplicas(nodes int) error {
 	return nil
 }
 
-// CheckReplicasOf is [Queue.CheckReplicas] for the replicas that policies request. livePolicy names the policy that
-// the broker reports, or is "".
+// CheckReplicasOf is [Queue.CheckReplicas] for the replicas that policies request. The parameter livePolicy names the
+// policy that the broker reports as applied to the queue, or is "".
 func (q Queue) CheckReplicasOf(policies []Policy, livePolicy string, nodes int) error {
 	for _, p := range q.Policies(policies, livePolicy) {
 		if replicas, ok := p.Definition[policyTargetSize].(int64); ok && q.Type == Quorum && exceedsNodes(replicas, nodes) {

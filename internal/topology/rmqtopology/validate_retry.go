@@ -45,8 +45,8 @@ func (s Spec) validateRetry() error {
 	return s.validateInPlaceWaits()
 }
 
-// ValidateHoldFrom checks an explicit hold_from, which must separate short waits from long waits. It also refuses zero,
-// which a [topology.RetryPolicy] would read as the default.
+// ValidateHoldFrom checks an explicit hold_from: the shortest delay for which the hybrid strategy uses a hold queue
+// instead of waiting in the consumer. It also refuses zero, which a [topology.RetryPolicy] would read as the default.
 func ValidateHoldFrom(holdFrom time.Duration) error {
 	if holdFrom <= 0 || holdFrom%time.Millisecond != 0 {
 		return fmt.Errorf("retry.hold_from %s: use a positive duration in whole milliseconds. To never or always use hold queues, "+
@@ -141,9 +141,9 @@ func (s Spec) waitsInPlace(delay time.Duration) bool {
 	return s.Retry.StrategyOrDefault() == topology.InPlace || s.Retry.StrategyOrDefault() == topology.Hybrid && delay < s.Retry.HoldFromOrDefault()
 }
 
-// inPlaceTotal returns the longest total in-place wait of a message's retries, in nanoseconds. Each tier counts once,
-// and the last tier repeats for the remaining retries. The result is a float, because it can overflow a
-// [time.Duration].
+// inPlaceTotal returns the longest total in-place wait of a message's retries, in nanoseconds. Each tier (one delay of
+// the policy) counts once, and the last tier repeats for the remaining retries. The result is a float, because it can
+// overflow a [time.Duration].
 func (s Spec) inPlaceTotal() float64 {
 	total := 0.0
 	delays := s.delays()
@@ -179,8 +179,8 @@ func joinDelays(delays []time.Duration) string {
 
 func (s Spec) validateLimits() error {
 	isQuorum := s.queueType() == Quorum
-	// The broker counts a retry only if it is a requeue. A republished copy restarts at zero, and a sequenced topic's
-	// retry stays in the consumer.
+	// The broker counts a retry only if it is a requeue. A message that is republished to a hold queue restarts with a
+	// delivery count of zero, and a sequenced topic's retry stays in the consumer.
 	brokerCountsRetries := s.Retry.Strategy != topology.Republish &&
 		s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
 	if extra, _ := s.extraArguments(topology.RoleWork); s.isCustom() && isQuorum && s.DeliveryLimit == 0 {

@@ -6,9 +6,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// SpecOf describes a live work queue as a topic. The provider's import and import-config both use it, so the
-// written configuration equals the imported state. SQS stores no retry delays, so the delay is derived from the
-// visibility timeout, and shortened to fit the retention.
+// SpecOf describes a live work queue as a topic. The provider's import and the command import-config both use it, so
+// the generated Terraform configuration equals the imported state. SQS stores no retry delays, so the delay is derived
+// from the visibility timeout, and shortened to fit the retention.
 func SpecOf(id Identity, live Attributes) Spec {
 	s := Spec{Identity: id, QueueSettings: id.settingsOf(live, topology.RoleWork)}
 	s.Retry.Jitter = topology.DefaultJitter
@@ -29,8 +29,8 @@ func SpecOf(id Identity, live Attributes) Spec {
 	return s
 }
 
-// retriesInRetention is how many visibility timeouts fit into the retention, and on a FIFO queue also into
-// [MaxRetryDelay], because all retries there share one receive.
+// retriesInRetention is how many visibility timeouts fit into the retention. On a FIFO queue they must also fit into
+// [MaxRetryDelay], because the consumer receives the message once and keeps it invisible through all retries.
 func (a Attributes) retriesInRetention(jitter float64) int {
 	maxWait := topology.MaxWaitAge(a.Retention()) - a.Delay() - time.Second
 	if a.FIFO() {
@@ -61,7 +61,8 @@ func (id Identity) settingsOf(live Attributes, role topology.Role) QueueSettings
 	if !id.Custom() {
 		return SettingsOf(live, role)
 	}
-	// Custom queues of every role have AWS's defaults, which are the defaults of RoleWork.
+	// A custom queue follows no convention, and has AWS's defaults whatever its role. Pass RoleWork, whose defaults are
+	// the same.
 	q := SettingsOf(live, topology.RoleWork)
 	q.ZeroVisibility = live.VisibilityTimeout() == 0
 	return q

@@ -22,8 +22,8 @@ func AuditRules() []topology.AuditRule {
 	}
 }
 
-// Audit checks the redrive policy of a queue. target has the attributes of its dead-letter queue, and is nil if that
-// queue does not exist. The findings have no scope.
+// Audit checks the redrive policy of a queue. The parameter target holds the attributes of its dead-letter queue, and
+// is nil if that queue does not exist. The findings' Scope, which is the region, is left empty.
 func Audit(name string, queue, target Attributes) []topology.Finding {
 	arn, receives, ok := queue.RedriveTarget()
 	if !ok {

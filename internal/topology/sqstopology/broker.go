@@ -6,7 +6,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// Broker is the broker's entry in the table of brokers.
+// Broker describes Amazon SQS to broker-independent code, which finds it in brokers.All.
 var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	Schedule: WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},

@@ -71,9 +71,9 @@ func (a Attributes) NonEmpty() Attributes {
 	return out
 }
 
-// Repair returns the attributes to set so that a live queue matches a. If one encryption attribute differs, all are
-// included. An attribute that cannot be unset with "" gets its default. FifoQueue is left out, because a queue's
-// type cannot change.
+// Repair returns the attributes to set so that a live queue matches the receiver. If one encryption attribute differs,
+// all are included. An attribute that cannot be unset with "" gets its default. FifoQueue is left out, because a
+// queue's type cannot change.
 func (a Attributes) Repair(live Attributes) Attributes {
 	out := Attributes{}
 	for _, d := range DiffAttributes(a, live) {
@@ -167,7 +167,8 @@ func (d Difference) String() string {
 
 // DiffAttributes compares desired and live attributes in canonical form, and returns the differences sorted by name. It
 // ignores unmanaged attributes, and uses AWS's default for absent attributes. The access policy and the redrive-allow
-// policy are compared only if want has their keys, even with "", because other tools attach such policies.
+// policy are compared only if the map want has an entry for them, which may be "", because other tools attach such
+// policies.
 func DiffAttributes(want, have Attributes) []Difference {
 	wanted, live := want.ManagedOn(have), have.Managed()
 	for _, name := range []string{AttrPolicy, AttrRedriveAllowPolicy} {
@@ -204,8 +205,9 @@ func explain(name, want, have string) string {
 	return strings.NewReplacer("{want}", format(want), "{have}", format(have)).Replace(text)
 }
 
-// effect explains what a difference in one attribute means for messages. changed is the text if the values differ.
-// missing and added, if set, replace it if the live or the desired value is absent.
+// effect explains what a difference in one attribute means for messages. The field changed is the default text. The
+// optional field missing is used if the live queue lacks the attribute, and the optional field added if only the live
+// queue has it.
 type effect struct {
 	changed, missing, added string
 	isSeconds               bool

@@ -60,7 +60,8 @@ func (a Attributes) BlockedServices() (services []string) {
 // sendingServices send to a queue as a service principal, and not with a role of the account.
 var sendingServices = []string{"sns", "s3", "events"}
 
-// AuditSenders reports the services that cannot send to a queue. The finding has no scope.
+// AuditSenders reports the services that cannot send to a queue. The finding's Scope, which is the region, is left
+// empty.
 func AuditSenders(name string, queue Attributes) []topology.Finding {
 	services := queue.BlockedServices()
 	if len(services) == 0 {

@@ -14,8 +14,9 @@ import (
 // fifoID matches a valid message group id or deduplication id.
 var fifoID = regexp.MustCompile(`^[!-~]{1,128}$`)
 
-// route sends a new message to the work queue. SQS assigns its own message id and records the time of sending, so the
-// publisher's id becomes an attribute and no first-seen attribute is needed.
+// route validates a new message and returns its destination, the work queue. SQS assigns its own message id and records
+// the time of sending, so the publisher's id becomes a message attribute, and no attribute is needed for the message's
+// age.
 func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
 	r := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: cmp.Or(p.OrderingKey, p.MessageGroup)}
 	attributes := Attributes(m.WorkQueue.Attributes)

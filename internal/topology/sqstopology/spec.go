@@ -99,8 +99,8 @@ func DeduplicationScopes() []string { return []string{ScopeQueue, ScopeMessageGr
 // ThroughputLimits lists the throughput limit modes of a FIFO queue, the default first.
 func ThroughputLimits() []string { return []string{LimitPerQueue, LimitPerGroupID} }
 
-// QueueSettings are the settings that every queue has. A zero value means AWS's default, with one exception: under a
-// convention, the retention of a dead-letter or parked queue defaults to [MaxRetention].
+// QueueSettings are the settings that every queue has. A zero value means AWS's default, with one exception: with any
+// convention other than [topology.Custom], the retention of a dead-letter or parked queue defaults to [MaxRetention].
 type QueueSettings struct {
 	// VisibilityTimeout is how long a received message stays invisible, unless a consumer changes that time; 0 is
 	// [DefaultVisibilityTimeout].
@@ -244,8 +244,8 @@ func (s Spec) parkMode() topology.ParkMode {
 }
 
 // MaxReceiveCount returns the maxReceiveCount of the work queue's redrive policy, or 0 if there is no dead-letter
-// queue. Under [ViaSend] it allows extra receives for crashes, so that a consumer can still send the message with its
-// failure reason.
+// queue. With [ViaSend] the count is higher than the retries need. A few crashes then do not make SQS move the message
+// before a consumer can send it to the dead-letter queue with its failure reason.
 func (s Spec) MaxReceiveCount() int {
 	switch {
 	case s.DeadLetterQueue == "":

@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// StandIn returns the attributes of a topic's queue on an emulator, where its dead-letter queue has another ARN.
+// StandIn returns the attributes with which to create one of a topic's queues on an SQS emulator. ARNs there differ
+// from the manifest's, so it puts deadLetterARN into the redrive policy.
 func StandIn(m topology.Manifest, role topology.Role, deadLetterARN string) Attributes {
 	q, attributes := m.QueueOf(role), Attributes{}
 	if role != topology.RoleWork {

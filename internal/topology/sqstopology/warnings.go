@@ -10,7 +10,8 @@ import (
 
 // The thresholds for warnings.
 const (
-	// fewRetries is the retry count below which receives without a handler failure can easily use up all retries.
+	// fewRetries is the max_retries below which crashes, shutdowns and deferrals can easily use up all retries, because
+	// SQS counts every receive of a message.
 	fewRetries = 5
 	// longRetryTime is the total retry time at which waiting messages may reach the queue's in-flight limit.
 	longRetryTime = time.Hour

@@ -1,6 +1,7 @@
-// Package redisstore keeps the claims and successes of a duplicate guard in Redis or Valkey.
+// Package redisstore keeps the claims and successes of a duplicate guard in Redis or Valkey. A claim is an expiring
+// lock on a message that is being handled.
 //
-// Every key starts with "redeliver:dedupe:" and expires. The user needs these ACL rules:
+// Every key starts with "redeliver:dedupe:" and expires. The Redis user needs these ACL rules:
 //
 //	~redeliver:dedupe:* +eval +evalsha +get +set +del
 //

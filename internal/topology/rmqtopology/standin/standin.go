@@ -1,5 +1,6 @@
 // Package standin computes, for local development, the objects that manifests rely on and do not describe: the
-// exchanges of their bindings, and the routes of custom topics.
+// exchanges of their bindings, and the routes of custom topics. A custom topic follows no naming convention, so its
+// routes cannot be derived.
 package standin
 
 import (
@@ -38,7 +39,8 @@ func Objects(m topology.Manifest) rmqtopology.Objects {
 			keys = []string{to.RoutingKey}
 			o.bind(to.Exchange, hold.Name, keys)
 		}
-		// Messages return by the key that they came with, so topics can share the hold queue.
+		// Dead-letter the hold queue's expired messages to an exchange that is bound to the work queue. The messages
+		// keep their routing keys, so several topics can share the hold queue.
 		q, returnExchange := o.queue(hold.Name), hold.Name+".dev-return"
 		q.Arguments = q.Arguments.Clone()
 		q.Arguments[rmqtopology.ArgDeadLetterExchange] = returnExchange
@@ -50,7 +52,7 @@ func Objects(m topology.Manifest) rmqtopology.Objects {
 
 type objects struct{ rmqtopology.Objects }
 
-// routeRejects completes the work queue's dead-letter route, and returns the keys of the messages that take it.
+// routeRejects completes the work queue's dead-letter route, and returns the routing keys of the messages that take it.
 func (o *objects) routeRejects(m topology.Manifest) (keys []string) {
 	work, to := o.queue(m.WorkQueue.Name), rmqtopology.RejectsTo(m)
 	exchange, hasExchange := work.Arguments[rmqtopology.ArgDeadLetterExchange].(string)

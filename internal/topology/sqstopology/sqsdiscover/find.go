@@ -83,8 +83,9 @@ func (v *Region) groupByName(c topology.Convention, group string) map[string]fou
 	return topics
 }
 
-// withInferredGroup infers a topic's consumer group from the name of its redrive target, unless a separate work
-// queue named TOPIC-GROUP exists.
+// withInferredGroup infers a topic's consumer group from the name of its redrive target, which is TOPIC-GROUP plus the
+// dead-letter suffix. It infers no group if a work queue named TOPIC-GROUP exists, because the target is then named
+// after that queue.
 func (v *Region) withInferredGroup(t foundTopic) foundTopic {
 	target := v.Target(t.work)
 	suffix := strings.TrimPrefix(t.DeadLetterQueueName(), t.Topic)

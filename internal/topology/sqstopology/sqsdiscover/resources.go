@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// Resource is a live queue as the configuration would describe it.
+// Resource is a live queue as a Terraform configuration would describe it.
 type Resource struct {
 	Queue string
 	ID    sqstopology.Identity
@@ -24,8 +24,9 @@ type Resource struct {
 	Mismatch error
 }
 
-// Resources describes the queues in groups: first each topic that matches a convention exactly, then each other
-// queue alone under the custom convention, if conventions includes it. Only a group of one can have a mismatch.
+// Resources describes the queues in lists. First comes one list for each topic that matches a naming convention
+// exactly. If conventions includes [topology.Custom], which accepts any name, each remaining queue follows in a list of
+// its own. Only these remaining queues can have a Mismatch. The parameter group is the consumer group in queue names.
 func (v *Region) Resources(conventions []topology.Convention, group string) [][]Resource {
 	var groups [][]Resource
 	namingConventions := slices.DeleteFunc(slices.Clone(conventions), func(c topology.Convention) bool {
@@ -72,8 +73,8 @@ func (v *Region) topicResources(t foundTopic) (topicResources []Resource) {
 	return topicResources
 }
 
-// deviatesFromConvention reports whether a queue deviates from its convention: a plan would change it, or verify
-// would report a dead-letter or parked queue whose retention is shorter than the work queue's.
+// deviatesFromConvention reports whether a queue deviates from its convention: a plan would change it, or "redeliver
+// verify" would report a dead-letter or parked queue whose retention is shorter than the work queue's.
 func (v *Region) deviatesFromConvention(r Resource) bool {
 	return r.Mismatch != nil || slices.ContainsFunc([]string{r.Spec.DeadLetterQueue, r.Spec.ParkedQueue}, func(name string) bool {
 		return v.Queues[name] != nil && v.Queues[name].Retention() < v.Queues[r.Queue].Retention()
@@ -84,8 +85,9 @@ func (v *Region) deviatesFromConvention(r Resource) bool {
 // can be recognised only by name.
 var deadLetterName = regexp.MustCompile(`(?i)dlq|dead[-_]?letter`)
 
-// customResources describes the queues that are not in claimed, under the custom convention. Each queue is
-// listed after its redrive target. A queue that redrives is a topic, even if it is also a dead-letter queue.
+// customResources describes queues under the custom convention. It skips the names in the set claimed, which are
+// already described, and adds the other names to that set. Each queue is listed after its redrive target. A queue that
+// redrives is a topic, even if it is also a dead-letter queue.
 func (v *Region) customResources(claimed map[string]bool) (groups [][]Resource) {
 	targets := map[string]bool{}
 	for name := range v.Queues {
