@@ -9,8 +9,8 @@ const (
 	AccessConsumer AccessRole = "consumer"
 	// AccessPublisher sends messages to the topic.
 	AccessPublisher AccessRole = "publisher"
-	// AccessConfirmingConsumer is a consumer that publishes its dead letters itself, with publisher confirms, if
-	// RabbitMQ could drop a rejected message.
+	// AccessConfirmingConsumer is a consumer that publishes its dead letters itself, with publisher confirms. It does
+	// so on queues from which RabbitMQ's own dead-lettering could drop a message.
 	AccessConfirmingConsumer AccessRole = "confirming_consumer"
 	// AccessDelayedPublisher also sends messages with a delay. On RabbitMQ that needs write permission for the hold queues.
 	AccessDelayedPublisher AccessRole = "delayed_publisher"

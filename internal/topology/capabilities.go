@@ -7,14 +7,14 @@ import "time"
 type Capabilities struct {
 	// Counts says which deliveries of a message the broker counts.
 	Counts CountMode
-	// StoresRetryState is true if a retry stays in the consumer, which stores the retry count and due time in the broker.
-	// Such a broker does not count deliveries, and assigns a message to one consumer whether or not that consumer
-	// has prefetched it.
+	// StoresRetryState is true if a failed message waits for its retry in the consumer, which stores the retry count
+	// and due time in the broker. Such a broker does not count deliveries, and assigns a message to one consumer
+	// whether or not that consumer has prefetched it.
 	StoresRetryState bool
 	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if the broker cannot delay a
 	// requeue.
 	DelayStep time.Duration
-	// Defers says where a deferred message waits.
+	// Defers says where a message waits if its handler postpones it without reporting a failure.
 	Defers DeferMode
 	// DeliveryLimit is the number of deliveries after which the consumer dead-letters a message without calling the
 	// handler. Otherwise a message that crashes its consumer would be redelivered forever. It is 0 if the broker ends
@@ -31,8 +31,8 @@ type Capabilities struct {
 	DiscardByAck bool
 	// HasRoutingKeys is true if a message has a routing key and perhaps an exchange, which change if it is republished.
 	HasRoutingKeys bool
-	// NativeOrderKey is true if a message's routing key says which messages of a sequenced (ordered) topic must
-	// stay in order.
+	// NativeOrderKey is true if the routing key is also the ordering key: in a sequenced (ordered) topic, messages with
+	// the same routing key must stay in order.
 	NativeOrderKey bool
 	// StopKeepsOrder is true if, after a consumer stops receiving, no other consumer gets the messages that follow
 	// its unacked messages.
@@ -68,7 +68,8 @@ type DeferMode uint8
 
 // The defer modes.
 const (
-	// DefersLikeRetry: the message waits where a retry would. That spends a retry if every delivery counts.
+	// DefersLikeRetry: the message waits where a retry would. With CountsDeliveries, that uses up one of the message's
+	// retries.
 	DefersLikeRetry DeferMode = iota
 	// DefersInConsumer: the message waits in the consumer, because the broker would count its redelivery.
 	DefersInConsumer

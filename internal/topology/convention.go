@@ -92,7 +92,8 @@ type naming struct {
 	numbersHoldQueues bool
 	// expiresAtTwiceDelay is true if the application lets its hold queues expire after twice their delay.
 	expiresAtTwiceDelay bool
-	// hasConsumerGroups is true if derived names may carry a consumer group.
+	// hasConsumerGroups is true if the names derived from a topic's name may include a consumer group, as in
+	// "orders-billing-dlq".
 	hasConsumerGroups bool
 
 	headers Headers
@@ -229,8 +230,9 @@ func (c Convention) SplitDerived(name string) (base, suffix string) {
 	return name[:match[2]], name[match[2]:]
 }
 
-// SplitReserved is [Convention.SplitDerived] for names that users may not choose. The names of shove's hold queues that
-// end in "ms" are not reserved, because existing topics may have them.
+// SplitReserved is like [Convention.SplitDerived], but splits only names that users may not choose. The two differ in
+// one case: with the shove convention, a name such as "orders-hold-500ms" is not reserved, because an existing topic
+// may have that name.
 func (c Convention) SplitReserved(name string) (base, suffix string) {
 	if c == Shove && strings.HasSuffix(name, "ms") {
 		return "", ""

@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// Detail headers record facts about a republished message that its convention's headers omit. They are the same under
-// every convention, and no manifest names them. A copy that has no space for them is published without them.
+// Detail headers record facts about a republished message that the headers of its convention (a library's naming
+// scheme) omit. They are the same under every convention, and no manifest names them. If they would make the
+// republished message (the copy) exceed a broker limit, it is published without them.
 const (
 	// HeaderCause is the rule that dead-lettered or parked a message, such as "retries exhausted".
 	HeaderCause = "x-redeliver-cause"
@@ -62,8 +63,8 @@ func DetailsLast(headers map[string]any) []string {
 	return append(slices.DeleteFunc(names, IsDetail), details...)
 }
 
-// OfDeadLetter returns the headers of a copy in a dead-letter or parked queue: the convention's, and redeliver's for
-// the facts that the convention does not record.
+// OfDeadLetter returns the header names for a message that is published to a dead-letter or parked queue. If h has no
+// header for the error, the attempts or the time of the last failure, it fills in redeliver's header.
 func (h Headers) OfDeadLetter() Headers {
 	h.Error = cmp.Or(h.Error, Redeliver.Headers().Error)
 	h.Attempts = cmp.Or(h.Attempts, HeaderAttempts)

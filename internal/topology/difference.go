@@ -47,8 +47,8 @@ func OrAbsent(text string) string {
 	return text
 }
 
-// Breaking reports whether any difference requires replacing the queue. A changed behaviour or an unknown argument
-// does, unless its key is ignored.
+// Breaking reports whether any difference requires replacing the queue. That is the case for [ChangesBehaviour] and
+// [UnknownArgument]. Differences with one of the ignored keys are skipped.
 func Breaking(diffs []Difference, ignored ...string) bool {
 	return slices.ContainsFunc(diffs, func(d Difference) bool {
 		return d.Meaning != EqualInEffect && d.Meaning != NotStated && !slices.Contains(ignored, d.Key)

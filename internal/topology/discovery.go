@@ -9,9 +9,10 @@ import "slices"
 type Discovery struct {
 	// ByName lists the dead-letter and parked queues that are linked to the topic only by their names.
 	ByName []string
-	// InUse is true if the work queue has consumers, has a dead-letter route, is exclusive or is a stream. Such a
-	// queue is evidently a work queue, and is never scanned for dead letters. With WholeQueue, InUse describes a
-	// queue in ByName.
+	// InUse is true if the work queue has consumers, has a dead-letter route, is exclusive or is a stream. Such a queue
+	// is evidently a work queue, and is never scanned for dead letters. A WholeQueue manifest has no work queue. There,
+	// InUse says that the queue listed in ByName is in use, so it may be a work queue that is only named like a
+	// dead-letter queue.
 	InUse bool
 	// WholeQueue is true if the manifest represents a single queue rather than a topic. It then covers all messages in
 	// that queue, whichever topic they failed in.
@@ -28,8 +29,8 @@ type Router interface {
 	Receivers(Route) []string
 	// MayDeadLetter is false if a queue exists and its dead letters cannot reach the target.
 	MayDeadLetter(queue, target string) bool
-	// Dedicated reports whether a queue belongs to a single topic, which then owns the messages without a recorded
-	// origin.
+	// Dedicated reports whether a queue belongs to a single topic. Messages in it that do not record where they failed
+	// are then attributed to that topic.
 	Dedicated(queue string) bool
 }
 

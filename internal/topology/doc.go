@@ -1,5 +1,5 @@
-// Package topology is the contract between infrastructure and consumers: conventions and the names they give, retry
-// policies and schedules, the manifest, and diagrams. Each broker has its own package, such as rmqtopology and
+// Package topology defines what the Terraform provider and consumers must agree on: naming conventions for queues,
+// retry policies and schedules, the manifest, and diagrams. Each broker has its own package, such as rmqtopology and
 // sqstopology. Package brokers lists the brokers whose manifests can be read.
 //
 // The provider creates the objects that these packages compute, and consumers bind to the same objects, so the two

@@ -62,6 +62,7 @@ const HeaderSymfonyFailed = symfonyStamp + "SentToFailureTransportStamp"
 // HeaderSpringRoutingKey is the routing key that a message had when it failed in Spring AMQP.
 const HeaderSpringRoutingKey = "x-original-routingKey"
 
+// frameworks lists the third-party messaging frameworks whose failure headers can be read.
 var frameworks = []framework{
 	{ // MassTransit
 		markerHeaders: []string{"MT-Reason", "MT-Fault-InputAddress", "MT-Fault-Message"},

@@ -63,7 +63,7 @@ func (n graphNode) lines() []string {
 // graphEdge is a message route between two nodes.
 type graphEdge struct{ from, to, label string }
 
-// Node adds a node and returns its id.
+// Node adds a node and returns its id. The parameter class selects its colours from graphStyles.
 func (g *Graph) Node(name, kind string, s nodeShape, class string, details ...string) string {
 	id := "n" + strconv.Itoa(len(g.nodes))
 	g.nodes = append(g.nodes, graphNode{id: id, kind: kind, name: name, details: details, shape: s, class: class})
@@ -89,7 +89,7 @@ func (g *Graph) Edge(from, to, label string) {
 }
 
 // DrawInPlace draws a consumer that leaves retries in the work queue, and publishes failed messages to the dead-letter
-// and parked queues. work is the id of the work queue's node. It returns the id of the consumer's node.
+// and parked queues. The parameter work is the id of the work queue's node. It returns the id of the consumer's node.
 func (g *Graph) DrawInPlace(m Manifest, work string, details []string) string {
 	consumer := g.Node("consumer", "", ShapeRound, "client", details...)
 	g.Edge(work, consumer, "")

@@ -9,6 +9,8 @@ import (
 )
 
 // Headers that RabbitMQ itself interprets. They belong to one delivery of one message, so a copy must not carry them.
+// In this file, a copy is the new message that is published in place of a received message, for example to retry or
+// dead-letter it.
 const (
 	// HeaderDeliveryCount is how often a quorum queue has delivered the message before; absent is 0. A publisher can
 	// forge it.
@@ -27,8 +29,8 @@ const (
 	HeaderBCC = "BCC"
 )
 
-// Headers that preserve, under every convention, two properties that a copy cannot keep. An expiration would make the
-// copy leave its queue early, and the broker rejects a user id other than the publisher's.
+// Headers that preserve, under every naming convention, two properties that a copy cannot keep. An expiration would
+// make the copy leave its queue early, and the broker rejects a user id other than the publisher's.
 const (
 	HeaderOriginalExpiration = "x-redeliver-expiration"
 	HeaderOriginalUserID     = "x-redeliver-user-id"
@@ -39,15 +41,17 @@ const (
 const HeaderMovedDeath = "x-redeliver-death"
 
 // HeaderOriginal is a table on a copy that was republished to the back of the same RabbitMQ queue. It records the
-// values that a publisher cannot reproduce, such as the original route and user id, and the run that made the copy.
+// values that a publisher cannot reproduce, such as the original route and user id, and the id of the move, scan or
+// purge that made the copy.
 const HeaderOriginal = "x-redeliver-original"
 
 // HeaderFailedIn names the queue in which a message failed. Under every convention, a consumer sets it on the copy that
 // it publishes to a dead-letter or parked queue, because topics can share those queues and a copy has no x-death.
 const HeaderFailedIn = "x-redeliver-failed-in"
 
-// HeaderOriginalPriority records, under every convention, a message's priority before a deferral raised it to the
-// queue's maximum. The next copy that is not a deferral gets that priority back.
+// HeaderOriginalPriority records, under every convention, a message's priority before its handler deferred (postponed)
+// it, which raises the priority to the queue's maximum. The recorded priority is restored when the message is next
+// republished for another reason.
 const HeaderOriginalPriority = "x-redeliver-priority"
 
 // HeaderNotBefore is, under every convention, the earliest time at which a handler may get a copy, as an integer of
@@ -57,7 +61,8 @@ const HeaderNotBefore = "x-redeliver-not-before"
 
 // CopyHeaders returns the headers for a copy of a message. It drops the headers of the old delivery and the keys in
 // unset, and adds the entries of set. The expiration and user id become headers, because a copy cannot keep them as
-// properties. headers is not modified. set, which may be nil, is reused as the result, so a retry allocates one map.
+// properties. The original headers are not modified. The map passed as set, which may be nil, is reused as the result,
+// so a retry allocates one map.
 func CopyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) map[string]any {
 	if set == nil {
 		set = make(map[string]any, len(headers))

@@ -16,7 +16,7 @@ type Broker struct {
 	QueueObject string
 	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
-	// OwnConventions are conventions that no other broker has.
+	// OwnConventions are naming conventions that no other broker has.
 	OwnConventions []Convention
 	// Names validates a topic's names and computes those of its queues. It is nil if the provider computes them.
 	Names func(Names, NameOptions) (QueueNames, error)
@@ -34,12 +34,14 @@ type Broker struct {
 	OwnRoles []AccessRole
 	// Route says how a new message is sent to a topic. Its error matches ErrUnroutable, ErrUnsupportedDelay or ErrInvalidMessage.
 	Route func(*Manifest, Publishing) (Destination, error)
-	// QueueOf, if set, names the work queue of an origin that has a Stream.
+	// QueueOf, if set, names the work queue that a dead letter failed in. It is called if the message records only a
+	// stream or Kafka topic (Origin.Stream), which several groups may read.
 	QueueOf func(Manifest, Origin) string
 	// Location, if set, describes where on the broker a topic is, for display. It returns "" if the manifest does not
 	// say.
 	Location func(Manifest) string
-	// Draw adds a topic to a diagram. details are extra label lines for its publisher and consumer nodes.
+	// Draw adds a topic to a diagram. The parameter details holds extra label lines for its publisher and consumer
+	// nodes.
 	Draw func(g *Graph, m Manifest, details []string)
 }
 

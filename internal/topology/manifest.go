@@ -196,8 +196,9 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 }
 
 // Owns reports whether the named queue belongs to the topic. Former hold queues and shards count too. An empty name
-// stands for a message that does not record where it failed. The topic owns such a message, unless its dead-letter
-// or parked queue may be shared with other topics.
+// stands for a message that does not record where it failed. Such a message normally belongs to the topic. With the
+// [Custom] convention, it does only if the dead-letter and parked queues are named after the topic, because other
+// topics may otherwise share them.
 func (m Manifest) Owns(queue string) bool {
 	matchesName := func(q ManifestQueue) bool { return q.Name == queue }
 	switch {

@@ -94,7 +94,8 @@ func manifestTree(text []byte) (map[string]any, error) {
 	return tree, nil
 }
 
-// diffTrees names the first field that differs between the input and its encoding. path is empty or ends with a dot.
+// diffTrees names the first field that differs between the input and its encoding. The parameter path is the prefix for
+// field names: empty, or ending with a dot.
 func diffTrees(path string, input, reencoded any) error {
 	switch want := reencoded.(type) {
 	case map[string]any:

@@ -11,7 +11,8 @@ type Names struct {
 	Topic string
 	// Convention is the naming scheme; "" is [Redeliver].
 	Convention Convention
-	// ConsumerGroup goes between the topic's name and the suffix of a derived name. Only [Shove] uses it.
+	// ConsumerGroup goes between the topic's name and the suffix of a derived name. Only the [Shove] convention uses
+	// it, except on Kafka.
 	ConsumerGroup string
 }
 
@@ -39,12 +40,14 @@ func (n Names) ParkedQueue() string {
 	return ""
 }
 
-// HoldQueue is the name of the hold queue of tier (from 0) with the given delay.
+// HoldQueue is the name of the hold queue with the given delay. The parameter tier is its zero-based index in the
+// ladder.
 func (n Names) HoldQueue(tier int, delay time.Duration) string {
 	return n.HoldQueueOf(n.Base(), tier, delay)
 }
 
-// HoldQueueOf is [Names.HoldQueue] for the hold queues of one shard, which start with base.
+// HoldQueueOf is like [Names.HoldQueue], but takes the name's prefix as a parameter. It names the hold queues of one
+// shard of an ordered topic.
 func (n Names) HoldQueueOf(base string, tier int, delay time.Duration) string {
 	if hold := n.Convention.naming().hold; hold != nil {
 		return hold(base, tier, delay)

@@ -116,8 +116,8 @@ func (b Brokers) SameSubscription(before, after Manifest) bool {
 	subscriptionKey := func(m Manifest) string {
 		v := b.consumerView(m)
 		v.Retry, v.DeliveryLimit, v.Redeliveries = ManifestRetry{Strategy: m.Retry.Strategy}, 0, 0
-		// In a dead-letter loop the work queue's arguments route the retries, so compare the fingerprint, which covers
-		// them.
+		// With the DeadLetterLoop strategy, a consumer retries a message by rejecting it, and the work queue's
+		// arguments route it to the hold queue. So compare the fingerprint, which covers those arguments.
 		if m.Retry.Strategy == DeadLetterLoop {
 			return fmt.Sprint(m.Fingerprint, v.settings())
 		}
@@ -126,6 +126,7 @@ func (b Brokers) SameSubscription(before, after Manifest) bool {
 	return subscriptionKey(before) == subscriptionKey(after)
 }
 
+// repeatsDelay reports whether consecutive retry delays are equal, in a convention that names hold queues by delay.
 func (m Manifest) repeatsDelay() bool {
 	return !m.Convention.naming().numbersHoldQueues &&
 		len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
@@ -133,14 +134,16 @@ func (m Manifest) repeatsDelay() bool {
 
 // Limits are the settings of a work queue that matter to consumers besides its [Capabilities].
 type Limits struct {
-	// Redeliveries is how often the queue redelivers a message, if Limited.
+	// Redeliveries is the maximum number of times that the queue redelivers a message. It applies only if Limited is
+	// true.
 	Redeliveries int64
 	Limited      bool
 	// Lease is how long a consumer asks the broker to hide a received message; 0 if the broker needs no lease.
 	Lease time.Duration
 	// Trims says that consumers delete acked messages from the stream.
 	Trims bool
-	// Bounds names the settings that limit a backlog without consumers, besides [Capabilities.Retention].
+	// Bounds names the settings that limit the backlog while no consumer reads the queue, besides
+	// [Capabilities.Retention].
 	Bounds []string
 	// Other has any further settings that consumers act on, in a comparable form.
 	Other string
@@ -159,7 +162,8 @@ func (b Brokers) consumerView(m Manifest) consumerView {
 	return consumerView{m, capabilities, broker.Limits(m)}
 }
 
-// problemsOn lists the problems that occur if consumers with this manifest run on the topology that live describes.
+// problemsOn lists the problems that occur if consumers with this manifest run on another version of the topic's
+// queues. The parameter live describes that version.
 func (v consumerView) problemsOn(live consumerView) []string {
 	if !slices.Equal(v.sources(), live.sources()) {
 		return []string{"consume from the wrong queues"}
@@ -197,7 +201,8 @@ func (v consumerView) settings() string {
 	if v.Counts == CountsDeliveries {
 		redeliveryLimit = v.Redeliveries
 	}
-	// Ignore NativeLimit: a change affects only messages that are about to reach that limit.
+	// Ignore NativeLimit, the broker's own delivery limit: a change affects only messages that are about to reach that
+	// limit.
 	v.NativeLimit = 0
 	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, redeliveryLimit, v.Lease,
 		v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other)

@@ -103,7 +103,7 @@ func (p *process) stop() error {
 	return nil
 }
 
-// nodeIn returns the Node binary that is installed in dir, or else the system's. fauxqs needs Node 22.5.
+// nodeIn returns the Node binary that is installed in dir, or else the system's. The fauxqs emulator needs Node 22.5.
 func nodeIn(dir string) string {
 	if path := filepath.Join(dir, "node_modules", "node-"+runtime.GOOS+"-x64", "bin", "node"); exists(path) {
 		return path

@@ -74,13 +74,13 @@ func startShared(name Name) (*Service, error) {
 	return Start(ctx, name)
 }
 
-// Local returns local-aws-sqs, for tests of the control plane.
+// Local returns the shared local-aws-sqs emulator, for tests that manage queues.
 func Local(t testing.TB) *Service {
 	t.Helper()
 	return sharedService(t, LocalAWSSQS)
 }
 
-// Faux returns fauxqs, for tests of the data plane.
+// Faux returns the shared fauxqs emulator, for tests that send and receive messages.
 func Faux(t testing.TB) *Service {
 	t.Helper()
 	return sharedService(t, FauxQS)
@@ -89,7 +89,8 @@ func Faux(t testing.TB) *Service {
 // envMoto is the variable that holds moto's location, as printed by scripts/moto.sh.
 const envMoto = "REDELIVER_TEST_MOTO"
 
-// Moto returns moto, which has no code in common with the others. It skips the test unless "make test-full" has installed moto.
+// Moto returns the shared moto emulator, which has no code in common with the other emulators. It skips the test unless
+// "make test-full" has installed moto.
 func Moto(t testing.TB) *Service {
 	t.Helper()
 	if os.Getenv(envMoto) == "" {

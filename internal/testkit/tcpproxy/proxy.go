@@ -21,7 +21,8 @@ type Proxy struct {
 
 	mu     sync.Mutex
 	target string
-	// gate stalls the connections that were accepted while it was current.
+	// gate pauses forwarding during [Proxy.Stall]. Each connection keeps the gate that it was accepted with, so
+	// replacing this field affects only new connections.
 	gate *gate
 	// connCtx is the context of the open connections. cancelConns cancels it, which closes them.
 	connCtx     context.Context //nolint:containedctx // connections outlive any call

@@ -16,15 +16,16 @@ const (
 	// lastPort is the highest port to pick if the kernel's ephemeral range is unknown. Linux's default range begins
 	// just above it.
 	lastPort = 32767
-	// defaultDistributionPort lies in our range and belongs to a RabbitMQ service, running or not.
+	// defaultDistributionPort is RabbitMQ's default inter-node port. It is never picked, even if it is free, because an
+	// installed RabbitMQ service may start later.
 	defaultDistributionPort = 25672
 	// reservationTime is how long a picked port stays reserved. Without a limit, a long test run would use up the range.
 	reservationTime = 10 * time.Minute
 )
 
 // Ports picks n free ports on 127.0.0.1 below the range from which the kernel takes local ports of outgoing
-// connections. A port of that range could be taken by any client while a node is down between Kill and
-// Restart, and a client that redials a dead broker there may even be connected to itself.
+// connections. A port of that range could be taken by any client while a test is restarting its broker, and a client
+// that redials a dead broker there may even be connected to itself.
 func Ports(n int) ([]int, error) {
 	last := lastPort
 	if low, ok := ephemeralLow(); ok && low > firstPort+1000 {

@@ -1,7 +1,8 @@
 // Package testtier selects which tests a run includes. There are three tiers:
 //
 //   - go test -short: tests that need no broker or emulator, and take less than a second.
-//   - make test: every resource and strategy, on a real broker. Conventions, kill points and loads are sampled.
+//   - make test: every Terraform resource and retry strategy, on a real broker. It runs only a sample of the naming
+//     conventions, of the loads, and of the points at which crash tests kill a process.
 //   - make test-full, which sets [EnvFull]: everything.
 //
 // It must not import any other package of this module.
@@ -21,7 +22,8 @@ import (
 const (
 	// EnvFull is the variable that selects the full tier if it is "1".
 	EnvFull = "REDELIVER_TEST_FULL"
-	// envSkippedDir names a directory that gets one file for each test that [Full] skips.
+	// envSkippedDir names a directory that gets one file for each test that [Full] skips, so that scripts/test.sh can
+	// count them.
 	envSkippedDir = "REDELIVER_TEST_LEFT_OUT"
 	// EnvSeed is the variable that sets the random seed. To repeat a run, use the seed in its log.
 	EnvSeed = "REDELIVER_TEST_SEED"
@@ -51,7 +53,7 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Size returns full in the full tier, and quick otherwise.
+// Size returns its second argument in the full tier, and its first argument otherwise.
 func Size(quick, full int) int {
 	if IsFull() {
 		return full

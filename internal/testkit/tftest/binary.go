@@ -23,13 +23,15 @@ var (
 	commandBinary  = lazyBinary(module+"/cmd/redeliver", "REDELIVER_SEARCH_COMMAND")
 )
 
-// ProviderBinary returns the path of the provider. It builds the provider unless REDELIVER_SEARCH_PROVIDER names one.
+// ProviderBinary returns the path of the provider. It uses the prebuilt binary in REDELIVER_SEARCH_PROVIDER if that
+// variable is set, and otherwise builds the provider.
 func ProviderBinary(t *testing.T) string {
 	t.Helper()
 	return providerBinary(t)
 }
 
-// CommandBinary returns the path of the command. It builds the command unless REDELIVER_SEARCH_COMMAND names one.
+// CommandBinary returns the path of the redeliver CLI. It uses the prebuilt binary in REDELIVER_SEARCH_COMMAND if that
+// variable is set, and otherwise builds the CLI.
 func CommandBinary(t *testing.T) string {
 	t.Helper()
 	return commandBinary(t)

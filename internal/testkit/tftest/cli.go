@@ -14,7 +14,8 @@ import (
 )
 
 // CLI is a directory in which the real Terraform runs. Tests need it because terraform-plugin-testing exposes neither
-// warnings nor the text of a plan. The test serves the provider, which takes half the CPU time of a separate process.
+// warnings nor the text of a plan. By default the provider runs inside the test process, which takes half the CPU time
+// of a separate process.
 type CLI struct {
 	Dir string
 	// Env is Terraform's environment. The provider reads its own variables from it.
@@ -22,9 +23,9 @@ type CLI struct {
 
 	t   *testing.T
 	bin string
-	// providerEnv reads the variables of a provider that the test serves.
+	// providerEnv reads environment variables for the in-process provider.
 	providerEnv func(string) string
-	// usesProviderBinary is set by Setenv.
+	// usesProviderBinary is true if the provider runs as a separate process. Setenv sets it.
 	usesProviderBinary bool
 }
 
@@ -42,7 +43,7 @@ func NewCLI(t *testing.T, config string) *CLI {
 		t.Skip("neither terraform nor tofu is on PATH")
 	}
 	for _, variable := range os.Environ() {
-		// Only the test configures its provider.
+		// Drop inherited provider and Terraform variables, so that only the test configures the provider.
 		if !strings.HasPrefix(variable, "REDELIVER_") && !strings.HasPrefix(variable, "TF_") {
 			c.Env = append(c.Env, variable)
 		}

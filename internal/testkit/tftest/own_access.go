@@ -12,8 +12,9 @@ const ServicePassword = "first-s3cret"
 
 var versionWithoutWriteOnly = regexp.MustCompile(`^\w+ v1\.(8|9|10)\.`)
 
-// WithOwnAccess renames the vhost "payments" and its user in a configuration. It sets the password, and deletes the
-// vhost and the user when the test ends.
+// WithOwnAccess gives a test its own RabbitMQ vhost and user, by renaming the vhost "payments" and the user
+// "payments-service" in an example's configuration. It sets the password, and deletes the vhost and the user when the
+// test ends.
 func (c *CLI) WithOwnAccess(broker *rmqtest.Broker, vhost, config string) string {
 	c.t.Helper()
 	if strings.Contains(config, "password_wo") && versionWithoutWriteOnly.MatchString(c.Must("version")) {

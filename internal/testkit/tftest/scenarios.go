@@ -8,7 +8,7 @@ import (
 )
 
 // Respell applies a configuration, then again with other spellings of the same durations. The manifest must not change.
-// spellings holds pairs of old and new text.
+// The parameter topic is the resource's address, and the remaining arguments are pairs of old and new text.
 func Respell(t *testing.T, config, topic string, spellings ...string) {
 	t.Helper()
 	c := NewCLI(t, config)
@@ -39,8 +39,8 @@ func ReplacesByAdoption(t *testing.T, config string) {
 	c.Plan("-detailed-exitcode")
 }
 
-// CheckQueryImport runs "terraform query" for the resource types, each with the same list configuration. It applies
-// the generated configuration, and checks that this imports want resources and changes nothing.
+// CheckQueryImport runs "terraform query" for the resource types, each with the same list configuration. It applies the
+// generated configuration, and checks that this imports the wanted number of resources and changes nothing.
 func (c *CLI) CheckQueryImport(want int, config string, resources ...string) {
 	c.t.Helper()
 	var lists strings.Builder

@@ -1,4 +1,4 @@
-// Package tftest runs the real Terraform against a provider that the test serves.
+// Package tftest runs the real Terraform against a provider inside the test process.
 package tftest
 
 import (
@@ -33,7 +33,8 @@ func Main(m *testing.M) int {
 	return m.Run()
 }
 
-// Workspace is a CLI that writes the provider block and returns Outputs. Its provider reads the test's environment.
+// Workspace is a Terraform working directory. Unlike [CLI], it writes the provider block itself, and returns a
+// command's text as an [Output] for assertions. Its provider reads the test's environment.
 type Workspace struct {
 	// Provider is the body of the provider block.
 	Dir, Provider string

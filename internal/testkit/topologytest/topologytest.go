@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// OddNames are unusual topic names that every convention accepts.
+// OddNames are unusual topic names that every naming convention accepts.
 var OddNames = []string{
 	"orders", "orders@eu", "orders/eu", "50%", "orders#1", "what?", "a;b", "with space", " ", "tab\there", `"quoted"`, "it's",
 	"bestellungen-größer", "注文", "🛒", "a`b", "[x](y)", "{{x}}", "a|b", "^a$", `back\slash`, "Amq.x", "...", "-dlq", ".dlq",

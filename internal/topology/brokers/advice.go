@@ -8,8 +8,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// holdStrategies maps a broker to the strategy that moves waiting retries from consumers to hold queues.
-// unsupportedConvention has no hold queues on that broker.
+// holdStrategies maps a broker to the strategy that moves waiting retries from consumers to hold queues. The field
+// unsupportedConvention is a naming convention that cannot use the strategy, because it has no hold queues on that
+// broker.
 var holdStrategies = map[string]struct {
 	name                  topology.Strategy
 	unsupportedConvention topology.Convention

@@ -53,14 +53,15 @@ func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.
 // no role.
 type Use struct {
 	Role topology.Role
-	// Source is the work topic whose records are copied to this topic, if known. A replay topic has the work
-	// queue's role and a source.
+	// Source is the work topic whose failed records are republished to this topic, if known. A replay topic, which
+	// receives replayed dead letters, has RoleWork as a work topic does, but also has a Source.
 	Source Topic
 	// Delay is the retry delay of a hold queue, if known.
 	Delay time.Duration
 }
 
-// AuditTopic reports the settings that can make a Kafka topic lose records. brokers is the size of the cluster.
+// AuditTopic reports the settings that can make a Kafka topic lose records. The parameter brokers is the size of the
+// cluster.
 func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	f, subject := findings{object: t.Name}, fmt.Sprintf("Kafka topic %q", t.Name)
 	f.add(t.ReplicationFactor == 1 && brokers > 1, RuleOneReplica, topology.SeverityWarning,
@@ -97,14 +98,14 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	return f.list
 }
 
-// ExpiringAge is the age at which a record has used four fifths of the time between its delay and its retention. It is
-// 0 without a retention.
+// ExpiringAge is the age from which a record counts as about to expire: four fifths of the way from the end of its
+// retry delay to its deletion. It is 0 without a retention.
 func ExpiringAge(retention, delay time.Duration) time.Duration {
 	return retention - max(0, retention-delay)/5
 }
 
-// AuditBacklog reports a group whose backlog is about to expire. expiring is the number of its unhandled records
-// that have reached [ExpiringAge].
+// AuditBacklog reports a group whose backlog is about to expire. The parameter expiring is the number of the group's
+// unhandled records that have reached [ExpiringAge].
 func AuditBacklog(t Topic, group string, expiring int64) []topology.Finding {
 	f := findings{object: GroupObject(t.Name, group)}
 	f.add(expiring > 0, RuleBacklogExpires, topology.SeverityWarning,

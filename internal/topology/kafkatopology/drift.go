@@ -18,8 +18,8 @@ const (
 	KeyReplicationFactor = "replication_factor"
 )
 
-// Diff lists the managed settings in which a Kafka topic differs from a queue. It compares effective values, and skips
-// a config that the broker does not report.
+// Diff lists the managed settings in which a Kafka topic differs from its desired configuration. It compares effective
+// values, and skips a config that the broker does not report.
 func Diff(want topology.KafkaQueue, live Topic) (diffs []topology.Difference) {
 	add := func(key, want, live string) {
 		if !sameValue(want, live) {
@@ -64,8 +64,8 @@ func Limit(text string) int64 {
 	return n
 }
 
-// consequences explains, for each key, the effect of a live value that differs from the configured value. lower
-// applies if the live value is lower, and other applies in all other cases.
+// consequences explains, for each key, the effect of a live value that differs from the configured value. The field
+// "lower" applies if the live value is lower, and the field "other" applies in all other cases.
 var consequences = map[string]struct{ lower, other string }{
 	KeyPartitions: {
 		"Fewer consumers can share the records, and keys map to other partitions.",
@@ -106,7 +106,7 @@ func Difference(key, want, live string) topology.Difference {
 	}
 }
 
-// Unmanaged lists the configs that are set on a Kafka topic and that the queue does not manage.
+// Unmanaged lists the configs that are set on a Kafka topic and that are absent from want.Configs.
 func Unmanaged(want topology.KafkaQueue, live Topic) []string {
 	return slices.DeleteFunc(slices.Clone(live.Overrides), func(key string) bool {
 		_, managed := want.Configs[key]

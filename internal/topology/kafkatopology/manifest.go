@@ -43,7 +43,8 @@ func Target(topic string) *topology.ManifestTarget {
 	return &topology.ManifestTarget{ManifestQueue: q, RoutingKey: topic}
 }
 
-// Part is one Kafka topic of a manifest. A replay topic has the role of the work queue.
+// Part is one Kafka topic of a manifest. A replay topic, from which consumers read replayed dead letters, has the role
+// of the work queue.
 type Part struct {
 	topology.KafkaQueue
 	Role topology.Role
@@ -137,6 +138,7 @@ func validateManifest(m topology.Manifest) error {
 	return m.ValidateStream("Kafka", topicOf)
 }
 
+// topicOf validates a queue's Kafka fields, and returns the name of its Kafka topic.
 func topicOf(q topology.ManifestQueue) (string, error) {
 	if q.Kafka == nil || q.Stream() != topology.StreamQueue(q.Kafka) {
 		return "", fmt.Errorf("a queue on Kafka needs the field %s, and no other broker's", Name)

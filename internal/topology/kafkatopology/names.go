@@ -57,10 +57,11 @@ func (id Identity) FailureTopic(role topology.Role) string {
 // ReplaySuffix ends the name of the Kafka topic that receives a group's replays.
 const ReplaySuffix = "-replay"
 
-// ReplayTopic is the name of the Kafka topic that only this group reads.
+// ReplayTopic is the name of the Kafka topic for replayed dead letters, which only this group reads.
 func (id Identity) ReplayTopic() string { return id.Base() + ReplaySuffix }
 
-// IsReplayTopicOf reports whether a name is that of a replay topic of a work topic, under any consumer group.
+// IsReplayTopicOf reports whether a name is WORK-replay or WORK-GROUP-replay, for the given work topic and any group.
+// The second form does not count if WORK-GROUP is itself a Kafka topic.
 func IsReplayTopicOf(name, work string, exists func(topic string) bool) bool {
 	namePrefix, found := strings.CutSuffix(name, ReplaySuffix)
 	return found && (namePrefix == work || strings.HasPrefix(namePrefix, work+"-") && !exists(namePrefix))

@@ -9,9 +9,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// queueOf returns the name of the work queue that a dead letter failed in, given the Kafka topic and perhaps the
-// group that it records. If no work queue matches, it returns a name that no work queue has, so that a replay is
-// not delivered only to the wrong group.
+// queueOf returns the name of the work queue that a dead letter failed in, given the Kafka topic (o.Stream) and perhaps
+// the group from its headers. Each group of a Kafka topic counts as a separate work queue. If no work queue matches,
+// queueOf does not guess, because a replay could then reach only the wrong group. It returns the Kafka topic's name if
+// that is safe, and otherwise a placeholder such as "orders (group unknown)".
 func queueOf(m topology.Manifest, o topology.Origin) string {
 	topics := []topology.Manifest{m}
 	if m.Discovery != nil {

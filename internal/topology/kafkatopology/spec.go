@@ -30,16 +30,16 @@ const (
 	// Forever is a retention without a limit.
 	Forever time.Duration = -time.Millisecond
 	// DefaultMaxMessageBytes is Kafka's limit for a batch. A derived (hold, replay, dead-letter or parked) topic
-	// accepts HeaderBytes more, for a copy's headers.
+	// accepts HeaderBytes more, for the headers that are added when a failed record is republished there.
 	DefaultMaxMessageBytes = 1048588
 	HeaderBytes            = 64 << 10
 	// MaxDelay is the longest delay of a retry.
 	MaxDelay = 30 * topology.Day
-	// shovePartitions is how many partitions shove gives its topics.
+	// shovePartitions is how many partitions the shove library gives its topics.
 	shovePartitions = 8
 )
 
-// TopicOptions are the settings of a Kafka topic that a resource owns. Zero values select the defaults.
+// TopicOptions are the settings of a Kafka topic that a Terraform resource manages. Zero values select the defaults.
 type TopicOptions struct {
 	Partitions int32
 	// ReplicationFactor defaults to the broker's.
@@ -52,8 +52,8 @@ type TopicOptions struct {
 	ExtraConfigs map[string]string
 }
 
-// queue computes the settings of a Kafka topic. A derived topic accepts larger records, because a copy has extra
-// headers.
+// queue computes the settings of a Kafka topic. A derived topic accepts larger records, because a republished record
+// has extra headers.
 func (o TopicOptions) queue(
 	id Identity, topic, group string, retention time.Duration, isDerived bool,
 ) topology.KafkaQueue {
@@ -85,8 +85,8 @@ type Spec struct {
 	TopicOptions
 	// Existing binds to a Kafka topic that is managed elsewhere.
 	Existing bool
-	// ReplayTopic says whether replays go to a Kafka topic that only this group reads. Only this library's consumers read
-	// it, so it defaults to true only under [topology.Redeliver].
+	// ReplayTopic says whether replays go to a Kafka topic that only this group reads. Only this library's consumers
+	// read it, so it defaults to true only with the [topology.Redeliver] convention.
 	ReplayTopic *bool
 	// ReplayRetention defaults to [Forever]. ReplayConfigs are the replay topic's extra configs.
 	ReplayRetention time.Duration
@@ -99,7 +99,8 @@ type Spec struct {
 	AllowMessageLoss bool
 	// AcknowledgesSizeLimit says that a dead-letter or parked queue has retention.bytes on purpose.
 	AcknowledgesSizeLimit bool
-	// Retry has the delays of the hold queues that consumers write to under [topology.Republish].
+	// Retry is the retry policy. With the [topology.Republish] strategy, its delays select the hold queues that
+	// consumers write to.
 	Retry topology.RetryPolicy
 	// Ladder lists the delays of all hold queues, if there are more than Retry uses. Consumers only drain the extra
 	// hold queues.
@@ -180,7 +181,7 @@ func (s Spec) replayOptions() TopicOptions {
 // Ladder is the configuration of a topic's hold queues.
 type Ladder struct {
 	Identity
-	// TopicOptions apply to each tier. Retention counts from the end of its delay.
+	// TopicOptions apply to each tier (hold queue). The tier's delay is added to Retention.
 	TopicOptions
 	Delays []time.Duration
 }

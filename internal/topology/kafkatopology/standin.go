@@ -6,8 +6,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// StandIn returns the part's queue. If the manifest has no configs for it, StandIn fills in settings for
-// development: one partition, unlimited retention, and a size limit that fits copies of the work topic's records.
+// StandIn returns the settings with which to create p's Kafka topic without Terraform. If the manifest has no configs
+// for that topic, StandIn fills in settings for development: one partition, unlimited retention, and a size limit that
+// fits records republished from the work topic.
 func (p Part) StandIn(workConfigs map[string]string) topology.KafkaQueue {
 	if len(p.Configs) > 0 {
 		return p.KafkaQueue

@@ -19,7 +19,7 @@ const maxName = 249
 
 var legalName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-// ValidateName refuses a name that a Kafka topic cannot have. attribute labels the name in the error.
+// ValidateName refuses a name that a Kafka topic cannot have. The parameter attribute labels the name in the error.
 func ValidateName(attribute, name string) error {
 	switch {
 	case !legalName.MatchString(name) || name == "." || name == "..":
@@ -86,8 +86,8 @@ func (o TopicOptions) refuseSizeLimit(allowLoss bool, hint string) error {
 		RetentionBytes, hint)
 }
 
-// validate checks the options against the Kafka topics that were computed from them. An extra config may set a
-// managed key only to its computed value.
+// validate checks the options against the Kafka topics that were computed from them. ExtraConfigs may repeat the
+// computed cleanup.policy, retention.ms or max.message.bytes, but must not change them.
 func (o TopicOptions) validate(queues ...topology.KafkaQueue) error {
 	switch {
 	case o.Partitions < 0 || o.ReplicationFactor < 0 || o.MaxMessageBytes < 0:
@@ -183,7 +183,7 @@ func (s Spec) validateRetry() error {
 	return s.CheckRetention(RetentionOf(s.Queue().Configs))
 }
 
-// CheckRetention is the function [CheckRetention] with the topic's own policy.
+// CheckRetention calls the package-level [CheckRetention] with the spec's topic and retry policy.
 func (s Spec) CheckRetention(retention time.Duration) error {
 	return CheckRetention(s.Topic, retention, s.retry())
 }

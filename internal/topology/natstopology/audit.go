@@ -42,8 +42,8 @@ func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.
 	}
 }
 
-// AuditStream reports the settings that can make a stream lose messages. consumers is its number of consumers. The
-// findings have no scope.
+// AuditStream reports the settings that can make a stream lose messages. The last parameter is the stream's number of
+// consumers. Finding.Scope is left empty.
 func AuditStream(name string, s topology.JetStreamSettings, consumers int) []topology.Finding {
 	f := findings{object: name}
 	f.add(s[Storage] == StorageMemory || s[PersistMode] != "", RuleMemoryStorage, topology.SeverityWarning,
@@ -81,7 +81,7 @@ func AuditReplicas(
 	return f.list
 }
 
-// AuditConsumer reports the settings of a durable consumer that undermine retries. The findings have no scope.
+// AuditConsumer reports the settings of a durable consumer that undermine retries. Finding.Scope is left empty.
 func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology.Finding {
 	f := findings{object: stream + "/" + name}
 	subject := fmt.Sprintf("Consumer %q of stream %q", name, stream)

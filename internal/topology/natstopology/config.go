@@ -23,8 +23,8 @@ const (
 	// Replacing is on a consumer that is being replaced, and on its replacement. Its value is the old consumer's
 	// name.
 	Replacing = "replacing"
-	// Owner stays on a stream or consumer that an update created. Its value is a random token that is also in the
-	// resource's Terraform state.
+	// Owner permanently marks a stream or consumer that a Terraform update created. Its value is a random token that is
+	// also in the resource's state, so the provider can find the object without knowing its name.
 	Owner = "owner"
 )
 
@@ -79,7 +79,7 @@ func (c Config) Capped() map[string]Cap {
 	return caps
 }
 
-// CapWarnings returns a warning for each capped setting. object is the warning's subject, such as `Stream
+// CapWarnings returns a warning for each capped setting. Each warning starts with the parameter object, such as `Stream
 // "orders"`.
 func (c Config) CapWarnings(object string) (sentences []string) {
 	for name, capped := range c.Capped() { // an object has at most one
@@ -89,7 +89,8 @@ func (c Config) CapWarnings(object string) (sentences []string) {
 	return sentences
 }
 
-// IsDefault reports whether a setting has its default value, which may be lowered to a limit of the server.
+// IsDefault reports whether a setting has the provider's default value. A default may be lowered with [Config.Cap] if
+// it exceeds a limit of the server.
 func IsDefault(s topology.JetStreamSettings, name string) bool {
 	defaults := Spec{StreamOptions: StreamOptions{MaxAge: DurationOf(s, MaxAge)}}.Queue()
 	return s[name] != "" && s[name] == cmp.Or(defaults.StreamSettings[name], defaults.ConsumerSettings[name])

@@ -23,14 +23,15 @@ const (
 	HeaderPendingMessages = "Nats-Pending-Messages"
 )
 
-// Settings of a consumer, and a value, that a pulling client acts on.
+// Consumer settings that a pulling client acts on. AckExplicit is a value of ack_policy.
 const (
 	MaxExpires     = "max_expires"
 	PriorityGroups = "priority_groups"
 	AckExplicit    = "explicit"
 )
 
-// IsServerHeader reports whether the server may act on a header. A copy must not carry it.
+// IsServerHeader reports whether the server may act on a header. A republished message, such as a dead letter, must not
+// carry it.
 func IsServerHeader(name string) bool {
 	const prefix = "Nats-"
 	return len(name) > len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
@@ -47,9 +48,9 @@ func Headers(c topology.Convention) topology.Headers {
 // HeaderUnreadable holds, as a quoted string, the header block of a stored message that is malformed.
 const HeaderUnreadable = "x-redeliver-unreadable-headers"
 
-// DecodeHeaders returns a message's id, and its headers as a handler gets them: a string each, or a []any of
-// strings if a name repeats. A copy has a new deduplication id, so [topology.HeaderMessageID] takes precedence as
-// the id.
+// DecodeHeaders returns a message's id, and its headers as a handler gets them: a string each, or a []any of strings if
+// a name repeats. A republished message has a new Nats-Msg-Id and keeps its original id in [topology.HeaderMessageID],
+// so that header takes precedence.
 func DecodeHeaders(wire map[string][]string) (id string, headers map[string]any) {
 	for name, values := range wire {
 		if name == HeaderMessageID || len(values) == 0 {
@@ -74,7 +75,8 @@ func DecodeHeaders(wire map[string][]string) (id string, headers map[string]any)
 	return cmp.Or(topology.HeaderText(headers[topology.HeaderMessageID]), id), headers
 }
 
-// EncodeHeaders returns headers as text, with a deduplication id unless that is "". It leaves out the server's headers.
+// EncodeHeaders converts headers to text. If id is not empty, it becomes the Nats-Msg-Id. It leaves out the server's
+// headers.
 func EncodeHeaders(id string, headers map[string]any) (map[string][]string, error) {
 	wire := make(map[string][]string, len(headers)+1)
 	for name, value := range headers {

@@ -87,8 +87,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	return g, err
 }
 
-// consumerSubjects lists the subjects that a consumer of a queue publishes to. Acks have a longer subject in the format
-// that NATS 2.14 added.
+// consumerSubjects lists the subjects that a consumer of a queue publishes to. It lists two ack subjects, because NATS
+// 2.14 added a format with two more tokens.
 func consumerSubjects(q *topology.JetStreamQueue) []string {
 	ack := q.Stream + "." + q.Consumer + ".>"
 	return []string{streamAPI("INFO", q), consumerAPI("INFO", q), consumerAPI("MSG.NEXT", q), "$JS.ACK." + ack, "$JS.ACK.*.*." + ack}

@@ -47,13 +47,15 @@ const (
 	filterSubjectOld = "filter_subject"
 )
 
-// Object is a kind of JetStream object with the settings that affect messages. Its other fields are left alone.
+// Object is the table of the stream or consumer settings that affect messages, by their API names. Configuration fields
+// that are not in the table are left alone.
 type Object map[string]setting
 
 type setting struct {
 	kind kind
 	// isImmutable is true if the server cannot change the setting, or cannot unset it.
 	isImmutable bool
+	// consequence tells the user how a different live value affects messages.
 	consequence string
 }
 
@@ -68,7 +70,7 @@ const (
 	kindList
 	kindDurations
 	kindDocument
-	// kindNote is stored in the object's metadata.
+	// kindNote is not a JetStream setting, but an entry that the provider stores in the object's metadata.
 	kindNote
 	// kindObserved is live state and not configuration, so it is neither read nor written.
 	kindObserved
@@ -151,8 +153,9 @@ var Consumer = Object{
 // IsImmutable reports whether only recreating the object repairs a setting.
 func (o Object) IsImmutable(name string) bool { return o[name].isImmutable }
 
-// Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells them.
-// A default that a limit has capped reads as the default.
+// Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells
+// them. If [Config.Cap] lowered a default to fit a limit, Read returns the original default, so that it does not show
+// as drift.
 func (o Object) Read(config Config) topology.JetStreamSettings {
 	out := topology.JetStreamSettings{}
 	for name, s := range o {
@@ -173,7 +176,8 @@ func (o Object) Read(config Config) topology.JetStreamSettings {
 	return withoutUnset(out)
 }
 
-// Write returns base with the settings in it. An update resets omitted fields, so base is the live configuration, if any.
+// Write returns a copy of the base configuration with the settings applied. For an update, pass the live configuration,
+// because the server resets omitted fields.
 func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 	out := Config{}
 	maps.Copy(out, base)
@@ -199,7 +203,7 @@ func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 	return out
 }
 
-// Diff lists the settings in which live differs from want, by name.
+// Diff lists the settings whose live value differs from the wanted value, sorted by name.
 func (o Object) Diff(want, live topology.JetStreamSettings) []topology.Difference {
 	var out []topology.Difference
 	for _, name := range slices.Sorted(maps.Keys(o)) {

@@ -41,7 +41,8 @@ const (
 	DeliverNew = "new"
 )
 
-// ExtraSettings lists the settings that a consumer of another client library may need. A topic sets none by itself.
+// ExtraSettings lists the settings that a consumer of another client library may need. Users set them through
+// Spec.Extra.
 func ExtraSettings() []string {
 	return []string{
 		AckWait, BackOff, HeadersOnly, InactiveTimeout, MaxBytes, MaxDeliver, MaxExpires, MemoryConsumer,
@@ -68,7 +69,7 @@ type StreamOptions struct {
 	// MaxAge deletes older messages, also those that wait for a retry.
 	MaxAge                                time.Duration
 	MaxMessages, MaxBytes, MaxMessageSize int64
-	// DuplicateWindow is [DefaultDuplicateWindow] by default, or a shorter MaxAge.
+	// DuplicateWindow is [DefaultDuplicateWindow] by default, or MaxAge if that is shorter.
 	DuplicateWindow time.Duration
 }
 
@@ -126,7 +127,7 @@ func (q FailureQueue) Queue() topology.JetStreamQueue {
 	return out
 }
 
-// ConsumerName is the name of a queue's durable consumer under both conventions.
+// ConsumerName is the name of a queue's durable consumer in both the redeliver and shove naming conventions.
 func ConsumerName(queue string) string { return queue + "-consumer" }
 
 func failureQueue(name string) topology.JetStreamQueue {

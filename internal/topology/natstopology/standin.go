@@ -7,7 +7,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// StandInStream guesses the settings of a stream that is managed elsewhere, from the filters of its topics.
+// StandInStream guesses the settings of a stream that is managed elsewhere, so that a substitute can be created for
+// development. It takes the subjects from the consumer filters of the topics that read the stream.
 func StandInStream(name string, manifests []topology.Manifest) topology.JetStreamSettings {
 	var subjects []string
 	for _, m := range manifests {

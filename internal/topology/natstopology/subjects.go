@@ -15,7 +15,8 @@ func isUnprintable(r rune) bool {
 	return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
 }
 
-// ValidateName refuses a name that no stream or consumer can have. attribute labels the name in the error.
+// ValidateName refuses a name that no stream or consumer can have. The parameter attribute labels the name in the
+// error.
 func ValidateName(attribute, name string) error {
 	switch {
 	case name == "":
@@ -101,5 +102,6 @@ func Intersect(a, b []string) bool {
 	return slices.ContainsFunc(a, func(subject string) bool { return OverlapsAny(b, subject) })
 }
 
-// DeletingSubject replaces the subjects of a stream that is about to be deleted. Nothing publishes to it.
+// DeletingSubject returns a subject that no client publishes to. Before the provider deletes a stream, it makes this
+// the stream's only subject, so that no new messages arrive.
 func DeletingSubject(stream string) string { return "_redeliver.deleting." + stream }

@@ -76,7 +76,9 @@ func (s Spec) validateStream() error {
 		if err := ValidateSubject(subject); err != nil {
 			return err
 		}
-		conflicts := func(other string) bool { // filters may overlap, unless one covers the other
+		// A stream's subjects must not overlap. On an existing stream the subjects are consumer filters, which conflict
+		// only if one matches everything that the other matches.
+		conflicts := func(other string) bool {
 			return Overlap(other, subject) &&
 				(s.ExistingStream == "" || Covers(other, subject) || Covers(subject, other))
 		}

@@ -15,7 +15,7 @@ import (
 const (
 	defaultVisibility = 30 * time.Second
 	defaultRetention  = 4 * 24 * time.Hour
-	// maxInvisibility is how long a message may be invisible after its receive.
+	// maxInvisibility is how long a message may be invisible after ReceiveMessage has returned it.
 	maxInvisibility = 12 * time.Hour
 	// dedupWindow is how long a FIFO queue remembers deduplication ids and receive attempts.
 	dedupWindow = 5 * time.Minute
@@ -33,7 +33,8 @@ type queue struct {
 	dedupByGroup bool
 	// messages are in the order in which they came.
 	messages []*message
-	// sendsByDedupID holds message ids by deduplication id, and attempts holds receives by attempt id.
+	// sendsByDedupID holds message ids by deduplication id, and attempts holds the results of ReceiveMessage by
+	// ReceiveRequestAttemptId.
 	sendsByDedupID map[string]sendRecord
 	attempts       map[string]attempt
 }
@@ -51,7 +52,7 @@ type message struct {
 	group      string
 	dedupID    string
 	sequence   string
-	// source is the queue that redrove it: DeadLetterQueueSourceArn.
+	// source is the ARN of the queue that dead-lettered the message: DeadLetterQueueSourceArn.
 	source          string
 	sentAt          time.Time
 	firstReceivedAt time.Time
@@ -107,7 +108,7 @@ type Message struct {
 	// Receives is the receive count, and Visible is the earliest time of the next receive.
 	Receives int
 	Visible  time.Time
-	// Source is the ARN of the queue that redrove it.
+	// Source is the ARN of the queue that dead-lettered the message.
 	Source string
 	// Attributes are the message attributes as they were sent.
 	Attributes map[string]json.RawMessage

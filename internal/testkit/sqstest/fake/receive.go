@@ -34,7 +34,8 @@ type receivedMessage struct {
 	MessageAttributes map[string]json.RawMessage `json:",omitempty"`
 }
 
-// attempt records the result of a receive from a FIFO queue.
+// attempt records the result of a ReceiveMessage call on a FIFO queue, so that a retry with the same
+// ReceiveRequestAttemptId gets the same messages.
 type attempt struct {
 	at       time.Time
 	messages []*message

@@ -15,8 +15,8 @@ type script struct {
 	entryFailures   map[string]func(body string) *Error
 	requests        map[string]int
 	entryCounts     map[string]int
-	// normalReceives is how many more receives work normally. emptyReceives is how many receives after those return
-	// nothing.
+	// normalReceives is how many more ReceiveMessage calls work normally. emptyReceives is how many calls after those
+	// return nothing.
 	normalReceives, emptyReceives int
 	taskRate                      int
 }
@@ -28,8 +28,8 @@ type failure struct {
 	err       *Error
 }
 
-// Fail rejects the next requests for an action, such as "ReceiveMessage", with err. times is the number of requests, or
-// negative for all of them.
+// Fail rejects the next requests for an action, such as "ReceiveMessage", with err. The parameter times is the number
+// of requests, or negative for all of them.
 func (s *Service) Fail(action string, times int, err *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,8 +79,8 @@ func (s *Service) DropResponses(action string, times int) {
 	s.script.responsesToDrop[action] += times
 }
 
-// FailEntries makes entries of batches fail. fail gets the body of each entry's message, or "" if there is no message,
-// and returns the entry's error or nil. It must not call the service.
+// FailEntries makes entries of batches fail. The callback gets the body of each entry's message, or "" if there is no
+// message, and returns the entry's error or nil. It must not call the service.
 func (s *Service) FailEntries(action string, fail func(body string) *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

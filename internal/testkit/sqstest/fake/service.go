@@ -33,8 +33,9 @@ const (
 
 // Service is the test double. It is an http.Handler, and also the transport of the in-process client.
 type Service struct {
-	mu          sync.Mutex
-	queues      map[string]*queue
+	mu     sync.Mutex
+	queues map[string]*queue
+	// script holds the injected failures and the request counts.
 	script      script
 	tasks       []*task
 	permissions *permissions // nil allows everything
@@ -47,6 +48,7 @@ type Service struct {
 	// deletedAt is when each queue name was last deleted.
 	deletedAt map[string]time.Time
 
+	// abandoned lists the long polls whose client has gone. They still receive messages until their deadline.
 	abandoned      []abandonedPoll
 	abandonedTimer *time.Timer
 }

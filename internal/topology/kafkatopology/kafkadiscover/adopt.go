@@ -16,8 +16,8 @@ import (
 // delay of Spring's single retry topic.
 const guessedDelay, springDelay = 30 * time.Second, time.Second
 
-// nonDefaultOptions returns the options in which a Kafka topic differs from the defaults. delay is its retry
-// delay, if it is a hold queue.
+// nonDefaultOptions returns the options in which a Kafka topic differs from the defaults. The parameter delay is the
+// retry delay of a hold queue, and 0 for other queues.
 func nonDefaultOptions(
 	defaults topology.KafkaQueue, live kafkatopology.Topic, delay time.Duration,
 ) kafkatopology.TopicOptions {
@@ -130,6 +130,8 @@ func (f Found) Spec(t Topic) (kafkatopology.Spec, error) {
 	isShared := slices.ContainsFunc(f.Topics, func(other Topic) bool {
 		return other.Topic == t.Topic && other.WorkName() != t.WorkName()
 	})
+	// Let the resource manage the Kafka topic only if that changes none of its settings. If several groups read the
+	// Kafka topic, only the topic without a ConsumerGroup may manage it. Existing marks it as managed elsewhere.
 	if (t.ConsumerGroup == "" || !isShared) && f.checkUnchanged(managedSpec.Queue()) == nil {
 		s = managedSpec
 	} else {

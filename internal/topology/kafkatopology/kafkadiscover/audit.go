@@ -5,7 +5,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// Audit reports the Kafka topic settings that lose records. brokers is the size of the cluster.
+// Audit reports the Kafka topic settings that lose records. The parameter brokers is the size of the cluster.
 func (f Found) Audit(brokers int) (findings []topology.Finding) {
 	uses := map[string]kafkatopology.Use{}
 	for name, role := range f.Failures {

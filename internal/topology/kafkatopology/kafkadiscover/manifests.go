@@ -41,8 +41,8 @@ func (f Found) Manifests() []topology.Manifest {
 		})
 }
 
-// Plain describes each Kafka topic that is not a queue in [Found.Manifests] as a standalone work queue. Such a topic
-// may hold the dead letters of any library, or be their origin.
+// Plain returns a manifest with only a work queue for each Kafka topic that is not a queue in [Found.Manifests]. Such a
+// Kafka topic may contain another library's dead letters, or be the Kafka topic in which they failed.
 func (f Found) Plain() (manifests []topology.Manifest) {
 	hasTopic := map[string]bool{}
 	for _, t := range f.Topics {

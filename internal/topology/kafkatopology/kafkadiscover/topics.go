@@ -1,4 +1,5 @@
-// Package kafkadiscover finds the topics among the Kafka topics and consumer groups of a cluster. It does no I/O.
+// Package kafkadiscover finds the topics among the Kafka topics and consumer groups of a cluster. It does no I/O. A
+// "topic" here is one consumer group of a "Kafka topic", together with its hold, replay, dead-letter and parked queues.
 //
 // Kafka does not record where failed records go, so only names link a topic to its other queues.
 package kafkadiscover
@@ -24,7 +25,8 @@ type Found struct {
 	Failures map[string]topology.Role
 }
 
-// Topic is a consumer group of a Kafka topic. The group may not exist yet, if other queues are named after it.
+// Topic is a consumer group of a Kafka topic. The group need not exist yet: it can be inferred from the names of its
+// other queues.
 type Topic struct {
 	kafkatopology.Identity
 	// Holds are sorted by delay.
@@ -58,10 +60,10 @@ var (
 // finder has the indexes of a cluster.
 type finder struct {
 	Found
-	// groupsByTopic has the sorted groups of each Kafka topic, except its [kafkatopology.CursorGroup].
-	// topicsByGroup has the Kafka topics that each group reads.
+	// groupsByTopic has the sorted groups of each Kafka topic, except the [kafkatopology.CursorGroup], which only
+	// tracks replays and purges. topicsByGroup has the Kafka topics that each group reads.
 	groupsByTopic, topicsByGroup map[string][]string
-	// holds and springHolds have the hold queues by the start of their names.
+	// holds maps BASE to the hold queues named BASE-hold-DELAY, and springHolds to Spring's BASE-retry topics.
 	holds, springHolds map[string][]Hold
 	// linkedTopics is the set of Kafka topics that already belong to a Topic. usedNames is the set of assigned work
 	// queue names.
@@ -186,8 +188,8 @@ func (f *finder) addGroups(name string) {
 }
 
 // isSuperseded reports whether an idle group of redeliver consumers was superseded on a Kafka topic by a change of
-// group_id. Groups never share a replay topic. Another group that reads this group's replay topic is therefore its
-// successor, if that group is running or has higher offsets.
+// group_id. Groups never share a replay topic, which receives one group's replayed dead letters. Another group that
+// reads this group's replay topic is therefore its successor, if that group is running or has higher offsets.
 func (f *finder) isSuperseded(name, group string) bool {
 	old := f.Cluster.Groups[group]
 	isRedeliverGroup := slices.ContainsFunc(slices.Collect(maps.Values(old.Commits[name])),
@@ -219,7 +221,8 @@ func sumOffsets(g kafkatopology.Group, topic string) (n int64) {
 	return n
 }
 
-// identify returns the names of a group's topic. Its work queue gets a unique name.
+// identify infers a topic's Convention and ConsumerGroup from the group's id and from the hold and replay topics that
+// the group reads. It then adjusts ConsumerGroup until the work queue's name is unique.
 func (f *finder) identify(name, group string) kafkatopology.Identity {
 	id := kafkatopology.Identity{Names: topology.Names{Topic: name, ConsumerGroup: group}}
 	if rest, hasPrefix := strings.CutPrefix(group, name+"-"); hasPrefix {
@@ -248,8 +251,9 @@ func (f *finder) identify(name, group string) kafkatopology.Identity {
 	return id
 }
 
-// link finds the queues that the conventions redeliver and shove name after a topic. It keeps the shove convention only
-// if the topic has a dead-letter queue and no kind of queue that shove lacks.
+// link builds a Topic from the existing queues whose names derive from id. It assumes redeliver's naming convention. If
+// id has the convention of the shove library, that is kept only if the topic has a dead-letter queue and no hold,
+// replay or parked queue, which shove lacks.
 func (f *finder) link(id kafkatopology.Identity, group string) Topic {
 	isShove := id.Convention == topology.Shove
 	id.Convention = topology.Redeliver
@@ -280,7 +284,8 @@ func (t *Topic) setGroup(group string) {
 }
 
 // linkSpring assigns Spring's retry and dead-letter topics, whose names include no group. Spring reads each of them
-// with a group that has the same suffix. If no such group exists, all groups share them.
+// with a group that has the same suffix: if "billing-dlt" reads "orders-dlt", they belong to the group "billing". If
+// there is a dead-letter topic but no such group, all the given topics share them.
 func (f *finder) linkSpring(name string, topics []*Topic) {
 	deadLetters := f.firstExisting(name+"-dlt", name+".DLT")
 	springGroup := func(t *Topic, queue string) string { return t.Group() + strings.TrimPrefix(queue, name) }

@@ -57,7 +57,7 @@ func (s Stream) isWorkQueue() bool {
 type Topic struct {
 	Name   string
 	Stream Stream
-	// Consumer has no settings if it is missing from a work-queue stream.
+	// Consumer is a placeholder without settings if a work-queue stream has no durable consumer.
 	Consumer Consumer
 	// DeadLetterQueue and ParkedQueue are the streams that are named after the topic, or "".
 	DeadLetterQueue, ParkedQueue string
@@ -69,7 +69,8 @@ func (t Topic) OwnsStream() bool {
 		t.Consumer.Settings[natstopology.FilterSubjects] == ""
 }
 
-// Topics lists the topics. Each is named after its consumer, or else after its own stream.
+// Topics lists the topics. A consumer called NAME-consumer gives the topic NAME. Otherwise the topic takes the stream's
+// name if [Topic.OwnsStream] is true, and the consumer's name if not.
 func (a Account) Topics() []Topic {
 	var topics []Topic
 	nameCounts, roles := map[string]int{}, map[string]topology.Role{}
@@ -132,7 +133,8 @@ func (a Account) Manifests() []topology.Manifest {
 		m := template
 		m.Topic, m.WorkQueue = t.Name, topology.ManifestQueue{Name: t.Name, JetStream: q}
 		m.DeadLetter, m.Parked = natstopology.Target(t.DeadLetterQueue), natstopology.Target(t.ParkedQueue)
-		// A dead-letter queue with a custom name looks like a topic whose subject is its name.
+		// A dead-letter queue with a custom name looks like a topic whose subject is its name. Leave InUse false for
+		// such a stream, so that it can still be scanned for dead letters.
 		mayHoldDeadLetters := t.OwnsStream() && slices.Equal(q.Subjects, []string{t.Name})
 		m.Discovery, m.Fingerprint = &topology.Discovery{ByName: []string{t.DeadLetterQueue, t.ParkedQueue}, InUse: !mayHoldDeadLetters}, m.Digest()
 		topics = append(topics, m)

@@ -49,8 +49,9 @@ func ConsumerSpec(live, stream topology.JetStreamSettings) natstopology.Spec {
 	}
 }
 
-// Spec returns the configuration that reproduces the topic's live consumer. It manages the stream too, if the
-// provider would leave the stream unchanged. Spec fails if no configuration matches.
+// Spec returns the configuration that reproduces the topic's live consumer. The configuration includes the stream if no
+// other topic uses it and the provider would leave it unchanged. Otherwise it refers to the stream as ExistingStream.
+// Spec fails if no configuration matches.
 func (t Topic) Spec(convention topology.Convention) (natstopology.Spec, error) {
 	live := maps.Clone(t.Consumer.Settings)
 	s := ConsumerSpec(live, t.Stream.Settings)
