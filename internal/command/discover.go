@@ -200,7 +200,7 @@ func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg
 	if err != nil {
 		return topology.Manifest{}, cmp.Or(a.unlinkedTopicError(name), err)
 	}
-	m, err := a.scope.places[name.Place].FailedQueue(name.Text, topics, kind.role)
+	m, err := a.scope.places[name.Place].FailureQueueManifest(name.Text, topics, kind.role)
 	if err != nil || a.topic == "" || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {
 		return m, err
 	}

@@ -153,7 +153,8 @@ func (a *app) uiTopicsOfArgs(ctx context.Context, args []string) ([]topology.Man
 			if parked := topics[0].Parked; parked != nil && parked.Name == name.Text {
 				role = topology.RoleParked
 			}
-			if m, err := a.scope.places[name.Place].FailedQueue(name.Text, topics, role); err == nil && m.Discovery.WholeQueue {
+			if m, err := a.scope.places[name.Place].FailureQueueManifest(name.Text, topics, role); err == nil &&
+				m.Discovery.WholeQueue {
 				queues = append(queues, m)
 				continue
 			}

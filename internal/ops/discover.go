@@ -88,13 +88,12 @@ func (d Discovered) findUnlisted(name string) []topology.Manifest {
 	return nil
 }
 
-// FailedQueue returns the manifest through which to operate on the dead-letter or parked queue that a name selects. The
-// parameter topics is the result of [Discovered.Topics].
-//
-// The name of a dead-letter or parked queue selects all messages of that queue, regardless of the parameter role. So
-// does the name of an idle queue that has no related queues. Any other name selects only its topic's messages, in the
-// topic's queue with that role.
-func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role topology.Role) (topology.Manifest, error) {
+// FailureQueueManifest resolves a name that the user typed, given the result of [Discovered.Topics]. If it names a
+// dead-letter or parked queue, or an idle queue without related queues, the manifest covers every message in that
+// queue. Otherwise the result is the topic's manifest, and the topic must have a queue with the given role.
+func (d Discovered) FailureQueueManifest(
+	name string, topics []topology.Manifest, role topology.Role,
+) (topology.Manifest, error) {
 	hasSeveralQueues := func(m topology.Manifest) bool { return len(m.QueueNames()) > 1 }
 	if unlisted := d.findUnlisted(name); unlisted != nil && !slices.ContainsFunc(topics, hasSeveralQueues) {
 		topics = unlisted
@@ -110,8 +109,7 @@ func (d Discovered) FailedQueue(name string, topics []topology.Manifest, role to
 		queueManifest.Discovery.Topics = slices.Concat(d.Manifests, d.Unlisted)
 		switch {
 		case isStandalone, m.Discovery.WholeQueue && len(m.Discovery.ByName) > 0:
-			// The queue's role is only a guess. Record that in ByName, so that [OpenDiscovered] restricts changes to
-			// it.
+			// The queue's role is only a guess. Record that in ByName, so that [OpenDiscovered] refuses to change it.
 			queueManifest.Discovery.ByName, queueManifest.Discovery.InUse = []string{name}, m.Discovery.InUse
 		case len(topics) == 1:
 			queueManifest.Topic = m.Topic

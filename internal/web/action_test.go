@@ -206,7 +206,7 @@ func TestWholeQueue(t *testing.T) {
 		p.refused(p.request(3, jobRequest{Action: actionPurge, Whole: true}), http.StatusBadRequest) // it has a manifest
 
 		idle := p.manifests[2]
-		guess, _ := ops.Discovered{}.FailedQueue(idle.Topic, []topology.Manifest{idle}, topology.RoleDeadLetter)
+		guess, _ := ops.Discovered{}.FailureQueueManifest(idle.Topic, []topology.Manifest{idle}, topology.RoleDeadLetter)
 		p.manifests, p.scans = append(p.manifests, guess), 0
 		time.Sleep(slowPollInterval)
 		if job := p.job(p.request(4, jobRequest{Action: actionPurge})); !strings.Contains(job.Error, "may be a work queue") || p.scans > 0 {

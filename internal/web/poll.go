@@ -86,7 +86,7 @@ func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 		}
 		topics, err := discovery.Topics(ops.Name{Text: t.name})
 		if err == nil {
-			t.manifest, err = discovery.FailedQueue(t.name, topics, t.role)
+			t.manifest, err = discovery.FailureQueueManifest(t.name, topics, t.role)
 		}
 		return t, err
 	}

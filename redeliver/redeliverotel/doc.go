@@ -34,7 +34,7 @@
 //	redeliver.discarded                counter        {message}    discarded because there is no dead-letter queue
 //	redeliver.exhausted                counter        {message}    ran out of retries
 //	redeliver.too_old                  counter        {message}    too old to retry
-//	redeliver.delay_too_long           counter        {message}    failed because the requested delay was too long
+//	redeliver.delay_too_long           counter        {message}    always 0: a delay that is too long is shortened
 //	redeliver.undecodable              counter        {message}    bodies that did not decode
 //	redeliver.oversized                counter        {message}    bodies over MaxMessageSize
 //	redeliver.panicked                 counter        {message}    handler calls that panicked

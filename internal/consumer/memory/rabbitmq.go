@@ -125,7 +125,7 @@ func (r *rabbitMQ) scheduleExpiry() {
 	})
 }
 
-// rabbitMQSession implements consumer.Counter.
+// rabbitMQSession implements consumer.RequeueCounter.
 type rabbitMQSession struct{ *session }
 
 func (s rabbitMQSession) RequeueUsesRetry() bool { return s.client.broker.version < v43 }

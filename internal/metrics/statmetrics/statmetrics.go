@@ -61,7 +61,7 @@ var Counters = []Metric[uint64]{
 		func(s *redeliver.Stats) uint64 { return s.TooOld },
 	},
 	{
-		"redeliver.delay_too_long", Message, "Messages that failed because the requested delay was too long.",
+		"redeliver.delay_too_long", Message, "Always 0: a delay that is too long is shortened.",
 		func(s *redeliver.Stats) uint64 { return s.DelayTooLong },
 	},
 	{

@@ -89,7 +89,7 @@ func (a *account) named(name string) ops.Topic {
 	topics := slices.DeleteFunc(slices.Clone(all), func(m topology.Manifest) bool {
 		return !slices.Contains(m.QueueNames(), name)
 	})
-	m, err := ops.Discovered{Manifests: all}.FailedQueue(name, topics, dead)
+	m, err := ops.Discovered{Manifests: all}.FailureQueueManifest(name, topics, dead)
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -157,7 +157,8 @@ func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[
 
 var canSequence = map[string]bool{"rabbitmq": true, "sqs": true, "kafka": true}
 
-// drawOrdinaryDay replaces a scenario's crashes and outages by quick and slow jobs, deploys, edits and scaling.
+// drawOrdinaryDay makes crashing and hanging messages healthy, turns every fault into a Deploy or an Edit, and may
+// start the other instances later.
 func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
 	s.ScaleAt = pick(t, scale.StartTimes[:4]...)
 	inPlace := cmp.Or(s.Topic.Strategy, "in_place") == "in_place" && s.Topic.QueueType != "classic"
@@ -230,8 +231,8 @@ func (s *Scenario) drawBurst(t *rapid.T, scale Scale) Burst {
 			b.Kind = Bad
 		}
 	case Bad:
-		// Limit the burst's size to keep the run short: once nothing else succeeds, the retries of such messages run
-		// one at a time.
+		// Limit the burst's size to keep the run short. If only failing messages remain, the consumer assumes an outage
+		// and runs one retry at a time.
 		b.N = min(b.N, int(time.Hour/b.HandlerTime))
 		if !scale.Virtual {
 			b.N = min(b.N, 5)

@@ -72,12 +72,12 @@ func Deviations() []Deviation {
 		redriveRule   = "a redrive policy has to name a queue that is there, of the same type, and 1 to 1,000 receives"
 		moveTaskRule  = "StartMessageMoveTask moves the messages of a dead-letter queue"
 		sourceARNRule = "a message that was redriven has the attribute DeadLetterQueueSourceArn"
-		policyIgnored = "every policy is taken, and nothing comes of it"
+		policyIgnored = "policies are accepted but not enforced"
 	)
 	return []Deviation{
 		{LocalAWSSQS, RedriveAllowed, redriveAllowRule, policyIgnored},
 		{LocalAWSSQS, QueuePolicyEnforced, queuePolicyRule, policyIgnored},
-		{LocalAWSSQS, TotalVisibility, visibilityRule, "it can be hidden for 12 hours from any time on"},
+		{LocalAWSSQS, TotalVisibility, visibilityRule, "each visibility change restarts the limit"},
 		{LocalAWSSQS, ReceiveAttempt, attemptIDRule, "it returns nothing while those are in flight"},
 		{LocalAWSSQS, GroupBlocks, "nothing of a message group is received while a message of it is in flight", "its successors are"},
 		{LocalAWSSQS, CountsOnce, "the receive count grows by one with each receive", "setting the visibility to 0 counts too"},

@@ -27,8 +27,8 @@ const (
 // Migrating holds the temporary objects that exist while a queue is migrated, that is, recreated without losing its
 // messages. Their names are reserved under every convention.
 type Migrating struct {
-	// Queue stores the messages while the real queue is recreated.
-	Queue Queue
+	// TempQueue stores the messages while the real queue is recreated.
+	TempQueue Queue
 	// Switch and Branch name two durable fanout exchanges. During the migration, the queue's bindings route through the
 	// switch. The branch is the switch's alternate exchange, so it gets the messages while no queue is bound to the
 	// switch.
@@ -59,7 +59,9 @@ func (q Queue) Migrating() Migrating {
 		name = hashedName(q.Name, q.Name)
 	}
 	branch := name + topology.MigratingSuffix
-	return Migrating{Queue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch}
+	return Migrating{
+		TempQueue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch,
+	}
 }
 
 // hashedName returns a reserved name that starts like prefix and is unique to content. It is short enough for a

@@ -30,20 +30,20 @@ func TestMigrating(t *testing.T) {
 			t.Parallel()
 			tc.queue.Name = "orders"
 			m := tc.queue.Migrating()
-			if got := topology.CanonicalJSON(m.Queue.Arguments); got != tc.want {
+			if got := topology.CanonicalJSON(m.TempQueue.Arguments); got != tc.want {
 				t.Errorf("arguments %s, want %s", got, tc.want)
 			}
-			if m.Queue.Name != (Identity{Topic: "orders"}).MigratingQueueName() || m.Switch == m.Branch {
-				t.Errorf("names %q %q %q", m.Queue.Name, m.Switch, m.Branch)
+			if m.TempQueue.Name != (Identity{Topic: "orders"}).MigratingQueueName() || m.Switch == m.Branch {
+				t.Errorf("names %q %q %q", m.TempQueue.Name, m.Switch, m.Branch)
 			}
-			for _, name := range []string{m.Queue.Name, m.Switch, m.Branch} {
+			for _, name := range []string{m.TempQueue.Name, m.Switch, m.Branch} {
 				for _, c := range topology.Conventions() {
 					if err := (Identity{Topic: name, Convention: c}).Validate(); err == nil {
 						t.Errorf("%q may be a topic under %s", name, c)
 					}
 				}
 			}
-			if got := Holder(m.LockArguments("me")); got != "me" || m.Lock == m.Queue.Name {
+			if got := Holder(m.LockArguments("me")); got != "me" || m.Lock == m.TempQueue.Name {
 				t.Errorf("the lock %q is held by %q", m.Lock, got)
 			}
 			before := topology.Arguments{ArgMessageTTL: int64(9007199254740993), "x-other": map[string]any{"a": "ü"}}

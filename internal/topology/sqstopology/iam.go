@@ -58,7 +58,7 @@ type iamStatement struct {
 }
 
 // IAMPolicy returns the least permissions that role needs on an SQS topic, as a JSON identity policy for an IAM role or
-// user. It has no unneeded action or queue. The result notes explains what the policy allows and omits.
+// user. It has no unneeded action or queue. The returned notes explain what the policy allows and omits.
 func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, notes []string, err error) {
 	if m.Broker != Name {
 		return "", nil, fmt.Errorf("topic %q is not on Amazon SQS: build_iam_policy computes IAM policies; for RabbitMQ use build_permissions", m.Topic)

@@ -36,7 +36,7 @@ func (m *run) routesTo(ctx context.Context, exchange string) (toQueue, toTemp bo
 	if err != nil {
 		return false, false, err
 	}
-	queue, temp := describeQueue(m.Queue.Name), describeQueue(m.names.Queue.Name)
+	queue, temp := describeQueue(m.Queue.Name), describeQueue(m.names.TempQueue.Name)
 	for _, d := range targets {
 		if d != queue && d != temp {
 			return false, false, &BindingsChangedError{Exchange: exchange, To: targets, Want: queue + " or " + temp}
@@ -54,7 +54,7 @@ func (m *run) verifyRoutes(ctx context.Context, from string) error {
 	case toQueue && toTemp:
 		return &BindingsChangedError{
 			Exchange: m.names.Switch,
-			To:       []string{describeQueue(m.Queue.Name), describeQueue(m.names.Queue.Name)},
+			To:       []string{describeQueue(m.Queue.Name), describeQueue(m.names.TempQueue.Name)},
 			Want:     "one of them",
 		}
 	default:
@@ -65,7 +65,7 @@ func (m *run) verifyRoutes(ctx context.Context, from string) error {
 // verifyBranch checks that the branch routes only to the queue that messages are moved to. The parameter from names the
 // queue that they leave.
 func (m *run) verifyBranch(ctx context.Context, from string) error {
-	other := m.names.Queue.Name
+	other := m.names.TempQueue.Name
 	if from == other {
 		other = m.Queue.Name
 	}

@@ -38,10 +38,12 @@ func TestBindingsChanged(t *testing.T) {
 			step: StepEmpty, moved: 1, exchange: names.Branch, to: "audit", essentials: []string{`to queue "audit" and to queue "orders-migrating"`, "Remove the extra bindings"},
 		},
 		"the branch leads to the migrating queue too, on the way back": {
-			step: StepReturn, moved: 1, exchange: names.Branch, to: names.Queue.Name, healed: true, doubles: true, essentials: []string{`to queue "orders" and to queue "orders-migrating"`},
+			step: StepReturn, moved: 1, exchange: names.Branch, to: names.TempQueue.Name, healed: true, doubles: true,
+			essentials: []string{`to queue "orders" and to queue "orders-migrating"`},
 		},
 		"the branch leads nowhere": {
-			step: StepEmpty, exchange: names.Branch, cut: names.Queue.Name, healed: true, essentials: []string{"routes nowhere"},
+			step: StepEmpty, exchange: names.Branch, cut: names.TempQueue.Name, healed: true,
+			essentials: []string{"routes nowhere"},
 		},
 		"the switch leads to a third queue": {
 			step: StepEmpty, exchange: names.Switch, to: "audit", essentials: []string{`to queue "audit"`},

@@ -112,7 +112,7 @@ func (m *run) awaitMessageCapacity(ctx context.Context, from string) (int, error
 		if err != nil || ready < m.capacity.Messages {
 			return int(min(m.capacity.Messages-ready, math.MaxInt32)), err
 		}
-		remaining, err := m.countReady(ctx, m.names.Queue.Name)
+		remaining, err := m.countReady(ctx, m.names.TempQueue.Name)
 		if err != nil || remaining == 0 {
 			return 1, err
 		}
@@ -143,7 +143,7 @@ func (m *run) awaitByteCapacity(ctx context.Context, from string) (int64, error)
 		if usedBytes < c.Bytes {
 			return (c.Bytes - usedBytes + 1) / 2, nil
 		}
-		remaining, err := m.countReady(ctx, m.names.Queue.Name)
+		remaining, err := m.countReady(ctx, m.names.TempQueue.Name)
 		if err != nil || remaining == 0 {
 			return 1, err
 		}
@@ -155,7 +155,7 @@ func (m *run) awaitByteCapacity(ctx context.Context, from string) (int64, error)
 
 // waitForCapacity pauses once. It fails if the queue has been full for too long.
 func (m *run) waitForCapacity(ctx context.Context, remaining int64, start time.Time) error {
-	fullErr := &FullError{Queue: m.Queue.Name, Migrating: m.names.Queue.Name, Capacity: m.capacity, Left: remaining}
+	fullErr := &FullError{Queue: m.Queue.Name, Migrating: m.names.TempQueue.Name, Capacity: m.capacity, Left: remaining}
 	m.reportProgress(Progress{Left: int(remaining), Waiting: fullErr.Error()})
 	if err := sleep.For(ctx, movePause); err != nil || time.Since(start) > capacityTimeout {
 		return errors.Join(fullErr, err)
@@ -185,7 +185,7 @@ func (e *FullError) Error() string {
 
 // depths counts the messages in the queue and in the temporary queue (in a rename, the old queue).
 func (m *run) depths(ctx context.Context) (text string, total int64, err error) {
-	names := []string{m.Queue.Name, m.names.Queue.Name}
+	names := []string{m.Queue.Name, m.names.TempQueue.Name}
 	depths, err := m.reader.Depths(ctx, m.VHost, names)
 	if err != nil {
 		return "", 0, err

@@ -98,7 +98,7 @@ func TestUndoneMigrationOverflowsNothing(t *testing.T) {
 			o := y.options()
 			o.Queue, o.ResumeOnly = y.queue(topology.Arguments{rmqtopology.ArgMaxLengthBytes: int64(most*size + size/2)}), true
 			testkit.Must(t, l.admin.CreateQueue(t.Context(), y.vhost, o.Queue))
-			temp := o.Queue.Migrating().Queue.Name
+			temp := o.Queue.Migrating().TempQueue.Name
 			for range messages {
 				rmqtest.Publish(t, y.b, y.vhost, "", temp, amqp091.Publishing{Body: make([]byte, size)})
 			}

@@ -71,10 +71,10 @@ func (m *run) averageSize(ctx context.Context, queue string) int64 {
 // expectedTempQueueRisk is tempQueueRisk for the estimated demand.
 func (m *run) expectedTempQueueRisk(ctx context.Context) (string, error) {
 	policies, err := m.Client.View().Policies(ctx, m.VHost)
-	if err != nil || len(m.names.Queue.PossibleEffects(policies)) == 0 {
+	if err != nil || len(m.names.TempQueue.PossibleEffects(policies)) == 0 {
 		return "", err
 	}
-	d, err := m.estimateDemand(ctx, m.names.Queue.Capacity(policies).Bytes != rmqtopology.Unlimited)
+	d, err := m.estimateDemand(ctx, m.names.TempQueue.Capacity(policies).Bytes != rmqtopology.Unlimited)
 	if err != nil {
 		return "", err
 	}
@@ -97,11 +97,12 @@ func (m *run) tempQueueRisk(ctx context.Context, d demand) (string, error) {
 	if d.messages > m.Queue.PlannedCapacity(policies).Messages {
 		needs[rmqtopology.ArgDeliveryLimit] = max(expectedDeliveries, d.messages)
 	}
-	for _, e := range m.names.Queue.PossibleEffects(policies) {
+	for _, e := range m.names.TempQueue.PossibleEffects(policies) {
 		limit, parseErr := strconv.ParseInt(e.Effective, 10, 64)
 		if need, isLimit := needs[e.Key]; isLimit && parseErr == nil && !fitsWithMargin(need, limit) {
 			return fmt.Sprintf("the migration keeps about %d messages for %s in queue %q, for which %s sets %s = %d",
-				d.messages, d.duration.Round(time.Second), m.names.Queue.Name, e.Policy, rmqtopology.PolicyKey(e.Key), limit), nil
+				d.messages, d.duration.Round(time.Second), m.names.TempQueue.Name, e.Policy, rmqtopology.PolicyKey(e.Key),
+				limit), nil
 		}
 	}
 	return "", err

@@ -152,7 +152,7 @@ func newRun(o Options, r reader) *run {
 	m := &run{Options: o, names: o.Queue.Migrating(), reader: r, unpin: func() {}}
 	if o.From != "" {
 		m.names = rmqtopology.Queue{Name: o.From}.Migrating()
-		m.names.Queue = rmqtopology.Queue{Name: o.From}
+		m.names.TempQueue = rmqtopology.Queue{Name: o.From}
 	}
 	return m
 }

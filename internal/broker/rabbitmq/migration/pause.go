@@ -122,7 +122,7 @@ func (d *drain) checkWait(ctx context.Context) error {
 	if d.From != "" || depth.Total == 0 {
 		return nil
 	}
-	tempDepths, err := d.Client.ExactDepths(ctx, d.VHost, []string{d.names.Queue.Name})
+	tempDepths, err := d.Client.ExactDepths(ctx, d.VHost, []string{d.names.TempQueue.Name})
 	if err != nil || tempDepths[0].Ready == 0 {
 		return err
 	}

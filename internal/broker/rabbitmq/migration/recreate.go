@@ -85,7 +85,7 @@ func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
 	if !s.hasTemp || s.isMovingBack() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.oldArgs), *s.queue) {
 		return nil
 	}
-	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.Queue.Name)
+	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.TempQueue.Name)
 	s.hasTemp = !deleted
 	return err
 }
@@ -95,7 +95,7 @@ func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
 func (m *run) resume(ctx context.Context, s state) (state, error) {
 	err := errors.Join(m.dropHalfDeclared(ctx, &s), m.dropProbe(ctx, &s))
 	if err == nil {
-		err = m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name, m.names.Queue.Name)
+		err = m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name, m.names.TempQueue.Name)
 	}
 	switch {
 	case err != nil:
@@ -121,7 +121,7 @@ func (m *run) begin(ctx context.Context, s *state) error {
 	if err := m.checkStart(ctx, *s.queue); err != nil {
 		return err
 	}
-	temp, err := m.findQueue(ctx, m.names.Queue.Name)
+	temp, err := m.findQueue(ctx, m.names.TempQueue.Name)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (m *run) begin(ctx context.Context, s *state) error {
 // probe declares an unbound queue with the new arguments, to find out whether the broker accepts them.
 func (m *run) probe(ctx context.Context) error {
 	q := m.Queue
-	q.Name = m.names.Queue.Name
+	q.Name = m.names.TempQueue.Name
 	err := m.Client.CreateQueue(ctx, m.VHost, q)
 	if err == nil {
 		return m.Client.DeleteQueue(ctx, m.VHost, q.Name)
@@ -154,7 +154,7 @@ func (m *run) dropProbe(ctx context.Context, s *state) error {
 	if !s.hasTemp || s.branchToTemp || s.isMovingBack() {
 		return nil
 	}
-	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{m.names.Queue.Name}})
+	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{m.names.TempQueue.Name}})
 	var notEmpty *rmqadmin.NotEmptyError
 	if errors.As(err, &notEmpty) {
 		return nil
@@ -221,7 +221,7 @@ func (m *run) replace(ctx context.Context, s state) (cause, err error) {
 // moveOut routes new messages to the temporary queue, empties the queue and deletes it. It uses at most half of the
 // remaining time, which leaves the rest for a rollback.
 func (m *run) moveOut(ctx context.Context, s state) error {
-	temp := m.names.Queue
+	temp := m.names.TempQueue
 	if err := m.declareBranch(ctx); err != nil {
 		return err
 	}
@@ -263,7 +263,7 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 		return m.restore(ctx)
 	}
 	m.enterStep(StepReturn)
-	temp := m.names.Queue.Name
+	temp := m.names.TempQueue.Name
 	if hasSwitched := s.branchToQueue && !s.branchToTemp && !s.switchToTemp; !hasSwitched {
 		if err := m.reverseRoutes(ctx, s); err != nil {
 			return err
@@ -313,7 +313,7 @@ func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, e
 func (m *run) declareOld(ctx context.Context, oldArgs topology.Arguments, refusal error) error {
 	if err := m.Client.CreateQueue(ctx, m.VHost, m.oldQueue(oldArgs)); err != nil {
 		return fmt.Errorf("the broker refused the new arguments (%w), and recreating the old queue also failed: %w. "+
-			"Its messages, and newly published ones, are in queue %q", refusal, err, m.names.Queue.Name)
+			"Its messages, and newly published ones, are in queue %q", refusal, err, m.names.TempQueue.Name)
 	}
 	return m.restoreLateBindings(ctx)
 }

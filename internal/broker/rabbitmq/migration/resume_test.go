@@ -46,20 +46,20 @@ func (l leftover) diverted(messages int) []string {
 		to.Destination, to.DestinationType = l.names.Switch, rmqtopology.BindingToExchange
 		testkit.Must(l.t, errors.Join(l.admin.Bind(ctx, l.vhost, to), l.admin.Unbind(ctx, l.vhost, b)))
 	}
-	testkit.Must(l.t, l.admin.CreateQueue(ctx, l.vhost, l.names.Queue))
+	testkit.Must(l.t, l.admin.CreateQueue(ctx, l.vhost, l.names.TempQueue))
 	ids, published := make([]string, messages), make([]amqp091.Publishing, messages)
 	for i := range ids {
 		ids[i] = fmt.Sprintf("m%05d", i)
 		published[i] = message(ids[i])
 	}
-	rmqtest.Publish(l.t, l.b, l.vhost, "", l.names.Queue.Name, published...)
+	rmqtest.Publish(l.t, l.b, l.vhost, "", l.names.TempQueue.Name, published...)
 	return ids
 }
 
 // deleted deletes the queue while everything goes to the migrating queue.
 func (l leftover) deleted() {
 	l.t.Helper()
-	testkit.Must(l.t, errors.Join(l.admin.Bind(l.t.Context(), l.vhost, binding(l.names.Branch, l.names.Queue.Name)),
+	testkit.Must(l.t, errors.Join(l.admin.Bind(l.t.Context(), l.vhost, binding(l.names.Branch, l.names.TempQueue.Name)),
 		l.admin.DeleteQueue(l.t.Context(), l.vhost, "orders")))
 }
 
@@ -77,7 +77,7 @@ func TestResumed(t *testing.T) {
 		"a probe, and the queue is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			probe := y.after()
-			probe.Name = l.names.Queue.Name
+			probe.Name = l.names.TempQueue.Name
 			testkit.Must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
 			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return y.fill(10)
@@ -85,7 +85,7 @@ func TestResumed(t *testing.T) {
 		"a probe, and what is wanted was taken back": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			probe := y.after()
-			probe.Name = l.names.Queue.Name
+			probe.Name = l.names.TempQueue.Name
 			testkit.Must(y.t, l.admin.CreateQueue(y.t.Context(), y.vhost, probe))
 			o.Queue = y.before()
 			return y.fill(10)
@@ -93,7 +93,7 @@ func TestResumed(t *testing.T) {
 		"bindings half-way, and the queue is to be kept": {func(y *yard, o *Options) []string {
 			l := y.left(y.before())
 			ids := l.diverted(10)
-			testkit.Must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, binding(l.names.Branch, l.names.Queue.Name)),
+			testkit.Must(y.t, errors.Join(l.admin.Bind(y.t.Context(), y.vhost, binding(l.names.Branch, l.names.TempQueue.Name)),
 				l.admin.Bind(y.t.Context(), y.vhost, y.bindings[0])))
 			o.Queue, o.ResumeOnly = rmqtopology.Queue{Name: "orders"}, true
 			return ids

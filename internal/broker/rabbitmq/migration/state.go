@@ -53,7 +53,7 @@ func (m *run) readState(ctx context.Context) (s state, err error) {
 	if s.queue, err = m.findQueue(ctx, m.Queue.Name); err != nil || !s.hasBegun {
 		return s, err
 	}
-	temp, err := m.findQueue(ctx, m.names.Queue.Name)
+	temp, err := m.findQueue(ctx, m.names.TempQueue.Name)
 	if err != nil {
 		return s, err
 	}

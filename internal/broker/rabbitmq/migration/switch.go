@@ -94,10 +94,11 @@ func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, ki
 	return nil
 }
 
-// reverseRoutes binds the switch to the temporary queue and the branch to the queue. New messages still reach the
-// temporary queue, until one request unbinds it.
+// reverseRoutes prepares to move messages back from the temporary queue, which holds them while the queue is recreated.
+// It binds the temporary queue to the switch, and the queue to the branch. The caller can then redirect all new
+// messages at once, by unbinding the temporary queue.
 func (m *run) reverseRoutes(ctx context.Context, s state) error {
-	temp := m.names.Queue.Name
+	temp := m.names.TempQueue.Name
 	if !s.isMovingBack() {
 		if err := m.declareBranch(ctx); err != nil { // a killed run may not have declared it
 			return err
@@ -129,13 +130,13 @@ func (m *run) divertLateBindings(ctx context.Context) error {
 	if err != nil || len(bindings) == 0 {
 		return err
 	}
-	if err := m.unbind(ctx, m.names.Switch, m.names.Queue.Name); err != nil {
+	if err := m.unbind(ctx, m.names.Switch, m.names.TempQueue.Name); err != nil {
 		return err
 	}
 	if err := m.rebind(ctx, bindings, m.names.Switch, rmqtopology.BindingToExchange); err != nil {
 		return err
 	}
-	return m.bind(ctx, m.names.Switch, m.names.Queue.Name)
+	return m.bind(ctx, m.names.Switch, m.names.TempQueue.Name)
 }
 
 // restoreLateBindings recreates, at the switch, the bindings that were deleted with the old queue.

@@ -138,7 +138,9 @@ func (y *yard) settled(want rmqtopology.Queue) {
 		y.t.Errorf("bindings are missing: %v; are there and were not: %v", missing, surplus)
 	}
 	names := want.Migrating()
-	for _, path := range []string{"queues/%s/" + names.Queue.Name, "exchanges/%s/" + names.Switch, "exchanges/%s/" + names.Branch} {
+	for _, path := range []string{
+		"queues/%s/" + names.TempQueue.Name, "exchanges/%s/" + names.Switch, "exchanges/%s/" + names.Branch,
+	} {
 		if status, _ := y.request(http.MethodGet, path, nil); status != http.StatusNotFound {
 			y.t.Errorf("%s is still there (%d)", path, status)
 		}
@@ -180,7 +182,7 @@ func (y *yard) subscribe(queue string) {
 // givenBack waits until the broker has put back what a run held that is no more: with its consumers goes what they had.
 func (y *yard) givenBack() {
 	y.t.Helper()
-	for _, queue := range []string{"orders", y.after().Migrating().Queue.Name} {
+	for _, queue := range []string{"orders", y.after().Migrating().TempQueue.Name} {
 		testkit.WaitFor(y.t, func() (bool, string) {
 			q, err := rmqtest.Channel(y.t, y.b, y.vhost).QueueDeclarePassive(queue, true, false, false, false, nil)
 			return err != nil || q.Consumers == 0, fmt.Sprintf("queue %q has %d consumers", queue, q.Consumers)

@@ -103,5 +103,5 @@ func (f vhostInfo) describeMigration(ctx context.Context, queue string) string {
 		return ""
 	}
 	return fmt.Sprintf("the migration of queue %q is not finished, and messages may be waiting in queue %q: "+
-		"if no apply is running, run terraform apply to finish it", queue, names.Queue.Name)
+		"if no apply is running, run terraform apply to finish it", queue, names.TempQueue.Name)
 }

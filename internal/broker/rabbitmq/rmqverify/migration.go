@@ -22,7 +22,7 @@ func Migration(ctx context.Context, reader rmqadmin.ExchangeReader, vhost, queue
 	}
 	names := rmqtopology.Queue{Name: queue}.Migrating()
 	return fmt.Sprintf("the migration of queue %q is not finished, and messages may be waiting in queue "+
-		"%q: if no apply is running, run terraform apply to finish it", queue, names.Queue.Name), nil
+		"%q: if no apply is running, run terraform apply to finish it", queue, names.TempQueue.Name), nil
 }
 
 func (v *verification) checkMigration(o *verify.Object) error {

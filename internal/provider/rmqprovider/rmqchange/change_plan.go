@@ -101,7 +101,7 @@ func (c Change) explainStep(s journal.Step, pauseNote string, diags *diag.Diagno
 		fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nApply recreates queue %q in vhost %q. %s "+
 			"Messages published to its exchanges meanwhile wait in queue %q. Consumers are cancelled once and must "+
 			"resubscribe. To keep the queue, add the argument to ignore_arguments.%s",
-			describeQueue(q, c.differences(q)), q.Name, c.VHost, messagesNote, q.Migrating().Queue.Name, pauseNote))
+			describeQueue(q, c.differences(q)), q.Name, c.VHost, messagesNote, q.Migrating().TempQueue.Name, pauseNote))
 }
 
 // checkSteps refuses the first step that could lose messages.

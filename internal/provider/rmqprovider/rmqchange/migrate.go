@@ -151,7 +151,7 @@ func unfinishedError(err error, vhost, queue string, report migration.Report) er
 	var undoneErr *migration.UndoneError
 	if !errors.As(err, &undoneErr) {
 		text += fmt.Sprintf(". Any remaining messages are in that queue or in %q: apply again to resume",
-			rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
+			rmqtopology.Queue{Name: queue}.Migrating().TempQueue.Name)
 	}
 	if fullErr := (*migration.FullError)(nil); errors.As(err, &fullErr) {
 		text += ". Start the queue's consumers first, or remove messages from it (redeliver dlq move)"
@@ -195,7 +195,7 @@ func (rt *Runtime) SafeDelete(
 		case isMigrating:
 			return fmt.Errorf("queue %q in vhost %q was deleted while another apply started to migrate it, so messages may "+
 				"be in queue %q. The resource stays in the state. Wait for the other apply to end, then destroy again, "+
-				"which first moves the messages back", queue, vhost, rmqtopology.Queue{Name: queue}.Migrating().Queue.Name)
+				"which first moves the messages back", queue, vhost, rmqtopology.Queue{Name: queue}.Migrating().TempQueue.Name)
 		}
 	}
 	return rt.forgetQueues(ctx, vhost, request.Queues, diags)
