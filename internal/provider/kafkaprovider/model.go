@@ -106,8 +106,8 @@ func withSharedAttributes(
 				"reassign the partitions first. Defaults to the broker's."),
 		"retention": schema.StringAttribute{Optional: true, MarkdownDescription: retentionDoc},
 		"max_message_bytes": numberAttribute(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
-			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`. "+
-			"If the work topic or the broker has a higher limit, the other topics default to that limit.",
+			"resources of a topic the same value. Other Kafka topics accept %d bytes more, for headers. Defaults to `%d`; "+
+			"if the work topic or the broker has a higher limit, the other topics default to that limit.",
 			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
 		"extra_configs": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
