@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
@@ -35,7 +36,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(6) // the tests mostly wait for the broker
+	testkit.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
 

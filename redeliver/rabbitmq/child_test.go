@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -38,7 +38,7 @@ type childConfig struct {
 func TestMain(m *testing.M) {
 	text := os.Getenv(envChild)
 	if text == "" {
-		rmqtest.SetDefaultParallelism(8) // most of their time they wait for delays
+		testkit.SetDefaultParallelism(8) // most of their time they wait for delays
 		os.Exit(m.Run())
 	}
 	if err := runChild(text); err != nil {

@@ -22,7 +22,7 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -40,7 +40,7 @@ type childConfig struct {
 func TestMain(m *testing.M) {
 	text := os.Getenv(envChild)
 	if text == "" {
-		rmqtest.SetDefaultParallelism(8) // most of their time they wait for delays
+		testkit.SetDefaultParallelism(8) // most of their time they wait for delays
 		os.Exit(m.Run())
 	}
 	if err := runChild(text); err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(6) // the tests mostly wait for the broker
+	testkit.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
 

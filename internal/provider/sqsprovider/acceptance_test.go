@@ -12,14 +12,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(6) // the tests mostly wait for the broker
+	testkit.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
 

@@ -22,7 +22,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-func TestMain(m *testing.M) { commandtest.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.SetDefaultParallelism(6) // the tests mostly wait for long polls
+	commandtest.Main(m)
+}
 
 // deadLetters stands for the dead-letter queue where a topic stands for its work queue.
 const deadLetters = "dead letters"
@@ -50,6 +53,7 @@ var worlds = map[string]func(*testing.T, scenario) world{
 
 func newRun(t *testing.T, broker string, s scenario) *run {
 	t.Helper()
+	testtier.Slow(t)
 	t.Logf("%+v", s)
 	r := &run{t: t, scenario: s, world: worlds[broker](t, s), dir: t.TempDir()}
 	testkit.Must(t, os.WriteFile(filepath.Join(r.dir, "orders.json"), r.manifest().Encode(), 0o600))

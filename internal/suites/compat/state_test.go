@@ -226,6 +226,6 @@ func manifestsOf(t *testing.T, c *tftest.CLI) map[string]string {
 }
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(6)
+	testkit.SetDefaultParallelism(6)
 	tftest.Main(m)
 }

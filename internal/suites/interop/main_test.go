@@ -10,14 +10,13 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const envInterop = "REDELIVER_TEST_INTEROP"
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(4)
+	testkit.SetDefaultParallelism(4)
 	tftest.Main(m)
 }
 

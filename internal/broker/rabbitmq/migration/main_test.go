@@ -4,10 +4,10 @@ import (
 	"os"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(12) // most of their time they wait for the broker's statistics
+	testkit.SetDefaultParallelism(12) // most of their time they wait for the broker's statistics
 	os.Exit(m.Run())
 }

@@ -4,10 +4,10 @@ import (
 	"os"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(16) // the tests mostly wait for the broker's statistics
+	testkit.SetDefaultParallelism(16) // the tests mostly wait for the broker's statistics
 	os.Exit(m.Run())
 }

@@ -3,10 +3,10 @@ package rmqtransfer
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(8) // the tests mostly wait for the broker
+	testkit.SetDefaultParallelism(8) // the tests mostly wait for the broker
 	m.Run()
 }

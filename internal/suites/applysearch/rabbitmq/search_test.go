@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestMain(m *testing.M) {
-	rmqtest.SetDefaultParallelism(4)
+	testkit.SetDefaultParallelism(4)
 	tftest.Main(m)
 }
 

@@ -1,4 +1,4 @@
-package rmqtest
+package testkit
 
 import (
 	"flag"
