@@ -57,7 +57,7 @@ func (o Options) policy() Policy {
 	return p
 }
 
-// Consumer, also called the engine, consumes one topic. Make one with [New], then [Consumer.Bind], then [Consumer.Run];
+// Consumer is the engine. It consumes one topic. Make one with [New], then [Consumer.Bind], then [Consumer.Run];
 // [Consumer.Close] ends it at any time.
 type Consumer struct {
 	manifest topology.Manifest

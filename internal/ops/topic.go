@@ -36,7 +36,7 @@ func (e *InvalidError) Unwrap() error { return e.error }
 // Invalidf makes an [InvalidError].
 func Invalidf(format string, args ...any) error { return &InvalidError{fmt.Errorf(format, args...)} }
 
-// FailureQueueManifest is the queue of a topic that has this role: its dead-letter queue or its parked queue.
+// FailedQueue is the queue of a topic that has this role: its dead-letter queue or its parked queue.
 func FailedQueue(m topology.Manifest, role topology.Role) (topology.ManifestQueue, error) {
 	target := m.DeadLetter
 	if role == topology.RoleParked {
