@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -92,8 +93,15 @@ func (s *service) pauseAndResume() {
 	}
 	// A pause ends a wait inside the consumer. If that requeue is free, the attempt is repeated, as after a restart.
 	s.ended("doomed-paused")
-	s.update("doomed-paused", func(e *entry) { e.attempts = slices.Compact(e.attempts) })
-	s.wantAttempts("doomed-paused")
+	e := s.update("doomed-paused", func(e *entry) { e.attempts = slices.Compact(e.attempts) })
+	if s.broker == "rabbitmq" && !rmqtest.HasVersion(rmqtest.Shared(s.t), "4.3") {
+		// These versions count every requeue. Each replica may receive the message just as it pauses, and requeue it.
+		if skipped := 5 - len(e.attempts); skipped < 0 || skipped > len(s.replicas) || !slices.IsSorted(e.attempts) {
+			s.t.Fatalf("doomed-paused had the attempts %v", e.attempts)
+		}
+	} else {
+		s.wantAttempts("doomed-paused")
+	}
 	s.wantAttempts("doomed-new")
 }
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
@@ -29,7 +28,6 @@ func TestMain(m *testing.M) {
 		_ = os.Setenv(name, server.URL)
 	}
 	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	testkit.SetDefaultParallelism(5) // the tests mostly wait for polls of the manifest
 	tftest.Main(m)
 }
 
