@@ -95,8 +95,8 @@ func (s *service) pauseAndResume() {
 	s.ended("doomed-paused")
 	e := s.update("doomed-paused", func(e *entry) { e.attempts = slices.Compact(e.attempts) })
 	if s.broker == "rabbitmq" && !rmqtest.HasVersion(rmqtest.Shared(s.t), "4.3") {
-		// These versions count every requeue. Each replica may receive the message just as it pauses, and requeue it.
-		if skipped := 5 - len(e.attempts); skipped < 0 || skipped > len(s.replicas) || !slices.IsSorted(e.attempts) {
+		// These versions count every requeue. The other replica may receive the message as it pauses, and requeue it.
+		if skipped := 5 - len(e.attempts); skipped < 0 || skipped > 1 || !slices.IsSorted(e.attempts) {
 			s.t.Fatalf("doomed-paused had the attempts %v", e.attempts)
 		}
 	} else {
