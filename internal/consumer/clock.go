@@ -2,8 +2,8 @@ package consumer
 
 import "time"
 
-// Clock tells the time and runs timers. Only the public test kit replaces the system clock, so that its tests need not
-// run in testing/synctest.
+// Clock tells the time and runs timers. The public test kit replaces the system clock, so that its tests need not run
+// in testing/synctest. A simulation replaces it to order the timers of one instant.
 type Clock interface {
 	Now() time.Time
 	// AfterFunc is time.AfterFunc. stop reports whether it prevented the call.

@@ -41,6 +41,9 @@ type Options struct {
 	// OnActivity, if set, is called when a goroutine of the engine wakes or becomes idle. A test advances Clock only while
 	// all are idle.
 	OnActivity func(change int)
+	// TakesTurns says that Clock belongs to a simulation, which runs one timer at a time. The engine then wakes its
+	// workers by timers, so that they start in the same order in every run.
+	TakesTurns bool
 
 	// A [Follower] sets these. poller fetches new manifests, and paused is true if the manifest pauses the topic.
 	poller *follow.Poller
@@ -194,10 +197,10 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 		rateLimit: pacer{rate: c.cfg.RateLimit},
 	}}
 	q.setPolicy(p, o.Manifest.Retry.MaxRetries)
-	if o.Clock == nil {
+	if o.Clock == nil || o.TakesTurns {
 		q.onReview = c.review
 	}
-	q.workAvailable.L = &q.mu
+	q.workAvailable.L, q.takesTurns = &q.mu, o.TakesTurns
 	return q
 }
 

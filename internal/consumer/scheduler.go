@@ -18,6 +18,8 @@ type scheduler struct {
 	// onReview is called twice in each bufferTime, while the window may need a change. It is nil with a test's fake
 	// clock, because the test would see the extra timer.
 	onReview func()
+	// takesTurns is [Options].TakesTurns.
+	takesTurns bool
 
 	mu sync.Mutex
 	intake
@@ -87,7 +89,9 @@ func (q *scheduler) wakeAndUnlock(now time.Time) {
 		q.activity.add(1)
 	}
 	q.mu.Unlock()
-	if wake {
+	if wake && q.takesTurns {
+		q.clock.AfterFunc(0, q.workAvailable.Signal)
+	} else if wake {
 		q.workAvailable.Signal()
 	}
 }

@@ -31,12 +31,12 @@ const noJitter = 0.5
 // Attach sets the options that run an engine on this broker and its clock.
 func (c *Client) Attach(o consumer.Options) consumer.Options {
 	o.Connect = c.connect
-	if c.broker.clock.isRealTime {
-		return o
+	switch clock := c.broker.clock; {
+	case clock.takesTurns():
+		o.Clock, o.TakesTurns = clock, true
+	case !clock.isRealTime:
+		o.Clock, o.OnActivity, o.Random = clock, c.activity.add, func() float64 { return noJitter }
 	}
-	o.Clock = c.broker.clock
-	o.OnActivity = c.activity.add
-	o.Random = func() float64 { return noJitter }
 	return o
 }
 
@@ -130,10 +130,10 @@ func (p *publisher) Publish(c consumer.Copy, done func(error)) {
 	if err != nil {
 		err = fmt.Errorf("publishing to queue %q through exchange %q with routing key %q: %w", c.Target.Name, c.Target.Exchange, c.Target.RoutingKey, err)
 	}
-	go func() {
+	p.client.broker.clock.soon(func() {
 		done(err)
 		p.client.activity.add(-1)
-	}()
+	})
 }
 
 // Blocked implements consumer.Publisher.

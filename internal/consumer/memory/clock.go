@@ -15,6 +15,8 @@ type clock struct {
 	sequence uint64
 	// isRealTime is true if the clock delegates to package time, which a test may have replaced with testing/synctest.
 	isRealTime bool
+	// scheduled signals a new event. It is nil unless the broker takes turns.
+	scheduled chan struct{}
 }
 
 // event is a scheduled call.
@@ -37,7 +39,7 @@ func (c *clock) Now() time.Time {
 
 // at schedules a call of fire.
 func (c *clock) at(at time.Time, fire func()) *event {
-	if c.isRealTime {
+	if c.isRealTime && !c.takesTurns() {
 		time.AfterFunc(time.Until(at), fire)
 		return &event{index: -1}
 	}
@@ -46,6 +48,10 @@ func (c *clock) at(at time.Time, fire func()) *event {
 	c.sequence++
 	e := &event{at: at, sequence: c.sequence, fire: fire}
 	heap.Push(&c.events, e)
+	select {
+	case c.scheduled <- struct{}{}:
+	default:
+	}
 	return e
 }
 

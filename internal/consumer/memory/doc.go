@@ -11,6 +11,7 @@
 //	client.go      a process that is connected: the engine's transport, and its publisher of copies
 //	session.go     a subscription
 //	clock.go       the clock that tests move
+//	turns.go       one event at a time, so that a simulation repeats
 //	activity.go    the count of work in progress
 //
 // It emulates only the behavior that settling messages needs, for the chosen broker version: the conformance suite

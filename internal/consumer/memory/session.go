@@ -20,6 +20,8 @@ type session struct {
 	prefetch int
 	// changed signals a new message in the inbox, or the end of the session.
 	changed sync.Cond
+	// hasTurn is true if Receive may return, on a broker that takes turns.
+	hasTurn bool
 
 	// inbox has the tags of deliveries that Receive has not returned yet. Each counts as activity, which is unfinished
 	// work that [Broker.Wait] waits for. Tag 0 makes Receive return consumer.ErrRevoked.
@@ -63,7 +65,7 @@ func (s *session) deliver(m *message) {
 	s.unsettled[s.lastTag] = m
 	s.bytes, m.deliveredAt = s.bytes+len(m.Body), s.client.broker.clock.Now()
 	s.inbox = append(s.inbox, s.lastTag)
-	s.changed.Signal()
+	s.notify()
 }
 
 // revoke takes a delivery back.
@@ -76,7 +78,7 @@ func (s *session) revoke(tag uint64) {
 		s.inbox = slices.Insert(s.inbox, 0, 0)
 	}
 	s.client.activity.add(len(s.inbox) - oldLen)
-	s.changed.Signal()
+	s.notify()
 }
 
 // Receive implements consumer.Session.
@@ -88,6 +90,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		s.client.activity.add(-1)
 	}
 	for {
+		s.awaitTurn()
 		switch {
 		case len(s.inbox) > 0:
 			tag := s.inbox[0]
@@ -149,7 +152,7 @@ func (s *session) Stop(context.Context) error {
 	s.lock()
 	defer s.unlock()
 	s.stopped = true
-	s.changed.Signal()
+	s.notify()
 	s.queue.dispatch() // another consumer may be the active one now
 	return nil
 }
@@ -197,7 +200,7 @@ func (s *session) lose(reason error) []*message {
 		messages = append(messages, s.unsettled[tag])
 	}
 	s.unsettled = nil
-	s.changed.Signal()
+	s.notify()
 	return messages
 }
 

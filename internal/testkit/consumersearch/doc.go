@@ -12,4 +12,7 @@
 // This package's tests run the consumer against in-memory models of the brokers, on the virtual clock of
 // testing/synctest. Each broker's public package runs shorter scenarios on the real broker, so that a wrong model is
 // noticed.
+//
+// A simulated seed repeats its run: it seeds the jitter, and the broker fires the events of one instant in a fixed
+// order. REDELIVER_SEARCH_CONCURRENT=1 leaves that order to the Go scheduler, to look for races.
 package consumersearch

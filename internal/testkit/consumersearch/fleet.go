@@ -22,6 +22,8 @@ type Broker interface {
 	// Failed returns at least the dead letters that are new since its last call. It may repeat earlier dead letters.
 	Failed() ([]redeliver.Message, error)
 	Counts() Counts
+	// AfterFunc is time.AfterFunc. A simulated broker runs the timers of one instant in a fixed order.
+	AfterFunc(d time.Duration, f func()) (stop func() bool)
 }
 
 // Editor is a [Broker] that can cause the fault [Edit]: a change to the topic that deletes its hold queues under
@@ -124,9 +126,6 @@ func (r *run) now() time.Duration { return time.Since(r.start) }
 
 // supervise keeps an instance running.
 func (r *run) supervise(index int) {
-	if index > 0 {
-		sleep(r.ctx, r.ScaleAt)
-	}
 	for r.ctx.Err() == nil {
 		ctx, stop := context.WithCancel(r.ctx)
 		p := &process{run: r, stop: stop, exited: make(chan struct{})}
@@ -144,7 +143,7 @@ func (r *run) supervise(index int) {
 			p.exit()
 		}
 		stop()
-		sleep(r.ctx, 200*ms)
+		r.sleep(200*ms)
 	}
 }
 
@@ -157,7 +156,8 @@ func (r *run) onEvent(e redeliver.Event) {
 		r.sessionEnds, r.timeouts = append(r.sessionEnds, r.now()), r.timeouts+1
 	case e.Kind == redeliver.EventHandedBack && !errors.Is(e.Err, redeliver.ErrDraining) &&
 		!errors.Is(e.Err, redeliver.ErrLeaseLost) && r.now() >= topology.InPlaceBound(topology.DefaultConsumerTimeout):
-		r.byID[fmt.Sprint(e.Message.Headers[idHeader])].timeouts++
+		entry := r.byID[fmt.Sprint(e.Message.Headers[idHeader])]
+		entry.timeouts = append(entry.timeouts, r.now())
 	}
 }
 
@@ -192,7 +192,7 @@ func (r *run) awaitProcess(index int) *process {
 		if alive {
 			return p
 		}
-		if !sleep(r.ctx, 100*ms) {
+		if !r.sleep(100*ms) {
 			return nil
 		}
 	}
@@ -264,14 +264,11 @@ func (r *run) play(limit time.Duration) error {
 	}()
 	r.start, r.processes = time.Now(), make([]*process, r.Instances)
 	for index := range r.Instances {
-		r.goroutines.Go(func() { r.supervise(index) })
+		// The extra nanoseconds keep the instances' tickers from firing at one instant, in any order.
+		r.goAfter(time.Duration(min(index, 1))*r.ScaleAt+time.Duration(index), func() { r.supervise(index) })
 	}
 	for _, f := range r.Faults {
-		r.goroutines.Go(func() {
-			if sleep(r.ctx, f.At) {
-				r.inject(f)
-			}
-		})
+		r.goAfter(f.At, func() { r.inject(f) })
 	}
 	bursts := slices.SortedStableFunc(slices.Values(r.Bursts), func(a, b Burst) int { return cmp.Compare(a.At, b.At) })
 	for {
@@ -291,7 +288,7 @@ func (r *run) play(limit time.Duration) error {
 		if len(bursts) > 0 {
 			pause = min(pause, bursts[0].At-r.now())
 		}
-		time.Sleep(pause)
+		r.sleep(pause)
 	}
 }
 
@@ -311,13 +308,35 @@ func (r *run) haveAllEnded() (bool, error) {
 	return !slices.ContainsFunc(r.entries, func(e *entry) bool { return !e.isAcked && !r.deadLetterIDs[e.id] }), nil
 }
 
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+// after returns a channel that is closed after d, on the broker's clock.
+func (r *run) after(d time.Duration) (elapsed <-chan struct{}, stop func() bool) {
+	c := make(chan struct{})
+	return c, r.broker.AfterFunc(d, func() { close(c) })
+}
+
+// goAfter calls f in a goroutine after d, unless the run has ended.
+func (r *run) goAfter(d time.Duration, f func()) {
+	elapsed, stop := r.after(d)
+	r.goroutines.Go(func() {
+		defer stop()
+		if r.await(elapsed) {
+			f()
+		}
+	})
+}
+
+// sleep and await return false if the run ends first.
+func (r *run) sleep(d time.Duration) bool {
+	elapsed, stop := r.after(d)
+	defer stop()
+	return r.await(elapsed)
+}
+
+func (r *run) await(elapsed <-chan struct{}) bool {
 	select {
-	case <-timer.C:
+	case <-elapsed:
 		return true
-	case <-ctx.Done():
+	case <-r.ctx.Done():
 		return false
 	}
 }

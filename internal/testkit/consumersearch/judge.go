@@ -34,10 +34,7 @@ type earlyCall struct {
 
 // recordIfEarly records a starting call if its message's wait is not over. r.mu is held.
 func (r *run) recordIfEarly(e *entry, now time.Duration) {
-	// Allow an early call if the message was requeued near the consumer timeout and another instance may have received
-	// it. Only the process that requeued it knows the rest of its wait.
-	mayHaveChangedProcess := e.timeouts > 0 && r.Instances > 1
-	if now-e.lastCallEnd < e.minWait-r.slack/100 && !mayHaveChangedProcess {
+	if now-e.lastCallEnd < e.minWait-r.slack/100 {
 		r.earlyCalls = append(r.earlyCalls, earlyCall{*e, now})
 	}
 }
@@ -46,6 +43,13 @@ func (r *run) recordIfEarly(e *entry, now time.Duration) {
 // connection) ended around that time: the handler's outcome may not have reached the broker, and a message that waited
 // in the consumer is redelivered at once.
 func (r *run) judgeEarly(e earlyCall) {
+	// Allow an early call if the message was requeued near the consumer timeout during this wait, and another instance
+	// may have received it. Only the process that requeued it knows the rest of its wait. That process reports the
+	// requeue afterwards, possibly after the call has begun, so read the final entry.
+	isInWait := func(at time.Duration) bool { return at >= e.lastCallEnd && at <= e.at+r.slack/10 }
+	if r.Instances > 1 && slices.ContainsFunc(r.byID[e.id].timeouts, isInWait) {
+		return
+	}
 	margin := time.Second + e.HandlerTime + r.slack/2
 	from, to := e.lastCallEnd-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
 	waitsInBroker := r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish"
@@ -167,7 +171,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 	if slices.ContainsFunc(r.Bursts, isSlow) {
 		// With slow handlers or long delays, the message may have been requeued untried near the consumer timeout. Each
 		// such requeue costs as much as a shutdown.
-		faultCost += e.timeouts * counts.Shutdowns
+		faultCost += len(e.timeouts) * counts.Shutdowns
 	}
 	// neighbourCost is the number of deliveries that other messages in the same consumer may have cost it, by crashing
 	// the process or by hanging until the consumer timeout. Each such event costs as much as a lost connection.

@@ -20,7 +20,8 @@ var errFailed = errors.New("the handler failed")
 // scenario. run.mu guards the entry.
 type entry struct {
 	Burst
-	id string
+	id    string
+	index int
 	// publishedAt, firstCallStart and lastCallEnd are measured from the start of the run.
 	publishedAt, firstCallStart, lastCallEnd time.Duration
 	calls                                    int
@@ -28,8 +29,8 @@ type entry struct {
 	failures, waits int
 	// callEnds has the end time of each handler call.
 	callEnds []time.Duration
-	// timeouts counts how often the message was requeued because the consumer timeout was near.
-	timeouts int
+	// timeouts has the times at which the message was requeued because the consumer timeout was near.
+	timeouts []time.Duration
 	// minWait is the least time that must follow the last call.
 	minWait time.Duration
 	// dueAt is the latest time at which the next call is due. During a call and after the last call, it holds the
@@ -59,7 +60,8 @@ func (r *run) publish(b Burst) error {
 	r.mu.Lock()
 	for i := range messages {
 		e := &entry{
-			Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), publishedAt: r.now(), faultsAtPublish: r.faultCounts,
+			Burst: b, id: fmt.Sprint(b.Kind, "-", len(r.entries)), index: len(r.entries), publishedAt: r.now(),
+			faultsAtPublish: r.faultCounts,
 		}
 		// Treat shutdowns in progress as later than the publish, because a stopping consumer can still receive the
 		// message.
@@ -84,23 +86,26 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		<-p.exited
 		return redeliver.Defer()
 	}
-	workTimer, cancelled := time.NewTimer(e.HandlerTime), ctx.Done()
-	defer workTimer.Stop()
+	workDone, stop := r.after(e.HandlerTime)
+	defer stop()
 	if e.Kind == Hangs || e.Kind == Deaf {
-		workTimer.Stop()
+		workDone = nil
 	}
+	cancelled := ctx.Done()
 	if e.Kind == Deaf {
 		cancelled = nil
 	}
 	var interruptErr error
 	select {
-	case <-workTimer.C:
+	case <-workDone:
 	case <-cancelled:
 		interruptErr = ctx.Err()
 	case <-p.exited:
 		interruptErr = context.Canceled
 	}
-	if interruptErr == nil && e.Kind == Crashes {
+	if interruptErr != nil {
+		r.sleep(time.Duration(1 + e.index)) // calls that are interrupted together end in a fixed order
+	} else if e.Kind == Crashes {
 		p.kill()
 		interruptErr = context.Canceled
 	}

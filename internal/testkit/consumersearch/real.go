@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -54,7 +55,7 @@ func RunOnRealBroker(t *testing.T, broker string, provision func(*testing.T, Sce
 			}
 			go func() { _ = deadConsumer.Run(t.Context()) }()
 			defer deadConsumer.Close()
-			if violations := Play(s, b, false); len(violations) > 0 {
+			if violations := play(s, b, false).violations; len(violations) > 0 {
 				t.Error(Describe(s, violations))
 			}
 		})
@@ -71,6 +72,8 @@ type realBroker struct {
 }
 
 func (b *realBroker) Counts() Counts { return b.counts }
+
+func (*realBroker) AfterFunc(d time.Duration, f func()) func() bool { return time.AfterFunc(d, f).Stop }
 
 func (b *realBroker) Publish(msgs ...redeliver.Message) error {
 	outgoing := make([]redeliver.Outgoing, len(msgs))

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Play runs a scenario, and returns its violations by kind. isVirtual is true on the clock of testing/synctest.
-func Play(s Scenario, b Broker, isVirtual bool) map[string]string {
+// play runs and judges a scenario. isVirtual is true on the clock of testing/synctest.
+func play(s Scenario, b Broker, isVirtual bool) *run {
 	r := &run{
 		Scenario: s, broker: b, byID: map[string]*entry{}, deadLetterIDs: map[string]bool{}, violations: map[string]string{},
 	}
@@ -22,10 +22,11 @@ func Play(s Scenario, b Broker, isVirtual bool) map[string]string {
 		limit, r.slack = 30*time.Minute, 20*time.Second
 	}
 	if err := r.play(limit); err != nil {
-		return map[string]string{"the search failed": err.Error()}
+		r.violations = map[string]string{"the search failed": err.Error()}
+		return r
 	}
 	r.judge()
-	return r.violations
+	return r
 }
 
 // Seeds returns the seeds 1 to count. If REDELIVER_SEARCH_SCENARIOS is set, it returns that many seeds instead,

@@ -2,9 +2,13 @@ package consumersearch
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,25 +22,69 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
+// simulation is a scenario, and the seed of its consumers' jitter.
+type simulation struct {
+	Scenario
+	seed int
+	// isConcurrent leaves the order of the goroutines of one instant to the Go scheduler. That can find a race, but the
+	// run does not repeat.
+	isConcurrent bool
+}
+
+// forSeeds runs a test on n scenarios for the other brokers, and on n/3 for Kafka.
+func forSeeds(t *testing.T, n int, test func(*testing.T, simulation)) {
+	t.Helper()
+	start := func(prefix string, seed int, broker string, versions ...string) {
+		t.Run(prefix+"seed="+strconv.Itoa(seed), func(t *testing.T) {
+			t.Parallel()
+			test(t, simulation{Scenario: Generator(Simulated(), broker, versions...).Example(seed), seed: seed})
+		})
+	}
+	for _, seed := range Seeds(t, n) {
+		if other := []string{"sqs", "nats", "redis", "", ""}[seed%5]; other != "" {
+			start("", seed, other)
+		} else {
+			start("", seed, "rabbitmq", "3.10", "4.0", "4.3", "4.3")
+		}
+	}
+	for _, seed := range Seeds(t, n/3) {
+		start("kafka/", seed, "kafka")
+	}
+}
+
 func TestSimulation(t *testing.T) {
 	t.Parallel()
-	testtier.Slow(t)
-	for _, seed := range Seeds(t, 300) {
-		t.Run("seed="+strconv.Itoa(seed), func(t *testing.T) {
-			t.Parallel()
-			generator := Generator(Simulated(), "rabbitmq", "3.10", "4.0", "4.3", "4.3")
-			if other := []string{"sqs", "nats", "redis", "", ""}[seed%5]; other != "" {
-				generator = Generator(Simulated(), other)
+	n := 300
+	if testing.Short() {
+		n = 60
+	}
+	forSeeds(t, n, func(t *testing.T, s simulation) {
+		s.isConcurrent = os.Getenv("REDELIVER_SEARCH_CONCURRENT") == "1"
+		check(t, s)
+	})
+}
+
+func TestASeedRepeatsItsLedger(t *testing.T) {
+	t.Parallel()
+	forSeeds(t, testtier.Size(15, 300), func(t *testing.T, s simulation) {
+		first, second := ledgerOf(simulate(t, s)), ledgerOf(simulate(t, s))
+		for i := range min(len(first), len(second)) {
+			if first[i] != second[i] {
+				t.Fatalf("the runs differ:\n%s\n%s\n%s", first[i], second[i], Describe(s.Scenario, nil))
 			}
-			check(t, generator.Example(seed))
-		})
+		}
+	})
+}
+
+// ledgerOf lists the calls in the order of their ends, and then the record of each message.
+func ledgerOf(r *run) (lines []string) {
+	for _, c := range r.calls {
+		lines = append(lines, fmt.Sprintf("%+v", c))
 	}
-	for _, seed := range Seeds(t, 100) {
-		t.Run("kafka/seed="+strconv.Itoa(seed), func(t *testing.T) {
-			t.Parallel()
-			check(t, Generator(Simulated(), "kafka").Example(seed))
-		})
+	for _, e := range r.entries {
+		lines = append(lines, fmt.Sprintf("%+v, dead-lettered: %t", *e, r.deadLetterIDs[e.id]))
 	}
+	return append(lines, fmt.Sprint("sessions ended at ", r.sessionEnds))
 }
 
 func TestReportedFaults(t *testing.T) {
@@ -44,8 +92,24 @@ func TestReportedFaults(t *testing.T) {
 	for name, s := range reported() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			check(t, s)
+			check(t, simulation{Scenario: s})
 		})
+	}
+}
+
+// A consumer reports a requeue after the broker has it, so another instance can begin the message before that report.
+func TestForcedRequeueIsReportedLate(t *testing.T) {
+	t.Parallel()
+	const m = time.Minute
+	for requeuedAt, isExcused := range map[time.Duration]bool{23 * m: true, 21 * m: false} {
+		e := &entry{id: "bad-0", lastCallEnd: 22 * m, minWait: 2 * m}
+		r := &run{Scenario: Scenario{Instances: 2}, byID: map[string]*entry{e.id: e}, violations: map[string]string{}}
+		r.recordIfEarly(e, 23*m)
+		e.timeouts = append(e.timeouts, requeuedAt)
+		r.judgeEarly(r.earlyCalls[0])
+		if (len(r.violations) == 0) != isExcused {
+			t.Errorf("after a requeue at %s: violations %v", requeuedAt, r.violations)
+		}
 	}
 }
 
@@ -58,7 +122,7 @@ func TestKilledProcessDefersNothing(t *testing.T) {
 		Bursts: []Burst{{At: time.Second + ms, N: 100, Kind: Healthy, HandlerTime: 3 * time.Minute}},
 	}
 	synctest.Test(t, func(t *testing.T) {
-		if violations := Play(s, slowKills{newModel(t, s)}, true); len(violations) > 0 {
+		if violations := play(s, slowKills{newModel(t, simulation{Scenario: s})}, true).violations; len(violations) > 0 {
 			t.Error(Describe(s, violations))
 		}
 		time.Sleep(time.Hour) // the broker's timers end
@@ -83,30 +147,30 @@ func (i slowKill) Kill() {
 	i.Instance.Kill()
 }
 
-func check(t *testing.T, s Scenario) {
+func check(t *testing.T, s simulation) {
 	t.Helper()
-	violations := simulate(t, s)
+	violations := simulate(t, s).violations
 	if len(violations) == 0 {
 		return
 	}
 	kind := slices.Min(slices.Collect(maps.Keys(violations)))
-	s = Shrink(s, func(s Scenario) bool {
-		found := simulate(t, s)
+	smallest := Shrink(s.Scenario, func(smaller Scenario) bool {
+		found := simulate(t, simulation{smaller, s.seed, s.isConcurrent}).violations
 		if found[kind] != "" {
 			violations = found
 		}
 		return found[kind] != ""
 	})
-	t.Error(Describe(s, violations))
+	t.Error(Describe(smallest, violations))
 }
 
-func simulate(t *testing.T, s Scenario) (violations map[string]string) {
+func simulate(t *testing.T, s simulation) (r *run) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		violations = Play(s, newModel(t, s), true)
+		r = play(s.Scenario, newModel(t, s), true)
 		time.Sleep(time.Hour) // the broker's timers end
 	})
-	return violations
+	return r
 }
 
 // model is a [Broker] in memory.
@@ -115,9 +179,11 @@ type model struct {
 	manifest topology.Manifest
 	counts   Counts
 	failed   int
+	// jitter is shared by the consumers, which draw from it in their turns.
+	jitter func() float64
 }
 
-func newModel(t *testing.T, s Scenario) *model {
+func newModel(t *testing.T, s simulation) *model {
 	t.Helper()
 	manifest, err := brokers.All.Decode(redelivertest.Manifest(t, s.Topic).Bytes())
 	if err != nil {
@@ -130,7 +196,22 @@ func newModel(t *testing.T, s Scenario) *model {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &model{Broker: b, manifest: manifest, counts: CountsOf(s)}
+	m := &model{Broker: b, manifest: manifest, counts: CountsOf(s.Scenario), jitter: rand.Float64}
+	if !s.isConcurrent {
+		b.TakeTurns(t.Context(), synctest.Wait)
+		m.jitter = seededJitter(s.seed)
+	}
+	return m
+}
+
+func seededJitter(seed int) func() float64 {
+	var mu sync.Mutex
+	source := rand.New(rand.NewPCG(uint64(seed), 0))
+	return func() float64 {
+		mu.Lock()
+		defer mu.Unlock()
+		return source.Float64()
+	}
 }
 
 func (m *model) Counts() Counts { return m.counts }
@@ -157,7 +238,8 @@ func (m *model) Failed() ([]redeliver.Message, error) {
 
 func (m *model) Open(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (Instance, error) {
 	client := m.Client()
-	shards, err := consumer.Open(ctx, client.Attach(consumer.Options{Manifest: m.manifest, Config: cfg, Handler: h}), m.manifest.WorkQueue)
+	o := client.Attach(consumer.Options{Manifest: m.manifest, Config: cfg, Handler: h, Random: m.jitter})
+	shards, err := consumer.Open(ctx, o, m.manifest.WorkQueue)
 	return struct {
 		*consumer.Shards
 		*memory.Client
