@@ -142,6 +142,45 @@ func TestDrainOfAHungConnection(t *testing.T) {
 	})
 }
 
+// The tests of real brokers use a DrainTimeout of 2 s too, but only a virtual clock can check it exactly.
+func TestDrainEndsWithinItsTimeout(t *testing.T) {
+	t.Parallel()
+	const timeout = 2 * time.Second
+	for name, tt := range map[string]struct {
+		connectionHangs bool
+		want            time.Duration
+	}{
+		"a handler hangs":      {false, timeout * 9 / 10}, // the last tenth is for closing the connection
+		"the connection hangs": {true, timeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				b := newFakeBroker(message("stuck"))
+				b.hang = tt.connectionHangs
+				r := run(t, setup{
+					broker: b, config: redeliver.Config{DrainTimeout: timeout},
+					handler: func(context.Context, *redeliver.Message) redeliver.Outcome {
+						if !tt.connectionHangs {
+							<-t.Context().Done()
+						}
+						return redeliver.Ack()
+					},
+				})
+				synctest.Wait()
+				start := time.Now()
+				err := r.wait()
+				if took := time.Since(start); took != tt.want {
+					t.Errorf("closed after %s, want %s", took, tt.want)
+				}
+				if left, ok := errors.AsType[*redeliver.DrainError](err); !ok || len(left.Stranded) != 1 {
+					t.Errorf("error %v, want one that names the message", err)
+				}
+			})
+		})
+	}
+}
+
 func TestDrainWaitsForConfirms(t *testing.T) {
 	for _, confirmed := range []bool{true, false} {
 		t.Run(fmt.Sprintf("confirmed=%v", confirmed), func(t *testing.T) {

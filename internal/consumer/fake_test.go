@@ -32,7 +32,7 @@ type fakeBroker struct {
 	tried    []time.Time // when Subscribe was called
 	// slowStop is how long Stop takes.
 	slowStop time.Duration
-	// hang makes Stop and Settle block until the session is closed.
+	// hang makes Settle block until the session is closed, and Stop and Close until their contexts end.
 	hang bool
 	// silent: Receive does not tell yet that the session is lost, as when Settle hears of it first.
 	silent bool
@@ -176,9 +176,14 @@ func (s *fakeSession) Stop(ctx context.Context) error {
 	return nil
 }
 
-func (s *fakeSession) Close(context.Context) error {
+func (s *fakeSession) Close(ctx context.Context) error {
 	s.b.mu.Lock()
 	defer s.b.mu.Unlock()
+	if s.b.hang {
+		s.b.mu.Unlock()
+		<-ctx.Done()
+		s.b.mu.Lock()
+	}
 	s.end(errors.New("closed"))
 	return nil
 }
