@@ -95,8 +95,9 @@ func (in *intake) takeSurplus(now time.Time) []*task {
 func (in *intake) window() Window {
 	w := Window{Capacity: in.prefetch}
 	if in.isAdaptive {
-		size := in.buffer.size
-		w = Window{Capacity: in.workers, Held: in.waitingCapacity(), Exact: size < in.workers}
+		held, spare := in.waitingCapacity()
+		size := min(in.buffer.size, spare)
+		w = Window{Capacity: in.workers, Held: held, Exact: size < in.workers}
 		if !in.noPrefetch {
 			// Give a large worker pool some slack even without a buffer. Otherwise the transport would resize for each
 			// message.
@@ -106,7 +107,8 @@ func (in *intake) window() Window {
 			// The rate limit keeps workers idle, so ask only for the messages that can start within bufferTime.
 			w.Capacity, w.Slack, w.Exact = min(w.Capacity, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
-		w.Capacity += in.outageCapacity()
+		extra := min(in.outageCapacity(), spare-size)
+		w.Capacity, w.Slack = w.Capacity+extra, min(w.Slack, spare-size-extra)
 		if in.paused { // AMQP has no window of 0
 			w.Capacity, w.Slack, w.Exact = 1, 0, true
 		}
@@ -152,9 +154,12 @@ func (in *intake) waiting() (n, bytes int) {
 }
 
 // waitingCapacity returns how much the window grows for waiting messages, within the limits on their number and size.
-func (in *intake) waitingCapacity() int {
+// spare is how many more messages of the recent size fit within those limits. It bounds the prefetch beyond the workers,
+// because every prefetched message may fail and wait too.
+func (in *intake) waitingCapacity() (held, spare int) {
 	n, bytes := in.waiting()
-	return min(n, maxWaiting(n, bytes))
+	spare = min(redeliver.DefaultMaxWaiting-n, (MaxWaitingBytes-bytes)/max(1, in.bodySize))
+	return min(n, maxWaiting(n, bytes)), max(0, spare)
 }
 
 // maxWaiting returns how many messages may wait, if n of them have this many bytes.
