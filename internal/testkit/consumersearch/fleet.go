@@ -117,6 +117,8 @@ type process struct {
 	// handler call last started or ended.
 	failures                                int
 	failingSince, lastFailure, lastActivity time.Duration
+	// longestCall is the duration of the longest call that was not cancelled.
+	longestCall time.Duration
 	// lastDisconnect is when the process last lost its connection. The outcome of a call that spans this time is
 	// discarded.
 	lastDisconnect time.Duration
@@ -143,7 +145,7 @@ func (r *run) supervise(index int) {
 			p.exit()
 		}
 		stop()
-		r.sleep(200*ms)
+		r.sleep(200 * ms)
 	}
 }
 
@@ -192,7 +194,7 @@ func (r *run) awaitProcess(index int) *process {
 		if alive {
 			return p
 		}
-		if !r.sleep(100*ms) {
+		if !r.sleep(100 * ms) {
 			return nil
 		}
 	}

@@ -1,6 +1,7 @@
 package consumersearch
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -9,9 +10,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
+// These are the numbers of docs/guarantees.md. They are repeated here, so that a change of the engine's fails the
+// search.
 const (
-	// maxBodyBytes is the documented limit on the total size of the bodies that a consumer holds, with bodies of 256 KiB.
-	maxBodyBytes = 115 << 20
+	// A consumer has at most maxWaiting messages and maxWaitingBytes of bodies, plus one message for each worker.
+	maxWaiting, maxWaitingBytes = 10_000, 64 << 20
+	// maxPrefetched is how many messages a consumer prefetches beyond its workers.
+	maxPrefetched = 64
+	// Health is not ok after failingCalls failures in a row and failingFor, until failureMemory after the last failure.
+	failingCalls, failingFor, failureMemory = 5, 10 * time.Second, 5 * time.Minute
+	// A call hangs after hangAfter and hangFactor times the usual handler time, or after firstHangAfter if none has
+	// returned.
+	hangAfter, hangFactor, firstHangAfter = time.Minute, 3, 3 * time.Minute
 	// healthyGrace is how long a healthy message may wait beyond the time needed to handle each earlier message once.
 	healthyGrace = 15 * time.Second
 	// slowHandlerTime is a handler time at which a consumer should prefetch nothing.
@@ -80,6 +90,7 @@ func (r *run) sample() {
 		if p == nil {
 			continue
 		}
+		sampledAt := r.now()
 		health, stats := p.instance.Health(), p.instance.Stats()
 		var messages, bytes int
 		if holder, ok := p.instance.(UnackedReporter); ok {
@@ -87,39 +98,53 @@ func (r *run) sample() {
 		}
 		r.mu.Lock()
 		if !p.hasExited {
-			r.judgeHealth(p, health)
-			r.judgeBounds(messages-stats.Held, bytes)
+			r.judgeHealth(p, health, sampledAt)
+			r.judgeBounds(messages, messages-stats.Held, bytes)
 			r.judgeIdle(p)
 		}
 		r.mu.Unlock()
 	}
 }
 
-func (r *run) judgeHealth(p *process, health redeliver.Health) {
-	now := r.now()
-	isFailing := p.failures >= 100 || p.failures >= 10 && p.lastFailure-p.failingSince > 30*time.Second
+// judgeHealth checks the health that a process reported at the time now, or later.
+func (r *run) judgeHealth(p *process, health redeliver.Health, now time.Duration) {
+	margin := r.slack / 100
+	isFailing := p.failures >= redeliver.DefaultOutageAfter ||
+		p.failures >= failingCalls && now-p.failingSince >= failingFor+margin
+	hangLimit := firstHangAfter
+	if p.longestCall > 0 {
+		hangLimit = max(hangAfter, hangFactor*p.longestCall) // the usual handler time is at most the longest
+	}
 	switch {
 	case health.Status != redeliver.HealthOK:
-	case isFailing && now-p.lastFailure < time.Minute && now > p.lastFailure+r.slack/100:
+	case isFailing && now > p.lastFailure+margin && now-p.lastFailure < failureMemory:
 		r.recordViolation("C6", "health is ok while nothing succeeds", "%d failures since %s", p.failures, p.failingSince)
-	case p.runningCalls > 0 && now-p.lastActivity > 15*time.Minute &&
-		(p.runningCalls == redeliver.DefaultWorkers || r.hasBacklog()):
+	case p.runningCalls > 0 && now-p.lastActivity > hangLimit+margin &&
+		(p.runningCalls == redeliver.DefaultWorkers || r.hasBacklog(now-hangLimit)):
 		r.recordViolation("C6", "health is ok while the backlog does not move", "since %s", p.lastActivity)
 	}
 }
 
-// hasBacklog reports whether a message has waited long for its first call, with only one instance to take it.
-func (r *run) hasBacklog() bool {
+// hasBacklog reports whether a message has waited for its first call since a time, with only one instance to take it.
+func (r *run) hasBacklog(since time.Duration) bool {
 	return r.Instances == 1 && slices.ContainsFunc(r.entries, func(e *entry) bool {
-		return e.calls == 0 && !r.deadLetterIDs[e.id] && r.now()-e.publishedAt > 15*time.Minute
+		return e.calls == 0 && !r.deadLetterIDs[e.id] && e.publishedAt < since
 	})
 }
 
-// judgeBounds checks the total size of an instance's bodies, and the number of its messages that do not wait for a
-// retry.
-func (r *run) judgeBounds(active, bytes int) {
-	if bytes > maxBodyBytes && !r.hasFixedWindow() {
-		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d MiB", bytes>>20)
+// judgeBounds checks the number and total size of an instance's messages, and the number of those that are active: that
+// do not wait for a retry.
+func (r *run) judgeBounds(messages, active, bytes int) {
+	largest := slices.MaxFunc(r.Bursts, func(a, b Burst) int { return cmp.Compare(a.Size, b.Size) }).Size
+	extra := redeliver.DefaultWorkers
+	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Size < largest && b.HandlerTime < time.Second }) {
+		extra += maxPrefetched // large messages can fill a prefetch that was sized for small and quick ones
+	}
+	if bytes > maxWaitingBytes+extra*largest && !r.hasFixedWindow() {
+		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d KiB", bytes>>10)
+	}
+	if messages > maxWaiting+redeliver.DefaultWorkers {
+		r.recordViolation("C5", "a consumer has more than its bound of messages", "%d", messages)
 	}
 	areAllSlow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool {
 		return b.Kind != Healthy || b.HandlerTime < slowHandlerTime
@@ -209,7 +234,7 @@ func (r *run) judgeFlow() {
 	if r.hasKind(Crashes, Hangs, Deaf) || r.maxRetries() == 0 {
 		return
 	}
-	var longestCall, workTime time.Duration
+	var longestCall time.Duration
 	waitingBytes := 0
 	for _, b := range r.Bursts {
 		longestCall = max(longestCall, b.HandlerTime)
@@ -218,18 +243,22 @@ func (r *run) judgeFlow() {
 		}
 	}
 	for i, e := range r.entries {
-		workTime += e.HandlerTime
 		lastOfBurst := i+1 == len(r.entries) || r.entries[i+1].Burst != e.Burst
 		// The end of a session holds up the messages that it had, and a shutdown waits for its handlers.
 		interrupted := slices.ContainsFunc(r.sessionEnds, func(at time.Duration) bool {
 			return at >= e.publishedAt-r.slack/10 && at <= e.firstCallStart
 		})
-		if e.Kind != Healthy || !lastOfBurst || waitingBytes > maxBodyBytes/2 || interrupted {
+		if e.Kind != Healthy || !lastOfBurst || waitingBytes > maxWaitingBytes || interrupted {
 			continue
 		}
-		// Add up the time spent on retries while the message waited. It extends the limit only if some calls succeeded
-		// meanwhile or the scenario has deferrals, because retries are then ordinary work.
-		var retryTime time.Duration
+		// Add up the time of the first calls and of the retries while the message waited. Retries extend the limit only if
+		// some calls succeeded meanwhile or the scenario has deferrals, because retries are then ordinary work.
+		var workTime, retryTime time.Duration
+		for _, earlier := range r.entries[:i] {
+			if earlier.calls == 0 || earlier.firstCallStart+earlier.HandlerTime > e.publishedAt {
+				workTime += earlier.HandlerTime
+			}
+		}
 		succeeded := false
 		for _, c := range r.calls {
 			if c.end > e.publishedAt && c.start < e.firstCallStart {
@@ -242,9 +271,9 @@ func (r *run) judgeFlow() {
 		if !succeeded && !r.hasKind(Defers) {
 			retryTime = 0
 		}
-		// Divide the work by the workers of a single instance, which may have prefetched the message. Subtract one
-		// worker, which may be busy with a retry.
-		limit := (workTime+retryTime)/(redeliver.DefaultWorkers-1) + 3*longestCall + healthyGrace + r.slack
+		// Divide the work by the workers of a single instance, which may have prefetched the message. Add one call, which
+		// may have been running.
+		limit := (workTime+retryTime)/redeliver.DefaultWorkers + longestCall + healthyGrace + r.slack
 		if waited := e.firstCallStart - e.publishedAt; waited > limit {
 			r.recordViolation("C4", "a healthy message waited too long", "%s waited %s, and the limit is %s",
 				e.id, waited, limit)

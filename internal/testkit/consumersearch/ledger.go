@@ -118,6 +118,9 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	p.runningCalls--
 	p.lastActivity, e.lastCallEnd, e.minWait = r.now(), r.now(), 0
 	e.callEnds = append(e.callEnds, e.lastCallEnd)
+	if !errors.Is(interruptErr, context.Canceled) {
+		p.longestCall = max(p.longestCall, r.now()-start)
+	}
 	if interruptErr != nil {
 		return redeliver.Retry(interruptErr)
 	}
@@ -135,7 +138,7 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		p.failures = 0
 	case redeliver.OutcomeDefer:
 	default:
-		if start < p.lastDisconnect {
+		if start < p.lastDisconnect || ctx.Err() != nil {
 			break
 		}
 		p.failures++

@@ -26,10 +26,11 @@ func (r *run) longestDelay(e *entry, o redeliver.Outcome) time.Duration {
 	switch topic := r.Topic; {
 	case topic.DelayMax > 0:
 		return o.Delay() + topic.DelayMax
+	case o.Delay() == 0 && topic.Broker == "sqs":
+		return e.minWait*3/2 + time.Second // SQS rounds up
 	case o.Delay() == 0:
-		// With jitter a wait is 80% to 120% of the delay, so the longest is 1.5 times minWait. Add a second, because
-		// SQS rounds up.
-		return e.minWait*3/2 + time.Second
+		// With jitter a wait is 80% to 120% of the delay, so the longest is 1.5 times minWait.
+		return e.minWait * 3 / 2
 	case cmp.Or(topic.Strategy, "in_place") == "in_place":
 		return o.Delay()
 	default:
@@ -76,7 +77,7 @@ func (r *run) canShare() bool {
 		}
 	}
 	switch {
-	case bytes > maxBodyBytes/2, r.hasFixedWindow() && len(r.entries) > fixedWindow:
+	case bytes > maxWaitingBytes, len(r.entries) > maxWaiting, r.hasFixedWindow() && len(r.entries) > fixedWindow:
 		return false
 	case r.Topic.Strategy == "broker_delayed" && r.shutdowns > 0: // the broker delays a shutdown's requeues too
 		return false

@@ -44,6 +44,14 @@ func reported() map[string]Scenario {
 		"large bodies in an outage": {
 			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
 		},
+		"large bodies behind small ones in an outage": {faults: outage, rabbitMQ: true, bursts: []Burst{
+			{At: s, N: 600, Kind: Healthy, HandlerTime: ms}, {At: s, N: 400, Kind: Healthy, HandlerTime: ms, Size: 256 << 10},
+		}},
+		"small bodies between large ones": {rabbitMQ: true, bursts: []Burst{
+			{N: 240, Kind: Defers, HandlerTime: ms, Times: 1, Delay: m, Size: 256 << 10},
+			{N: 600, Kind: Healthy, HandlerTime: ms},
+			{N: 100, Kind: Defers, HandlerTime: ms, Times: 1, Delay: m, Size: 256 << 10},
+		}},
 		"a slow crash among slow handlers": {bursts: []Burst{
 			{N: 1, Kind: Crashes, HandlerTime: 12 * s}, {N: 100, Kind: Healthy, HandlerTime: 15 * s},
 		}},
@@ -58,6 +66,17 @@ func reported() map[string]Scenario {
 		"a handler that never ends": {
 			bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true,
 		},
+		"five failures and no success":        {delays: []time.Duration{m}, bursts: []Burst{{N: 5, Kind: Bad, HandlerTime: ms}}},
+		"every worker is stuck after a start": {bursts: []Burst{{N: 8, Kind: Healthy, HandlerTime: 4 * m}}},
+		"every worker is stuck after quick calls": {bursts: []Burst{
+			{N: 8, Kind: Healthy, HandlerTime: ms}, {At: s, N: 8, Kind: Healthy, HandlerTime: 2 * m},
+		}},
+		"every worker is stuck after slow calls": {bursts: []Burst{
+			{N: 8, Kind: Healthy, HandlerTime: 30 * s}, {At: m, N: 8, Kind: Healthy, HandlerTime: 2 * m},
+		}},
+		"more deferrals than may wait": {rabbitMQ: true, bursts: []Burst{
+			{N: 10_500, Kind: Defers, HandlerTime: ms, Times: 1, Delay: 5 * s},
+		}},
 		"a shutdown without retries": {
 			maxRetries: redeliver.NoRetries, bursts: []Burst{{N: 8, Kind: Healthy, HandlerTime: m}}, faults: deploys(1, s),
 		},

@@ -92,6 +92,9 @@ func TestReportedFaults(t *testing.T) {
 	for name, s := range reported() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if slices.ContainsFunc(s.Bursts, func(b Burst) bool { return b.N > 200 }) {
+				testtier.Slow(t)
+			}
 			check(t, simulation{Scenario: s})
 		})
 	}
