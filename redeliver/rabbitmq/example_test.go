@@ -54,9 +54,12 @@ func handleOrder(ctx context.Context, o order, _ *redeliver.Message) redeliver.O
 
 func ship(context.Context, order) error { return nil }
 
-// Match startup errors by type.
+// Match startup errors by type. The broker of this example has no queues.
 func ExampleOpen_missingQueue() {
-	_, err := rabbitmq.Open(context.Background(), rabbitmq.Config{ /* ... */ })
+	url, manifest := emptyBroker()
+	_, err := rabbitmq.Open(context.Background(), rabbitmq.Config{
+		URL: url, Manifest: manifest, Handler: redeliver.JSON(handleOrder),
+	})
 	var bind *redeliver.BindError
 	switch {
 	case errors.Is(err, redeliver.ErrQueueNotFound) && errors.As(err, &bind):
@@ -64,7 +67,7 @@ func ExampleOpen_missingQueue() {
 	case err != nil:
 		fmt.Println(err)
 	}
-	// Output: opening a consumer: there is no manifest: read one with redeliver.LoadManifest, ManifestFromEnv or ParseManifest
+	// Output: apply the topic "orders" in vhost "shop" first
 }
 
 // One call publishes several messages, and its error lists those that failed.

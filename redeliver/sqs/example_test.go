@@ -52,9 +52,12 @@ func handleOrder(ctx context.Context, o order, _ *redeliver.Message) redeliver.O
 
 func ship(context.Context, order) error { return nil }
 
-// Match startup errors by type.
+// Match startup errors by type. The account of this example does not allow the consumer to delete messages.
 func ExampleOpen_missingPermission() {
-	_, err := sqs.Open(context.Background(), sqs.Config{ /* ... */ })
+	account, manifest := accountWithoutDelete()
+	_, err := sqs.Open(context.Background(), sqs.Config{
+		AWS: &account, Manifest: manifest, Handler: redeliver.JSON(handleOrder),
+	})
 	var bind *redeliver.BindError
 	switch {
 	case errors.Is(err, redeliver.ErrPermission) && errors.As(err, &bind):
@@ -62,5 +65,5 @@ func ExampleOpen_missingPermission() {
 	case err != nil:
 		fmt.Println(err)
 	}
-	// Output: opening a consumer: there is no manifest: read one with redeliver.LoadManifest, ManifestFromEnv or ParseManifest
+	// Output: allow sqs:DeleteMessage on arn:aws:sqs:us-east-1:123456789012:orders
 }
