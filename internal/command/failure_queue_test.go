@@ -101,7 +101,7 @@ func TestInspect(t *testing.T) {
 	b.run("dlq", "replay", "orders.json", "--dry-run", "--where", "body.amount > 100").exits(1).says("could not be evaluated on 3 messages", "1 would be replayed")
 	b.run("dlq", "replay", "orders.json", "--dry-run", "--where", "body.amount > 100", "-o", "json").exits(1).says(`"where_failed": 3`, `"where_error": "`).lacks("could not be evaluated")
 	b.run("dlq", "inspect", "orders.json", "--filter", "tenant").exits(2).says("NAME=VALUE")
-	b.run("dlq", "inspect", "orders.json", "--limit", "-1").exits(2)
+	b.run("dlq", "inspect", "orders.json", "--limit", "-1").exits(2).says("--limit -1 is negative")
 	if ids := b.drained("orders-dlq"); !slices.Equal(ids, []string{"json", "text", "binary", "long"}) {
 		t.Errorf("after all these looks: %q", ids)
 	}
@@ -286,8 +286,9 @@ func TestMove(t *testing.T) {
 	b.run("parked", "move", "orders.json", "--to", "orders-dlq").exits(0).says("orders-parked", "1 moved")
 	b.run("dlq", "move", "orders.json", "--to-exchange", "orders-retry", "--routing-key", "orders-parked").exits(0).says("4 moved")
 	b.run("parked", "move", "orders.json", "--to-exchange", "none").exits(2).says("the exchange does not exist")
-	b.run("parked", "move", "orders.json", "--to", "orders", "--to-exchange", "none").exits(2)
-	b.run("parked", "move", "orders.json", "--to", "orders", "--routing-key", "x").exits(2)
+	b.run("parked", "move", "orders.json", "--to", "orders", "--to-exchange", "none").exits(2).says("cannot be combined")
+	b.run("parked", "move", "orders.json", "--to", "orders", "--routing-key", "x").exits(2).says("needs --to-exchange")
+	b.run("parked", "replay", "orders.json", "--to", "orders-parked").exits(2).says("is the source queue")
 	if n := len(b.drained("orders-parked")); n != 4 {
 		t.Errorf("%d messages", n)
 	}
@@ -404,7 +405,7 @@ func TestReplayRefusesALowLimit(t *testing.T) {
 	b.request("PUT", "policies", "strict", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"delivery-limit": 0}})
 	b.publish("orders-dlq", "one", "two")
 	b.run("dlq", "replay", "orders.json").exits(2).says("may lose messages", "after 0 deliveries", "--accept-loss")
-	b.run("dlq", "inspect", "orders.json").exits(2)
+	b.run("dlq", "inspect", "orders.json").exits(2).says("may lose messages")
 	b.run("dlq", "replay", "orders.json", "--accept-loss", "--limit", "1").exits(0).says("1 replayed")
 	b.setenv("endpoints", "") // the manifest is believed
 	b.run("dlq", "replay", "orders.json").exits(0).says("1 replayed")

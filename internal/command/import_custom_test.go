@@ -49,7 +49,7 @@ func TestImportConfigOfAFile(t *testing.T) {
 		"bindings": [{"vhost": "x", "source": "amq.topic", "destination": "gone", "destination_type": "queue"}]}`,
 		"import-config", "--definitions", "-").exits(0).
 		says(`"x/a?convention=custom"`, `"y/a?convention=custom"`, `queue "b" in vhost "y" is skipped`, `"gone"`, "2 of 3 queues").lacks("ann", "s3cret")
-	b.run("import-config", "--definitions", "estate.json", "--sqs").exits(2)
+	b.run("import-config", "--definitions", "estate.json", "--sqs").exits(2).says("choose one source")
 	b.run("import-config", "--definitions", "missing.json").exits(2).says("missing.json")
 }
 

@@ -191,7 +191,7 @@ func TestImportConfigOfNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.run("import-config", "--vhost", b.vhost, "--convention", "shove").exits(1).says("no topic was recognised", `queue "alone" is skipped`)
-	b.run("import-config", "--vhost", "no-such-vhost").exits(2)
+	b.run("import-config", "--vhost", "no-such-vhost").exits(2).says(`"no-such-vhost"`)
 	b.run("import-config").exits(2).says("vhost")
-	b.run("import-config", "--vhost", b.vhost, "--convention", "none").exits(2)
+	b.run("import-config", "--vhost", b.vhost, "--convention", "none").exits(2).says(`"none"`)
 }

@@ -106,7 +106,6 @@ func TestCommandLine(t *testing.T) {
 	b.run("__complete", "graph", "--format", "").exits(0).says("mermaid", "svg")
 	b.run("verify", "none.json").exits(2).says("none.json")
 	b.run("dlq", "move", "orders.json").exits(2).says("--to QUEUE")
-	b.run("dlq", "replay", "orders.json", "--to", "orders-dlq").exits(2)
 	b.run("permissions", "orders.json").exits(2).says(`"role"`, "See: redeliver permissions --help")
 	b.run("nonsense").exits(2).says("See: redeliver --help")
 	text := string(must(os.ReadFile(filepath.Join(b.dir, "orders.json")))(t))

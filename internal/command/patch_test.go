@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -29,5 +30,11 @@ func TestALimitedReplayWarnsAboutTheOrder(t *testing.T) {
 	b.run("dlq", "summary", "orders.json").exits(0)
 	b.run("dlq", "replay", "orders.json", "--limit", "1", "--where", "id == '"+ids[2]+"'").exits(0).
 		says("The order may have changed")
-	t.Log(b.drained("orders-dlq"))
+	if got := b.drained("orders"); !slices.Equal(got, ids[2:3]) {
+		t.Errorf("replayed %q, want only %q", got, ids[2])
+	}
+	left := b.drained("orders-dlq")
+	if !slices.Equal(slices.Sorted(slices.Values(left)), slices.Delete(ids, 2, 3)) {
+		t.Errorf("%q are left, want each other message once", left)
+	}
 }

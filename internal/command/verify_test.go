@@ -168,7 +168,7 @@ func TestStatus(t *testing.T) {
 	b.golden("status", r)
 	b.request("DELETE", "queues", "orders-parked", nil)
 	b.run("status", "orders.json").exits(1).says("orders-parked", "missing")
-	b.run("status", "orders.json", "--interval", "1ms").exits(2)
+	b.run("status", "orders.json", "--interval", "1ms").exits(2).says("--interval 1ms is too short")
 }
 
 // TestOldest: classic queues tell how old the message at the head is.

@@ -29,8 +29,9 @@ func TestReplayReachesOnlyItsGroup(t *testing.T) {
 	o.untilEmpty()
 	cfg := o.config(topology.AccessOperator)
 	cfg.Consumer.Logger = slog.New(slog.DiscardHandler)
-	if _, err := kafka.Replay(t.Context(), cfg, redeliver.ReplayOptions{KeepCount: true}); err == nil {
-		t.Error("KeepCount was accepted")
+	if _, err := kafka.Replay(t.Context(), cfg, redeliver.ReplayOptions{KeepCount: true}); err == nil ||
+		!strings.Contains(err.Error(), "leave KeepCount unset") {
+		t.Errorf("KeepCount is not refused: %v", err)
 	}
 	only := redeliver.ReplayOptions{Filter: func(d *redeliver.DeadMessage) bool { return string(d.Body) == "b" }}
 	r, err := kafka.Replay(t.Context(), cfg, only)

@@ -52,7 +52,8 @@ func TestAcceptedLosses(t *testing.T) {
 	w.publish("a", "b", "b")
 	w.Run(true, "taint", "redeliver_nats_topic.a")
 	w.PlanFails().Says(`"a" holds 1 message`).Omits("already exists")
-	w.Configure(topic("a", `storage = "memory"`) + topic("b", "max_messages = 1", accept)).PlanFails()
+	w.Configure(topic("a", `storage = "memory"`) + topic("b", "max_messages = 1", accept)).PlanFails().
+		Says(`"a" holds 1 message`)
 	w.Run(true, "untaint", "redeliver_nats_topic.a")
 	w.Configure(topic("a", `storage = "memory"`, accept), topic("b", "max_messages = 1", accept)).Apply().Says("so the change is allowed")
 	w.holds(map[string]uint64{"a": 0, "b": 2}) // 2.15 does not trim a stream that discards new messages

@@ -48,7 +48,7 @@ resource "redeliver_rabbitmq_policy" "limit" {
 		if n := strings.Count(out, "not checked") + strings.Count(out, "not tested"); n != 1 {
 			t.Errorf("%s: got %d warnings about missing checks, want 1:\n%s", name, n, out)
 		}
-		c.MustFail("apply", "-no-color", "plan")
+		tftest.Expect(t, c.MustFail("apply", "-no-color", "plan"), user) // it names the user who may not write
 		b.mustHave(before...)
 	}
 	c.Configure(b.provider + slowRetries(""))

@@ -62,11 +62,10 @@ func upgradeStates(t *testing.T, state string) {
 			} `json:"instances"`
 		} `json:"resources"`
 	}
-	if err := json.Unmarshal([]byte(state), &kept); err != nil {
-		t.Fatal(err)
+	if err := json.Unmarshal([]byte(state), &kept); err != nil || len(kept.Resources) == 0 {
+		t.Fatalf("the state has no resources: %v", err)
 	}
 	p := tftest.NewProtocol(t)
-	seen := map[string]bool{}
 	for _, r := range kept.Resources {
 		for _, instance := range r.Instances {
 			got, err := p.Server.UpgradeResourceState(t.Context(), &tfprotov6.UpgradeResourceStateRequest{
@@ -80,12 +79,6 @@ func upgradeStates(t *testing.T, state string) {
 			if id, _ := fields["id"].(string); id == "" {
 				t.Errorf("the state of %s.%s has no id any more", r.Type, r.Name)
 			}
-			seen[r.Type] = true
-		}
-	}
-	for name := range p.Schemas.ResourceSchemas {
-		if !seen[name] {
-			t.Logf("no state of a %s is kept: this version had none", name)
 		}
 	}
 }

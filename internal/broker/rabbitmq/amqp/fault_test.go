@@ -83,15 +83,17 @@ func TestStuckQueue(t *testing.T) {
 		f.await(2 + 2000 + 1020)
 		f.want(ids("again", 20), ErrUnconfirmed)
 		resume()
+		var last []string
 		for n := 0; ; n++ {
 			id := "last" + strconv.Itoa(n)
+			last = append(last, id)
 			f.send("", "stuck-a", id)
 			if f.await(2 + 2000 + 1021 + n)[id] == nil {
 				break
 			}
 		}
 		there := drained(t, b, vhost, "stuck-a")
-		f.kept(there, there)
+		f.kept(there, slices.Concat(there, last))
 		t.Logf("%d messages were taken", len(there))
 		if len(there) > DefaultWindow+50 { // one by one after the first window
 			t.Error("the queue was sent copy after copy")

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -82,12 +83,13 @@ func TestLiveNamesRoundTrip(t *testing.T) {
 
 func TestLineBreaksInNamesAreRefused(t *testing.T) {
 	t.Parallel()
-	c, _ := newClient(t, nil, "http://localhost:1")
-	if _, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "a\n"}); err == nil {
-		t.Error("a queue is not refused")
-	}
-	if err := c.CreateExchange(t.Context(), "v", LiveExchange{Name: "a\rb", Type: "direct"}); err == nil {
-		t.Error("an exchange is not refused")
+	c, _ := newClient(t, nil, fake(t, func(http.ResponseWriter, *http.Request) {}).URL)
+	_, queueErr := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "a\n"})
+	exchangeErr := c.CreateExchange(t.Context(), "v", LiveExchange{Name: "a\rb", Type: "direct"})
+	for kind, err := range map[string]error{"queue": queueErr, "exchange": exchangeErr} {
+		if err == nil || !strings.Contains(err.Error(), "the name has a line break") {
+			t.Errorf("the %s is not refused for its name: %v", kind, err)
+		}
 	}
 }
 

@@ -140,10 +140,10 @@ func TestLiveDeleteExchangeIfUnused(t *testing.T) {
 
 	try(true)
 	try(true) // it is gone already
-	if _, _, err := c.DeleteExchangeIfUnused(t.Context(), vhost, "amq.direct"); err == nil {
-		t.Error("amq.direct is not refused")
-	}
-	if err := c.DeleteExchange(t.Context(), vhost, ""); err == nil {
-		t.Error("the default exchange is not refused")
+	_, _, directErr := c.DeleteExchangeIfUnused(t.Context(), vhost, "amq.direct")
+	for name, err := range map[string]error{"amq.direct": directErr, "": c.DeleteExchange(t.Context(), vhost, "")} {
+		if err == nil || !strings.Contains(err.Error(), "it is built into RabbitMQ") {
+			t.Errorf("exchange %q is not refused as built in: %v", name, err)
+		}
 	}
 }

@@ -75,8 +75,9 @@ func TestLivePolicies(t *testing.T) {
 	if err := c.PutPolicy(t.Context(), vhost, invalid); err == nil || !strings.Contains(err.Error(), `cannot create policy "p"`) || !strings.Contains(err.Error(), "is not a valid message TTL") {
 		t.Error(err)
 	}
-	if err := c.PutPolicy(t.Context(), vhost, rmqtopology.Policy{Name: "op", Operator: true}); err == nil {
-		t.Error("an operator policy is made as a policy")
+	operator := rmqtopology.Policy{Name: "op", Operator: true}
+	if err := c.PutPolicy(t.Context(), vhost, operator); err == nil || !strings.Contains(err.Error(), "as a policy") {
+		t.Errorf("an operator policy is not refused as one: %v", err)
 	}
 
 	for tag, may := range map[string]bool{"management": false, "monitoring": false, "policymaker": true, "administrator": true} {

@@ -448,9 +448,14 @@ func TestSourceErrors(t *testing.T) {
 	if r, err := Move(t.Context(), y.options("from", "to")); err == nil || !strings.Contains(err.Error(), "403") {
 		t.Errorf("%+v %v", r, err)
 	}
-	for _, o := range []Options{{}, {Source: "from"}, {Source: "from", RoutingKey: "to", Selection: Selection{Limit: -1}}, {Source: "from", RoutingKey: "to", Prefetch: 1 << 16}} {
-		if _, err := Move(t.Context(), o); err == nil {
-			t.Errorf("%+v: no error", o)
+	for want, o := range map[string]Options{
+		"no source":      {},
+		"no target":      {Source: "from"},
+		"negative":       {Source: "from", RoutingKey: "to", Selection: Selection{Limit: -1}},
+		"prefetch 65536": {Source: "from", RoutingKey: "to", Prefetch: 1 << 16},
+	} {
+		if _, err := Move(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: got %v, want %q", o, err, want)
 		}
 	}
 }

@@ -75,7 +75,5 @@ func TestMissingOnce(t *testing.T) {
 	s = newService(t, map[string][]answer{
 		"GetQueueAttributes": {missing(), attributes("ApproximateNumberOfMessages", "1")},
 	})
-	if err := s.client(&lines{}).Delete(t.Context(), Deletion{Address: s.orders()}); err == nil {
-		t.Error("a queue that holds a message was taken for gone")
-	}
+	mentions(t, s.client(&lines{}).Delete(t.Context(), Deletion{Address: s.orders()}), "holds", "was not deleted")
 }
