@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -15,11 +16,12 @@ const (
 	ca66f50   release = "ca66f50"
 	b90bff2   release = "b90bff2"
 	r0bee47da release = "0bee47da"
-	latest            = r0bee47da
+	dc70f74c  release = "dc70f74c"
+	latest            = dc70f74c
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da}
+var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 
@@ -61,6 +63,22 @@ func (r release) fixture(name ...string) string {
 
 func (r release) manifest(dir, topic string) string {
 	return r.fixture(dir, "manifests", topic+".json")
+}
+
+// pinned returns the lines of a file of the release. An update first writes the lines of this code to it.
+func (r release) pinned(t *testing.T, now []string, name ...string) []string {
+	t.Helper()
+	if r.updating() {
+		write(t, r.fixture(name...), []byte(strings.Join(now, "\n")+"\n"))
+	}
+	return lines(read(t, r.fixture(name...)))
+}
+
+func lines(text []byte) []string { return strings.Split(strings.TrimSpace(string(text)), "\n") }
+
+// missing returns the lines of want that got lacks.
+func missing(want, got []string) []string {
+	return slices.DeleteFunc(slices.Clone(want), func(line string) bool { return slices.Contains(got, line) })
 }
 
 func read(t *testing.T, path string) []byte {

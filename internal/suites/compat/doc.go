@@ -3,18 +3,26 @@
 // Each release is a commit that testdata has a directory for. A change that takes something away from its users fails
 // these tests; additions pass. What is compared:
 //
-//	api_test.go      the Go API below redeliver/, with tools/apidiff
-//	output_test.go   the exit codes and the JSON output of redeliver
-//	schema_test.go   the provider's schema and functions
-//	flags_test.go    the commands and flags of redeliver
-//	headers_test.go  what consumers wrote into the headers of messages
-//	messages_test.go exported dead letters, and retries that wait in Redis
-//	kafka_test.go    the records, commits and dead-letter cursors that are stored in Kafka
-//	manifest_test.go the manifests of applications
-//	state_test.go    Terraform states and manifests: the same configuration plans nothing
+//	api_test.go        the Go API below redeliver/, with tools/apidiff
+//	output_test.go     the exit codes and the JSON output of redeliver
+//	schema_test.go     the provider's schema and functions
+//	flags_test.go      the commands and flags of redeliver
+//	headers_test.go    what consumers wrote into the headers of messages
+//	messages_test.go   exported dead letters, and retries that wait in Redis
+//	kafka_test.go      the records, commits and dead-letter cursors that are stored in Kafka
+//	dedupe_test.go     the duplicate guard's keys and values in Redis
+//	migration_test.go  the journal and the migrations that killed applies leave on RabbitMQ
+//	actionlog_test.go  the action log
+//	monitoring_test.go the routes and metrics of the exporter and the sidecar, and the library's instruments
+//	manifest_test.go   the manifests of applications, and their policy digests
+//	state_test.go      Terraform states and manifests: the same configuration plans nothing
 //
-// The tests know few names of internal packages, so that those can change. Only main.tf and definitions.json are
-// written by hand. To add a release, append it to the list named releases, set the constant latest to it, add those two
-// files, and generate the other files with that release's code: go test ./internal/suites/compat -update, in the
-// environment of scripts/test.sh. Then repeat that with -run TestOfflineOutput, which reads the manifests.
+// The tests know few names of internal packages, so that those can change. Only the main.tf files and definitions.json
+// are written by hand. To add a release, append it to the list named releases, set the constant latest to it, add those
+// files, and generate the others with that release's code, in the environment of scripts/test.sh:
+//
+//	go test ./internal/suites/compat -update -run TestState
+//	go test ./internal/suites/compat -update -skip TestState
+//
+// The first command writes the manifests, which the second reads.
 package compat

@@ -21,10 +21,7 @@ func TestCommandsAndFlags(t *testing.T) {
 
 func (r release) checkFlags(t *testing.T, now []string) {
 	t.Helper()
-	if r.updating() {
-		write(t, r.fixture("flags.txt"), []byte(strings.Join(now, "\n")+"\n"))
-	}
-	old := strings.Split(strings.TrimSpace(string(read(t, r.fixture("flags.txt")))), "\n")
+	old := r.pinned(t, now, "flags.txt")
 	for _, line := range old {
 		// A flag that was required may become optional.
 		if !slices.Contains(now, line) && !slices.Contains(now, strings.TrimSuffix(line, required)) {

@@ -61,6 +61,10 @@ func checkOfflineOutput(t *testing.T, r release) {
 			{"plan-schedule", topic},
 			{"graph", topic},
 		}...)
+		if r.since(dc70f74c) {
+			paused := r.manifest(broker, "paused")
+			commands = append(commands, []string{"manifest", "show", paused}, []string{"manifest", "digest", paused})
+		}
 	}
 	r.checkOutput(t, "offline.txt", nil, commands)
 }
@@ -149,12 +153,8 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 			now = append(now, name+": "+key)
 		}
 	}
-	if r.updating() {
-		write(t, r.fixture("output", list), []byte(strings.Join(now, "\n")+"\n"))
-	}
 	failed := "\n"
-	for line := range strings.Lines(string(read(t, r.fixture("output", list)))) {
-		line = strings.TrimSpace(line)
+	for _, line := range r.pinned(t, now, "output", list) {
 		if strings.HasPrefix(line, failed) {
 			continue // another exit code says enough
 		}

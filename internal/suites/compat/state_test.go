@@ -51,6 +51,9 @@ func checkRabbitMQ(t *testing.T, r release) {
 	env := rabbitMQEnv(broker)
 	r.checkState(t, "rabbitmq", env)
 	r.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
+	if r.since(dc70f74c) {
+		r.checkActionLog(t, env)
+	}
 }
 
 func TestStateOnNATS(t *testing.T) {
