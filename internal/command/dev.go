@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -127,13 +128,13 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait tim
 	return cmp.Or(a.printJSON(view), err)
 }
 
-// awaitBroker repeats attempt for up to wait, while its error suggests that the broker is still starting. A running
-// attempt is not cancelled at the deadline.
+// awaitBroker repeats attempt for up to wait, while its error is transient. A running attempt is not cancelled at the
+// deadline.
 func (a *app) awaitBroker(ctx context.Context, wait time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(wait)
 	for isFirst := true; ; isFirst = false {
 		switch err := attempt(); {
-		case !ops.MayBeStarting(err):
+		case !connerr.IsTransient(err):
 			return err
 		case time.Now().After(deadline):
 			return fmt.Errorf("the broker was not ready within %s (--wait-for-broker): %w", topology.FormatDuration(wait), err)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -186,7 +187,7 @@ func (s *Sidecar) Run(ctx context.Context, b Broker) error {
 }
 
 // awaitStart waits for the application. Meanwhile it logs in to the broker, so that wrong credentials show at once. It
-// returns an error only if the broker refuses the login.
+// returns an error only if the broker refuses the login, or the connection fails permanently.
 func (s *Sidecar) awaitStart(ctx context.Context, login Login) (refusal error) {
 	var loggedIn, hasWarned bool
 	s.awaitReady(ctx, 0, func() bool {
@@ -199,7 +200,7 @@ func (s *Sidecar) awaitStart(ctx context.Context, login Login) (refusal error) {
 		case ctx.Err() != nil:
 		case err == nil:
 			loggedIn = true
-		case loginCtx.Err() == nil && !errors.Is(err, redeliver.ErrUnreachable):
+		case loginCtx.Err() == nil && (!errors.Is(err, redeliver.ErrUnreachable) || connerr.IsPermanent(err)):
 			refusal = err
 		case !hasWarned:
 			hasWarned = true

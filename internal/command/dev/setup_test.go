@@ -25,7 +25,11 @@ func TestMain(m *testing.M) {
 	commandtest.Main(m)
 }
 
-const lookedUp = "DNS lookup"
+const (
+	lookedUp = "DNS lookup"
+	// unknownHost is the only name that does not resolve.
+	unknownHost = "not-started"
+)
 
 // resolveToLoopback is the only DNS server of the tests and the command. It prints each lookup, and answers 127.0.0.1.
 func resolveToLoopback(context.Context, string, string) (net.Conn, error) {
@@ -38,7 +42,9 @@ func resolveToLoopback(context.Context, string, string) (net.Conn, error) {
 		const name = 2 + 12 // after the length and the header
 		reply := query[2 : name+slices.Index(query[name:], 0)+5]
 		copy(reply[2:], []byte{0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0})
-		if wantsIPv4 := reply[len(reply)-3] == 1; wantsIPv4 {
+		if strings.Contains(string(reply), unknownHost) {
+			reply[3] |= 3 // NXDOMAIN
+		} else if wantsIPv4 := reply[len(reply)-3] == 1; wantsIPv4 {
 			reply[7] = 1
 			reply = append(reply, 0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 127, 0, 0, 1)
 		}

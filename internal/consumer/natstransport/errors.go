@@ -53,6 +53,8 @@ func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
 		e.Advice = "apply the Terraform configuration that has the topic, which repairs these settings"
 	} else if natsapi.IsMissing(err) {
 		e.Advice = "apply the Terraform configuration that has the topic, and check the account"
+	} else if natsapi.IsStarting(err) {
+		e.Kind = redeliver.ErrUnreachable
 	}
 	return e
 }

@@ -40,7 +40,7 @@ func kindOf(err error) error {
 		return redeliver.ErrPermission
 	case redis.HasErrorPrefix(err, "NOGROUP"), redis.HasErrorPrefix(err, "no such key"):
 		return redeliver.ErrQueueNotFound
-	case redis.IsAuthError(err):
+	case redisapi.IsCredentials(err):
 		return redeliver.ErrCredentials
 	case isReply(err):
 		return redeliver.ErrRefused
@@ -63,6 +63,8 @@ func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
 		e.Advice = `give the user the rules that "redeliver permissions" prints`
 	case redis.HasErrorPrefix(err, "READONLY"):
 		e.Advice = "connect to the master"
+	case redisapi.IsStarting(err):
+		e.Kind = redeliver.ErrUnreachable
 	}
 	return e
 }
@@ -75,8 +77,7 @@ func isPermanent(err error) bool {
 
 // isUnavailable reports whether a failure says that there is no master to talk to, whatever the command was.
 func isUnavailable(err error) bool {
-	return err != nil && !isReply(err) || redis.IsReadOnlyError(err) ||
-		redis.IsLoadingError(err) || redis.IsMasterDownError(err) || redis.IsClusterDownError(err)
+	return err != nil && !isReply(err) || redis.IsReadOnlyError(err) || redisapi.IsStarting(err)
 }
 
 // lostError wraps a failure that ends a session in a [consumer.LostError].

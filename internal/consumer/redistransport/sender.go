@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -180,9 +180,7 @@ func (s *Sender) replicaError(n int) error {
 // the connection, mostly without a reason. So this compares a script that does nothing with and without the arguments.
 func (s *Sender) isOversized(ctx context.Context, args []any, err error) bool {
 	isDisconnect := func(err error) bool {
-		timeout, _ := errors.AsType[net.Error](err)
-		return redis.HasErrorPrefix(err, "Protocol error") ||
-			err != nil && errors.Is(kindOf(err), redeliver.ErrUnreachable) && (timeout == nil || !timeout.Timeout())
+		return redis.HasErrorPrefix(err, "Protocol error") || connerr.Of(err) == connerr.Closed
 	}
 	probe := func(args ...any) error {
 		return s.conn.Eval(ctx, "return 0", []string{s.cfg.Manifest.WorkQueue.Redis.Stream}, args...).Err()
@@ -196,7 +194,7 @@ func (s *Sender) classify(err error) error {
 		return nil
 	}
 	kind := kindOf(err)
-	switch op, _ := errors.AsType[*net.OpError](err); {
+	switch {
 	case errors.Is(kind, redeliver.ErrQueueNotFound), redis.HasErrorPrefix(err, "WRONGTYPE"):
 		q := s.cfg.Manifest.WorkQueue.Redis
 		return fmt.Errorf("%w: stream %q or its group %q is missing; apply the Terraform configuration that has the topic: %w",
@@ -204,7 +202,7 @@ func (s *Sender) classify(err error) error {
 	case errors.Is(kind, redeliver.ErrPermission), errors.Is(kind, redeliver.ErrCredentials):
 		return fmt.Errorf("%w: %w", kind, err)
 	case errors.Is(kind, redeliver.ErrRefused), errors.Is(err, redeliver.ErrUnconfirmed):
-	case op == nil || op.Op != "dial" || s.conn.Cluster:
+	case !connerr.IsDial(err) || s.conn.Cluster:
 		// The server may have the message. Only a failed dial rules that out, and not on a cluster, whose client may
 		// have sent the message in an earlier attempt.
 		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)

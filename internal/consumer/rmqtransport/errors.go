@@ -2,17 +2,15 @@ package rmqtransport
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -30,15 +28,10 @@ func (b *Broker) bindError(kind error, address, advice string, err error) *redel
 // dialError says why connecting failed.
 func (b *Broker) dialError(address string, err error) error {
 	var (
-		unknownCA      x509.UnknownAuthorityError
-		wrongHost      x509.HostnameError
-		badCert        x509.CertificateInvalidError
-		notTLS         tls.RecordHeaderError
-		dnsErr         *net.DNSError
 		tlsFileErr     *tlsconfig.Error
 		credentialsErr *amqp.CredentialsError
 	)
-	switch {
+	switch cause := connerr.Of(err); {
 	case errors.Is(err, context.Canceled):
 		// Return no BindError, because a cancellation says nothing about the broker.
 		return fmt.Errorf("connecting to %s: %w", address, err)
@@ -64,18 +57,18 @@ func (b *Broker) dialError(address string, err error) error {
 	case errors.As(err, &tlsFileErr):
 		return b.bindError(redeliver.ErrUnreachable, address, "fix the file, or the URL parameter that names it "+
 			"(cacertfile, certfile, keyfile)", err)
-	case errors.Is(err, context.DeadlineExceeded):
+	case cause == connerr.TimedOut:
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker did not answer in time; check the address, "+
 			"that the broker is running, and that this is its AMQP port", err)
-	case errors.As(err, &unknownCA), errors.As(err, &badCert):
+	case cause == connerr.UnknownCA, cause == connerr.InvalidCert:
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker's certificate is not trusted; set Config.TLS with its CA in RootCAs", err)
-	case errors.As(err, &wrongHost):
+	case cause == connerr.WrongHost:
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker's certificate is for another host; use its name in the URL, or set ServerName in Config.TLS", err)
-	case errors.As(err, &notTLS):
+	case cause == connerr.NotTLS:
 		return b.bindError(redeliver.ErrUnreachable, address, "this port does not use TLS; use amqp:// or the TLS port (5671)", err)
-	case errors.As(err, &dnsErr):
+	case cause == connerr.Unresolved:
 		return b.bindError(redeliver.ErrUnreachable, address, "the host name does not resolve; check the URL", err)
-	case serverReply(err) != nil:
+	case serverReply(err) != nil && amqp.IsRefusal(err):
 		return b.bindError(redeliver.ErrRefused, address, "", err)
 	default:
 		return b.bindError(redeliver.ErrUnreachable, address, "check the address, that the broker is running, "+
@@ -117,7 +110,7 @@ func (b *Broker) subscribeError(address string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return b.bindError(redeliver.ErrUnreachable, address, "the broker answers but the queue does not; "+
 			"check that it has a leader (rabbitmq-queues quorum_status)", err)
-	case serverReply(err) != nil:
+	case serverReply(err) != nil && amqp.IsRefusal(err):
 		return b.bindError(redeliver.ErrRefused, address, "", err)
 	default:
 		return b.bindError(redeliver.ErrUnreachable, address, "", err)

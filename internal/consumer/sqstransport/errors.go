@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -37,9 +39,12 @@ func (b *Broker) bindError(queue topology.ManifestQueue, action string, err erro
 	case sqsapi.BadCredentials(err):
 		e.Kind = redeliver.ErrCredentials
 		e.Advice = "check the credentials, and that they have not expired: AWS_PROFILE, AWS_ACCESS_KEY_ID, or the role of the machine"
-	case sqsapi.Unanswered(err):
+	case sqsapi.Unanswered(err), connerr.IsTransient(err):
 		e.Kind = redeliver.ErrUnreachable
 		e.Advice = "check the network, the endpoint and the region, and that there are credentials"
+		if strings.Contains(err.Error(), "failed to resolve service endpoint") { // an invalid URL; it has no type
+			e.Err = connerr.Permanent(e.Err)
+		}
 	default:
 		e.Kind = redeliver.ErrRefused
 	}

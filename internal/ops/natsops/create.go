@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"strings"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -52,10 +51,9 @@ func (b *Broker) CreateMissing(
 		if err == nil {
 			err = createQueue(ctx, conn, q, report)
 		}
-		apiErr, isAPIError := errors.AsType[*jetstream.APIError](err)
 		switch {
-		case errors.Is(err, nats.ErrNoServers), isAPIError && apiErr.Code == http.StatusServiceUnavailable:
-			return ops.StartingError{Err: err}
+		case natsapi.IsStarting(err):
+			return connerr.Transient(err)
 		case errors.Is(err, nats.ErrNoResponders) && conn.Domain != "":
 			return fmt.Errorf("the NATS server lacks the JetStream domain %q, which consumers and publishers use: "+
 				"put `jetstream { domain: %[1]q }` into its configuration file", conn.Domain)

@@ -3,9 +3,9 @@ package redisops
 import (
 	"context"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -36,8 +36,8 @@ func (b *Broker) CreateMissing(
 			}
 		}
 	}
-	if redis.IsLoadingError(err) || redis.IsClusterDownError(err) {
-		return ops.StartingError{Err: err}
+	if redisapi.IsStarting(err) {
+		return connerr.Transient(err)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -60,7 +61,7 @@ func (b *Broker) CreateMissing(
 		isBeingCreated := c.lacksUsers(ctx)
 		err := c.createTopics(ctx, byVHost[vhost])
 		if isBeingCreated && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
-			return ops.StartingError{Err: err}
+			return connerr.Transient(err)
 		} else if err != nil {
 			return err
 		}

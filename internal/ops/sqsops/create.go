@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -71,7 +72,7 @@ func (r *Region) create(ctx context.Context, m topology.Manifest, report func(op
 		if created {
 			report(ops.CreatedObject{Kind: verify.Queue, Name: q.Name})
 		}
-		if ops.MayBeStarting(err) {
+		if connerr.IsTransient(err) {
 			return withAdvice(ctx, q.ARN, err)
 		} else if err != nil {
 			return err

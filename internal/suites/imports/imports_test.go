@@ -52,6 +52,11 @@ var rules = []rule{
 		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, franz},
 	},
 	{
+		why:  "every client classifies connection errors, so what classifies them links only the standard library",
+		dirs: []string{"internal/connerr"},
+		deny: []string{"github.com/", "golang.org/", otel},
+	},
+	{
 		why:  "rmqtest is what the others are tested with",
 		dirs: []string{"internal/testkit/rmqtest", "internal/testkit/testproc"},
 		deny: []string{terraform, rabbitHole, aws, module},

@@ -2,7 +2,6 @@ package kafkaapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -13,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 // RequestTimeout bounds a request that does not wait for records.
@@ -96,7 +97,7 @@ func firstMetadata(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataRe
 		case answer := <-answers:
 			return answer, nil
 		case err := <-failures:
-			if failure == nil || isDialError(failure) {
+			if failure == nil || connerr.IsDial(failure) {
 				failure = err
 			}
 		case <-ctx.Done():
@@ -104,9 +105,4 @@ func firstMetadata(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataRe
 		}
 	}
 	return nil, failure
-}
-
-func isDialError(err error) bool {
-	opErr, ok := errors.AsType[*net.OpError](err)
-	return ok && opErr.Op == "dial"
 }

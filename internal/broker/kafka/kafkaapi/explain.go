@@ -1,17 +1,13 @@
 package kafkaapi
 
 import (
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
-	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 // textError wraps an error and replaces its unhelpful text.
@@ -26,27 +22,24 @@ func (e textError) Unwrap() error { return e.cause }
 // explain adds the fix to the error of a first request.
 func (cfg Config) explain(err error) error {
 	text, mechanism := err.Error(), strings.ToUpper(cfg.Mechanism)
-	isClosed := isAny(err, io.EOF, syscall.ECONNRESET, syscall.EPIPE)
-	_, unknownCA := errors.AsType[x509.UnknownAuthorityError](err)
-	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
-	switch {
+	switch cause := connerr.Of(err); {
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return textError{"the listener does not accept " + mechanism + "; use a SASL mechanism that it has enabled", err}
 	case errors.Is(err, kerr.IllegalSaslState):
 		return textError{"the listener does not use SASL; unset the SASL mechanism, or use another port", err}
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return fmt.Errorf("%w; check the credentials and the SASL mechanism", err)
-	case unknownCA:
+	case cause == connerr.UnknownCA:
 		return fmt.Errorf("%w; provide the broker's CA certificate", err)
-	case strings.Contains(text, "remote error: tls") && strings.Contains(text, "certificate"):
+	case cause == connerr.TLSAlert && strings.Contains(text, "certificate"):
 		return fmt.Errorf("%w; provide a client certificate that the broker trusts", err)
 	case strings.Contains(text, "tls alert record"):
-		return textError{"the listener uses TLS; turn TLS on, or use another port", err}
-	case notTLS:
+		return connerr.Permanent(textError{"the listener uses TLS; turn TLS on, or use another port", err})
+	case cause == connerr.NotTLS:
 		return textError{"the listener does not use TLS; turn TLS off, or use another port", err}
-	case isDialError(err), isAny(err, context.DeadlineExceeded, os.ErrDeadlineExceeded):
+	case connerr.IsDial(err), cause == connerr.TimedOut:
 		return fmt.Errorf("%w; check the host and port", err)
-	case isClosed:
+	case cause == connerr.Closed:
 		return textError{"the broker closed the connection; " + cfg.guessCloseReason(text), err}
 	}
 	return err

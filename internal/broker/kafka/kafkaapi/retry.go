@@ -5,12 +5,16 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 // IsRetriable reports whether Kafka answered that the request may succeed later. A missing topic is a final answer.
 func IsRetriable(err error) bool { return kerr.IsRetriable(err) && !IsMissing(err) }
+
+// IsStarting reports whether Kafka or its client says that the cluster is not ready.
+func IsStarting(err error) bool { return IsRetriable(err) || kgo.IsRetryableBrokerErr(err) }
 
 // Retry repeats a request while its error [IsRetriable], for at most [RequestTimeout]. The client retries failed
 // connections itself, but only some of Kafka's retriable errors. If the context ends, the error is Kafka's last answer.

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/go-version"
 	"github.com/nats-io/nats.go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
@@ -139,14 +140,17 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if callbackErr := c.callbackErr.Load(); err != nil && callbackErr != nil && ctx.Err() == nil {
 		err = fmt.Errorf("getting the credentials: %w", *callbackErr)
 	}
+	if errors.Is(err, nats.ErrSecureConnWanted) {
+		err = connerr.Permanent(err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to NATS at %s: %w%s", hosts, err, hint(err))
 	}
 	if serverVersion, err := version.NewVersion(c.ConnectedServerVersion()); err == nil &&
 		serverVersion.Core().LessThan(version.Must(version.NewVersion(natstopology.MinServerVersion))) {
 		c.Close()
-		return nil, fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts, serverVersion,
-			natstopology.MinServerVersion)
+		return nil, connerr.Permanent(fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts,
+			serverVersion, natstopology.MinServerVersion))
 	}
 	return c, nil
 }
@@ -180,7 +184,7 @@ func hint(err error) string {
 	switch text := strings.ToLower(err.Error()); {
 	case strings.Contains(text, "authorization violation"):
 		return "; check the user and password, token, NKey or credentials file, and that one is set"
-	case strings.Contains(text, "unknown authority"):
+	case connerr.Of(err) == connerr.UnknownCA:
 		return "; provide the server's CA certificate"
 	case strings.Contains(text, "certificate required"):
 		return "; provide a client certificate"

@@ -101,6 +101,16 @@ func Call[T any](ctx context.Context, c *Conn, operation string, body []byte) (T
 	return result, nil
 }
 
+// errNoLeader is the answer of a cluster that has not elected a leader.
+var errNoLeader = &jetstream.APIError{ErrorCode: 10008}
+
+// IsStarting reports whether NATS or its client says that JetStream is not ready. A server without JetStream has the
+// same status, 503, but another error code.
+func IsStarting(err error) bool {
+	return errors.Is(err, errNoLeader) || errors.Is(err, nats.ErrNoServers) || errors.Is(err, nats.ErrTimeout) ||
+		errors.Is(err, nats.ErrConnectionClosed)
+}
+
 // Stream reads a stream. If it is missing, the error matches [jetstream.ErrStreamNotFound].
 func (c *Conn) Stream(ctx context.Context, name string) (Stream, error) {
 	s, err := Call[Stream](ctx, c, "STREAM.INFO."+name, nil)

@@ -179,7 +179,7 @@ func IsConnectionLimit(err error) bool {
 }
 
 func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeout time.Duration) (*Conn, error) {
-	result := &Conn{Address: u.Host}
+	result, handshake := &Conn{Address: u.Host}, &handshakeConn{}
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
 	properties.SetClientConnectionName(b.cfg.Name + purpose)
@@ -212,7 +212,8 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 				}
 			}
 			result.writer = newBufferedConn(conn)
-			result.reader = newWire(&handshakeConn{Conn: result.writer})
+			handshake.Conn = result.writer
+			result.reader = newWire(handshake)
 			return result.reader, nil
 		},
 	}
@@ -228,7 +229,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 		if result.socket != nil { // after a failed handshake amqp091-go leaves the socket open
 			result.Abandon()
 		}
-		return nil, handshakeError(err)
+		return nil, handshake.explain(err)
 	}
 	result.reader.frameMax.Store(int64(conn.Config.FrameSize))
 	result.Connection = conn

@@ -93,6 +93,16 @@ func ReplyCode(err error) int {
 	return 0
 }
 
+// IsRefusal reports whether err is an AMQP error that waiting does not fix. The others come from a node or vhost that
+// is starting or stopping, or are amqp091-go's reports of a lost connection.
+func IsRefusal(err error) bool {
+	switch ReplyCode(err) {
+	case 0, amqp091.ConnectionForced, amqp091.InternalError, amqp091.ChannelError, amqp091.FrameError:
+		return false
+	}
+	return true
+}
+
 // oversizedReply matches the reason with which RabbitMQ refuses a body above max_message_size.
 var oversizedReply = regexp.MustCompile(`message size \d+ is larger than (?:configured )?max size (\d+)`)
 

@@ -6,15 +6,22 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 // ErrHandshake says that a node closed the connection during the handshake and gave no reason.
 var ErrHandshake = errors.New("the connection was closed during the AMQP handshake")
 
-// handshakeError replaces amqp091-go's guesses: it blames a dropped connection on the password or on the vhost.
-func handshakeError(err error) error {
+// explain replaces amqp091-go's guesses: it blames a dropped connection on the password or on the vhost. It can
+// also lose the alert with which a TLS 1.3 server refuses the client's certificate.
+func (c *handshakeConn) explain(err error) error {
+	if alert := c.alert.Load(); alert != nil {
+		return *alert
+	}
 	if errors.Is(err, amqp091.ErrCredentials) || errors.Is(err, amqp091.ErrVhost) {
 		return ErrHandshake
 	}
@@ -33,6 +40,16 @@ const (
 type handshakeConn struct {
 	net.Conn
 	writes int
+	alert  atomic.Pointer[error]
+}
+
+// Read implements net.Conn.
+func (c *handshakeConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if connerr.Of(err) == connerr.TLSAlert {
+		c.alert.Store(new(err))
+	}
+	return n, err
 }
 
 // Write implements net.Conn. The first write is the protocol header, and the second begins with connection.start-ok.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
@@ -82,7 +84,7 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 		case round >= a.cfg.MaxRetries && !isReused,
 			// Give up after the last retry or a permanent error. If a reused connection logged in with a token, even a
 			// permanent error is retried, because a new connection uses the current token.
-			!isTransient(err) && (!isReused || a.cfg.Token == nil):
+			(amqp.IsRefusal(err) || connerr.IsPermanent(err)) && (!isReused || a.cfg.Token == nil):
 			if a.discovery != nil {
 				a.discovery.hasFailed.Store(true)
 			}
@@ -97,20 +99,6 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 			return nil, err
 		}
 	}
-}
-
-// isTransient reports whether a retry may succeed. That holds for connection failures, but not for the broker's
-// refusals.
-func isTransient(err error) bool {
-	var refusal *amqp091.Error
-	if errors.As(err, &refusal) {
-		switch refusal.Code {
-		case amqp091.ConnectionForced, amqp091.ChannelError, amqp091.FrameError, amqp091.InternalError:
-			return true
-		}
-		return false
-	}
-	return !isPermanentFailure(err)
 }
 
 func (a *amqpCounter) vhost(name string) *amqpVHost {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 const (
@@ -190,7 +192,7 @@ func (x *call) try(req *http.Request, endpointIndex int) (*response, error) {
 	result, err := c.send(out)
 	fields := map[string]any{"method": out.Method, "url": out.URL.Redacted(), "duration_ms": time.Since(start).Milliseconds()}
 	if err != nil {
-		x.mayHaveReachedBroker = x.mayHaveReachedBroker || !failedBeforeSending(err)
+		x.mayHaveReachedBroker = x.mayHaveReachedBroker || !connerr.IsDial(err)
 		if x.ctx.Err() == nil && ctx.Err() != nil {
 			err = fmt.Errorf("no answer within %s: %w", c.cfg.RequestTimeout, ctx.Err())
 		}

@@ -87,6 +87,9 @@ func (e *Error) Is(target error) bool {
 // Unwrap returns the cause: the context's error, or an error from encoding/json.
 func (e *Error) Unwrap() error { return e.cause }
 
+// HTTPStatusCode returns the status, by which package connerr recognises a server that is not ready.
+func (e *Error) HTTPStatusCode() int { return e.Status }
+
 // MissingExchange reports whether a binding was refused because its exchange does not exist, as opposed to its queue.
 func (e *Error) MissingExchange() bool {
 	return e.Is(ErrNotFound) && strings.HasPrefix(e.Reason, "no exchange ")

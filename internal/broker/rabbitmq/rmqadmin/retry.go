@@ -1,13 +1,13 @@
 package rmqadmin
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 const (
@@ -73,7 +73,7 @@ func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Dura
 		if err != nil {
 			out.endpoints = append(out.endpoints, string(c.endpoints[endpointIndex]))
 			out.causes = append(out.causes, err)
-			out.isPermanent = out.isPermanent && isPermanentFailure(err)
+			out.isPermanent = out.isPermanent && (connerr.IsPermanent(err) || proxyWantsCredentials(err))
 			if x.ctx.Err() != nil {
 				return out, 0
 			}
@@ -135,11 +135,4 @@ func retryAfter(header http.Header, now time.Time) time.Duration {
 		return max(0, retryAt.Sub(now))
 	}
 	return 0
-}
-
-// failedBeforeSending reports whether a request that failed with err cannot have reached the broker. Everything but a
-// failed dial may have: the connection can break between the broker's work and its answer.
-func failedBeforeSending(err error) bool {
-	var op *net.OpError
-	return errors.As(err, &op) && (op.Op == "dial" || op.Op == "proxyconnect")
 }

@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -12,6 +13,8 @@ import (
 // quietDialer dials like go-redis, but reports a failure at the connection's first use. go-redis writes failed
 // dials to stderr through a global logger, which belongs to the application.
 func quietDialer(o *redis.Options) func(ctx context.Context, network, address string) (net.Conn, error) {
+	// Set go-redis's default, which it applies only to a copy of o. Nothing else bounds a TLS handshake.
+	o.DialTimeout = cmp.Or(o.DialTimeout, 5*time.Second)
 	dial := redis.NewDialer(o)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)

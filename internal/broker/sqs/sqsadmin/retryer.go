@@ -8,6 +8,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 // firstResponseTimeout is how long to retry an endpoint that has never answered. The full retries, which are meant for
@@ -25,7 +27,7 @@ type failFastRetryer struct {
 
 // IsErrorRetryable implements aws.Retryer.
 func (p *failFastRetryer) IsErrorRetryable(err error) bool {
-	if !p.Retryer.IsErrorRetryable(err) {
+	if !p.Retryer.IsErrorRetryable(err) || connerr.IsPermanent(err) {
 		return false
 	}
 	var sendErr *smithyhttp.RequestSendError

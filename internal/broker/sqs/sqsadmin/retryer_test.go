@@ -2,6 +2,7 @@ package sqsadmin
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -35,6 +36,9 @@ func TestPatience(t *testing.T) {
 			if got := p.IsErrorRetryable(none); got != want {
 				t.Errorf("retried: %v, want %v", got, want)
 			}
+		}
+		if p.IsErrorRetryable(&smithyhttp.RequestSendError{Err: x509.UnknownAuthorityError{}}) {
+			t.Error("an untrusted certificate is retried")
 		}
 		try(0, true)
 		try(firstResponseTimeout-time.Second, true)

@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/aws/smithy-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -94,7 +94,7 @@ func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 			return false, &Error{
 				Op: "create", Queue: describeQueue(q.ARN), Reason: reason(err), Advice: errNameExists.Error(), cause: err,
 			}
-		case !errors.As(err, &recentlyDeletedErr) && isUnanswered(err) && c.wasCreated(ctx, q):
+		case !errors.As(err, &recentlyDeletedErr) && sqsapi.Unanswered(err) && c.wasCreated(ctx, q):
 			if ctx.Err() != nil {
 				return true, fmt.Errorf("%s was created, and then the apply was interrupted: %w", describeQueue(q.ARN), ctx.Err())
 			}
@@ -109,12 +109,6 @@ func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 			return false, queueError("create", q.ARN, "", recentlyDeletedErr)
 		}
 	}
-}
-
-// isUnanswered reports whether SQS did not answer a request, so that its result is unknown.
-func isUnanswered(err error) bool {
-	var answer smithy.APIError
-	return !errors.As(err, &answer) || answer.ErrorCode() == codeUnknown
 }
 
 // createCheckTimeout bounds the check for a queue after an unanswered CreateQueue.
