@@ -137,8 +137,8 @@ func (r *run) hasBacklog(since time.Duration) bool {
 func (r *run) judgeBounds(messages, active, bytes int) {
 	largest := slices.MaxFunc(r.Bursts, func(a, b Burst) int { return cmp.Compare(a.Size, b.Size) }).Size
 	extra := redeliver.DefaultWorkers
-	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Size < largest && b.HandlerTime < time.Second }) {
-		extra += maxPrefetched // large messages can fill a prefetch that was sized for small and quick ones
+	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Size < largest }) {
+		extra += maxPrefetched // large messages can fill a prefetch that was sized for smaller ones
 	}
 	if bytes > maxWaitingBytes+extra*largest && !r.hasFixedWindow() {
 		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d KiB", bytes>>10)

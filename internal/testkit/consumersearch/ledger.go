@@ -103,11 +103,12 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	case <-p.exited:
 		interruptErr = context.Canceled
 	}
-	if interruptErr != nil {
-		r.sleep(time.Duration(1 + e.index)) // calls that are interrupted together end in a fixed order
-	} else if e.Kind == Crashes {
+	if interruptErr == nil && e.Kind == Crashes {
 		p.kill()
 		interruptErr = context.Canceled
+	}
+	if interruptErr != nil {
+		r.sleep(time.Duration(1 + e.index)) // interrupted calls end after their cause, and in a fixed order
 	}
 
 	r.mu.Lock()

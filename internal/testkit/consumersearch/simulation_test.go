@@ -66,7 +66,8 @@ func TestSimulation(t *testing.T) {
 
 func TestASeedRepeatsItsLedger(t *testing.T) {
 	t.Parallel()
-	forSeeds(t, testtier.Size(15, 300), func(t *testing.T, s simulation) {
+	testtier.Slow(t)
+	forSeeds(t, testtier.Size(30, 300), func(t *testing.T, s simulation) {
 		first, second := ledgerOf(simulate(t, s)), ledgerOf(simulate(t, s))
 		for i := range min(len(first), len(second)) {
 			if first[i] != second[i] {
