@@ -12,7 +12,7 @@ builds:
     id: provider
     binary: "{{ .ProjectName }}_v{{ .Version }}"
     env: [CGO_ENABLED=0]
-    flags: [-trimpath]
+    flags: [-trimpath, -modfile=tools/newest.mod]
     ldflags: ["-s -w -X main.version={{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
     # Keep this list on one line: scripts/dist.sh replaces it.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # each-module.sh COMMAND [ARG]...
 #
-# Runs a command in this module and in every module below examples/, in all of them even when it fails in one.
+# Runs a command in every module of modules.sh, even if it fails in one.
 # A "-modfile=tools/go.mod" among the arguments is made absolute first.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -11,8 +11,7 @@ for arg in "$@"; do
 	args+=("${arg/#-modfile=tools/-modfile=$PWD/tools}")
 done
 code=0
-for mod in go.mod examples/*/go.mod; do
-	[ -e "$mod" ] || continue
-	(cd "$(dirname "$mod")" && "${args[@]}") || code=$?
+for module in $(scripts/modules.sh); do
+	(cd "$module" && "${args[@]}") || code=$?
 done
 exit "$code"

@@ -10,7 +10,7 @@ found=0
 while IFS=: read -r file target; do
 	found=1
 	echo "=== $target in $(dirname "$file")"
-	go test -run '^$' -fuzz "^$target\$" -fuzztime "$duration" "./$(dirname "$file")"
+	go test -C "$(dirname "$file")" -run '^$' -fuzz "^$target\$" -fuzztime "$duration"
 done < <(git ls-files -co --exclude-standard '*_test.go' |
 	xargs -r grep -HoE '^func Fuzz[A-Za-z0-9_]*' /dev/null | sed 's/:func /:/')
 [ "$found" = 1 ] || echo "there are no fuzz targets"

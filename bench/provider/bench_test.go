@@ -43,7 +43,7 @@ func TestSmoke(t *testing.T) {
 	if o.terraform == "" {
 		o.terraform = "terraform"
 	}
-	if text, err := exec.CommandContext(t.Context(), "go", "build", "-o", o.provider, "../..").CombinedOutput(); err != nil {
+	if text, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-o", o.provider).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	var table, messages strings.Builder

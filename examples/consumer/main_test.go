@@ -36,7 +36,7 @@ func TestBuilds(t *testing.T) {
 		module + "internal/broker/rabbitmq/amqp":   true, module + "internal/broker/rabbitmq/rmqtransfer": true, module + "internal/broker/transfer": true,
 		module + "internal/publisher": true, module + "internal/sleep": true, module + "internal/broker/tlsconfig": true,
 		module + "internal/topology/rmqtopology/routes": true, module + "internal/broker/shared": true,
-		module + "internal/consumer/batching": true, module + "internal/follow": true,
+		module + "internal/consumer/batching": true, module + "internal/follow": true, module + "internal/connerr": true,
 
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 	}

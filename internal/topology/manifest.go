@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-//go:generate go run ../gen/manifestschema/generate -out ../../schemas/manifest.v1.json
+//go:generate go run -C ../gen/manifestschema ./generate -out ../../../schemas/manifest.v1.json
 
 // ManifestVersion is the version of the manifest that this package writes, and
 // the newest it reads.

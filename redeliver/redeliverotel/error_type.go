@@ -1,7 +1,7 @@
 package redeliverotel
 
 import (
-	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
+	semconv "go.opentelemetry.io/otel/semconv/v1.37.0"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )

@@ -2,30 +2,47 @@ package redeliverotel_test
 
 import (
 	"context"
-	"fmt"
+	"log"
+	"os"
 
-	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
-	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/metric"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )
 
-// One telemetry is for all consumers of the process. The providers get readers
-// and exporters of the application's choice.
+// The application's providers come from the OpenTelemetry SDK, with readers and exporters of its choice.
+var (
+	meters metric.MeterProvider
+	traces trace.TracerProvider
+)
+
+// All consumers of a process share one telemetry.
 func Example() {
-	meters := sdkmetric.NewMeterProvider( /* sdkmetric.WithReader(...) */ )
-	traces := sdktrace.NewTracerProvider( /* sdktrace.WithBatcher(...) */ )
+	ctx := context.Background()
 	telemetry, err := redeliverotel.New(redeliverotel.Config{MeterProvider: meters, TracerProvider: traces})
 	if err != nil {
-		fmt.Println(err)
-		return
+		log.Fatal(err)
 	}
-	_, err = rabbitmq.Open(context.Background(), rabbitmq.Config{
-		/* URL, Manifest, Handler */
+	manifest, err := redeliver.LoadManifest("orders.json")
+	if err != nil {
+		log.Fatal(err)
+	}
+	consumer, err := rabbitmq.Open(ctx, rabbitmq.Config{
+		URL:      os.Getenv("AMQP_URL"),
+		Manifest: manifest,
+		Handler: redeliver.HandlerFunc(func(ctx context.Context, _ *redeliver.Message) redeliver.Outcome {
+			trace.SpanFromContext(ctx).AddEvent("shipped") // the span of this message
+			return redeliver.Ack()
+		}),
 		Consumer: redeliver.Config{Telemetry: telemetry},
 	})
-	fmt.Println(err)
-	// Output: opening a consumer: there is no manifest: read one with redeliver.LoadManifest, ManifestFromEnv or ParseManifest
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := consumer.Run(ctx); err != nil {
+		log.Fatal(err)
+	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
-	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
+	semconv "go.opentelemetry.io/otel/semconv/v1.37.0"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/metrics/statmetrics"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"

@@ -6,7 +6,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 	"go.opentelemetry.io/otel/propagation"
-	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
+	semconv "go.opentelemetry.io/otel/semconv/v1.37.0"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -15,6 +15,10 @@ import (
 // ScopeName is the name of the instrumentation scope of everything that is
 // reported here.
 const ScopeName = "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
+
+// schemaURL names the semantic conventions that the telemetry follows. The imported semconv package is older, so that
+// applications need no newer OpenTelemetry. The names that it provides here are the same in both versions.
+const schemaURL = "https://opentelemetry.io/schemas/1.43.0"
 
 // Attributes that the semantic conventions have no name for.
 const (
@@ -67,10 +71,10 @@ func New(cfg Config) (*Telemetry, error) {
 	}
 	t := &Telemetry{cfg: cfg}
 	if cfg.TracerProvider != nil {
-		t.publishTracer = cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL))
+		t.publishTracer = cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(schemaURL))
 	}
 	if cfg.MeterProvider != nil {
-		m, err := newMetrics(cfg.MeterProvider.Meter(ScopeName, metric.WithSchemaURL(semconv.SchemaURL)))
+		m, err := newMetrics(cfg.MeterProvider.Meter(ScopeName, metric.WithSchemaURL(schemaURL)))
 		if err != nil {
 			return nil, fmt.Errorf("registering the metrics of consumers: %w", err)
 		}
@@ -90,7 +94,7 @@ func (t *Telemetry) Watch(c redeliver.Watched) redeliver.Probe {
 		semconv.MessagingOperationTypeProcess,
 	}
 	if t.cfg.TracerProvider != nil {
-		p.tracer = t.cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(semconv.SchemaURL),
+		p.tracer = t.cfg.TracerProvider.Tracer(ScopeName, trace.WithSchemaURL(schemaURL),
 			trace.WithInstrumentationAttributes(topicAttributes(c)...))
 		p.spanName = operation + " " + c.Queue
 		p.startOptions = []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer)}

@@ -68,8 +68,8 @@ func blob(d v1.Descriptor) string { return path.Join("blobs", d.Digest.Algorithm
 func compile(dir, version, arch string) []byte {
 	file := filepath.Join(dir, "redeliver")
 	defer os.Remove(file)
-	cmd := exec.CommandContext(context.Background(),
-		"go", "build", "-trimpath", "-ldflags=-s -w -X main.version="+version, "-o", file, "./cmd/redeliver")
+	cmd := exec.CommandContext(context.Background(), "go", "build", "-trimpath", "-modfile=tools/newest.mod",
+		"-ldflags=-s -w -X main.version="+version, "-o", file, "./cmd/redeliver")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
 	cmd.Stderr = os.Stderr
 	check(cmd.Run())

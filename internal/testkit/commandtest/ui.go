@@ -2,14 +2,44 @@ package commandtest
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
+	"os/exec"
+	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
+
+// StartUI starts a ui command and returns its link. When the test ends, the signal must stop the command with exit code
+// 0, and its log must not have the token.
+func StartUI(t *testing.T, cmd *exec.Cmd, stop os.Signal) string {
+	t.Helper()
+	var stderr bytes.Buffer
+	cmd.Stderr, cmd.Cancel, cmd.WaitDelay = &stderr, func() error { return cmd.Process.Signal(stop) }, time.Minute
+	out, err := cmd.StdoutPipe()
+	testkit.Must(t, err)
+	testkit.Must(t, cmd.Start())
+	link, err := bufio.NewReader(out).ReadString('\n')
+	link = strings.TrimSpace(link)
+	t.Cleanup(func() {
+		_ = cmd.Wait() // it reports the end of the test's context
+		if _, token, _ := strings.Cut(link, "#token="); cmd.ProcessState.ExitCode() != 0 ||
+			token != "" && strings.Contains(stderr.String(), token) {
+			t.Errorf("redeliver ui: %v\n%s", cmd.ProcessState, &stderr)
+		}
+	})
+	if err != nil || !strings.HasPrefix(link, "http://127.0.0.1:") && !slices.Contains(cmd.Args, "--public-url") {
+		t.Fatalf("the link is %q: %v", link, err)
+	}
+	return link
+}
 
 // uiResponse has the fields of the page's API that the test reads.
 type uiResponse struct {
@@ -32,14 +62,7 @@ type uiResponse struct {
 func (f *Shell) UsePage(finding string) {
 	t := f.T
 	t.Helper()
-	cmd := f.Command("ui orders.json --allow-writes")
-	out, err := cmd.StdoutPipe()
-	f.Must(err)
-	f.Must(cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
-	link, err := bufio.NewReader(out).ReadString('\n')
-	f.Must(err)
-	address, token, _ := strings.Cut(strings.TrimSpace(link), "#token=")
+	address, token, _ := strings.Cut(StartUI(t, f.Command("ui orders.json --allow-writes"), os.Interrupt), "#token=")
 	request := func(method, path, body string) (a uiResponse) {
 		r, err := http.NewRequestWithContext(t.Context(), method, address+"api/"+path, strings.NewReader(body))
 		f.Must(err)

@@ -1,19 +1,19 @@
-// Package exampletest gives the tests of examples/consumer a vhost, a manifest and a user with few permissions.
+// Package exampletest gives the tests of nested modules a vhost, a manifest and a user with few permissions.
 package exampletest
 
 import (
-	"bytes"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -36,27 +36,27 @@ func NewVHost(t testing.TB) *VHost {
 // milliseconds, and writes its manifest to a file.
 func (v *VHost) Topic(name string) (manifestPath string) {
 	v.t.Helper()
-	spec := rmqtopology.Spec{
+	return Provision(v.t, v.broker, rmqtopology.Spec{
 		Identity:        rmqtopology.Identity{Topic: name, VHost: v.name},
 		DeadLetterQueue: name + "-dlq",
 		Retry:           topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{20 * time.Millisecond}},
-	}
+	})
+}
+
+// Provision creates a topic with "redeliver dev up", and writes its manifest to a file.
+func Provision(t testing.TB, broker *rmqtest.Broker, spec rmqtopology.Spec) (manifestPath string) {
+	t.Helper()
 	manifest, err := spec.Manifest()
-	if err != nil {
-		v.t.Fatal(err)
-	}
-	path := filepath.Join(v.t.TempDir(), name+".manifest.json")
-	if err := os.WriteFile(path, manifest.Encode(), 0o600); err != nil {
-		v.t.Fatal(err)
-	}
-	// The examples' module lacks the command's dependencies, so the command runs in the root module.
-	_, thisFile, _, _ := runtime.Caller(0)
-	devUp := exec.CommandContext(v.t.Context(), "go", "run", "../../../cmd/redeliver", "dev", "up", "-")
-	devUp.Dir, devUp.Stdin = filepath.Dir(thisFile), bytes.NewReader(manifest.Encode())
-	devUp.Env = append(devUp.Environ(), "REDELIVER_RABBITMQ_ENDPOINTS="+v.broker.ManagementURL(),
-		"REDELIVER_RABBITMQ_USERNAME="+v.broker.Username(), "REDELIVER_RABBITMQ_PASSWORD="+v.broker.Password())
+	testkit.Must(t, err)
+	path := filepath.Join(t.TempDir(), spec.Topic+".manifest.json")
+	testkit.Must(t, os.WriteFile(path, manifest.Encode(), 0o600))
+	// A nested module lacks the command's dependencies, so the command runs in the root module.
+	devUp := exec.CommandContext(t.Context(), "go", "run", "./cmd/redeliver", "dev", "up", path)
+	devUp.Dir = testproc.Root()
+	devUp.Env = append(devUp.Environ(), "REDELIVER_RABBITMQ_ENDPOINTS="+broker.ManagementURL(),
+		"REDELIVER_RABBITMQ_USERNAME="+broker.Username(), "REDELIVER_RABBITMQ_PASSWORD="+broker.Password())
 	if out, err := devUp.CombinedOutput(); err != nil {
-		v.t.Fatalf("redeliver dev up: %v\n%s", err, out)
+		t.Fatalf("redeliver dev up: %v\n%s", err, out)
 	}
 	return path
 }

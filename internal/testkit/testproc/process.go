@@ -95,13 +95,20 @@ func (p *Process) AwaitLog(ctx context.Context, text string, times int) error {
 	})
 }
 
+// Root returns the repository's directory: the working directory, or its nearest parent that has the makefile.
+func Root() string {
+	dir, _ := os.Getwd()
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "GNUmakefile")); err == nil {
+			break
+		}
+	}
+	return dir
+}
+
 // Script runs one of the repository's scripts and returns its standard output. Its progress goes to standard error.
 func Script(ctx context.Context, name string, args ...string) (string, error) {
-	gomod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("finding the repository: %w", err)
-	}
-	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(strings.TrimSpace(string(gomod))), "scripts", name), args...)
+	cmd := exec.CommandContext(ctx, filepath.Join(Root(), "scripts", name), args...)
 	if testing.Testing() { // only make and the demos install system packages
 		cmd.Env = append(os.Environ(), "REDELIVER_NO_APT=1")
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
 const module = "github.com/redeliver/terraform-provider-redeliver"
@@ -48,6 +49,7 @@ func lazyBinary(pkg, variable string) func(*testing.T) string {
 			return file, os.Symlink(prebuiltPath, file)
 		}
 		build := exec.CommandContext(context.Background(), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", file, pkg)
+		build.Dir = testproc.Root()
 		if out, err := build.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("building %s: %w\n%s", pkg, err, out)
 		}

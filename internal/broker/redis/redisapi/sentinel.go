@@ -46,12 +46,14 @@ func (s sentinels) client(cfg Config, o *redis.Options) *redis.Client {
 	if o.TLSConfig != nil && (cfg.TLS == nil || cfg.TLS.ServerName == "") {
 		o.TLSConfig.ServerName = "" // each server is verified by the name under which it is dialed
 	}
-	return redis.NewFailoverClient(&redis.FailoverOptions{
+	failover := &redis.FailoverOptions{
 		MasterName: s.master, SentinelAddrs: s.addresses,
 		SentinelUsername: cfg.SentinelUsername, SentinelPassword: cfg.SentinelPassword,
 		Username: o.Username, Password: o.Password, DB: o.DB, TLSConfig: o.TLSConfig, ClientName: o.ClientName,
 		DialTimeout: o.DialTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, PoolSize: o.PoolSize,
 		MaxRetries: o.MaxRetries, DialerRetries: o.DialerRetries, Protocol: o.Protocol,
-		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer, PipelinePoolSize: o.PipelinePoolSize,
-	})
+		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer,
+	}
+	*pipelinePoolSize(failover) = *pipelinePoolSize(o)
+	return redis.NewFailoverClient(failover)
 }

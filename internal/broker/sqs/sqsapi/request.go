@@ -1,7 +1,6 @@
 package sqsapi
 
 import (
-	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -24,24 +23,21 @@ const (
 )
 
 // WithoutRetries turns off the SDK's retries, which would hide throttling and continue past a message's visibility
-// timeout. The exception is a request that was refused for clock skew, and so had no effect. The SDK signs it again
-// with the time that SQS reported.
+// timeout. The exception is a request whose signature was refused, which had no effect. The SDK signs it again with the
+// time that SQS reported.
 func WithoutRetries(o *sqs.Options) { o.Retryer = clockSkewRetryer{} }
 
 type clockSkewRetryer struct{ aws.NopRetryer }
 
-// MaxAttempts implements aws.Retryer.
-func (clockSkewRetryer) MaxAttempts() int { return 2 }
+// MaxAttempts implements aws.Retryer. An SDK before 1.43 corrects the time only in the third attempt.
+func (clockSkewRetryer) MaxAttempts() int { return 3 }
 
 // RetryDelay implements aws.Retryer.
 func (clockSkewRetryer) RetryDelay(int, error) (time.Duration, error) { return 0, nil }
 
-// IsErrorRetryable implements aws.Retryer. The SDK marks suspected clock skew errors as retryable, but exports no type
-// for them.
+// IsErrorRetryable implements aws.Retryer. An SDK before 1.43 does not mark these errors as retryable.
 func (clockSkewRetryer) IsErrorRetryable(err error) bool {
-	var retryableErr interface{ RetryableError() bool }
-	denied, _ := Denied(err)
-	return (denied || BadCredentials(err)) && errors.As(err, &retryableErr) && retryableErr.RetryableError()
+	return code(err) == "InvalidSignatureException" || code(err) == "SignatureDoesNotMatch"
 }
 
 // Backoff computes the pauses between retries: they double up to 20 seconds, and jitter takes up to half of each away.

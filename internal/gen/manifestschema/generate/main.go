@@ -1,5 +1,5 @@
 // Command generate writes the manifest's JSON Schema to a file. It runs in the
-// directory of package topology, by "go generate".
+// directory of package manifestschema, by "go generate".
 package main
 
 import (
@@ -20,7 +20,7 @@ func main() {
 }
 
 func run(out string) error {
-	schema, err := manifestschema.Generate(".")
+	schema, err := manifestschema.Generate("../../topology")
 	if err != nil {
 		return err
 	}

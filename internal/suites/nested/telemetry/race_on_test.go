@@ -1,6 +1,6 @@
 //go:build race
 
-package redeliverotel_test
+package telemetry_test
 
 // raceDetector: under it a sync.Pool forgets some of what it is given.
 const raceDetector = true

@@ -1,4 +1,4 @@
-package command_test
+package browser_test
 
 import (
 	"fmt"
@@ -51,9 +51,9 @@ func (p tab) fits(name string) {
 }
 
 func TestUITriageInBrowser(t *testing.T) {
-	b := byName(t, map[string]amqp091.Table{"review": nil})
+	b := setup(t)
+	must(rmqtest.Channel(t, b.broker, b.vhost).QueueDeclare("review", true, false, false, false, nil))(t)
 	page := b.browser()
-	b.provision(b.spec())
 	const markup = `<img src=x onerror="document.title='run'">`
 	bodyOf := func(i int) string { return fmt.Sprintf(`{"order":%d,"shop":"s%d"}`, i, i%150) }
 	var dead []amqp091.Publishing
@@ -69,7 +69,7 @@ func TestUITriageInBrowser(t *testing.T) {
 	}
 	b.send("orders-dlq", dead...)
 	b.waitDepth("orders-dlq", 600)
-	page.do(chromedp.Navigate(b.ui("orders.json", "--allow-writes")))
+	page.do(chromedp.Navigate(b.ui(t, "orders.json", "--allow-writes")))
 	page.shows("1 topic needs attention")
 	page.fits("overview")
 	page.click(".topics [data-row]")
@@ -141,12 +141,10 @@ func TestUITriageInBrowser(t *testing.T) {
 
 	// They fail again, and the page counts each replay.
 	for replays := 1; replays <= 2; replays++ {
-		var again []string
-		for _, d := range rmqtest.Drain(t, b.broker, b.vhost, []string{"review", "orders"}[replays-1]) {
+		target := []string{"review", "orders"}[replays-1]
+		for _, d := range b.drain(target, "order-157", "order-307", "order-457", "order-7") {
 			b.send("orders-dlq", amqp091.Publishing{MessageId: d.MessageId, Headers: d.Headers, Body: d.Body})
-			again = append(again, d.MessageId)
 		}
-		sameIDs(t, "the target", again, "order-157", "order-307", "order-457", "order-7")
 		b.waitDepth("orders-dlq", 601)
 		page.fill("#by", "header:x-redeliver-replays")
 		page.click("#scan")

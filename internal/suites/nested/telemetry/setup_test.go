@@ -1,4 +1,5 @@
-package redeliverotel_test
+// Package telemetry_test tests redeliverotel with the OpenTelemetry SDK.
+package telemetry_test
 
 import (
 	"context"
@@ -118,7 +119,7 @@ func (w *world) value(name string) int64 {
 func texts(list []attribute.KeyValue) map[string]string {
 	all := make(map[string]string)
 	for _, a := range list {
-		all[string(a.Key)] = a.Value.String()
+		all[string(a.Key)] = a.Value.Emit()
 	}
 	return all
 }

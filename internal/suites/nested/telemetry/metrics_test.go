@@ -1,4 +1,4 @@
-package redeliverotel_test
+package telemetry_test
 
 import (
 	"context"
@@ -79,7 +79,7 @@ func TestMetricsAreStats(t *testing.T) {
 // TestDocumentation: doc.go lists what is registered.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("doc.go")
+	source, err := os.ReadFile("../../../../redeliver/redeliverotel/doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package kafkaadmin_test
+package fakekafka_test
 
 import (
 	"errors"

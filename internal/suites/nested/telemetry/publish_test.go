@@ -1,4 +1,4 @@
-package redeliverotel_test
+package telemetry_test
 
 import (
 	"context"

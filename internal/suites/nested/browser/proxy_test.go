@@ -1,4 +1,4 @@
-package command_test
+package browser_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
@@ -19,7 +20,7 @@ import (
 
 // nginx serves locations with TLS. The file users has ana.
 func (b *bundle) nginx(port int, locations string) {
-	t := b.t
+	t := b.T
 	t.Helper()
 	path, err := exec.LookPath("nginx")
 	if err != nil {
@@ -31,12 +32,12 @@ func (b *bundle) nginx(port int, locations string) {
 		t.Skip(missing)
 	}
 	cert, address := testcert.New(t), fmt.Sprintf("127.0.0.1:%d", port)
-	b.write("users", []byte("ana:{PLAIN}password\n"))
-	b.write("nginx.conf", fmt.Appendf(nil, `daemon off; master_process off; pid pid; error_log stderr; events {}
+	b.Write("users", []byte("ana:{PLAIN}password\n"))
+	b.Write("nginx.conf", fmt.Appendf(nil, `daemon off; master_process off; pid pid; error_log stderr; events {}
 		http { access_log off; client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t;
 		scgi_temp_path t; server { listen %s ssl; ssl_certificate %s; ssl_certificate_key %s; %s } }`,
 		address, cert.CertFile, cert.KeyFile, locations))
-	process := must(testproc.Start(filepath.Join(b.dir, "nginx.log"), path, "-p", b.dir, "-c", "nginx.conf"))(t)
+	process := must(testproc.Start(filepath.Join(b.Dir, "nginx.log"), path, "-p", b.Dir, "-c", "nginx.conf"))(t)
 	t.Cleanup(func() { process.Stop(syscall.SIGKILL) })
 	if err := process.Await(t.Context(), func() error {
 		conn, err := net.Dial("tcp", address)
@@ -52,25 +53,26 @@ func (b *bundle) nginx(port int, locations string) {
 func TestUIBehindNginx(t *testing.T) {
 	b := setup(t)
 	page := b.browser()
-	b.provision(b.spec())
-	b.publish("orders-dlq", "m1", "m2", "<b>m3</b>")
+	for _, id := range []string{"m1", "m2", "<b>m3</b>"} {
+		b.send("orders-dlq", amqp091.Publishing{MessageId: id, Body: []byte(id)})
+	}
 	const secret, token = "0123456789abcdef", "a+lasting/token0="
-	b.write("secret", []byte(secret+"\n"))
-	b.write("token", []byte(token+"\r\n"))
+	b.Write("secret", []byte(secret+"\n"))
+	b.Write("token", []byte(token+"\r\n"))
 	ports := must(testproc.Ports(3))(t)
 	site := fmt.Sprintf("https://ops.localhost:%d", ports[0])
 	named, plain := fmt.Sprintf("127.0.0.1:%d", ports[1]), fmt.Sprintf("127.0.0.1:%d", ports[2])
 
 	// The guide's location keeps the path and replaces Host. The second location does the opposite.
-	guide := must(os.ReadFile("../../templates/guides/ui.md"))(t)
+	guide := must(os.ReadFile("../../../../templates/guides/ui.md"))(t)
 	location := string(regexp.MustCompile(`(?s)location /redeliver/ \{.*?\}`).Find(guide))
 	b.nginx(ports[0], strings.NewReplacer("127.0.0.1:8080", named, "SECRET", secret, "/etc/nginx/", "").Replace(location)+
 		`location /plain/ { auth_basic redeliver; auth_basic_user_file users; proxy_set_header Host $host;
 		proxy_pass http://`+plain+`/; }`)
-	link := b.ui("orders.json", "--allow-writes", "--listen", named, "--public-url", site+"/redeliver/",
+	link := b.ui(t, "orders.json", "--allow-writes", "--listen", named, "--public-url", site+"/redeliver/",
 		"--user-header", "X-Forwarded-User", "--proxy-secret-file", "secret", "--action-log", "log")
-	b.run("dlq", "replay", "orders.json", "--where", `id == "m2"`, "--to", "absent", "--action-log", "log").exits(2)
-	b.run("dlq", "purge", "orders.json", "--yes", "--where", `id == "m1"`, "--action-log", "log").exits(0)
+	b.Run(`dlq replay orders.json --where id=="m2" --to absent --action-log log`, 2)
+	b.Run(`dlq purge orders.json --yes --where id=="m1" --action-log log`, 0)
 
 	login := strings.Replace(site, "//", "//ana:password@", 1)
 	page.do(chromedp.Navigate(login+"/redeliver/icon.svg"), chromedp.Navigate(link))
@@ -94,9 +96,7 @@ func TestUIBehindNginx(t *testing.T) {
 	// A token from a file works in a new tab, also after a restart.
 	for i, start := range []string{"first", "restart"} {
 		t.Run(start, func(t *testing.T) {
-			run := *b
-			run.t = t
-			link := run.ui("orders.json", "--listen", plain, "--public-url", site+"/plain", "--link-token-file", "token")
+			link := b.ui(t, "orders.json", "--listen", plain, "--public-url", site+"/plain", "--link-token-file", "token")
 			if link != site+"/plain/" {
 				t.Fatalf("the link is %q", link)
 			}
@@ -114,24 +114,5 @@ func TestUIBehindNginx(t *testing.T) {
 				other.shows("Read-only", "orders-dlq")
 			}
 		})
-	}
-}
-
-func TestUIRefusesBadSharingFlags(t *testing.T) {
-	b := offline(t)
-	b.write("short", []byte("hunter2"))
-	b.write("long", []byte("0123456789abcdef"))
-	const proxy = "--public-url https://ops.test --proxy-secret-file long --user-header "
-	for flags, want := range map[string]string{
-		"--public-url ops.test":                   "write it like",
-		"--public-url https://a:hunter2@ops.test": "write it like",
-		"--public-url https://ops.test/a/../{b}":  "write it like",
-		"--user-header X-User":                    "only together",
-		"--link-token-file short":                 "openssl rand",
-		"--action-log .":                          "cannot write",
-		proxy + "Authorization":                   "not a header for a name",
-		proxy + "X-User --link-token-file long":   "two secrets",
-	} {
-		b.run(strings.Fields("ui " + flags)...).exits(2).says(want).lacks("hunter2")
 	}
 }

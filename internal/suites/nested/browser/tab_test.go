@@ -1,4 +1,4 @@
-package command_test
+package browser_test
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type tab struct {
 
 // browser starts Chromium, which saves downloads in the test's directory. A script error fails the test.
 func (b *bundle) browser() tab {
-	t := b.t
+	t := b.T
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
@@ -43,7 +43,7 @@ func (b *bundle) browser() tab {
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("starting the browser: %v", err)
 	}
-	if _, err := chromedp.CallBrowser(ctx, cdpbrowser.SetDownloadBehavior, cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: b.dir}); err != nil {
+	if _, err := chromedp.CallBrowser(ctx, cdpbrowser.SetDownloadBehavior, cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: b.Dir}); err != nil {
 		t.Fatal(err)
 	}
 	console, done := chromedp.Console(ctx), make(chan struct{})

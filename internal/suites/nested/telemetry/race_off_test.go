@@ -1,5 +1,5 @@
 //go:build !race
 
-package redeliverotel_test
+package telemetry_test
 
 const raceDetector = false
