@@ -13,7 +13,8 @@ TOOL := go tool -modfile=tools/go.mod
 
 # The version that build, install and dist give the programs. Only the command line overrides it: make VERSION=1.2.3
 VERSION := $(shell scripts/version.sh)
-BUILDFLAGS = -trimpath -ldflags '-X main.version=$(VERSION)'
+# go.mod has the oldest versions that applications may use. The programs get the newest.
+BUILDFLAGS = -trimpath -modfile=tools/newest.mod -ldflags '-X main.version=$(VERSION)'
 # The local plugin mirror, which Terraform and OpenTofu search without any configuration.
 PLUGIN_DIR ?= $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
 # The platforms that dist builds. Empty means all in .goreleaser.yml.
@@ -37,17 +38,24 @@ TERRAFORM = $$(scripts/terraform.sh)
 unexport TF_CLI_CONFIG_FILE
 export CHECKPOINT_DISABLE := 1
 
+FIRST := demo install build test test-brokers test-unit test-full fmt lint generate broker help-all
+describe = sed -n 's/^\($(1)\):.*\#\# \(.*\)/\1\t\2/p' $(firstword $(MAKEFILE_LIST)) | expand -t 18
+
 .PHONY: help
-help: ## this list
-	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/\1\t\2/p' $(firstword $(MAKEFILE_LIST)) | expand -t 18
+help: ## the targets that a contributor needs first
+	@$(foreach target,$(FIRST),$(call describe,$(target));)
+
+.PHONY: help-all
+help-all: ## list all targets: demos of other brokers, searches, benchmarks and releases
+	@$(call describe,[a-z-]*)
 
 .PHONY: build
 build: ## build the provider and the commands into bin/, each one static file
-	CGO_ENABLED=0 go build $(BUILDFLAGS) -o bin/ . $(patsubst %,./%,$(wildcard cmd/*))
+	GOWORK=off CGO_ENABLED=0 go build $(BUILDFLAGS) -o bin/ . $(patsubst %,./%,$(wildcard cmd/*))
 
 .PHONY: install
 install: ## install the provider for terraform init and tofu init, and the commands into Go's bin directory
-	CGO_ENABLED=0 go install $(BUILDFLAGS) . $(patsubst %,./%,$(wildcard cmd/*))
+	GOWORK=off CGO_ENABLED=0 go install $(BUILDFLAGS) . $(patsubst %,./%,$(wildcard cmd/*))
 	@scripts/install.sh '$(VERSION)' '$(PLUGIN_DIR)'
 
 .PHONY: uninstall
@@ -89,13 +97,21 @@ kafka: ## run a private Kafka until Ctrl-C, and print the variables that make te
 need-npm:
 	@scripts/npm-install.sh check
 
+# Selected packages run with their brokers, because most of their tests would otherwise be skipped.
 .PHONY: test
-test: need-npm withbroker ## unit and acceptance tests on private brokers, without the long ones; PACKAGES and TESTFLAGS select some
+test: $(if $(PACKAGES),test-brokers,test-quick) ## the quick tests, and the main job on RabbitMQ; needs only what demo needs
+
+.PHONY: test-quick
+test-quick: withbroker
+	@bin/withbroker -- scripts/test-quick.sh $(TESTFLAGS)
+
+.PHONY: test-brokers
+test-brokers: need-npm withbroker ## the tests on all five brokers, with the race detector; PACKAGES and TESTFLAGS select some
 	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
 .PHONY: test-unit
 test-unit: ## the tests that need only Go
-	go test -short -vet=off -ldflags=-s $(TESTFLAGS) $(or $(PACKAGES),./...)
+	$(if $(PACKAGES),,scripts/each-module.sh) go test -short -vet=off -ldflags=-s $(TESTFLAGS) $(or $(PACKAGES),./...)
 
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
@@ -103,7 +119,7 @@ RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/comma
 	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq
 .PHONY: test-full
 test-full: ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
-	REDELIVER_TEST_FULL=1 $(MAKE) --keep-going test-long lint-workflows test-kafka test-amqp test-interop test-install
+	REDELIVER_TEST_FULL=1 $(MAKE) --keep-going test-long lint-workflows test-kafka test-amqp test-clients test-interop test-install
 
 .PHONY: test-long
 test-long: need-npm withbroker ## the full tier of Go tests, on each RabbitMQ series in VERSIONS
@@ -167,6 +183,20 @@ test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the ol
 	done; \
 	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
+# The other tests have the oldest versions, from go.mod.
+CLIENT_PACKAGES := ./redeliver/... ./internal/broker/... ./internal/consumer/...
+.PHONY: test-clients
+test-clients: need-npm withbroker ## the library, with the newest clients of the brokers from tools/newest.mod
+	GOFLAGS="$$(go env GOFLAGS) -modfile=$(CURDIR)/tools/newest.mod" PACKAGES='$(or $(PACKAGES),$(CLIENT_PACKAGES))' \
+		bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
+
+.PHONY: update-newest
+update-newest: ## raise the clients and golang.org/x in tools/newest.mod to their latest versions
+	go list -modfile=tools/newest.mod -m -f '{{if not .Indirect}}{{.Path}}@latest{{end}}' all | \
+		grep -E '/aws/|/nats.go@|/amqp091-go@|/go-redis/|/franz-go|opentelemetry|^golang.org/x/' | \
+		xargs go get -modfile=tools/newest.mod golang.org/x/{crypto,net,sys}@latest
+	go mod tidy -modfile=tools/newest.mod
+
 # The search for an edit that breaks a promise about applies: see internal/suites/applysearch.
 BROKER ?= rabbitmq
 RABBITMQ ?= $(lastword $(VERSIONS))
@@ -197,61 +227,61 @@ LONG ?=
 
 .PHONY: bench
 bench: withbroker ## consumer and publisher beside bare amqp091-go loops, in 5 minutes; LONG=1: an hour, and bench/results.json
-	@go build -o bin/bench ./bench
+	@go build -C bench -o ../bin/bench .
 	bin/withbroker -version $(RABBITMQ) -- bin/bench $(if $(LONG),-runs 15 -messages 200000 -o bench/results.json) $(BENCHFLAGS)
 
 .PHONY: bench-provider
 bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; LONG=1: 1,000, 80 minutes, and bench/provider.json
-	@go build -o bin/bench-provider ./bench/provider
+	@go build -C bench -o ../bin/bench-provider ./provider
 	@go build -o bin/terraform-provider-redeliver .
 	terraform=$(TERRAFORM); bin/withbroker -version $(RABBITMQ) -- bin/bench-provider -terraform "$$terraform" -provider bin/terraform-provider-redeliver \
 		$(if $(LONG),-topics 1000 -o bench/provider.json,-without-amqp) $(BENCHFLAGS)
 
 .PHONY: bench-dlq
 bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,000 to 100,000 messages (Linux)
-	@go build -o bin/bench-dlq ./bench/dlq
+	@go build -C bench -o ../bin/bench-dlq ./dlq
 	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-dlq $(BENCHFLAGS)
 
 .PHONY: bench-status
 bench-status: withbroker ## requests and peak memory of status --listen on 100 and 1,000 RabbitMQ topics (Linux)
-	@go build -o bin/bench-status ./bench/status
+	@go build -C bench -o ../bin/bench-status ./status
 	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-status $(BENCHFLAGS)
 
 .PHONY: bench-sqs
 bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a table, and bench/sqs.json
-	@go build -o bin/bench-sqs ./bench/sqs
+	@go build -C bench -o ../bin/bench-sqs ./sqs
 	bin/bench-sqs $(or $(BENCHFLAGS),-o bench/sqs.json)
 
 .PHONY: bench-nats
 bench-nats: ## the NATS consumer beside bare nats.go loops, and with 50,000 retries waiting, in 2 minutes
-	@go build -o bin/bench-streams ./bench/streams
+	@go build -C bench -o ../bin/bench-streams ./streams
 	bin/bench-streams -broker nats $(BENCHFLAGS)
 
 .PHONY: bench-redis
 bench-redis: ## the Redis consumer beside bare go-redis loops, and with 50,000 retries waiting, in 2 minutes
-	@go build -o bin/bench-streams ./bench/streams
+	@go build -C bench -o ../bin/bench-streams ./streams
 	bin/bench-streams -broker redis $(BENCHFLAGS)
 
 .PHONY: bench-sidecar
 bench-sidecar: ## redeliver consume beside a bare loop that posts each message, on NATS, in 2 minutes
-	@go build -o bin/bench-streams ./bench/streams
+	@go build -C bench -o ../bin/bench-streams ./streams
 	bin/bench-streams -sidecar $(BENCHFLAGS)
 
 .PHONY: bench-kafka
 bench-kafka: ## the Kafka consumer beside bare franz-go loops, among failing records, and behind a waiting one, in 2 minutes
-	@go build -o bin/bench-kafka ./bench/kafka
+	@go build -C bench -o ../bin/bench-kafka ./kafka
 	bin/bench-kafka $(BENCHFLAGS)
 
 .PHONY: bench-service
 bench-service: ## late retries, a rolling deploy and shared jobs on all brokers, in 3 minutes; writes bench/service.json
-	@go build -o bin/bench-service ./bench/service
+	@go build -C bench -o ../bin/bench-service ./service
 	bin/bench-service -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/service.json)
 
 .PHONY: bench-batch
 bench-batch: ## a batch handler beside bare batching loops on RabbitMQ and Kafka, in a minute; writes bench/batch.json
-	@go build -o bin/bench-service ./bench/service
+	@go build -C bench -o ../bin/bench-service ./service
 	bin/bench-service -batches -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/batch.json)
 
 .PHONY: fuzz
@@ -293,7 +323,9 @@ fmt-check: ## fail when fmt would change something
 
 # The schema is dumped in process: the CLI's own dump lacks what that CLI does not know.
 .PHONY: generate
-generate: ## generated code, and docs/ from schemas, templates/ and examples/
+generate: ## go.mod files, generated code, and docs/ from schemas, templates/ and examples/
+	scripts/each-module.sh go mod tidy
+	go mod tidy -modfile=tools/newest.mod
 	go generate ./...
 	mkdir -p bin
 	go run ./internal/gen/schemajson/dumpschema >bin/schema.json
@@ -304,7 +336,7 @@ generate-check: ## fail when generate changes something
 	scripts/generate-check.sh
 
 .PHONY: demo
-demo: ## the demonstration; it starts a broker of its own unless REDELIVER_RABBITMQ_ENDPOINTS names one
+demo: ## apply a topic, consume, retry and detect drift, on a private RabbitMQ or on REDELIVER_RABBITMQ_ENDPOINTS
 	@echo 'building the demo ...'
 	@go build -o bin/demo ./examples/demo
 	bin/demo

@@ -1,21 +1,39 @@
 #!/usr/bin/env bash
 # test.sh [FLAG]...
 #
-# Runs go test with these flags for every package of this module (or those in $PACKAGES) and of the modules below
-# examples/, which use it the way an application would. Acceptance tests drive what terraform.sh finds or builds.
+# Runs go test with these flags for every package of the modules in modules.sh, or for those in $PACKAGES, such as
+# "./redeliver/... ./bench". Acceptance tests drive what terraform.sh finds or builds.
 #
 # Each package has a go test of its own, which shows the result when the package ends: "go test ./..." shows results in
 # alphabetical order, and keeps later ones back until a slow package has ended.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# The packages are selected by their directories, because Go's patterns end at a nested module.
+# shellcheck disable=SC2086 # each word is a pattern
+pattern=$(printf '%s\n' ${PACKAGES:-./...} | sed -E 's|/$||; s|/\.\.\.$|(/.*)?|; s|\.\.\.|.*|g')
+packages=$(find . \( -name node_modules -o -name testdata -o -name '.?*' -o -path ./tools -o -path ./bin \) -prune -o \
+	-name '*_test.go' -print | sed 's|/[^/]*$||' | sort -u | grep -xE -e "$pattern") || {
+	echo "test.sh: PACKAGES='$PACKAGES' selects no tests. Name directories, such as ./redeliver/..." >&2
+	exit 1
+}
+
+# list FLAG...: runs go list on the directories in the standard input, each in its own module.
+list() {
+	local rest module
+	rest=$(cat)
+	for module in $(scripts/modules.sh | sort -r); do
+		sed -nE "s#^$module(/|\$)#./#p" <<<"$rest" | xargs -r go list -C "$module" "$@" || return
+		rest=$(sed -E "\#^$module(/|\$)#d" <<<"$rest")
+	done
+}
+
 # The servers are installed once, before several packages need them. Redis may need root, so it comes before any build.
 scripts/redis-server.sh >/dev/null
 scripts/nats-server.sh >/dev/null
 
 # Kafka is slow to start, so the selected packages share one cluster, if any of them needs it.
-read -ra patterns <<<"${PACKAGES:-./...}"
-if [ -z "${REDELIVER_TEST_KAFKA_BROKERS-}" ] && go list -test -deps "${patterns[@]}" | grep /kafkatest$ >/dev/null; then
+if [ -z "${REDELIVER_TEST_KAFKA_BROKERS-}" ] && list -test -deps <<<"$packages" | grep /kafkatest$ >/dev/null; then
 	go build -o bin/withkafka ./internal/testkit/kafkatest/withkafka
 	exec bin/withkafka -nodes "${REDELIVER_TEST_KAFKA_NODES:-1}" scripts/test.sh "$@"
 fi
@@ -38,19 +56,18 @@ fi
 
 # The race detector watches packages whose goroutines share memory, and in a full run all.
 shared_memory='consumer|follow|broker/(rabbitmq/(amqp|rmqtransfer)|sqs/sqstransfer)|testkit/(conformance|consumersearch)'
-race="-redeliver/(internal/($shared_memory)|redeliver)(/|\$)"
+race="^\./(internal/($shared_memory|suites/nested/telemetry)|redeliver)(/|\$)"
 [ -z "${REDELIVER_TEST_FULL-}" ] || race=.
 if [ "$(go env CGO_ENABLED)" = 0 ]; then
 	race='^$'
 	echo "no C compiler: the race detector is off"
 fi
 
-packages=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "${patterns[@]}")
 raced=$(grep -E -e "$race" <<<"$packages" || true)
 others=$(grep -vE -e "$race" <<<"$packages" || true)
 
 # Before the tests: two that start at the same time would both compile what they have in common.
-compile() { xargs -r go list -export -test -deps -f '' "$@" >/dev/null; }
+compile() { list -export -test -deps -f '' "$@" >/dev/null; }
 echo "compiling the tests; that takes some minutes the first time ..."
 code=0
 compile -race <<<"$raced" || code=$?
@@ -58,13 +75,14 @@ compile <<<"$others" || code=$?
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-export REDELIVER_TEST_LEFT_OUT=$work/left-out
-mkdir "$REDELIVER_TEST_LEFT_OUT"
+go build -o "$work/" ./internal/testkit/gotest
+results=${REDELIVER_TEST_RESULTS:-$work/results}
+: >"$results"
 
-# Many packages run the same two programs.
-if grep -qE '/applysearch/|/(provider|rmqprovider|sqsprovider|compat|following|interop|command)$' <<<"$packages"; then
+# Many packages run the same two programs. They have the newest versions, as in a release; the tests have the oldest.
+if grep -qE '/applysearch/|/(provider|rmqprovider|sqsprovider|compat|following|interop|command|mainjob)$' <<<"$packages"; then
 	programs=$work/bin
-	go build -o "$programs/" . ./cmd/redeliver
+	go build -modfile=tools/newest.mod -o "$programs/" . ./cmd/redeliver
 	export REDELIVER_SEARCH_PROVIDER=${REDELIVER_SEARCH_PROVIDER:-$programs/terraform-provider-redeliver}
 	export REDELIVER_SEARCH_COMMAND=${REDELIVER_SEARCH_COMMAND:-$programs/redeliver}
 fi
@@ -72,24 +90,20 @@ fi
 # The longest packages start first, so that no processor waits for them at the end.
 queue=$(
 	{
-		sed -n 's/./-race &/p' <<<"$raced"
+		sed -n 's/..*/& -race/p' <<<"$raced"
 		echo "$others"
-	} | awk 'NF { print (/\/rmqprovider$/ ? 0 : /\/(redeliver\/(rabbitmq|sqs|kafka)|migration|command|sqsprovider|[a-z]+admin)$/ ? 1 : 2), $0 }' |
+	} | awk 'NF { print ($1 ~ /\/rmqprovider$/ ? 0 : $1 ~ /\/(redeliver\/(rabbitmq|sqs|kafka)|migration|command|sqsprovider|[a-z]+admin)$/ ? 1 : 2), $0 }' |
 		sort -s -k1,1 | cut -d ' ' -f 2-
 )
 # The consumers' tests bound duplicates under load, so they run one per processor. Short packages fill the time until
 # both have ended. The rest often wait for a broker, so one more runs at a time, except in a full run.
-first='/redeliver/(rabbitmq|sqs)$|/internal/(topology|ops|provider/(kafka|nats|redis|tfutil)|suites/applysearch)'
+first='/redeliver/(rabbitmq|sqs)( |$)|/internal/(topology|ops|provider/(kafka|nats|redis|tfutil)|suites/applysearch)'
 [ -z "${REDELIVER_TEST_FULL-}" ] || first=.
 processors=$(getconf _NPROCESSORS_ONLN)
-sed -En "\#$first#p" <<<"$queue" | xargs -r -L 1 -P "$processors" go test -vet=off "$@" || code=$?
-sed -E "\#$first#d" <<<"$queue" | xargs -r -L 1 -P $((processors + 1)) go test -vet=off "$@" || code=$?
+# run N FLAG...: tests N packages at a time. Each line of the standard input is a directory and its own flags.
+run() { xargs -r -P "$1" -I {} sh -c "'$work/gotest' '$results' -C {} -vet=off \"\$@\" ." sh "${@:2}"; }
+sed -En "\#$first#p" <<<"$queue" | run "$processors" "$@" || code=$?
+sed -E "\#$first#d" <<<"$queue" | run $((processors + 1)) "$@" || code=$?
 
-if [ -z "${PACKAGES-}" ]; then
-	for mod in examples/*/go.mod; do
-		go test -C "$(dirname "$mod")" "$@" ./... || code=$?
-	done
-fi
-left_out=$(find "$REDELIVER_TEST_LEFT_OUT" -type f | wc -l)
-[ "$left_out" -eq 0 ] || echo "$((left_out)) long tests were left out; make test-full runs them"
+echo "$("$work/gotest" "$results"); make test-full runs the long tests"
 exit "$code"

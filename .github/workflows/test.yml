@@ -15,11 +15,11 @@ jobs:
   test:
     name: ${{ matrix.command }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        command: [bash .ci/run, make test-install, make test-amqp, make test-image]
+        command: [bash .ci/run, make test-install, make test-amqp, make test-clients, make test-image]
     container:
       image: golang:1.26-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.

@@ -1,8 +1,8 @@
 // Package testtier selects which tests a run includes. There are three tiers:
 //
-//   - go test -short: tests that need no broker or emulator, and take less than a second.
-//   - make test: every Terraform resource and retry strategy, on a real broker. It runs only a sample of the naming
-//     conventions, of the loads, and of the points at which crash tests kill a process.
+//   - make test, which runs go test -short: tests that need no broker or emulator, and take less than a second.
+//   - make test-brokers: every Terraform resource and retry strategy, on a real broker. It runs only a sample of the
+//     naming conventions, of the loads, and of the points at which crash tests kill a process.
 //   - make test-full, which sets [EnvFull]: everything.
 //
 // It must not import any other package of this module.
@@ -22,9 +22,6 @@ import (
 const (
 	// EnvFull is the variable that selects the full tier if it is "1".
 	EnvFull = "REDELIVER_TEST_FULL"
-	// envSkippedDir names a directory that gets one file for each test that [Full] skips, so that scripts/test.sh can
-	// count them.
-	envSkippedDir = "REDELIVER_TEST_LEFT_OUT"
 	// EnvSeed is the variable that sets the random seed. To repeat a run, use the seed in its log.
 	EnvSeed = "REDELIVER_TEST_SEED"
 )
@@ -36,11 +33,6 @@ func IsFull() bool { return os.Getenv(EnvFull) == "1" }
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
-		if dir := os.Getenv(envSkippedDir); dir != "" {
-			if marker, err := os.CreateTemp(dir, ""); err == nil {
-				_ = marker.Close()
-			}
-		}
 		t.Skip("long test: set " + EnvFull + "=1 to run it")
 	}
 }

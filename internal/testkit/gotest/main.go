@@ -1,0 +1,120 @@
+// Command gotest runs go test, and records the result of each test, so that several runs can end with one summary.
+//
+//	gotest RESULTS [ARG]...   runs go test with the arguments, and appends "pass|fail|skip PACKAGE TEST" to RESULTS
+//	gotest RESULTS            prints the failed tests in RESULTS, and starts a line with the counts
+//
+// Like go test, it prints a line for each package and the output of failed tests, or all output with -v.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+func main() {
+	err := errors.New("usage: gotest RESULTS [ARG]")
+	switch args := os.Args[1:]; {
+	case len(args) == 1:
+		err = summarize(args[0], os.Stdout)
+	case len(args) > 1:
+		err = run(args[0], args[1:])
+	}
+	if err != nil {
+		if !errors.As(err, new(*exec.ExitError)) { // go test has said why
+			fmt.Fprintln(os.Stderr, "gotest:", err)
+		}
+		os.Exit(1)
+	}
+}
+
+func run(resultsFile string, args []string) error {
+	results, err := os.OpenFile(resultsFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer results.Close()
+	cmd := exec.CommandContext(context.Background(), "go", slices.Concat([]string{"test"}, args, []string{"-json"})...)
+	cmd.Stderr = os.Stderr
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	if err := report(events, os.Stdout, results, slices.Contains(args, "-v")); err != nil {
+		return err
+	}
+	return cmd.Wait()
+}
+
+// report turns the events of go test -json into text and results.
+func report(events io.Reader, text, results io.Writer, verbose bool) error {
+	// held has the output of the tests that have not ended, by package and test.
+	held := map[string]map[string]string{}
+	hasFailure := map[string]bool{}
+	for lines := bufio.NewReader(events); ; {
+		line, err := lines.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		var e struct{ Action, Package, Test, Output string }
+		if json.Unmarshal(line, &e) != nil {
+			e.Action, e.Output = "build-output", string(line)
+		}
+		if held[e.Package] == nil {
+			held[e.Package] = map[string]string{}
+		}
+		output := held[e.Package]
+		switch {
+		case e.Action == "build-output", e.Action == "output" && verbose:
+			fmt.Fprint(text, e.Output)
+		case e.Action == "output" && e.Test == "" && strings.HasPrefix(e.Output, "ok  \t"):
+			fmt.Fprint(text, e.Output)
+		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
+			output[e.Test] += e.Output
+		case e.Test != "" && (e.Action == "pass" || e.Action == "fail" || e.Action == "skip"):
+			if e.Action == "fail" {
+				hasFailure[e.Package] = true
+				fmt.Fprint(text, output[e.Test])
+			}
+			delete(output, e.Test)
+			fmt.Fprintln(results, e.Action, e.Package, e.Test)
+		case e.Action == "fail":
+			// After a panic or a timeout, some tests have not ended. The package's own lines come last.
+			for _, test := range slices.Backward(slices.Sorted(maps.Keys(output))) {
+				fmt.Fprint(text, output[test])
+			}
+			if !hasFailure[e.Package] {
+				fmt.Fprintln(results, e.Action, e.Package)
+			}
+		}
+	}
+}
+
+func summarize(resultsFile string, text io.Writer) error {
+	results, err := os.ReadFile(resultsFile)
+	if err != nil {
+		return err
+	}
+	counts := map[string]int{}
+	for line := range strings.Lines(string(results)) {
+		action, _, _ := strings.Cut(line, " ")
+		if counts[action]++; action == "fail" {
+			fmt.Fprint(text, line)
+		}
+	}
+	_, err = fmt.Fprintf(text, "%d passed, %d failed, %d left out", counts["pass"], counts["fail"], counts["skip"])
+	return err
+}

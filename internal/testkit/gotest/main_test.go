@@ -1,0 +1,40 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+)
+
+func TestEveryFailureIsShownAndCounted(t *testing.T) {
+	t.Parallel()
+	const events = `{"Action":"output","Package":"good","Test":"TestA","Output":"a log\n"}
+{"Action":"pass","Package":"good","Test":"TestA"}
+{"Action":"skip","Package":"good","Test":"TestB"}
+{"Action":"output","Package":"bad","Test":"TestC","Output":"=== RUN   TestC\n"}
+{"Action":"output","Package":"bad","Test":"TestC","Output":"a wrong count\n"}
+{"Action":"output","Package":"good","Output":"ok  \tgood\n"}
+{"Action":"pass","Package":"good"}
+{"Action":"fail","Package":"bad","Test":"TestC"}
+{"Action":"fail","Package":"bad"}
+{"Action":"output","Package":"hung","Test":"TestD","Output":"panic: test timed out\n"}
+{"Action":"output","Package":"hung","Output":"FAIL\thung\n"}
+{"Action":"fail","Package":"hung"}
+{"Action":"build-output","Output":"undefined: x\n"}
+{"Action":"fail","Package":"broken"}
+no JSON
+`
+	var text, results strings.Builder
+	testkit.Must(t, report(strings.NewReader(events), &text, &results, false))
+	file := filepath.Join(t.TempDir(), "results")
+	testkit.Must(t, os.WriteFile(file, []byte(results.String()), 0o600))
+	testkit.Must(t, summarize(file, &text))
+	const want = "ok  \tgood\na wrong count\npanic: test timed out\nFAIL\thung\nundefined: x\nno JSON\n" +
+		"fail bad TestC\nfail hung\nfail broken\n1 passed, 3 failed, 1 left out"
+	if text.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", &text, want)
+	}
+}
