@@ -154,8 +154,8 @@ func (in *intake) waiting() (n, bytes int) {
 }
 
 // waitingCapacity returns how much the window grows for waiting messages, within the limits on their number and size.
-// spare is how many more messages of the recent size fit within those limits. It bounds the prefetch beyond the workers,
-// because every prefetched message may fail and wait too.
+// spare is how many more messages of the recent size fit within those limits. It bounds the prefetch beyond the
+// workers, because every prefetched message may fail and wait too.
 func (in *intake) waitingCapacity() (held, spare int) {
 	n, bytes := in.waiting()
 	spare = min(redeliver.DefaultMaxWaiting-n, (MaxWaitingBytes-bytes)/max(1, in.bodySize))

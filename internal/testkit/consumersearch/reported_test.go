@@ -66,7 +66,9 @@ func reported() map[string]Scenario {
 		"a handler that never ends": {
 			bursts: []Burst{{N: 1, Kind: Deaf}, {At: 5 * time.Hour, N: 10, Kind: Healthy, HandlerTime: ms}}, rabbitMQ: true,
 		},
-		"five failures and no success":        {delays: []time.Duration{m}, bursts: []Burst{{N: 5, Kind: Bad, HandlerTime: ms}}},
+		"five failures and no success": {
+			delays: []time.Duration{m}, bursts: []Burst{{N: 5, Kind: Bad, HandlerTime: ms}},
+		},
 		"every worker is stuck after a start": {bursts: []Burst{{N: 8, Kind: Healthy, HandlerTime: 4 * m}}},
 		"every worker is stuck after quick calls": {bursts: []Burst{
 			{N: 8, Kind: Healthy, HandlerTime: ms}, {At: s, N: 8, Kind: Healthy, HandlerTime: 2 * m},
