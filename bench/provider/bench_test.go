@@ -32,7 +32,7 @@ func TestSmoke(t *testing.T) {
 	testtier.Full(t)
 	rmqtest.Shared(t)
 	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+		t.Skip("no TF_ACC: run make test-brokers")
 	}
 	dir := t.TempDir()
 	o := options{

@@ -34,7 +34,7 @@ func (b *bundle) planAt(block, config string) string {
 func (b *bundle) terraform(block, config string, args ...string) string {
 	b.t.Helper()
 	if os.Getenv("TF_ACC") == "" {
-		b.t.Skip("no TF_ACC: run make test")
+		b.t.Skip("no TF_ACC: run make test-brokers")
 	}
 	c := tftest.NewCLI(b.t, "")
 	c.Dir = b.dir // the state lasts from one call to the next

@@ -139,7 +139,7 @@ func rabbitMQExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Parallel()
 	broker := rmqtest.Shared(t)
 	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+		t.Skip("no TF_ACC: run make test-brokers")
 	}
 	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
 		broker = rmqtest.AtLeast(t, needs[1])
@@ -226,7 +226,7 @@ func sqsExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
 	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+		t.Skip("no TF_ACC: run make test-brokers")
 	}
 	if err := sqstest.Install(t.Context()); err != nil {
 		t.Fatal(err)

@@ -39,7 +39,7 @@ func setup(t *testing.T) *bundle {
 	t.Parallel()
 	b := rmqtest.Shared(t)
 	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+		t.Skip("no TF_ACC: run make test-brokers")
 	}
 	bundle := &bundle{t: t, broker: b, vhost: rmqtest.VHost(t, b)}
 	bundle.provider = bundle.block("amqp_endpoints = [" + fmt.Sprintf("%q", bundle.amqpEndpoint()) + "]")

@@ -61,7 +61,7 @@ func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 func TestTokenAuthenticatesAnApply(t *testing.T) {
 	testtier.Full(t)
 	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+		t.Skip("no TF_ACC: run make test-brokers")
 	}
 	t.Parallel()
 	issuer := rmqtest.NewIssuer(t)

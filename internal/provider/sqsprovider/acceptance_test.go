@@ -37,7 +37,7 @@ func setupSQS(t *testing.T) *sqsBundle {
 	t.Helper()
 	t.Parallel()
 	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test")
+		t.Skip("no TF_ACC: run make test-brokers")
 	}
 	return sqsOn(t, sqstest.Local(t))
 }

@@ -40,7 +40,8 @@
 //
 // # Running
 //
-// "make test" runs fixed seeds. "make explore" runs new ones, continues after a failure, and sets these variables:
+// "make test-brokers" runs fixed seeds. "make explore" runs new ones, continues after a failure, and sets these
+// variables:
 //
 //	REDELIVER_SEARCH_EDITS     explore until this many edits were tried
 //	REDELIVER_SEARCH_TIME      explore for this long, such as 10m

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// fixedSeeds is the number of scenarios in "make test", and fixedSteps is the number of Terraform edits in each.
+	// fixedSeeds is the number of scenarios in "make test-brokers", and fixedSteps is the number of Terraform edits in
+	// each.
 	fixedSeeds, fixedSteps = 2, 4
 	// exploredSteps is the number of edits in a scenario in "make explore".
 	exploredSteps = 10

@@ -33,7 +33,7 @@ type workspace struct {
 func needTerraform(t *testing.T) {
 	t.Helper()
 	if testing.Short() || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test")
+		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test-brokers")
 	}
 }
 

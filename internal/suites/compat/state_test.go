@@ -196,7 +196,7 @@ func (r release) checkState(t *testing.T, name string, env []string) {
 func (r release) newWorkspace(t *testing.T, name string, env []string) *tftest.CLI {
 	t.Helper()
 	if os.Getenv("TF_ACC") == "" || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test")
+		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test-brokers")
 	}
 	c := tftest.NewCLI(t, "")
 	c.Write("main.tf", string(read(t, r.fixture(name, "main.tf"))))

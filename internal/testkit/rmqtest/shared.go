@@ -23,7 +23,7 @@ const (
 func skipWithoutBroker(t testing.TB) {
 	t.Helper()
 	if testing.Short() || os.Getenv(EnvAMQPURL) == "" || os.Getenv(EnvManagementURL) == "" {
-		t.Skip("no broker: run make test")
+		t.Skip("no broker: run make test-brokers")
 	}
 }
 

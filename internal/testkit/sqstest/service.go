@@ -114,11 +114,11 @@ func ElasticMQ(t testing.TB) *Service {
 func sharedService(t testing.TB, name Name) *Service {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("no emulator: run make test")
+		t.Skip("no emulator: run make test-brokers")
 	}
 	if os.Getenv("TF_ACC") == "" {
 		if err := checkInstalled(); err != nil {
-			t.Skipf("%s is not installed (%v): run make test", name, err)
+			t.Skipf("%s is not installed (%v): run make test-brokers", name, err)
 		}
 	}
 	s, err := sharedServices[name]()

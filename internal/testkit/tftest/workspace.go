@@ -47,7 +47,7 @@ type Workspace struct {
 func New(t *testing.T) *Workspace {
 	t.Helper()
 	if os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test")
+		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test-brokers")
 	}
 	c := NewCLI(t, "")
 	c.Env = []string{"CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "HOME=" + c.Dir}

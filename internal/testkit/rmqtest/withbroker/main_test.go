@@ -53,7 +53,7 @@ func TestWithBroker(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
 	if os.Getenv(rmqtest.EnvAMQPURL) == "" {
-		t.Skip("no broker: run make test")
+		t.Skip("no broker: run make test-brokers")
 	}
 	version := os.Getenv(rmqtest.EnvVersion)
 	var messages bytes.Buffer
