@@ -107,6 +107,7 @@ func clients() map[string]client {
 				"WRONGPASS": redisServer("", "WRONGPASS invalid username-password pair or user is disabled."),
 				"NOPERM":    redisServer("8.0.0", "NOPERM No permissions to access a key"),
 			},
+			unusable: servers{"upgrade it": redisServer("6.0.0", "ERR unknown command")},
 		},
 		"sentinel": {
 			spec: redis, plain: "redis", tls: "rediss", caVariable: "REDELIVER_REDIS_CA_CERT",

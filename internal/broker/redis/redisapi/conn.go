@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-version"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
@@ -125,13 +126,14 @@ func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*C
 		return nil, fmt.Errorf("cannot connect to Redis at %s: %w%s", address, err, hint(err))
 	}
 	if hello.Val()["mode"] == "sentinel" {
-		return nil, fmt.Errorf("the server at %s is a sentinel: use a URL such as %s", address, sentinelForm)
+		return nil, connerr.Permanent(fmt.Errorf("the server at %s is a sentinel: use a URL such as %s", address,
+			sentinelForm))
 	}
 	text, _ := hello.Val()["version"].(string)
 	if serverVersion, err := version.NewVersion(text); err == nil &&
 		serverVersion.LessThan(version.Must(version.NewVersion(redistopology.MinServerVersion))) {
-		return nil, fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address, serverVersion,
-			redistopology.MinServerVersion)
+		return nil, connerr.Permanent(fmt.Errorf("the Redis server at %s has version %s: upgrade it to %s or later", address,
+			serverVersion, redistopology.MinServerVersion))
 	}
 	cluster := hello.Val()["mode"] == "cluster"
 	return &Conn{
