@@ -185,7 +185,12 @@ func (s *Sender) isOversized(ctx context.Context, args []any, err error) bool {
 	probe := func(args ...any) error {
 		return s.conn.Eval(ctx, "return 0", []string{s.cfg.Manifest.WorkQueue.Redis.Stream}, args...).Err()
 	}
-	return isDisconnect(err) && probe() == nil && isDisconnect(probe(args...)) && probe() == nil
+	answers := func() bool {
+		// After a protocol error, the pool keeps the connection that the server is closing. The first probe may get it.
+		err := probe()
+		return err == nil || isDisconnect(err) && probe() == nil
+	}
+	return isDisconnect(err) && answers() && isDisconnect(probe(args...)) && answers()
 }
 
 // classify gives a failure its public kind, and marks it if another attempt may succeed.
