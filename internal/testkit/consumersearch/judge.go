@@ -235,12 +235,15 @@ func (r *run) judgeFlow() {
 		return
 	}
 	var longestCall time.Duration
-	waitingBytes := 0
+	waiting, waitingBytes := 0, 0
 	for _, b := range r.Bursts {
 		longestCall = max(longestCall, b.HandlerTime)
 		if b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) {
-			waitingBytes += b.N * b.Size
+			waiting, waitingBytes = waiting+b.N, waitingBytes+b.N*b.Size
 		}
+	}
+	if waiting > maxWaiting || waitingBytes > maxWaitingBytes || r.hasFixedWindow() && waiting >= fixedWindow {
+		return // the guarantee ends when waiting messages fill the consumer
 	}
 	for i, e := range r.entries {
 		lastOfBurst := i+1 == len(r.entries) || r.entries[i+1].Burst != e.Burst
@@ -248,7 +251,7 @@ func (r *run) judgeFlow() {
 		interrupted := slices.ContainsFunc(r.sessionEnds, func(at time.Duration) bool {
 			return at >= e.publishedAt-r.slack/10 && at <= e.firstCallStart
 		})
-		if e.Kind != Healthy || !lastOfBurst || waitingBytes > maxWaitingBytes || interrupted {
+		if e.Kind != Healthy || !lastOfBurst || interrupted {
 			continue
 		}
 		// Add up the time of the first calls and of the retries while the message waited. Retries extend the limit only if
