@@ -177,9 +177,9 @@ type Config struct {
 	// Defaults to none.
 	Telemetry Telemetry
 
-	// WaitForBroker is how long Open keeps trying while the broker cannot be reached. Other errors, such as a wrong
-	// password or a missing queue, are returned at once. An attempt that has begun runs to its own timeout, unless
-	// Open's context ends.
+	// WaitForBroker is how long Open keeps trying while the broker cannot be reached or says that it is not ready.
+	// Other errors, such as a wrong password, an untrusted certificate or a missing queue, are returned at once. An
+	// attempt that has begun runs to its own timeout, unless Open's context ends.
 	//
 	// Defaults to 0: Open tries once.
 	WaitForBroker time.Duration

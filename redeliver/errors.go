@@ -145,7 +145,7 @@ func (e *PanicError) Unwrap() error {
 
 // The kinds of [BindError]; match them with errors.Is.
 var (
-	// ErrUnreachable: no broker answered, or the TLS handshake failed.
+	// ErrUnreachable: no broker answered, the broker is not ready, or the TLS handshake failed.
 	ErrUnreachable = errors.New("the broker is not reachable")
 	// ErrRefused: the broker refused for another reason, such as a connection or channel limit.
 	ErrRefused = errors.New("the broker refused the request")

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
 	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -311,7 +312,7 @@ func (c *Consumer) subscribeWhenUp(ctx context.Context) (Session, error) {
 	for pause := initialBackoff; ; pause = min(2*pause, maxOpenBackoff) {
 		s, err := c.subscribe(ctx)
 		remaining := time.Until(deadline)
-		if !errors.Is(err, redeliver.ErrUnreachable) || c.cfg.WaitForBroker == 0 {
+		if !errors.Is(err, redeliver.ErrUnreachable) || connerr.IsPermanent(err) || c.cfg.WaitForBroker == 0 {
 			return s, err
 		}
 		if remaining <= 0 {

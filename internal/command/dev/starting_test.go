@@ -216,7 +216,7 @@ func TestAWrongSettingIsFinal(t *testing.T) {
 	t.Parallel()
 	testtier.Slow(t)
 	pair := testcert.New(t)
-	each(t, []program{devUp, login}, func(t *testing.T, c client, p program) {
+	each(t, []program{devUp, login, consume}, func(t *testing.T, c client, p program) {
 		withTLS := func(clientAuth tls.ClientAuthType) string {
 			return listen(t, func(conn *net.TCPConn) {
 				_, _ = io.WriteString(conn, c.tlsGreeting)
