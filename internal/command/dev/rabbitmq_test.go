@@ -50,8 +50,13 @@ func TestRabbitMQStrategiesAndConventions(t *testing.T) {
 				s = s.WithExampleHolds(s.Retry.Delays)
 				s.Retry.Delays = nil
 			}
-			if err := s.Validate(); err != nil || i > 0 && (i+j)%testtier.Size(4, 1) > 0 {
-				t.Logf("not run: %s, %s: %v", convention, strategy, err)
+			unsupported := strategy == topology.DeadLetterLoop && convention != topology.Custom ||
+				strategy == topology.BrokerDelayed && convention == topology.Shove ||
+				strategy != topology.InPlace && convention == topology.Queuey
+			if err := s.Validate(); (err != nil) != unsupported {
+				t.Errorf("%s, %s: got %v, want an error: %t", convention, strategy, err, unsupported)
+			}
+			if unsupported || i > 0 && (i+j)%testtier.Size(4, 1) > 0 {
 				continue
 			}
 			t.Run(string(convention)+","+string(strategy), func(t *testing.T) {
