@@ -193,7 +193,7 @@ func TestDrainOfAHungConnection(t *testing.T) {
 	first.answer <- redeliver.Ack()
 	second.answer <- redeliver.Retry(errBoom)
 	err := l.ended()
-	if took := time.Since(begun); took > 10*time.Second { // the engine's test of this name has the exact deadline
+	if took := time.Since(begun); took > 10*time.Second { // TestDrainEndsWithinItsTimeout has the exact bound
 		t.Errorf("closed after %s", took)
 	}
 	var left *redeliver.DrainError

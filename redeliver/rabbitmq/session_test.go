@@ -313,7 +313,7 @@ func TestDrainDeadline(t *testing.T) {
 	call := g.next(t)
 	begun := time.Now()
 	err := l.stopped()
-	if took := time.Since(begun); took > 10*time.Second { // the engine's test of this name has the exact deadline
+	if took := time.Since(begun); took > 10*time.Second { // TestDrainEndsWithinItsTimeout has the exact bound
 		t.Errorf("closed after %s", took)
 	}
 	if err == nil || !strings.Contains(err.Error(), `id "stuck"`) {

@@ -14,5 +14,5 @@
 // noticed.
 //
 // A simulated seed repeats its run: it seeds the jitter, and the broker fires the events of one instant in a fixed
-// order. REDELIVER_SEARCH_CONCURRENT=1 leaves that order to the Go scheduler, to look for races.
+// order. TestConcurrentSimulation leaves that order to the Go scheduler, to look for races.
 package consumersearch

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -58,8 +57,14 @@ func TestSimulation(t *testing.T) {
 	if testing.Short() {
 		n = 60
 	}
-	forSeeds(t, n, func(t *testing.T, s simulation) {
-		s.isConcurrent = os.Getenv("REDELIVER_SEARCH_CONCURRENT") == "1"
+	forSeeds(t, n, check)
+}
+
+func TestConcurrentSimulation(t *testing.T) {
+	t.Parallel()
+	testtier.Slow(t)
+	forSeeds(t, 300, func(t *testing.T, s simulation) {
+		s.isConcurrent = true
 		check(t, s)
 	})
 }
