@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -57,6 +58,8 @@ func Of(err error) Cause {
 		return WrongHost
 	case has[x509.CertificateInvalidError](err), says("tls: failed to verify certificate"):
 		return InvalidCert
+	case says("tls: internal error"), says("tls: bad record MAC"): // a proxy without its certificate, or a damaged stream
+		return Closed
 	case has[tls.AlertError](err), says("remote error: tls:"):
 		return TLSAlert
 	case has[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch), says("not look like a TLS handshake"):
@@ -88,10 +91,10 @@ func Of(err error) Cause {
 }
 
 // IsTransient reports whether err may go away by itself, for example once the broker has started.
-func IsTransient(err error) bool { return Of(err) > Unknown }
+func IsTransient(err error) bool { return Of(err) > Unknown || has[otherNodeError](err) }
 
 // IsPermanent reports whether connecting again would fail in the same way.
-func IsPermanent(err error) bool { return Of(err) < Unknown }
+func IsPermanent(err error) bool { return Of(err) < Unknown && !has[otherNodeError](err) }
 
 // IsDial reports whether no connection was made, so that nothing was sent.
 func IsDial(err error) bool {
@@ -104,6 +107,19 @@ func Transient(err error) error { return markedError{err, NotReady} }
 
 // Permanent marks an error that only a change of the settings or the server can fix. The text stays the same.
 func Permanent(err error) error { return markedError{err, Final} }
+
+// OfCluster returns the error that reports a failed connection to every node. It is transient if any node's error is,
+// because one node is enough. Its text and its cause stay the same.
+func OfCluster(err error, nodes []error) error {
+	if slices.ContainsFunc(nodes, IsTransient) {
+		return otherNodeError{err}
+	}
+	return err
+}
+
+type otherNodeError struct{ error }
+
+func (e otherNodeError) Unwrap() error { return e.error }
 
 type markedError struct {
 	error

@@ -36,7 +36,8 @@ func TestOf(t *testing.T) {
 		Closed: {
 			io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, failed("write", syscall.EPIPE), &url.Error{Err: io.EOF},
 			os.NewSyscallError("read", syscall.ECONNRESET), os.NewSyscallError("wsarecv", wsaeConnReset),
-			errors.New("http: server closed idle connection"),
+			errors.New("http: server closed idle connection"), failed("remote error", tls.AlertError(80)),
+			failed("remote error", tls.AlertError(20)),
 			errors.New(`net/http: HTTP/1.x transport connection broken: malformed HTTP status code "20"`),
 		},
 		NotReady: {
@@ -73,6 +74,18 @@ func TestOf(t *testing.T) {
 	}
 	if Of(nil) != Unknown {
 		t.Error("nil has a cause")
+	}
+}
+
+func TestOneStartingNodeIsWorthTheWait(t *testing.T) {
+	t.Parallel()
+	untrusted := x509.UnknownAuthorityError{}
+	err := OfCluster(untrusted, []error{untrusted, io.EOF})
+	if !IsTransient(err) || IsPermanent(err) || Of(err) != UnknownCA {
+		t.Errorf("beside a node that starts, the cause is %d and transient is %t", Of(err), IsTransient(err))
+	}
+	if err := OfCluster(untrusted, []error{untrusted, untrusted}); IsTransient(err) || !IsPermanent(err) {
+		t.Error("a cluster whose nodes are all untrusted is not a permanent failure")
 	}
 }
 

@@ -92,17 +92,18 @@ func firstMetadata(ctx context.Context, brokers []*kgo.Broker) (*kmsg.MetadataRe
 		}()
 	}
 	var failure error
+	var all []error
 	for range brokers {
 		select {
 		case answer := <-answers:
 			return answer, nil
 		case err := <-failures:
-			if failure == nil || connerr.IsDial(failure) {
+			if all = append(all, err); failure == nil || connerr.IsDial(failure) {
 				failure = err
 			}
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-	return nil, failure
+	return nil, connerr.OfCluster(failure, all)
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 const (
@@ -137,7 +139,7 @@ type Conn struct {
 // of the connection's name. The error is a *DialError.
 func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	var failedHosts []string
-	var firstErr error
+	var errs []error
 	for i, u := range b.urls {
 		timeout := time.Duration(math.MaxInt64)
 		// Divide the remaining time among the remaining nodes, so that an unresponsive node cannot use it all.
@@ -151,12 +153,9 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 		if ctx.Err() != nil || isClusterWideRefusal(err) {
 			return nil, &DialError{Address: u.Host, Err: err}
 		}
-		if firstErr == nil {
-			firstErr = err
-		}
-		failedHosts = append(failedHosts, u.Host)
+		failedHosts, errs = append(failedHosts, u.Host), append(errs, err)
 	}
-	return nil, &DialError{Address: strings.Join(failedHosts, ", "), Err: firstErr}
+	return nil, &DialError{Address: strings.Join(failedHosts, ", "), Err: connerr.OfCluster(errs[0], errs)}
 }
 
 // isClusterWideRefusal reports whether err is a refusal that every other node would repeat.

@@ -96,7 +96,9 @@ func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Dura
 // finalError is the error after the last round.
 func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error {
 	if out.response == nil {
-		return &UnreachableError{Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries}
+		return connerr.OfCluster(&UnreachableError{
+			Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries,
+		}, out.causes)
 	}
 	e := x.responseError(out.response)
 	e.Advice = fmt.Sprintf("server error on attempt %d: check the server's log, and try again", tries)

@@ -175,15 +175,12 @@ func (c *Conn) Refresh(ctx context.Context) {
 }
 
 func hint(err error) string {
-	text := err.Error()
-	isSentinelErr := strings.Contains(text, "all sentinels")
-	isAuthErr := strings.Contains(text, "WRONGPASS") || strings.Contains(text, "NOAUTH")
-	switch {
-	case isSentinelErr && strings.Contains(text, redis.Nil.Error()):
+	switch text := err.Error(); {
+	case sentinelsSay(err, redis.Nil.Error()):
 		return "; the sentinels know no such master, so check its name"
-	case isSentinelErr && isAuthErr:
+	case sentinelsSay(err, "") && IsCredentials(err):
 		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
-	case isAuthErr:
+	case IsCredentials(err):
 		return "; check the user and password"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"
