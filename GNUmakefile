@@ -116,7 +116,8 @@ test-unit: ## the tests that need only Go
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
 	./internal/command/dev ./internal/provider/rmqprovider/... \
-	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq
+	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq \
+	./internal/suites/mainjob ./internal/suites/nested/browser ./internal/suites/nested/telemetry
 .PHONY: test-full
 test-full: ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
 	REDELIVER_TEST_FULL=1 $(MAKE) --keep-going test-long lint-workflows test-kafka test-amqp test-clients test-interop test-install
@@ -139,7 +140,7 @@ test-matrix: test-full
 NEWEST = bin/withbroker -version $(lastword $(VERSIONS)) -- scripts/test.sh $(TESTFLAGS)
 .PHONY: test-newest
 test-newest: need-npm withbroker ## the consumer and the life of a topic, on the newest supported RabbitMQ
-	PACKAGES=./redeliver/rabbitmq $(NEWEST)
+	PACKAGES='./redeliver/rabbitmq ./internal/suites/nested/telemetry ./internal/suites/mainjob' $(NEWEST)
 	PACKAGES=./internal/provider/rmqprovider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
 	PACKAGES=./internal/suites/compat $(NEWEST) -run '^TestStateOfBrokerDelayed'
 
@@ -163,7 +164,8 @@ test-image: ## build and unpack the image, and consume a message with it (Linux)
 .PHONY: test-tofu
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds first
 	tofu=$$(scripts/terraform.sh tofu); \
-	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES=./internal/provider/... bin/withbroker -- scripts/test.sh -timeout 80m $(TESTFLAGS)
+	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES='./internal/provider/... ./internal/suites/nested/fakekafka' \
+		bin/withbroker -- scripts/test.sh -timeout 80m $(TESTFLAGS)
 
 .PHONY: test-install
 test-install: withbroker ## install from the release files and from a git URL in a temporary home, apply, and consume
@@ -186,9 +188,12 @@ test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the ol
 # The other tests have the oldest versions, from go.mod.
 CLIENT_PACKAGES := ./redeliver/... ./internal/broker/... ./internal/consumer/...
 .PHONY: test-clients
-test-clients: need-npm withbroker ## the library, with the newest clients of the brokers from tools/newest.mod
+test-clients: need-npm withbroker ## the library, with the clients in tools/newest.mod and the latest OpenTelemetry
 	GOFLAGS="$$(go env GOFLAGS) -modfile=$(CURDIR)/tools/newest.mod" PACKAGES='$(or $(PACKAGES),$(CLIENT_PACKAGES))' \
 		bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
+	work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; cd internal/suites/nested; cp go.mod go.sum "$$work"; \
+	go get -modfile="$$work/go.mod" go.opentelemetry.io/otel/sdk{,/metric}@latest; \
+	$(CURDIR)/bin/withbroker -- go test -modfile="$$work/go.mod" -mod=mod $(TESTFLAGS) ./telemetry
 
 .PHONY: update-newest
 update-newest: ## raise the clients and golang.org/x in tools/newest.mod to their latest versions
@@ -212,7 +217,7 @@ explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, ED
 explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis, kafka) SCENARIOS=30; SEED, RABBITMQ
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),$(if $(REAL),30,10000)) REDELIVER_SEARCH_SEED=$(SEED) \
 		$(if $(filter rabbitmq,$(REAL)),bin/withbroker $(if $(RABBITMQ),-version $(RABBITMQ)) --) \
-		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test(Simulation|Search)$$' \
+		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test((Concurrent)?Simulation|Search)$$' \
 		$(if $(REAL),./redeliver/$(REAL),./internal/testkit/consumersearch) $(TESTFLAGS)
 
 .PHONY: explore-commands
@@ -233,20 +238,20 @@ bench: withbroker ## consumer and publisher beside bare amqp091-go loops, in 5 m
 .PHONY: bench-provider
 bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; LONG=1: 1,000, 80 minutes, and bench/provider.json
 	@go build -C bench -o ../bin/bench-provider ./provider
-	@go build -o bin/terraform-provider-redeliver .
+	@go build -modfile=tools/newest.mod -o bin/terraform-provider-redeliver .
 	terraform=$(TERRAFORM); bin/withbroker -version $(RABBITMQ) -- bin/bench-provider -terraform "$$terraform" -provider bin/terraform-provider-redeliver \
 		$(if $(LONG),-topics 1000 -o bench/provider.json,-without-amqp) $(BENCHFLAGS)
 
 .PHONY: bench-dlq
 bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,000 to 100,000 messages (Linux)
 	@go build -C bench -o ../bin/bench-dlq ./dlq
-	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
+	@CGO_ENABLED=0 go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-dlq $(BENCHFLAGS)
 
 .PHONY: bench-status
 bench-status: withbroker ## requests and peak memory of status --listen on 100 and 1,000 RabbitMQ topics (Linux)
 	@go build -C bench -o ../bin/bench-status ./status
-	@CGO_ENABLED=0 go build -o bin/redeliver ./cmd/redeliver
+	@CGO_ENABLED=0 go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-status $(BENCHFLAGS)
 
 .PHONY: bench-sqs

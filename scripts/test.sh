@@ -10,13 +10,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # The packages are selected by their directories, because Go's patterns end at a nested module.
-# shellcheck disable=SC2086 # each word is a pattern
-pattern=$(printf '%s\n' ${PACKAGES:-./...} | sed -E 's|/$||; s|/\.\.\.$|(/.*)?|; s|\.\.\.|.*|g')
-packages=$(find . \( -name node_modules -o -name testdata -o -name '.?*' -o -path ./tools -o -path ./bin \) -prune -o \
-	-name '*_test.go' -print | sed 's|/[^/]*$||' | sort -u | grep -xE -e "$pattern") || {
-	echo "test.sh: PACKAGES='$PACKAGES' selects no tests. Name directories, such as ./redeliver/..." >&2
-	exit 1
-}
+directories=$(find . \( -name node_modules -o -name testdata -o -name '.?*' -o -path ./tools -o -path ./bin \) -prune -o \
+	-name '*_test.go' -print | sed 's|/[^/]*$||')
+packages=$(
+	for pattern in ${PACKAGES:-./...}; do
+		grep -xE -e "$(sed -E 's|/$||; s|/\.\.\.$|(/.*)?|; s|\.\.\.|.*|g' <<<"$pattern")" <<<"$directories" || {
+			echo "test.sh: $pattern has no tests. Name directories in PACKAGES, such as ./redeliver/..." >&2
+			exit 1
+		}
+	done | sort -u
+)
 
 # list FLAG...: runs go list on the directories in the standard input, each in its own module.
 list() {
@@ -76,8 +79,7 @@ compile <<<"$others" || code=$?
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 go build -o "$work/" ./internal/testkit/gotest
-results=${REDELIVER_TEST_RESULTS:-$work/results}
-: >"$results"
+results=$work/results
 
 # Many packages run the same two programs. They have the newest versions, as in a release; the tests have the oldest.
 if grep -qE '/applysearch/|/(provider|rmqprovider|sqsprovider|compat|following|interop|command|mainjob)$' <<<"$packages"; then
@@ -105,5 +107,7 @@ run() { xargs -r -P "$1" -I {} sh -c "'$work/gotest' '$results' -C {} -vet=off \
 sed -En "\#$first#p" <<<"$queue" | run "$processors" "$@" || code=$?
 sed -E "\#$first#d" <<<"$queue" | run $((processors + 1)) "$@" || code=$?
 
+mkdir -p bin
+cp "$results" bin/test-brokers.txt
 echo "$("$work/gotest" "$results"); make test-full runs the long tests"
 exit "$code"

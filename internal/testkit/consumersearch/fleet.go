@@ -46,6 +46,8 @@ type Counts struct {
 	LateLosses bool
 	// Partitions is true if only one instance can get a given message.
 	Partitions bool
+	// WholeSeconds is true if the broker rounds a delay up to seconds.
+	WholeSeconds bool
 }
 
 // Instance is a consumer.
@@ -345,7 +347,7 @@ func (r *run) await(elapsed <-chan struct{}) bool {
 
 // fixedCounts has the [Counts] of every broker except RabbitMQ, on which they depend on the queue type and strategy.
 var fixedCounts = map[string]Counts{
-	"sqs":   {Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true, LateLosses: true},
+	"sqs":   {Losses: 1, Shutdowns: 1, Deferrals: true, NoHeadroom: true, LateLosses: true, WholeSeconds: true},
 	"nats":  {Losses: 1, Shutdowns: 1},
 	"redis": {Losses: 1},
 	"kafka": {Partitions: true},

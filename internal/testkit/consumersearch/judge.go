@@ -109,7 +109,7 @@ func (r *run) sample() {
 // judgeHealth checks the health that a process reported at the time now, or later.
 func (r *run) judgeHealth(p *process, health redeliver.Health, now time.Duration) {
 	margin := r.slack / 100
-	isFailing := p.failures >= redeliver.DefaultOutageAfter ||
+	isFailing := p.failures >= 64 ||
 		p.failures >= failingCalls && now-p.failingSince >= failingFor+margin
 	hangLimit := firstHangAfter
 	if p.longestCall > 0 {

@@ -26,8 +26,8 @@ func (r *run) longestDelay(e *entry, o redeliver.Outcome) time.Duration {
 	switch topic := r.Topic; {
 	case topic.DelayMax > 0:
 		return o.Delay() + topic.DelayMax
-	case o.Delay() == 0 && topic.Broker == "sqs":
-		return e.minWait*3/2 + time.Second // SQS rounds up
+	case o.Delay() == 0 && CountsOf(r.Scenario).WholeSeconds:
+		return e.minWait*3/2 + time.Second
 	case o.Delay() == 0:
 		// With jitter a wait is 80% to 120% of the delay, so the longest is 1.5 times minWait.
 		return e.minWait * 3 / 2

@@ -51,10 +51,16 @@ func run(resultsFile string, args []string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	if err := report(events, os.Stdout, results, slices.Contains(args, "-v")); err != nil {
+	var recorded strings.Builder
+	if err := report(events, os.Stdout, &recorded, slices.Contains(args, "-v")); err != nil {
 		return err
 	}
-	return cmd.Wait()
+	testErr := cmd.Wait()
+	if testErr != nil && !strings.Contains("\n"+recorded.String(), "\nfail ") { // it did not get as far as a package
+		fmt.Fprintln(&recorded, "fail", cmd)
+	}
+	_, err = results.WriteString(recorded.String())
+	return errors.Join(err, testErr)
 }
 
 // report turns the events of go test -json into text and results.
