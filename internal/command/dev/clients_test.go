@@ -112,7 +112,10 @@ func clients() map[string]client {
 		"sentinel": {
 			spec: redis, plain: "redis", tls: "rediss", caVariable: "REDELIVER_REDIS_CA_CERT",
 			settings: "REDELIVER_REDIS_URL=SCHEME+sentinel://user:hunter2@ADDRESS/main", half: "*14\r\n$6\r\nser",
-			refusals: servers{"sentinel_password": redisServer("", "NOAUTH Authentication required.")},
+			refusals: servers{
+				"sentinel_password": redisServer("", "NOAUTH Authentication required."),
+				"no such master":    redisServer("7.0.0", "ERR unknown command"),
+			},
 		},
 		"kafka": {
 			spec: kafka, plain: "false", tls: "true", caVariable: "REDELIVER_KAFKA_CA_CERT",
@@ -169,7 +172,8 @@ func natsServer(code int, description string) func(*net.TCPConn) {
 	}
 }
 
-// redisServer answers each command with an error. If it has a version, it accepts HELLO.
+// redisServer answers each command with an error. If it has a version, it accepts HELLO, and as a sentinel
+// knows no master.
 func redisServer(version, failure string) func(*net.TCPConn) {
 	return func(conn *net.TCPConn) {
 		for in := bufio.NewReader(conn); ; {
@@ -184,9 +188,12 @@ func redisServer(version, failure string) func(*net.TCPConn) {
 				_, _ = io.ReadFull(in, word)
 				command = append(command, string(word[:size]))
 			}
-			if command[0] == "hello" && version != "" {
+			switch {
+			case command[0] == "hello" && version != "":
 				fmt.Fprintf(conn, "*2\r\n+version\r\n+%s\r\n", version)
-			} else {
+			case command[0] == "sentinel" && version != "":
+				fmt.Fprint(conn, "*-1\r\n")
+			default:
 				fmt.Fprintf(conn, "-%s\r\n", failure)
 			}
 		}

@@ -42,7 +42,7 @@ func kindOf(err error) error {
 		return redeliver.ErrQueueNotFound
 	case redisapi.IsCredentials(err):
 		return redeliver.ErrCredentials
-	case isReply(err):
+	case isReply(err), redisapi.IsSentinelRefusal(err):
 		return redeliver.ErrRefused
 	default:
 		return redeliver.ErrUnreachable

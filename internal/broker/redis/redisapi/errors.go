@@ -14,7 +14,12 @@ func IsCredentials(err error) bool {
 // IsStarting reports whether Redis answered that it cannot serve yet, or no sentinel answered.
 func IsStarting(err error) bool {
 	return redis.IsLoadingError(err) || redis.IsMasterDownError(err) || redis.IsClusterDownError(err) ||
-		sentinelsSay(err, "") && !IsCredentials(err) && !sentinelsSay(err, "NOPERM") && !sentinelsSay(err, redis.Nil.Error())
+		sentinelsSay(err, "") && !IsCredentials(err) && !IsSentinelRefusal(err)
+}
+
+// IsSentinelRefusal reports whether the sentinels know no such master, or do not let the user ask for it.
+func IsSentinelRefusal(err error) bool {
+	return sentinelsSay(err, "NOPERM") || sentinelsSay(err, redis.Nil.Error())
 }
 
 // sentinelsSay reports whether all sentinels failed, with a text. Older versions of go-redis keep only the text.
