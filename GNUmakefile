@@ -110,8 +110,10 @@ test-brokers: need-npm withbroker ## the tests on all five brokers, with the rac
 	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
 
 .PHONY: test-unit
+test-unit: MODULE = $(lastword . $(foreach m,$(shell scripts/modules.sh),$(if $(filter $m $m/%,$(PACKAGES)),$m)))
 test-unit: ## the tests that need only Go
-	$(if $(PACKAGES),,scripts/each-module.sh) go test -short -vet=off -ldflags=-s $(TESTFLAGS) $(or $(PACKAGES),./...)
+	$(if $(PACKAGES),go test -C $(MODULE),scripts/each-module.sh go test) -short -vet=off -ldflags=-s $(TESTFLAGS) \
+		$(or $(PACKAGES:$(MODULE)%=.%),./...)
 
 # The first series runs everything. The others repeat what depends on RabbitMQ's version.
 RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
