@@ -43,7 +43,8 @@ func TestSmoke(t *testing.T) {
 	if o.terraform == "" {
 		o.terraform = "terraform"
 	}
-	if text, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-o", o.provider).CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-o", o.provider)
+	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	var table, messages strings.Builder

@@ -246,9 +246,12 @@ func TestAnInterruptEndsTheWait(t *testing.T) {
 		stderr, err := cmd.StderrPipe()
 		f.Must(err)
 		f.Must(cmd.Start())
-		line, _ := bufio.NewReader(stderr).ReadString('\n')
+		lines, line := bufio.NewReader(stderr), lookedUp
+		for strings.HasPrefix(line, lookedUp) { // some versions of go-redis resolve a placeholder for Sentinel
+			line, _ = lines.ReadString('\n')
+		}
 		f.Must(cmd.Process.Signal(os.Interrupt))
-		rest, _ := io.ReadAll(stderr)
+		rest, _ := io.ReadAll(lines)
 		_ = cmd.Wait()
 		if !strings.HasPrefix(line, "Waiting up to 1h") || !regexp.MustCompile("interrupted|canceled").Match(rest) ||
 			cmd.ProcessState.ExitCode() != 2 {

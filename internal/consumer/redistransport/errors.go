@@ -40,9 +40,9 @@ func kindOf(err error) error {
 		return redeliver.ErrPermission
 	case redis.HasErrorPrefix(err, "NOGROUP"), redis.HasErrorPrefix(err, "no such key"):
 		return redeliver.ErrQueueNotFound
-	case redisapi.IsCredentials(err):
+	case redis.IsAuthError(err):
 		return redeliver.ErrCredentials
-	case isReply(err), redisapi.IsSentinelRefusal(err):
+	case isReply(err):
 		return redeliver.ErrRefused
 	default:
 		return redeliver.ErrUnreachable

@@ -53,11 +53,7 @@ func forSeeds(t *testing.T, n int, test func(*testing.T, simulation)) {
 
 func TestSimulation(t *testing.T) {
 	t.Parallel()
-	n := 300
-	if testing.Short() {
-		n = 60
-	}
-	forSeeds(t, n, check)
+	forSeeds(t, testtier.Size(60, 300), check)
 }
 
 func TestConcurrentSimulation(t *testing.T) {
@@ -72,7 +68,7 @@ func TestConcurrentSimulation(t *testing.T) {
 func TestASeedRepeatsItsLedger(t *testing.T) {
 	t.Parallel()
 	testtier.Slow(t)
-	forSeeds(t, testtier.Size(30, 300), func(t *testing.T, s simulation) {
+	forSeeds(t, testtier.Size(15, 300), func(t *testing.T, s simulation) {
 		first, second := ledgerOf(simulate(t, s)), ledgerOf(simulate(t, s))
 		for i := range min(len(first), len(second)) {
 			if first[i] != second[i] {

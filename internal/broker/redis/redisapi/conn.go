@@ -176,11 +176,11 @@ func (c *Conn) Refresh(ctx context.Context) {
 
 func hint(err error) string {
 	switch text := err.Error(); {
-	case sentinelsSay(err, redis.Nil.Error()):
+	case isFromSentinels(err) && errors.Is(err, redis.Nil):
 		return "; the sentinels know no such master, so check its name"
-	case sentinelsSay(err, "") && IsCredentials(err):
+	case isFromSentinels(err) && redis.IsAuthError(err):
 		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
-	case IsCredentials(err):
+	case redis.IsAuthError(err):
 		return "; check the user and password"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"

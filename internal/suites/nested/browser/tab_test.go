@@ -43,7 +43,8 @@ func (b *bundle) browser() tab {
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("starting the browser: %v", err)
 	}
-	if _, err := chromedp.CallBrowser(ctx, cdpbrowser.SetDownloadBehavior, cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: b.Dir}); err != nil {
+	downloads := cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: b.Dir}
+	if _, err := chromedp.CallBrowser(ctx, cdpbrowser.SetDownloadBehavior, downloads); err != nil {
 		t.Fatal(err)
 	}
 	console, done := chromedp.Console(ctx), make(chan struct{})

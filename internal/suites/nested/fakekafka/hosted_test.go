@@ -86,7 +86,8 @@ func TestUpdateSendsOnlyChangedConfigs(t *testing.T) {
 	}) {
 		t.Error("the retention is not a day")
 	}
-	w.Configure(lone(`extra_configs = { "segment.ms" = "3600000" }`)).PlanFails().Says("Altering this config is not supported")
+	w.Configure(lone(`extra_configs = { "segment.ms" = "3600000" }`)).PlanFails().
+		Says("Altering this config is not supported")
 }
 
 // redpanda-data/redpanda#7717: the broker reports configs as set on the topic although no client set them. It also

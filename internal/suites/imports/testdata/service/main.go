@@ -11,7 +11,8 @@ import (
 
 func main() {
 	// Merge fails if the SDK has moved to another schema.
-	_, err := resource.Merge(resource.Default(), resource.NewWithAttributes(semconv.SchemaURL, semconv.ServiceName("shop")))
+	own := resource.NewWithAttributes(semconv.SchemaURL, semconv.ServiceName("shop"))
+	_, err := resource.Merge(resource.Default(), own)
 	if err != nil {
 		log.Fatal(err)
 	}
