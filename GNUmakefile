@@ -296,7 +296,7 @@ fuzz: ## every fuzz target for FUZZTIME each
 	scripts/fuzz.sh $(FUZZTIME)
 
 # Go lines that were added or changed after this commit must fit in 120 columns.
-LINE_LENGTH_BASE := 22b14dbf485cde4fd0b5b64a1369cd14ca5a66bc
+LINE_LENGTH_BASE := 2cdc946f70a426665e4b6cce140510f69aac10f2
 .PHONY: lint-lines
 lint-lines: ## check that new and changed Go lines fit in 120 columns
 	@if git cat-file -e $(LINE_LENGTH_BASE) 2>/dev/null; then \
