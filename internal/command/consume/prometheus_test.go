@@ -14,12 +14,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const monitoring = "../../../monitoring/"
 
 func needPrometheus(t *testing.T) {
 	t.Helper()
+	testtier.Slow(t)
 	if _, err := exec.LookPath("prometheus"); err != nil && os.Getenv("CI") == "" {
 		t.Skip("Prometheus is missing: install the package prometheus")
 	}
