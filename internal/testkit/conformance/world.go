@@ -260,7 +260,9 @@ func (w *world) check(s story, want expectation) {
 		}
 	}
 	for i, pause := range want.waits {
-		waited := calls[i+1].at.Sub(calls[i].at)
+		// Some brokers time a delay by the wall clock, which can jump ahead of the monotonic one.
+		from, to := calls[i].at, calls[i+1].at
+		waited := max(to.Sub(from), to.Round(0).Sub(from.Round(0)))
 		requestedDelay := s.outcomeOf(i).Delay()
 		switch {
 		case w.Exact() && waited != pause.duration:
