@@ -60,7 +60,9 @@ func (b *Broker) CreateMissing(
 		c := vhostCreator{client, vhost, report}
 		isBeingCreated := c.lacksUsers(ctx)
 		err := c.createTopics(ctx, byVHost[vhost])
-		if isBeingCreated && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
+		// A quorum queue has no leader yet while another run declares it.
+		if errors.As(err, new(*rmqadmin.NoLeaderError)) ||
+			isBeingCreated && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
 			return connerr.Transient(err)
 		} else if err != nil {
 			return err
