@@ -19,6 +19,7 @@ import (
 
 // raised are the modules of a year-old service that the library raises. docs/guides/library.md has the reasons.
 var raised = []string{
+	"github.com/aws/smithy-go",
 	"github.com/go-logr/logr", "github.com/klauspost/compress", "github.com/nats-io/nats.go", "github.com/nats-io/nkeys",
 	"github.com/pierrec/lz4/v4", "github.com/rabbitmq/amqp091-go", "github.com/redis/go-redis/v9",
 	"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg", "go.opentelemetry.io/auto/sdk",
