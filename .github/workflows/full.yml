@@ -35,7 +35,7 @@ jobs:
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           sh internal/testkit/rmqtest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
-            default-jdk-headless python3-venv debootstrap chromium prometheus maven
+            default-jdk-headless python3-venv debootstrap chromium prometheus maven iproute2
       - uses: hashicorp/setup-terraform@v3
         with:
           terraform_wrapper: false

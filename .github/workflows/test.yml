@@ -33,7 +33,7 @@ jobs:
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           sh internal/testkit/rmqtest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
-            default-jre-headless maven
+            default-jre-headless maven iproute2
       - uses: hashicorp/setup-terraform@v3
         with:
           terraform_wrapper: false

@@ -58,7 +58,7 @@ var rules = []rule{
 	},
 	{
 		why:  "rmqtest is what the others are tested with",
-		dirs: []string{"internal/testkit/rmqtest", "internal/testkit/testproc"},
+		dirs: []string{"internal/testkit/rmqtest", "internal/testkit/testproc", "internal/testkit/testnet"},
 		deny: []string{terraform, rabbitHole, aws, module},
 	},
 	{

@@ -14,11 +14,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
@@ -40,6 +42,10 @@ type Options struct {
 	Properties map[string]string
 	// Benchmark gives Java its optimizing compiler and a large heap. The default uses less CPU.
 	Benchmark bool
+	// Partitionable makes [New] give each node a network namespace, for [Cluster.Partition].
+	Partitionable bool
+
+	hosts []*testnet.Host
 }
 
 // Listener is a way to connect.
@@ -98,12 +104,16 @@ func (c *Cluster) start(ctx context.Context, jars string, opts Options) error {
 	if opts.TLS != nil {
 		listeners = append(listeners, TLS, SASLTLS)
 	}
+	if opts.hosts == nil {
+		opts.hosts = make([]*testnet.Host, count)
+	}
 	ports, err := testproc.Ports(count * len(listeners))
 	if err != nil {
 		return err
 	}
 	for i, port := range ports {
-		c.addresses[listeners[i/count]] = append(c.addresses[listeners[i/count]], "127.0.0.1:"+strconv.Itoa(port))
+		listener := listeners[i/count]
+		c.addresses[listener] = append(c.addresses[listener], opts.hosts[i%count].IP()+":"+strconv.Itoa(port))
 	}
 	if c.dir, err = os.MkdirTemp("", "redeliver-kafka-"); err != nil {
 		return err
@@ -111,7 +121,7 @@ func (c *Cluster) start(ctx context.Context, jars string, opts Options) error {
 	clusterID := rand.Text()[:21] + "A" // 16 bytes in base64
 	group, startCtx := errgroup.WithContext(ctx)
 	for i := range count {
-		n := &node{dir: filepath.Join(c.dir, strconv.Itoa(i+1)), jvmArgs: javaArgs(jars, opts)}
+		n := &node{dir: filepath.Join(c.dir, strconv.Itoa(i+1)), jvmArgs: javaArgs(jars, opts), host: opts.hosts[i]}
 		c.nodes = append(c.nodes, n)
 		group.Go(func() error {
 			if err := n.format(startCtx, clusterID, c.properties(i, opts)); err != nil {
@@ -143,6 +153,18 @@ func (c *Cluster) Kill(id int32) { c.node(id).stop(os.Kill) }
 
 // Stop shuts a node down cleanly.
 func (c *Cluster) Stop(id int32) { c.node(id).stop(os.Interrupt) }
+
+// Freeze suspends a node. Its connections stay open, and the kernel accepts new ones.
+func (c *Cluster) Freeze(id int32) error { return c.node(id).currentProcess().Signal(syscall.SIGSTOP) }
+
+// Thaw resumes a frozen node.
+func (c *Cluster) Thaw(id int32) error { return c.node(id).currentProcess().Signal(syscall.SIGCONT) }
+
+// Partition cuts a node from its peers, but not from its clients. It needs [Options.Partitionable].
+func (c *Cluster) Partition(id int32) error { return c.node(id).host.Partition() }
+
+// Heal ends a partition.
+func (c *Cluster) Heal(id int32) error { return c.node(id).host.Heal() }
 
 // Restart starts a node that was stopped or killed, with its data and ports. It waits for a majority of the nodes.
 func (c *Cluster) Restart(ctx context.Context, id int32) error { return c.node(id).start(ctx) }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
@@ -20,6 +21,7 @@ var errPortInUse = errors.New("another process took a port")
 type node struct {
 	dir     string
 	jvmArgs []string
+	host    *testnet.Host
 
 	mu      sync.Mutex
 	process *testproc.Process
@@ -60,7 +62,8 @@ func (n *node) format(ctx context.Context, clusterID string, properties map[stri
 func (n *node) start(ctx context.Context) error {
 	logPath := filepath.Join(n.dir, "log")
 	_ = os.Remove(logPath)
-	p, err := testproc.Start(logPath, "java", slices.Concat(n.jvmArgs, []string{"kafka.Kafka", n.configPath()})...)
+	argv := n.host.Command(slices.Concat([]string{"java"}, n.jvmArgs, []string{"kafka.Kafka", n.configPath()})...)
+	p, err := testproc.Start(logPath, argv[0], argv[1:]...)
 	if err != nil {
 		return err
 	}

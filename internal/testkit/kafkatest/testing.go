@@ -12,12 +12,16 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 )
 
 // New starts a cluster that ends with the test. It skips the test under -short.
 func New(t testing.TB, opts Options) *Cluster {
 	t.Helper()
 	skipShort(t)
+	if opts.Partitionable {
+		opts.hosts = testnet.Hosts(t, opts.Nodes)
+	}
 	c, err := Start(t.Context(), opts)
 	testkit.Must(t, err)
 	t.Cleanup(c.Close)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
@@ -27,6 +28,10 @@ type Options struct {
 	Config, JetStream string
 	// NoUsers leaves authentication to Config. Start then waits only for the server's log.
 	NoUsers bool
+	// Partitionable makes [New] give each node a network namespace, for [Server.Partition].
+	Partitionable bool
+
+	hosts []*testnet.Host
 }
 
 // Server is one server or a cluster.
@@ -56,6 +61,9 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 
 func start(ctx context.Context, opts Options) (*Server, error) {
 	n := max(1, opts.Nodes)
+	if opts.hosts == nil {
+		opts.hosts = make([]*testnet.Host, n)
+	}
 	path, err := serverProgram()
 	if err != nil {
 		return nil, err
@@ -93,19 +101,24 @@ func (s *Server) path(node int, suffix string) string {
 	return filepath.Join(s.dir, NodeName(node)+suffix)
 }
 
+func (s *Server) address(node, port int) string {
+	return fmt.Sprint(s.opts.hosts[node].IP(), ":", port)
+}
+
 func (s *Server) writeConfig() error {
 	var routes []string
-	for _, port := range s.routePorts {
-		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, port))
+	for i, port := range s.routePorts {
+		routes = append(routes, fmt.Sprintf(`"nats://%s"`, s.address(i, port)))
 	}
 	for i, port := range s.ports {
-		text := fmt.Sprintf("server_name: %s\nlisten: \"127.0.0.1:%d\"\njetstream {\nstore_dir: %q\n%s\n}\n%s\n",
-			NodeName(i), port, s.StoreDir(i), s.opts.JetStream, s.opts.Config)
+		text := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream {\nstore_dir: %q\n%s\n}\n%s\n",
+			NodeName(i), s.address(i, port), s.StoreDir(i), s.opts.JetStream, s.opts.Config)
 		if !s.opts.NoUsers {
 			text += fmt.Sprintf("authorization {\ntimeout: 30\nusers: [\n%s\n]\n}\n", strings.Join(s.users, "\n"))
 		}
 		if len(routes) > 1 {
-			text += fmt.Sprintf("cluster {\nname: test\nlisten: \"127.0.0.1:%d\"\nroutes: [%s]\n}\n", s.routePorts[i], strings.Join(routes, ", "))
+			text += fmt.Sprintf("cluster {\nname: test\nlisten: %q\nroutes: [%s]\n}\n",
+				s.address(i, s.routePorts[i]), strings.Join(routes, ", "))
 		}
 		if err := os.WriteFile(s.path(i, ".conf"), []byte(text), 0o600); err != nil {
 			return err
@@ -116,7 +129,8 @@ func (s *Server) writeConfig() error {
 
 func (s *Server) launch(ctx context.Context, node int) error {
 	_ = os.Remove(s.path(node, ".log"))
-	p, err := testproc.Start(s.path(node, ".log"), s.program, "-c", s.path(node, ".conf"))
+	argv := s.opts.hosts[node].Command(s.program, "-c", s.path(node, ".conf"))
+	p, err := testproc.Start(s.path(node, ".log"), argv[0], argv[1:]...)
 	if err != nil {
 		return err
 	}
@@ -170,7 +184,7 @@ func (s *Server) Password() string { return s.password }
 func (s *Server) url(userinfo string) string {
 	urls := make([]string, len(s.ports))
 	for i, port := range s.ports {
-		urls[i] = fmt.Sprintf("nats://%s127.0.0.1:%d", userinfo, port)
+		urls[i] = "nats://" + userinfo + s.address(i, port)
 	}
 	return strings.Join(urls, ",")
 }
@@ -196,6 +210,18 @@ func (s *Server) Kill(node int) { s.node(node).Stop(os.Kill) }
 
 // Stop shuts a node down cleanly.
 func (s *Server) Stop(node int) { s.node(node).Stop(os.Interrupt) }
+
+// Freeze suspends a node. Its connections stay open, and the kernel accepts new ones.
+func (s *Server) Freeze(node int) error { return s.node(node).Signal(syscall.SIGSTOP) }
+
+// Thaw resumes a frozen node.
+func (s *Server) Thaw(node int) error { return s.node(node).Signal(syscall.SIGCONT) }
+
+// Partition cuts a node from its peers, but not from its clients. It needs [Options.Partitionable].
+func (s *Server) Partition(node int) error { return s.opts.hosts[node].Partition() }
+
+// Heal ends a partition.
+func (s *Server) Heal(node int) error { return s.opts.hosts[node].Heal() }
 
 // Restart starts a node that was stopped or killed, with its data and ports. The other nodes must be running.
 func (s *Server) Restart(ctx context.Context, node int) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/url"
 	"os/exec"
 	"strconv"
@@ -52,6 +51,11 @@ type Options struct {
 
 	// DefaultStatistics leaves the intervals of the node's statistics at RabbitMQ's default, 5 s.
 	DefaultStatistics bool
+
+	// Partitionable gives each node of a [Cluster] a network namespace, for [Broker.Partition]. The nodes then notice
+	// a silent peer in about ten seconds instead of a minute. If the series needs a partition handling strategy, it
+	// is pause_minority.
+	Partitionable bool
 
 	// Plugins names plugins to enable besides rabbitmq_management, such as
 	// "rabbitmq_consistent_hash_exchange".
@@ -139,7 +143,7 @@ func Start(ctx context.Context, opts Options) (*Broker, error) {
 
 // brokerOf returns the Broker for a node that this process started.
 func brokerOf(n *node) *Broker {
-	b := newBroker("127.0.0.1:"+strconv.Itoa(n.ports.amqp), "127.0.0.1:"+strconv.Itoa(n.ports.management), nodeUser, n.password)
+	b := newBroker(n.ports.address(n.ports.amqp), n.ports.address(n.ports.management), nodeUser, n.password)
 	b.node = n
 	return b
 }
@@ -178,7 +182,7 @@ func (b *Broker) SecureAddress() string {
 	if b.node == nil {
 		return ""
 	}
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.node.ports.secure))
+	return b.node.ports.address(b.node.ports.secure)
 }
 
 // ManagementURL returns the management API's address, such as "http://127.0.0.1:21234", without

@@ -11,14 +11,16 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 )
 
-// Nodes are the nodes of one cluster. Each is a [Broker] that can be killed, halted and restarted separately. Call Stop
-// only at the end, because it also stops the cluster's epmd.
+// Nodes are the nodes of one cluster. Each is a [Broker] that can be killed, halted, frozen or partitioned separately.
+// Call Stop only at the end, because it also stops the cluster's epmd.
 type Nodes []*Broker
 
 // Cluster starts a cluster for this test alone, and stops it when the test ends. It skips the test if [Shared] would,
@@ -43,7 +45,16 @@ func Cluster(t testing.TB, size int, opts Options) Nodes {
 	if !ok {
 		t.Skipf("a cluster is started from an installed RabbitMQ only, not from %s", src)
 	}
-	nodes, err := startCluster(t.Context(), native, size, opts)
+	hosts := make([]*testnet.Host, size)
+	if opts.Partitionable {
+		hosts = testnet.Hosts(t, size)
+		config := []string{"net_ticktime = 10"}
+		if slices.ContainsFunc([]string{"3", "4.0", "4.1"}, func(s string) bool { return inSeries(native.version, s) }) {
+			config = append(config, "cluster_partition_handling = pause_minority")
+		}
+		opts.Config = append(config, opts.Config...)
+	}
+	nodes, err := startCluster(t.Context(), native, hosts, opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,6 +72,36 @@ func (c Nodes) Addresses() []string {
 	}
 	return list
 }
+
+// AwaitRunning waits until each of these nodes sees this many running nodes in its cluster.
+func (c Nodes) AwaitRunning(ctx context.Context, count int) error {
+	for _, b := range c {
+		if err := b.awaitMembers(ctx, count); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Without returns the other nodes.
+func (c Nodes) Without(b *Broker) Nodes {
+	return slices.DeleteFunc(slices.Clone(c), func(other *Broker) bool { return other == b })
+}
+
+// Name returns the name of a cluster's node, such as "n1@localhost".
+func (b *Broker) Name() string { return b.node.name }
+
+// Freeze suspends a cluster's node. Its connections stay open, and the kernel accepts new ones.
+func (b *Broker) Freeze() error { return b.node.server.signal(syscall.SIGSTOP) }
+
+// Thaw resumes a frozen node.
+func (b *Broker) Thaw() error { return b.node.server.signal(syscall.SIGCONT) }
+
+// Partition cuts the node from its peers, but not from its clients. It needs [Options.Partitionable].
+func (b *Broker) Partition() error { return b.node.ports.host.Partition() }
+
+// Heal ends a partition. [Nodes.AwaitRunning] waits for the node to rejoin.
+func (b *Broker) Heal() error { return b.node.ports.host.Heal() }
 
 // Leader returns the node that leads a queue, or its last leader if the queue is down. It asks the first node that
 // answers, and waits if the leader is not known yet.
@@ -93,19 +134,19 @@ func (c Nodes) Leader(t testing.TB, vhost, queue string) *Broker {
 }
 
 // startCluster starts the nodes and waits until each has joined the others. On failure it leaves nothing behind.
-func startCluster(ctx context.Context, src native, size int, opts Options) (Nodes, error) {
+func startCluster(ctx context.Context, src native, hosts []*testnet.Host, opts Options) (Nodes, error) {
 	for attempt := 1; ; attempt++ {
-		nodes, err := tryCluster(ctx, src, size, opts)
+		nodes, err := tryCluster(ctx, src, hosts, opts)
 		if err == nil {
 			return nodes, nil
 		}
 		if attempt == startAttempts || !errors.Is(err, errPortInUse) {
-			return nil, fmt.Errorf("starting a cluster of %d nodes from %s: %w", size, src, err)
+			return nil, fmt.Errorf("starting a cluster of %d nodes from %s: %w", len(hosts), src, err)
 		}
 	}
 }
 
-func tryCluster(ctx context.Context, src native, size int, opts Options) (cluster Nodes, err error) {
+func tryCluster(ctx context.Context, src native, hosts []*testnet.Host, opts Options) (cluster Nodes, err error) {
 	var nodes []*node
 	defer func() {
 		if err == nil {
@@ -116,18 +157,24 @@ func tryCluster(ctx context.Context, src native, size int, opts Options) (cluste
 		}
 	}()
 	opts.Config = append(slices.Clone(opts.Config), "cluster_formation.peer_discovery_backend = classic_config")
-	for i := range size {
-		opts.Config = append(opts.Config, fmt.Sprintf("cluster_formation.classic_config.nodes.%d = %s", i+1, nodeName(i+1)))
+	size := len(hosts)
+	names := make([]string, size)
+	for i, host := range hosts {
+		if names[i] = nodeName(i + 1); host != nil {
+			names[i] = fmt.Sprintf("n%d@%s", i+1, host.IP())
+		}
+		opts.Config = append(opts.Config, fmt.Sprintf("cluster_formation.classic_config.nodes.%d = %s", i+1, names[i]))
 	}
-	for i := range size {
+	for i, host := range hosts {
 		n, err := newNode(ctx, src, opts)
 		if err != nil {
 			return nil, err
 		}
 		nodes = append(nodes, n)
-		// All nodes use the first node's epmd for discovery, and its cookie for authentication.
+		// All nodes use the first node's cookie for authentication, and its epmd port for discovery.
 		first := nodes[0]
-		n.name, n.cookie, n.password, n.ports.epmd = nodeName(i+1), first.cookie, first.password, first.ports.epmd
+		n.name, n.cookie, n.password, n.ports.epmd = names[i], first.cookie, first.password, first.ports.epmd
+		n.ports.host = host
 		if err := n.configure(); err != nil {
 			return nil, err
 		}
@@ -138,7 +185,9 @@ func tryCluster(ctx context.Context, src native, size int, opts Options) (cluste
 	bootErrs := make([]error, size)
 	var boots sync.WaitGroup
 	for i, n := range nodes {
-		n.epmd = nodes[0].epmd
+		if n.ports.host == nil { // Otherwise boot starts an epmd in the node's namespace.
+			n.epmd = nodes[0].epmd
+		}
 		boots.Go(func() { bootErrs[i] = n.boot(ctx) })
 	}
 	boots.Wait()

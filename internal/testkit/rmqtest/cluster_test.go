@@ -25,12 +25,7 @@ func TestCluster(t *testing.T) {
 	if err := leader.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	var rest rmqtest.Nodes
-	for _, b := range nodes {
-		if b != leader {
-			rest = append(rest, b)
-		}
-	}
+	rest := nodes.Without(leader)
 	testkit.WaitFor(t, func() (bool, string) {
 		return rest.Leader(t, vhost, "orders") != leader, "the dead node still leads the queue"
 	})
@@ -41,6 +36,29 @@ func TestCluster(t *testing.T) {
 	rmqtest.WaitDepth(t, leader, vhost, "orders", 3)
 	if len(nodes.Addresses()) != 3 || nodes.Addresses()[1] != nodes[1].Address() {
 		t.Errorf("addresses %q", nodes.Addresses())
+	}
+}
+
+// TestPartitionAndFreeze takes the leader of a quorum queue away. The majority goes on, and the node catches up.
+func TestPartitionAndFreeze(t *testing.T) {
+	testtier.Full(t)
+	t.Parallel()
+	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true})
+	vhost := rmqtest.VHost(t, nodes[0])
+	quorum := amqp091.Table{"x-queue-type": "quorum"}
+	_, err := rmqtest.Channel(t, nodes[0], vhost).QueueDeclare("orders", true, false, false, false, quorum)
+	testkit.Must(t, err)
+	for i, fault := range []struct{ begin, end func(*rmqtest.Broker) error }{
+		{(*rmqtest.Broker).Partition, (*rmqtest.Broker).Heal}, {(*rmqtest.Broker).Freeze, (*rmqtest.Broker).Thaw},
+	} {
+		leader := nodes.Leader(t, vhost, "orders")
+		rest := nodes.Without(leader)
+		testkit.Must(t, fault.begin(leader))
+		testkit.Must(t, rest.AwaitRunning(t.Context(), 2))
+		rmqtest.Publish(t, rest[0], vhost, "", "orders", message(leader.Name()))
+		testkit.Must(t, fault.end(leader))
+		testkit.Must(t, nodes.AwaitRunning(t.Context(), 3))
+		rmqtest.WaitDepth(t, leader, vhost, "orders", i+1)
 	}
 }
 

@@ -6,9 +6,10 @@
 // "go test ./..." is quick and needs nothing. "make test-brokers" runs everything under the withbroker command, which
 // starts the shared node.
 //
-// A node is private in every respect: loopback only, on ports it picked itself, with its own directory, cookie,
-// password and epmd. It is stopped by its own process id, and it dies with the process that started it, even if that
-// process is killed: see process.go for how. Nothing here ever touches a RabbitMQ that runs as a service.
+// A node is private in every respect: on loopback or in its own network namespace, on ports it picked itself, with its
+// own directory, cookie, password and epmd. It is stopped by its own process id, and it dies with the process that
+// started it, even if that process is killed: see process.go for how. Nothing here ever touches a RabbitMQ that runs
+// as a service.
 //
 // This package must not import the packages of the product, because it is used to test them. It supports Linux, and
 // other Unix systems that run Docker.

@@ -1,10 +1,10 @@
 package rmqtest
 
 import (
-	"net"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 )
 
 // serverProgram is the server itself. The rabbitmq-server in /usr/sbin is a wrapper that changes the user.
@@ -30,8 +30,7 @@ func (s native) String() string {
 }
 
 func (native) listeners(p ports) (amqp, management, secure string) {
-	address := func(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
-	return address(p.amqp), address(p.management), address(p.secure)
+	return p.address(p.amqp), p.address(p.management), p.address(p.secure)
 }
 
 func (s native) dirInsideNode(dir *workDir) string {
@@ -45,7 +44,7 @@ func (native) diesWithParent() bool { return true }
 
 func (s native) epmdCommand(n *node) *exec.Cmd {
 	port := strconv.Itoa(n.ports.epmd)
-	return s.command(n, "/usr/bin/epmd", "-address", "127.0.0.1", "-port", port)
+	return s.command(n, "/usr/bin/epmd", "-address", n.ports.host.IP(), "-port", port)
 }
 
 func (s native) serverCommand(n *node) (*exec.Cmd, error) {
@@ -72,6 +71,7 @@ func (s native) command(n *node, program string, args ...string) *exec.Cmd {
 			"/usr/bin/unshare", "--mount", "/bin/sh", "-c", chrootScript, "sh", s.root, n.dir.path, nodeDir,
 		}, argv...)
 	}
+	argv = n.ports.host.Command(argv...)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = "/"
 	cmd.Env = nodeEnv(nodeDir, n.name, n.ports, n.opts)
@@ -86,9 +86,10 @@ func nodeEnv(nodeDir, name string, p ports, opts Options) []string {
 		"LANG=C.UTF-8",
 		"ERL_CRASH_DUMP=" + filepath.Join(nodeDir, "erl_crash.dump"),
 		"ERL_EPMD_PORT=" + strconv.Itoa(p.epmd),
-		"ERL_EPMD_ADDRESS=127.0.0.1",
+		"ERL_EPMD_ADDRESS=" + p.host.IP(),
 		"RABBITMQ_NODENAME=" + name,
-		"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
+		"RABBITMQ_USE_LONGNAME=" + strconv.FormatBool(p.host != nil),
+		"RABBITMQ_NODE_IP_ADDRESS=" + p.host.IP(),
 		"RABBITMQ_NODE_PORT=" + strconv.Itoa(p.amqp),
 		"RABBITMQ_DIST_PORT=" + strconv.Itoa(p.distribution),
 		"RABBITMQ_MNESIA_BASE=" + filepath.Join(nodeDir, "mnesia"),
@@ -99,7 +100,8 @@ func nodeEnv(nodeDir, name string, p ports, opts Options) []string {
 		"RABBITMQ_PID_FILE=" + filepath.Join(nodeDir, "pid"),
 		// Makes the script exec the Erlang VM, instead of waiting for it as a second process.
 		"RUNNING_UNDER_SYSTEMD=true",
-		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none" + opts.erlArgs(),
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {" +
+			strings.ReplaceAll(p.host.IP(), ".", ",") + "} +S 2:2 +sbwt none" + opts.erlArgs(),
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -147,7 +146,7 @@ func (n *node) bootEpmd(ctx context.Context) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
-		if isEpmdListening(ctx, n.ports.epmd) {
+		if isEpmdListening(ctx, n.ports) {
 			return nil
 		}
 		select {
@@ -160,12 +159,12 @@ func (n *node) bootEpmd(ctx context.Context) error {
 	}
 }
 
-// isEpmdListening tells whether an epmd answers on the port. It sends the NAMES request of Erlang's distribution
+// isEpmdListening tells whether an epmd answers on its port. It sends the NAMES request of Erlang's distribution
 // protocol: a two-byte length, then 'n'. An epmd starts its answer with its port in four bytes.
-func isEpmdListening(ctx context.Context, port int) bool {
+func isEpmdListening(ctx context.Context, p ports) bool {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp4", p.address(p.epmd))
 	if err != nil {
 		return false
 	}
@@ -178,13 +177,13 @@ func isEpmdListening(ctx context.Context, port int) bool {
 	}
 	var answer [4]byte
 	_, err = io.ReadFull(conn, answer[:])
-	return err == nil && int(binary.BigEndian.Uint32(answer[:])) == port
+	return err == nil && int(binary.BigEndian.Uint32(answer[:])) == p.epmd
 }
 
 // awaitReady polls the health check of the AMQP listener until it answers, the node ends, or ctx does.
 func (n *node) awaitReady(ctx context.Context) error {
 	amqp, _, _ := n.src.listeners(n.ports)
-	url := fmt.Sprintf("http://127.0.0.1:%d/api/health/checks/port-listener/%s", n.ports.management, portOf(amqp))
+	url := fmt.Sprintf("http://%s/api/health/checks/port-listener/%s", n.ports.address(n.ports.management), portOf(amqp))
 	var epmdDone <-chan struct{} // stays nil, and never fires, if the node runs in Docker
 	if n.epmd != nil {
 		epmdDone = n.epmd.done
