@@ -8,7 +8,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
@@ -86,5 +89,43 @@ func TestAdviceIsGivenOnce(t *testing.T) {
 		if got := redisapi.AdviseOperator(redisapi.AdviseOperator(text)).Error(); strings.Count(got, "redeliver permissions") != want {
 			t.Errorf("got %q", got)
 		}
+	}
+}
+
+func TestDatabaseInTheURL(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		opts     redistest.Options
+		database string
+		refusal  string
+	}{
+		"a server":          {redistest.Options{}, "3", ""},
+		"too few databases": {redistest.Options{Args: []string{"--databases", "2"}}, "3", "has no such database"},
+		"a cluster":         {redistest.Options{Cluster: true}, "3", "has no such database"},
+		"a cluster's first": {redistest.Options{Cluster: true}, "0", ""},
+		"a cluster with databases": {
+			redistest.Options{Build: redistest.Valkey, Cluster: true, Args: []string{"--cluster-databases", "4"}}, "3", "",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if test.opts.Build != "" {
+				testtier.Full(t)
+			}
+			server := redistest.New(t, test.opts)
+			conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: server.URL() + "/" + test.database})
+			if test.refusal != "" {
+				if err == nil || !strings.Contains(err.Error(), test.refusal) || connerr.IsTransient(err) {
+					t.Fatalf("got %v, want a final error with %q", err, test.refusal)
+				}
+				return
+			}
+			testkit.Must(t, err)
+			defer conn.Close()
+			testkit.Must(t, conn.Set(t.Context(), "key", "value", 0).Err())
+			if keys := conn.Info(t.Context(), "keyspace").Val(); !strings.Contains(keys, "db"+test.database+":keys=1") {
+				t.Errorf("the key is not in database %s: %s", test.database, keys)
+			}
+		})
 	}
 }

@@ -114,6 +114,11 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 			Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, ReadTimeout: o.ReadTimeout,
 			MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true, Protocol: o.Protocol,
 			Dialer: o.Dialer,
+			// A cluster's options have no database, but Valkey 9 has databases in a cluster too.
+			NewClient: func(node *redis.Options) *redis.Client {
+				node.DB = o.DB
+				return redis.NewClient(node)
+			},
 		})
 	}
 	return c, err
@@ -182,6 +187,8 @@ func hint(err error) string {
 		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
 	case redis.IsAuthError(err):
 		return "; check the user and password"
+	case strings.Contains(text, "DB index is out of range"), strings.Contains(text, "SELECT is not allowed"):
+		return "; the server has no such database, so correct or remove the number in the URL"
 	case strings.Contains(text, "unknown authority"):
 		return "; provide the server's CA certificate"
 	case strings.Contains(text, "certificate required"):
