@@ -36,11 +36,17 @@ func (q Queue) Capacity(policies []Policy) Capacity {
 		}
 		return Unlimited
 	}
-	overflow := settings[ArgOverflow]
+	overflow, _ := settings[ArgOverflow].(string)
 	return Capacity{
 		Messages: limit(ArgMaxLength), Bytes: limit(ArgMaxLengthBytes),
-		RejectsWhenFull: overflow != nil && overflow != "drop-head",
+		RejectsWhenFull: rejectsWhenFull(q.Type, overflow),
 	}
+}
+
+// rejectsWhenFull reports whether an overflow setting makes a full queue reject new messages. A quorum queue takes
+// reject-publish-dlx for drop-head.
+func rejectsWhenFull(kind topology.QueueType, overflow string) bool {
+	return overflow == "reject-publish" || overflow == "reject-publish-dlx" && kind != Quorum
 }
 
 // PlannedCapacity returns the capacity after terraform apply. The provider may write a policy for this queue alone,

@@ -30,6 +30,14 @@ type Policy struct {
 	ownerQueue string
 	// assumesMatch is true if a pattern that cannot be evaluated counts as a match.
 	assumesMatch bool
+	// isBeforeV4 is true on RabbitMQ 3, which applies some settings differently.
+	isBeforeV4 bool
+}
+
+// On returns the policy as this version of RabbitMQ applies it. An unknown version counts as 4.0 or later.
+func (p Policy) On(version string) Policy {
+	p.isBeforeV4 = strings.HasPrefix(version, "3.")
+	return p
 }
 
 // Matcher finds a pattern in names.
@@ -76,14 +84,33 @@ func (p Policy) String() string {
 }
 
 // unsupportedSettings lists the settings that each queue type does not support. If a policy has any of them,
-// RabbitMQ ignores the whole policy for queues of that type. Measured on 3.10, 4.0 and 4.3; some of these
-// versions have more such settings.
+// RabbitMQ ignores the whole policy for queues of that type. [Policy.supports] handles the differences between
+// versions. Measured on 3.10, 4.0 and 4.3.
 var unsupportedSettings = map[topology.QueueType][]string{
-	Classic: {ArgDeliveryLimit, ArgDeadLetterStrategy, "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes", "x-target-group-size"},
-	Quorum:  {"x-queue-mode", "x-queue-master-locator", "x-ha-mode", "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes"},
-	"stream": {
-		ArgExpires, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey, ArgMaxLength, ArgOverflow, ArgDeliveryLimit,
+	Classic: {
+		ArgDeliveryLimit, ArgDeadLetterStrategy, "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes",
+		"x-target-group-size",
 	},
+	Quorum: {
+		"x-queue-mode", "x-queue-master-locator", "x-ha-mode", "x-max-age", "x-initial-cluster-size",
+		"x-stream-max-segment-size-bytes",
+	},
+	"stream": {
+		ArgExpires, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey, ArgDeadLetterStrategy, ArgMaxLength,
+		ArgOverflow, ArgDeliveryLimit, "x-max-in-memory-length", "x-max-in-memory-bytes", "x-queue-mode",
+		"x-queue-master-locator", "x-ha-mode", "x-target-group-size",
+	},
+}
+
+// supports reports whether the policy can have a setting and still apply to a queue of this type.
+func (p Policy) supports(kind topology.QueueType, key string) bool {
+	switch {
+	case kind == Classic && (key == "x-max-in-memory-length" || key == "x-max-in-memory-bytes"):
+		return p.isBeforeV4
+	case kind == Classic && key == ArgLeaderLocator:
+		return !p.isBeforeV4
+	}
+	return !slices.Contains(unsupportedSettings[kind], key)
 }
 
 // matches reports whether the policy can apply to the queue. known is false if its pattern cannot be evaluated.
@@ -102,7 +129,7 @@ func (p Policy) matches(q Queue) (matches, known bool) {
 		return false, true
 	}
 	for key := range p.Definition {
-		if slices.Contains(unsupportedSettings[q.Type], "x-"+key) {
+		if !p.supports(q.Type, "x-"+key) {
 			return false, true
 		}
 	}
@@ -160,8 +187,8 @@ const (
 	policyApplies                     // the policy
 )
 
-// precedences has the policy settings that affect message handling. Measured on 3.10, 4.0 and 4.3. [precedenceOf]
-// handles the differences between queue types.
+// precedences has the policy settings that affect message handling. Measured on 3.10, 4.0 and 4.3.
+// [Policy.precedenceOf] handles the differences between queue types and versions.
 var precedences = map[string]precedence{
 	ArgMessageTTL:         lowerApplies,
 	ArgMaxLength:          lowerApplies,
@@ -171,16 +198,19 @@ var precedences = map[string]precedence{
 	ArgConsumerTimeout:    lowerApplies,
 	ArgDeadLetterExchange: argumentApplies,
 	ArgDeadLetterKey:      argumentApplies,
-	ArgDeadLetterStrategy: policyApplies,
+	ArgDeadLetterStrategy: argumentApplies,
 	ArgOverflow:           policyApplies,
 	ArgDelayedRetryType:   policyApplies,
-	ArgDelayedRetryMin:    policyApplies,
-	ArgDelayedRetryMax:    policyApplies,
+	ArgDelayedRetryMin:    lowerApplies,
+	ArgDelayedRetryMax:    lowerApplies,
 }
 
-func precedenceOf(key string, kind topology.QueueType) (rule precedence, known bool) {
-	if key == ArgOverflow && kind == Classic {
+func (p Policy) precedenceOf(key string, kind topology.QueueType) (rule precedence, known bool) {
+	switch {
+	case key == ArgOverflow && kind == Classic:
 		return argumentApplies, true
+	case key == ArgExpires && kind == Quorum && p.isBeforeV4:
+		return policyApplies, true
 	}
 	rule, known = precedences[key]
 	return rule, known
@@ -214,7 +244,7 @@ func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 		for key, value := range p.Definition {
 			key = "x-" + key
 			if previous, isSet := policySettings[key]; isSet && precedences[key] == lowerApplies &&
-				!isLower(value, previous.value) {
+				!p.isLower(value, previous.value) {
 				continue
 			}
 			policySettings[key] = setting{value, p}
@@ -223,12 +253,12 @@ func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 	var out []Effect
 	for _, key := range slices.Sorted(maps.Keys(policySettings)) {
 		s := policySettings[key]
-		rule, known := precedenceOf(key, q.Type)
+		rule, known := s.policy.precedenceOf(key, q.Type)
 		argument, hasArgument := q.Arguments[key]
 		switch {
 		case !known, q.Type == Classic && ignoredByClassic[key] != "":
 			continue
-		case hasArgument && rule == argumentApplies, hasArgument && rule == lowerApplies && !isLower(s.value, argument):
+		case hasArgument && (rule == argumentApplies || rule == lowerApplies && !s.policy.isLower(s.value, argument)):
 			continue
 		}
 		e := Effect{Key: key, Effective: topology.CanonicalJSON(s.value), Policy: s.policy}
@@ -248,6 +278,15 @@ func isLower(a, b any) bool {
 	x, isNumber := a.(int64)
 	y, isNumberToo := b.(int64)
 	return isNumber && (!isNumberToo || x >= 0 && (y < 0 || x < y))
+}
+
+// isLower is the function isLower on the policy's broker. RabbitMQ 3 has no negative number that means unlimited.
+func (p Policy) isLower(a, b any) bool {
+	x, isNumber := a.(int64)
+	if y, isNumberToo := b.(int64); isNumber && isNumberToo && p.isBeforeV4 {
+		return x < y
+	}
+	return isLower(a, b)
 }
 
 // Contradictions returns the effects that make the queue handle messages differently than its arguments specify. A
@@ -288,7 +327,7 @@ func (q Queue) isSafetyLimit(e Effect, effects []Effect) bool {
 		settings[other.Key] = other.Effective
 	}
 	return q.Role == topology.RoleWork && settings[ArgDeadLetterExchange] != "" ||
-		e.Key != ArgMessageTTL && strings.Contains(settings[ArgOverflow], "reject-publish")
+		e.Key != ArgMessageTTL && rejectsWhenFull(q.Type, strings.Trim(settings[ArgOverflow], `"`))
 }
 
 // PossibleEffects returns the effects on a queue that does not exist yet. They include the effects of every policy

@@ -140,7 +140,7 @@ func TestContradictionsOfPolicies(t *testing.T) {
 		"drop-head on quorum":               {Quorum, work, topology.Arguments{"overflow": "drop-head"}, nil, `x-overflow="drop-head"`},
 		"drop-head on classic":              {Classic, work, topology.Arguments{"overflow": "drop-head"}, nil, ""},
 		"drop-head, which is the default":   {Quorum, hold, topology.Arguments{"overflow": "drop-head"}, nil, ""},
-		"at most once":                      {Quorum, work, topology.Arguments{"dead-letter-strategy": "at-most-once"}, nil, `x-dead-letter-strategy="at-most-once"`},
+		"at most once":                      {Quorum, work, topology.Arguments{"dead-letter-strategy": "at-most-once"}, nil, ""},
 		"another dead-letter exchange":      {Quorum, work, topology.Arguments{"dead-letter-exchange": "dlx", "dead-letter-routing-key": "k"}, nil, ""},
 		"a dead-letter exchange for none":   {Quorum, topology.Arguments{}, topology.Arguments{"dead-letter-exchange": "dlx"}, nil, `x-dead-letter-exchange="dlx"`},
 		"a key without an exchange":         {Quorum, topology.Arguments{}, topology.Arguments{"dead-letter-routing-key": "k"}, nil, ""},
@@ -193,5 +193,33 @@ func TestPolicyThatShortensTheConsumerTimeout(t *testing.T) {
 	err = spec.CheckConsumerTimeout(effects(60_000))
 	if err == nil || !strings.Contains(err.Error(), `policy "short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m is too long for an in-place retry`) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestPoliciesByVersion(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		kind              topology.QueueType
+		key               string
+		argument, policy  any
+		sideSetting       string
+		onThree, onLatest any
+	}{
+		"max-in-memory":  {Classic, ArgDeadLetterExchange, nil, "dlx", "max-in-memory-bytes", "dlx", nil},
+		"leader locator": {Classic, ArgDeadLetterExchange, nil, "dlx", "queue-leader-locator", nil, "dlx"},
+		"expires":        {Quorum, ArgExpires, int64(1), int64(2), "", int64(2), int64(1)},
+		"negative limit": {Quorum, ArgDeliveryLimit, int64(5), int64(-1), "", int64(-1), int64(5)},
+		"retry delay":    {Quorum, ArgDelayedRetryMin, int64(1), int64(2), "", int64(1), int64(1)},
+	} {
+		p := Policy{Definition: topology.Arguments{PolicyKey(test.key): test.policy, test.sideSetting: true}}
+		q := Queue{Type: test.kind, Arguments: topology.Arguments{}}
+		if test.argument != nil {
+			q.Arguments[test.key] = test.argument
+		}
+		for version, want := range map[string]any{"3.10.8": test.onThree, "4.0.5": test.onLatest, "": test.onLatest} {
+			if got := (Deliveries{Queue: q, Policies: []Policy{p.On(version)}}).Setting(test.key); got != want {
+				t.Errorf("%s on %q: got %v, want %v", name, version, got, want)
+			}
+		}
 	}
 }

@@ -174,7 +174,7 @@ func (q Queue) Merge(others []Policy) (merged Queue, conflicts []topology.Differ
 			other, others[1], q.Name, other.Priority)
 	}
 	ownPolicy := *q.Policy
-	ownPolicy.Definition = other.Definition.Clone()
+	ownPolicy.Definition, ownPolicy.isBeforeV4 = other.Definition.Clone(), other.isBeforeV4
 	maps.Copy(ownPolicy.Definition, q.Policy.Definition)
 	ownPolicy.Priority = max(ownPolicy.Priority, other.Priority+1)
 	for _, d := range DiffArguments(q.Policy.MergeWithArguments(nil), other.MergeWithArguments(nil)) {

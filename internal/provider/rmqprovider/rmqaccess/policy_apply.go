@@ -93,7 +93,7 @@ func (e *riskError) Error() string { return e.text }
 // apply changes the policy from state to plan, either of which may be nil.
 func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, exemptQueues []string) error {
 	client, err := r.Runtime.ClientForWrite()
-	steps := policySteps(plan, state)
+	steps := r.policySteps(ctx, plan, state)
 	if err != nil || len(steps) == 0 {
 		return err
 	}

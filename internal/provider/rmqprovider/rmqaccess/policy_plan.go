@@ -26,13 +26,17 @@ type policyStep struct {
 }
 
 // policySteps returns the steps from state to plan, either of which may be nil. The new policy comes first.
-func policySteps(plan, state *policyModel) []policyStep {
+func (r *policyResource) policySteps(ctx context.Context, plan, state *policyModel) []policyStep {
 	settings := cmp.Or(plan, state)
 	step := policyStep{vhost: settings.VHost.ValueString(), Change: impact.Change{
 		AcceptsDiscards: settings.AllowMessageLoss.ValueBool(), AcceptsDeletes: settings.DeleteNonEmpty.ValueBool(),
 	}}
 	if plan != nil {
 		step.New = plan.policy()
+	}
+	if view, err := r.Runtime.View(); err == nil && step.New != nil {
+		version, _ := view.Version(ctx) // the checks of the risks report an error
+		*step.New = step.New.On(version)
 	}
 	switch {
 	case state == nil:
@@ -77,7 +81,7 @@ func (r *policyResource) ModifyPlan(
 	if plan != nil {
 		r.claimUse(rmqchange.VHostKey(plan.VHost.ValueString()), fmt.Sprintf("vhost %s", plan.VHost), diags)
 	}
-	steps := policySteps(plan, state)
+	steps := r.policySteps(ctx, plan, state)
 	for _, step := range steps {
 		r.Runtime.RoutingOf(step.vhost).PlanPolicy(step.Change)
 	}

@@ -37,6 +37,11 @@ var cases = map[string]struct {
 	vhost, version, consumed string
 	want                     []string
 }{
+	"a setting that classic queues lack since 4.0": {
+		vhost: "queue work; queue failures; policy p ^work 0 max-in-memory-length=0" + toDLQ, version: "4.0.5",
+		want: []string{"error policy-not-applied:p does not support max-in-memory-length"},
+	},
+
 	"no dead-letter exchange": {vhost: "queue work"},
 	"missing exchange":        {vhost: "queue work dlx=gone", want: []string{`error dead-letter-unroutable:work exchange "gone" does not exist`}},
 	"missing queue":           {vhost: "queue work" + toDLQ, want: []string{`error dead-letter-unroutable:work queue "failures", which does not exist`}},

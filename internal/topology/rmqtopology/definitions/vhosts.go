@@ -32,6 +32,9 @@ func (f file) snapshots() ([]Snapshot, error) {
 			return nil, err
 		}
 		s.VHost, s.Version = name, string(cmp.Or(f.RabbitMQVersion, f.RabbitVersion))
+		for i, p := range s.Policies {
+			s.Policies[i] = p.On(s.Version)
+		}
 		out = append(out, s)
 	}
 	return out, nil

@@ -64,12 +64,7 @@ func (s settings) limit(key string) int64 {
 
 func (s settings) hasTTL() bool { return s.limit(rmqtopology.ArgMessageTTL) != rmqtopology.Unlimited }
 
-// rejectsWhenFull reports whether the queue rejects new messages if it is full. Quorum queues ignore
-// reject-publish-dlx.
-func (s settings) rejectsWhenFull() bool {
-	overflow := s.Arguments[rmqtopology.ArgOverflow]
-	return overflow == "reject-publish" || overflow == "reject-publish-dlx" && s.Type == rmqtopology.Classic
-}
+func (s settings) rejectsWhenFull() bool { return rmqtopology.Queue(s).Capacity(nil).RejectsWhenFull }
 
 func (s settings) atLeastOnce() bool {
 	_, hasRoute := routes.RouteOf(s.Arguments)
