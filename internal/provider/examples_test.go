@@ -1,10 +1,13 @@
 package provider_test
 
 import (
+	"encoding/json"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,7 +71,8 @@ func TestExamplesAreApplied(t *testing.T) {
 	}
 }
 
-// TestExamplesAreImported runs every import.sh against what resource.tf beside it made.
+// TestExamplesAreImported runs every import.sh against what resource.tf beside it made. After a refresh, the plan must
+// be the same as with an import block.
 func TestExamplesAreImported(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
@@ -94,13 +98,41 @@ func TestExamplesAreImported(t *testing.T) {
 			if len(command[3]) > 0 {
 				id = string(command[3])
 			}
-			c.Must("import", "-no-color", "-input=false", string(command[1]), strings.Replace(id, "payments", vhost+"-pay", 1))
+			id = strings.Replace(id, "payments", vhost+"-pay", 1)
+			c.Write("import.tf", fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", command[1], id))
+			withBlock := planSummary(t, c)
+			c.Write("import.tf", "")
+			c.Must("import", "-no-color", "-input=false", string(command[1]), id)
+			c.Apply("-refresh-only")
+			if withCommand := planSummary(t, c); withCommand != withBlock {
+				t.Errorf("the plan after the command:\n%s\nthe plan with a block:\n%s", withCommand, withBlock)
+			}
 			// A topic's retry policy is in no queue: it is filled in, and nothing is changed on the broker.
 			tftest.Expect(t, c.Apply(), "0 added,", "0 destroyed")
 			c.Must("plan", "-no-color", "-input=false", "-detailed-exitcode")
 			c.Apply("-destroy")
 		})
 	}
+}
+
+// planSummary returns a plan's warnings, and each resource's action and values.
+func planSummary(t *testing.T, c *tftest.CLI) string {
+	t.Helper()
+	lines := regexp.MustCompile(`(?m)^Warning: .*`).FindAllString(c.Plan("-out=plan"), -1)
+	var plan struct {
+		Changes []struct {
+			Address string
+			Change  struct{ Actions, Before, After json.RawMessage }
+		} `json:"resource_changes"`
+	}
+	if err := json.Unmarshal([]byte(c.Must("show", "-json", "plan")), &plan); err != nil || len(plan.Changes) == 0 {
+		t.Fatalf("the plan has no resources: %v", err)
+	}
+	for _, change := range plan.Changes {
+		lines = append(lines, fmt.Sprintf("%s", change))
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
 }
 
 // exampleLine is a working directory with an example in it, and a broker that it can be applied to.

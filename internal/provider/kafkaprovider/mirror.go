@@ -45,7 +45,7 @@ func isRepairable(d topology.Difference) bool {
 func (rt *runtime) Refresh(
 	ctx context.Context, client *kgo.Client, state model, private tfutil.PrivateState, diags *diag.Diagnostics,
 ) error {
-	if tfutil.WasImported(ctx, private) {
+	if tfutil.IsImporting(ctx, private) {
 		diags.Append(private.SetKey(ctx, groupAssumedKey, []byte("true"))...)
 		diags.Append(private.SetKey(ctx, keepsPartitionsKey, []byte("true"))...)
 	}

@@ -109,7 +109,7 @@ func (r *lifecycle[M, C]) Update(ctx context.Context, req resource.UpdateRequest
 	e := r.newEdit(r.load(ctx, req.Plan, diags), resp.Private)
 	e.State, e.Exists = r.load(ctx, req.State, diags), true
 	if r.apply(ctx, "update", e, diags) {
-		diags.Append(resp.State.Set(ctx, e.Plan)...)
+		tfutil.SaveUpdate(ctx, e.Plan, resp)
 	}
 }
 

@@ -24,11 +24,13 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	oldQueue := state.desiredState().RedisQueue
 	lifecycle.NotePrior(ctx, u.Private, oldQueue, diags)
 	changesStream := !c.model.Stream.Equal(oldModel.Stream)
-	// Skip these warnings after an import. Also skip them if the old stream is retired, which means that it stays on
-	// the server beside the new stream. warnOfRetired reports that case.
-	if (!changesStream || c.AcceptLoss) && !tfutil.WasImported(ctx, u.Private) {
+	// Skip these warnings if the old stream is retired, which means that it stays on the server beside the new stream.
+	// warnOfRetired reports that case.
+	if !changesStream || c.AcceptLoss {
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, state.manifest(), plan.manifest(), diags)
-		warnOfLease(state.manifest(), plan.manifest(), diags)
+		if !tfutil.WasImported(ctx, u.Private) { // an import guesses the lease
+			warnOfLease(state.manifest(), plan.manifest(), diags)
+		}
 	}
 	if !changesStream && !rt.MayQueryBroker(true) {
 		return

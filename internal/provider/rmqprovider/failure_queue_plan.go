@@ -118,6 +118,9 @@ func (r *failureQueueResource) planKnown(
 		if r.Runtime.PlanChange(ctx, c, diags) && !plan.migrates() {
 			refuseRecreateOnImport(ctx, p.VHost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
 		}
+		if plan.isCustom() {
+			warnOfKeptBindings(ctx, "Queue", p.VHost, name, state.Bindings, plan.Bindings, req.Private, diags)
+		}
 	}
 	if plan.isCustom() {
 		r.Runtime.CheckAddedBindings(ctx, c, state != nil, true, diags)

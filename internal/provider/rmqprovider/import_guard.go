@@ -14,8 +14,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
-// refuseRecreateOnImport refuses to recreate a queue in the run that imports it. The difference is usually a mistake,
-// such as the wrong convention.
+// refuseRecreateOnImport refuses to recreate a queue in its first update after an import. The difference is usually a
+// mistake, such as the wrong convention.
 func refuseRecreateOnImport(
 	ctx context.Context, vhost, queue string, adopt types.Bool, req resource.ModifyPlanRequest,
 	resp *resource.ModifyPlanResponse,
@@ -27,25 +27,26 @@ func refuseRecreateOnImport(
 }
 
 const importAdvice = "Change the configuration to match: set the queue's convention in the resource and the import id (such as ?convention=shove), " +
-	"extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true, or import it in a separate run first."
+	"extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true."
 
 // warnOfKeptBindings warns that Update keeps imported bindings that the configuration lacks. Their owner is unknown: a
-// binding resource may manage them, and a publisher may rely on them.
-func (m *topicModel) warnOfKeptBindings(ctx context.Context, state *topicModel, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
-	if !tfutil.WasImported(ctx, req.Private) || m.Bindings.IsUnknown() {
+// binding resource may manage them, and a publisher may rely on them. The parameter noun is "Topic" or "Queue".
+func warnOfKeptBindings(
+	ctx context.Context, noun, vhost, name string, state, plan types.Set, private tfutil.PrivateState,
+	diags *diag.Diagnostics,
+) {
+	if !tfutil.WasImported(ctx, private) || !tfutil.FullyKnown(plan) {
 		return
 	}
-	keptBindings := rmqchange.SubtractBindings(state.bindings(), m.bindings())
-	if len(keptBindings) == 0 {
+	var descriptions []string
+	for _, b := range rmqchange.SubtractBindings(bindingsOf(state, "", ""), bindingsOf(plan, "", "")) {
+		descriptions = append(descriptions, fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey))
+	}
+	if len(descriptions) == 0 {
 		return
 	}
-	descriptions := make([]string, len(keptBindings))
-	for i, b := range keptBindings {
-		descriptions[i] = fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey)
-	}
-	name := state.Name.ValueString()
-	diags.AddAttributeWarning(path.Root("bindings"), fmt.Sprintf("Topic %q has unmanaged bindings", name),
-		fmt.Sprintf("Imported topic %q in vhost %q has bindings that its configuration lacks: %s. They stay on the broker, "+
-			"unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.", name, state.VHost.ValueString(),
+	diags.AddAttributeWarning(path.Root("bindings"), fmt.Sprintf("%s %q has unmanaged bindings", noun, name),
+		fmt.Sprintf("%s %q in vhost %q was imported with bindings that its configuration lacks: %s. They stay on the "+
+			"broker, unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.", noun, name, vhost,
 			strings.Join(descriptions, ", "), bindingTypeName))
 }

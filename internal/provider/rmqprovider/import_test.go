@@ -2,7 +2,9 @@ package rmqprovider_test
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -183,66 +185,102 @@ import {
 	tftest.Expect(t, c.Plan(), "No changes")
 }
 
-// TestImportKeepsBindings imports a topic whose bindings belong to a resource of their own, or to nobody: they stay.
-func TestImportKeepsBindings(t *testing.T) {
-	b := setup(t)
-	config := b.provider + losing(orders("")) + `
-resource "redeliver_rabbitmq_binding" "shop" {
-  source      = "amq.topic"
-  destination = redeliver_rabbitmq_topic.orders.name
-  routing_key = "order.*"
-}
-`
-	c := b.commandLine(config)
-	c.Apply()
-	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "by.hand"})
-	c.Must("state", "rm", "redeliver_rabbitmq_topic.orders", "redeliver_rabbitmq_binding.shop")
-	c.Configure(config + fmt.Sprintf(`
-import {
-  to = redeliver_rabbitmq_topic.orders
-  id = "%[1]s/orders"
-}
-import {
-  to = redeliver_rabbitmq_binding.shop
-  id = "%[1]s/amq.topic/queue/orders?routing_key=order.%%2A"
-}
-`, b.vhost))
-	tftest.Expect(t, c.Plan(), `Topic "orders" has unmanaged bindings`)
-	c.Apply()
-	for _, key := range []string{"order.*", "by.hand"} {
-		if all := b.request("GET", "queues/%s/orders/bindings", nil); !strings.Contains(string(all), `"`+key+`"`) {
-			t.Errorf("the binding with key %q is gone: %s", key, all)
-		}
+// eachWayToImport runs a test with import blocks, and with the command followed by a refresh. The function that the
+// test gets forgets resources and imports them again. Its ids are by address, and lack the vhost.
+func eachWayToImport(t *testing.T, config string, test func(*testing.T, *bundle, *commandLine, func(map[string]string))) {
+	t.Helper()
+	t.Parallel()
+	for _, way := range []string{"block", "command"} {
+		t.Run(way, func(t *testing.T) {
+			b := setup(t)
+			c := b.commandLine(b.provider + config)
+			c.Apply()
+			test(t, b, c, func(ids map[string]string) {
+				c.Must(append([]string{"state", "rm"}, slices.Collect(maps.Keys(ids))...)...)
+				var blocks string
+				for address, id := range ids {
+					blocks += fmt.Sprintf("import {\n  to = %s\n  id = %q\n}\n", address, b.vhost+"/"+id)
+					if way == "command" {
+						c.Must("import", address, b.vhost+"/"+id)
+					}
+				}
+				if way == "command" {
+					c.Apply("-refresh-only")
+				} else {
+					c.Write("import.tf", blocks)
+				}
+			})
+		})
 	}
-	tftest.Expect(t, c.Plan(), "No changes")
 }
 
-// Without its binding, a hold queue gets no retries, and the broker discards them.
-func TestImportKeepsTheBindingsOfAHoldQueue(t *testing.T) {
-	b := setup(t)
-	config := b.provider + `
+// TestImportKeepsBindings imports queues whose bindings belong to a resource of their own, or to no resource. Without
+// its binding, a hold queue gets no retries, and the broker discards them.
+func TestImportKeepsBindings(t *testing.T) {
+	const config = `
+resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
+  convention = "custom"
+  name       = "failed"
+}
 resource "redeliver_rabbitmq_hold_ladder" "wait" {
   convention      = "custom"
   name            = "wait"
   delays          = ["15s"]
   extra_arguments = { "x-dead-letter-exchange" = "" }
 }
-`
-	c := b.commandLine(config)
-	c.Apply()
-	b.request("POST", "bindings/%s/e/amq.direct/q/wait", map[string]any{"routing_key": "mail"})
-	c.Must("state", "rm", "redeliver_rabbitmq_hold_ladder.wait")
-	c.Configure(config + fmt.Sprintf(`
-import {
-  to = redeliver_rabbitmq_hold_ladder.wait
-  id = "%s/wait?convention=custom"
+resource "redeliver_rabbitmq_topic" "orders" {
+  name               = "orders"
+  allow_message_loss = true
+  retry              = { delays = ["5s"] }
+  bindings           = [{ exchange = "amq.topic", routing_key = "own" }]
 }
-`, b.vhost))
-	c.Apply()
-	if all := b.request("GET", "queues/%s/wait/bindings", nil); !strings.Contains(string(all), `"mail"`) {
-		t.Errorf("the binding is gone: %s", all)
-	}
-	tftest.Expect(t, c.Plan(), "No changes")
+resource "redeliver_rabbitmq_binding" "shop" {
+  source      = "amq.topic"
+  destination = redeliver_rabbitmq_topic.orders.name
+  routing_key = "shop"
+}
+`
+	eachWayToImport(t, config, func(t *testing.T, b *bundle, c *commandLine, reimport func(map[string]string)) {
+		for _, queue := range []string{"orders", "wait", "failed"} {
+			b.request("POST", "bindings/%s/e/amq.direct/q/"+queue, map[string]any{"routing_key": "to." + queue})
+		}
+		reimport(map[string]string{
+			"redeliver_rabbitmq_topic.orders":             "orders",
+			"redeliver_rabbitmq_hold_ladder.wait":         "wait?convention=custom",
+			"redeliver_rabbitmq_dead_letter_queue.failed": "failed?convention=custom",
+			"redeliver_rabbitmq_binding.shop":             "amq.topic/queue/orders?routing_key=shop",
+		})
+		out := c.Apply()
+		tftest.Expect(t, string(b.request("GET", "bindings/%s", nil)),
+			`"to.failed"`, `"to.orders"`, `"to.wait"`, `"own"`, `"shop"`)
+		for _, object := range []string{`Topic "orders"`, `Queue "wait"`, `Queue "failed"`} {
+			tftest.Expect(t, out, object+" has unmanaged bindings")
+		}
+		tftest.ExpectNot(t, out, "redeployed")
+		tftest.Expect(t, c.Plan(), "No changes")
+
+		// After that apply, edits work as on any other topic.
+		c.Edit(`routing_key = "own" }]`, "routing_key = \"new\" }]\n  delivery_limit = 70")
+		tftest.ExpectNot(t, c.Apply(), "unmanaged")
+		bindings := string(b.request("GET", "bindings/%s", nil))
+		tftest.Expect(t, bindings, `"to.orders"`, `"new"`, `"shop"`)
+		tftest.ExpectNot(t, bindings, `"own"`)
+	})
+}
+
+func TestImportDoesNotRecreateAQueue(t *testing.T) {
+	const config = `resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic           = "orders"
+  extra_arguments = { "x-made-up" = 1 }
+}
+`
+	eachWayToImport(t, config, func(t *testing.T, _ *bundle, c *commandLine, reimport func(map[string]string)) {
+		c.Edit(`extra_arguments = { "x-made-up" = 1 }`, "adopt_existing = false")
+		reimport(map[string]string{"redeliver_rabbitmq_dead_letter_queue.orders": "orders"})
+		tftest.Expect(t, c.PlanFails(), `Queue "orders-dlq" is imported and would be replaced`, "adopt_existing = true")
+		c.Edit("adopt_existing = false", "adopt_existing = true")
+		tftest.Expect(t, c.Plan(), "1 to change")
+	})
 }
 
 // TestImportWhileTheBrokerIsAway: every import fails for the reason that is one.

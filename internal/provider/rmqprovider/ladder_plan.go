@@ -117,6 +117,9 @@ func (r *holdLadderResource) planKnown(
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		r.Runtime.PlanChange(ctx, c, diags)
+		if plan.isCustom() {
+			warnOfKeptBindings(ctx, "Queue", p.VHost, plan.Name.ValueString(), state.Bindings, plan.Bindings, req.Private, diags)
+		}
 	}
 	if plan.isCustom() {
 		r.Runtime.CheckAddedBindings(ctx, c, state != nil, false, diags)

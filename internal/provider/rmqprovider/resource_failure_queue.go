@@ -301,7 +301,7 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 	c := r.change(ctx, &plan, &state, objects, req.Private)
 	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics))
 	if err == nil {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		tfutil.SaveUpdate(ctx, &plan, resp)
 		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)

@@ -235,7 +235,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 	defer cancel()
 	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
 	if err == nil {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		tfutil.SaveUpdate(ctx, &plan, resp)
 		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the hold ladder", err)

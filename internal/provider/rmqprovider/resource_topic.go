@@ -305,7 +305,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 		err = r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
 	}
 	if err == nil {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		tfutil.SaveUpdate(ctx, &plan, resp)
 		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
 		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}

@@ -87,7 +87,8 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if requiresReplace {
 		r.planReplacement(ctx, plan, state, req, resp)
 	} else if state != nil {
-		plan.warnOfKeptBindings(ctx, state, req, &resp.Diagnostics)
+		warnOfKeptBindings(ctx, "Topic", state.VHost.ValueString(), state.Name.ValueString(), state.Bindings,
+			plan.Bindings, req.Private, &resp.Diagnostics)
 	}
 	if state != nil {
 		tfutil.WarnOfRedeploy(ctx, req.Private, rmqtopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)

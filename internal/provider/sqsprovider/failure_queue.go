@@ -278,7 +278,7 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	w := queueWrite{state: &state.queueModel, private: req.Private}
 	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &plan, &resp.Diagnostics) {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		tfutil.SaveUpdate(ctx, &plan, resp)
 	}
 }
 

@@ -68,7 +68,7 @@ const movedKey = "moved"
 // isMoving reports whether this run moves the resource.
 func isMoving(ctx context.Context, private tfutil.PrivateState) bool {
 	marker, _ := private.GetKey(ctx, movedKey)
-	return marker != nil && tfutil.WasImported(ctx, private)
+	return marker != nil && tfutil.IsImporting(ctx, private)
 }
 
 const useURLAdvice = "This resource's id is an ARN, but the id of an aws_sqs_queue is a URL. " +

@@ -256,7 +256,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	w := queueWrite{state: &state.queueModel, private: req.Private}
 	if !resp.Diagnostics.HasError() && r.apply(ctx, w, &state, &plan, &resp.Diagnostics) {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
+		tfutil.SaveUpdate(ctx, &plan, resp)
 	}
 }
 

@@ -53,22 +53,43 @@ func ClearDeleteAnyway(ctx context.Context, private PrivateState, diags *diag.Di
 	diags.Append(private.SetKey(ctx, deleteAnywayKey, []byte("null"))...)
 }
 
-// importedKey marks a resource that this run imports, or moves in from another provider. The next refresh clears it.
-const importedKey = "imported"
+const (
+	// importingKey marks a resource that this run imports, or moves in from another provider. The next refresh clears
+	// it.
+	importingKey = "imported"
+	// importedKey marks such a resource until its first update. The command "terraform import" plans nothing, and
+	// Terraform does not save the private state of an empty plan, so nothing earlier shows that the state matches a
+	// configuration.
+	importedKey = "not_updated"
+)
 
 // NoteImported records in a Read whether the resource is being imported.
 func NoteImported(ctx context.Context, isImport bool, resp *resource.ReadResponse) {
 	switch {
 	case resp.Private == nil: // called from a list resource, which keeps no state
 	case isImport:
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importingKey, []byte("true"))...)
 		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("true"))...)
-	case WasImported(ctx, resp.Private):
-		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, []byte("false"))...)
+	case IsImporting(ctx, resp.Private):
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, importingKey, []byte("false"))...)
 	}
 }
 
-// WasImported reports whether this run imports the resource.
+// IsImporting reports whether this run imports the resource.
+func IsImporting(ctx context.Context, private PrivateState) bool {
+	value, _ := private.GetKey(ctx, importingKey)
+	return string(value) == "true"
+}
+
+// WasImported reports whether the resource has not been updated since its import. Its state then describes the broker,
+// and may have more than any configuration had.
 func WasImported(ctx context.Context, private PrivateState) bool {
 	value, _ := private.GetKey(ctx, importedKey)
 	return string(value) == "true"
+}
+
+// SaveUpdate makes an update's plan the new state, which ends [WasImported].
+func SaveUpdate[Model any](ctx context.Context, plan Model, resp *resource.UpdateResponse) {
+	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, importedKey, nil)...)
 }

@@ -14,7 +14,7 @@ import (
 // redeploy. It also warns if the plan pauses the topic. It does nothing if a manifest is null or unknown, or during an
 // import, because no consumer uses the imported manifest yet.
 func WarnOfRedeploy(ctx context.Context, private PrivateState, broker topology.Broker, state, plan types.String, diags *diag.Diagnostics) {
-	if state.Equal(plan) || WasImported(ctx, private) {
+	if state.Equal(plan) || IsImporting(ctx, private) {
 		return
 	}
 	brokers := topology.Brokers{broker}
@@ -27,7 +27,10 @@ func WarnOfRedeploy(ctx context.Context, private PrivateState, broker topology.B
 		diags.AddWarning(fmt.Sprintf("Topic %q will be paused", after.Topic), brokers.PauseAdvice(after))
 	}
 	before.Paused = after.Paused
-	if r := brokers.Redeploy(before, after); r.Order != topology.RedeployNotNeeded {
+	r := brokers.Redeploy(before, after)
+	// An import guesses the settings that only consumers use, so a difference in those is no change.
+	isGuess := r.Order == topology.RedeployAfterApply && WasImported(ctx, private)
+	if r.Order != topology.RedeployNotNeeded && !isGuess {
 		// The summary names the topic because Terraform shows only the first of several warnings with one summary.
 		diags.AddWarning(fmt.Sprintf("Consumers of topic %q must be redeployed", before.Topic), r.Advice)
 	}
