@@ -22,7 +22,8 @@ nothing.
 
 On RabbitMQ, it reports missing objects, drifted arguments and their effect on messages, policy
 overrides, hold queues with consumers, and messages that wait for a missing dead-letter target. It
-needs the user tag "management" and any permission in the vhost.
+also lists bindings that the manifest lacks, which do not change the exit code. It needs the user
+tag "management" and any permission in the vhost.
 
 On Amazon SQS, it reports missing queues, drifted attributes, and dead-letter or parked queues that
 refuse messages or delete them early. It needs sqs:GetQueueAttributes.
@@ -135,6 +136,9 @@ func (a *app) printReport(location string, r verify.Report, showAll bool) {
 		if i < len(rowDetails) {
 			a.printf("%s", rowDetails[i])
 		}
+	}
+	for _, b := range r.ExtraBindings {
+		a.printf("  %s binding %s\n", a.styled(yellow, "not in the manifest:"), sanitize(b.Describe()))
 	}
 	for _, text := range r.Warnings {
 		a.printf("  %s %s\n", a.styled(yellow, "warning:"), sanitize(text))

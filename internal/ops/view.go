@@ -118,6 +118,16 @@ type VerifyView struct {
 	Notes   []string     `json:"notes"`
 	// Warnings are absent if there are none.
 	Warnings []string `json:"warnings,omitempty"`
+	// ExtraBindings are the bindings that the manifest lacks. They are absent if there are none.
+	ExtraBindings []bindingView `json:"extra_bindings,omitempty"`
+}
+
+type bindingView struct {
+	Source          string             `json:"source"`
+	Destination     string             `json:"destination"`
+	DestinationType string             `json:"destination_type"`
+	RoutingKey      string             `json:"routing_key"`
+	Arguments       topology.Arguments `json:"arguments,omitempty"`
 }
 
 type objectView struct {
@@ -155,6 +165,9 @@ func NewVerifyView(r verify.Report) VerifyView {
 		Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...),
 	}
 	view.Warnings = r.Warnings
+	for _, b := range r.ExtraBindings {
+		view.ExtraBindings = append(view.ExtraBindings, bindingView(b))
+	}
 	for i, o := range r.Objects {
 		v := objectView{
 			Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: differenceViews(o.Differences),

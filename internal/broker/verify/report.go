@@ -75,6 +75,8 @@ type Report struct {
 	VHost, Topic string
 	// Objects are everything that the manifest needs, in creation order: exchanges, queues, bindings.
 	Objects []Object
+	// ExtraBindings are the bindings to the topic that the manifest lacks. They do not affect [Report.AllPresent].
+	ExtraBindings []rmqtopology.Binding
 	// Unseen describes the information that the broker does not show to this user, one sentence each, with the reason.
 	Unseen []string
 	// Notes describe the information that the broker does not expose to any user, one sentence each.

@@ -17,7 +17,12 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 	if err != nil {
 		return verify.Report{}, err
 	}
-	return rmqverify.Manifest(ctx, client.View(), t.m)
+	view := client.View()
+	report, err := rmqverify.Manifest(ctx, view, t.m)
+	if err == nil {
+		report.ExtraBindings, err = rmqverify.ExtraBindings(ctx, view, t.m, report)
+	}
+	return report, err
 }
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {

@@ -46,6 +46,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
+		claimBindingsTo(r.Runtime, plan.VHost.ValueString(), b, tfutil.Uses, &resp.Diagnostics)
 		if !isReplacement {
 			r.check(ctx, plan, state, b, &resp.Diagnostics)
 		}
@@ -84,6 +85,8 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
 	vhost := state.VHost.ValueString()
 	oldBinding, _, _ := state.binding()
+	// A topic with exclusive_bindings is applied first, and would remove the old binding before the new one exists.
+	claimBindingsTo(r.Runtime, vhost, oldBinding, tfutil.Uses, diags)
 	j, err := r.Runtime.Journal(ctx, vhost)
 	if err != nil || !r.Runtime.MayQueryBroker(true) {
 		return

@@ -274,6 +274,10 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if !state.Bindings.IsNull() {
 		state.Bindings = bindingSet(rmqchange.IntersectBindings(state.bindings(), liveBindings))
 	}
+	if state.ExclusiveBindings.ValueBool() {
+		err := r.readUnmanagedBindings(ctx, &state, state.Bindings)
+		AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
+	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
@@ -295,6 +299,12 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
 	defer cancel()
+	if plan.mayTurnExclusive(&state) {
+		if err := r.readUnmanagedBindings(ctx, &state, plan.Bindings); err != nil {
+			r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
+			return
+		}
+	}
 	c := plan.change(ctx, &state, objects, req.Private)
 	var ownRoutes []rmqtopology.Binding
 	err := r.checkShards(ctx, c, &state)
@@ -332,6 +342,9 @@ func (m *topicModel) change(
 		if tfutil.WasImported(ctx, private) {
 			c.KeepRoutes()
 		}
+	}
+	if m.ExclusiveBindings.ValueBool() {
+		c.Before.Bindings = slices.Concat(c.Before.Bindings, state.bindingsIn(state.UnmanagedBindings))
 	}
 	c.Options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
 	return c

@@ -79,13 +79,7 @@ func (r *topicResource) importAttributes(
 	if err != nil {
 		return err
 	}
-	inboundBinding := rmqtopology.Binding{Destination: live.Name, DestinationType: rmqtopology.BindingToQueue}
-	if state.SequenceShards.ValueInt64() > 0 {
-		inboundBinding = rmqtopology.Binding{
-			Destination: id.SequenceExchangeName(), DestinationType: rmqtopology.BindingToExchange,
-		}
-	}
-	bindings, err := rmqchange.DestinationBindings(ctx, admin, vhost, inboundBinding)
+	bindings, err := rmqchange.DestinationBindings(ctx, admin, vhost, state.inbound())
 	if err != nil {
 		return err
 	}
@@ -153,7 +147,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
 		Sequenced: types.BoolValue(false), Arguments: types.MapNull(types.StringType), ShardArguments: types.MapNull(queueArgumentsType),
 		Policy: types.MapNull(types.StringType), ShardPolicies: types.MapNull(queueArgumentsType),
-		HomeBindings: types.SetNull(bindingType),
+		HomeBindings: types.SetNull(bindingType), UnmanagedBindings: types.SetNull(bindingType),
 	}
 	_, topic, err := m.importPart(topicIdentity.ImportText(ctx, req, &resp.Diagnostics))
 	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)

@@ -36,6 +36,8 @@ type topicModel struct {
 	AllowMessageLoss    types.Bool   `tfsdk:"allow_message_loss"`
 	Paused              types.Bool   `tfsdk:"paused"`
 	Bindings            types.Set    `tfsdk:"bindings"`
+	ExclusiveBindings   types.Bool   `tfsdk:"exclusive_bindings"`
+	UnmanagedBindings   types.Set    `tfsdk:"unmanaged_bindings"`
 	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
 	Arguments           types.Map    `tfsdk:"arguments"`
 	ShardArguments      types.Map    `tfsdk:"shard_arguments"`
@@ -69,9 +71,10 @@ type bindingModel struct {
 }
 
 // resetToConfig resets the optional computed attributes, except vhost, convention and consumer_group, to their
-// configured values.
+// configured values. It also resets unmanaged_bindings.
 func (m *topicModel) resetToConfig(config *topicModel) {
 	m.QueueType, m.Park, m.Retry = config.QueueType, config.Park, config.Retry
+	m.UnmanagedBindings = plannedUnmanagedBindings(config.ExclusiveBindings)
 }
 
 // markComputedUnknown marks the computed attributes that are not configured as unknown, except the queues' arguments
@@ -159,11 +162,22 @@ func (m *topicModel) isBuildable(ctx context.Context) bool {
 }
 
 // bindings returns the bindings in the topic's bindings attribute.
-func (m *topicModel) bindings() []rmqtopology.Binding {
+func (m *topicModel) bindings() []rmqtopology.Binding { return m.bindingsIn(m.Bindings) }
+
+// bindingsIn returns the elements of a set as bindings to the topic.
+func (m *topicModel) bindingsIn(set types.Set) []rmqtopology.Binding {
+	inbound := m.inbound()
+	return bindingsOf(set, inbound.Destination, inbound.DestinationType)
+}
+
+// inbound returns a binding without a source to the topic's work queue, or to the hash exchange of its shards.
+func (m *topicModel) inbound() rmqtopology.Binding {
 	if m.SequenceShards.ValueInt64() > 0 {
-		return bindingsOf(m.Bindings, m.identityOf(m.Name).SequenceExchangeName(), rmqtopology.BindingToExchange)
+		return rmqtopology.Binding{
+			Destination: m.identityOf(m.Name).SequenceExchangeName(), DestinationType: rmqtopology.BindingToExchange,
+		}
 	}
-	return bindingsOf(m.Bindings, m.Name.ValueString(), rmqtopology.BindingToQueue)
+	return rmqtopology.Binding{Destination: m.Name.ValueString(), DestinationType: rmqtopology.BindingToQueue}
 }
 
 // workQueues returns the topic's shards, or else the queue that has the topic's name.

@@ -71,6 +71,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		p.state = nil
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.RenamesFrom)
 	}
+	r.planExclusiveBindings(ctx, p, &resp.Diagnostics)
 	if identityKnown && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
 		r.planKnown(ctx, p, spec, state != nil, resp)
 	} else {
@@ -86,7 +87,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		&resp.Diagnostics)
 	if requiresReplace {
 		r.planReplacement(ctx, plan, state, req, resp)
-	} else if state != nil {
+	} else if state != nil && !plan.ExclusiveBindings.ValueBool() {
 		warnOfKeptBindings(ctx, "Topic", state.VHost.ValueString(), state.Name.ValueString(), state.Bindings,
 			plan.Bindings, req.Private, &resp.Diagnostics)
 	}

@@ -161,9 +161,20 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			},
 			"bindings": schema.SetNestedAttribute{
 				Optional: true, NestedObject: bindingAttributes(false),
-				MarkdownDescription: "The bindings that route messages to the topic; bindings created elsewhere are kept. " +
+				MarkdownDescription: "The bindings that route messages to the topic; bindings created elsewhere are kept, " +
+					"unless `exclusive_bindings` is true. " +
 					"For a binding with arguments, use `redeliver_rabbitmq_binding`. With `sequence_shards`, the destination is the hash exchange, " +
 					"and the routing key is the ordering key.",
+			},
+			"exclusive_bindings": schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Treat any other binding to the topic as drift, which apply removes, even if another " +
+					"configuration manages it. Bindings with arguments are kept, so a `redeliver_rabbitmq_binding` to " +
+					"this topic needs an argument. Defaults to `false`.",
+			},
+			"unmanaged_bindings": schema.SetNestedAttribute{
+				Computed: true, NestedObject: bindingAttributes(true),
+				MarkdownDescription: "With `exclusive_bindings`, the bindings that the next apply removes.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue,
 				warningUnusedHoldQueues, warningClassicInPlace, rmqchange.WarningPolicy, rmqchange.WarningDefaultType,

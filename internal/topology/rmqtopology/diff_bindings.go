@@ -1,6 +1,10 @@
 package rmqtopology
 
-import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
+import (
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
 
 // BindingToQueue and BindingToExchange are the destination types of a binding.
 const (
@@ -44,4 +48,16 @@ func subtractBindings(a, b []Binding) []Binding {
 		}
 	}
 	return out
+}
+
+// IsOfMigration reports whether a binding starts at a migration's switch or branch.
+func (b Binding) IsOfMigration() bool { return strings.HasSuffix(b.Source, topology.MigratingSuffix) }
+
+// Describe formats the binding for display.
+func (b Binding) Describe() string {
+	text := b.Source + " -> " + b.Destination + " (" + b.RoutingKey + ")"
+	if len(b.Arguments) > 0 {
+		text += " " + topology.CanonicalJSON(b.Arguments)
+	}
+	return text
 }

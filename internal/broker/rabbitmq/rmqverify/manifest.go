@@ -185,7 +185,7 @@ func (v *verification) checkDeliveryLimit(d rmqtopology.Deliveries) error {
 }
 
 func (v *verification) checkBinding(want rmqtopology.Binding, queues []rmqtopology.Queue) error {
-	o := verify.Object{Kind: verify.Binding, Name: describeBinding(want), Binding: &want, Status: verify.Present}
+	o := verify.Object{Kind: verify.Binding, Name: want.Describe(), Binding: &want, Status: verify.Present}
 	for _, q := range queues {
 		if q.Name == want.Destination && want.DestinationType != rmqtopology.BindingToExchange {
 			o.Role = q.Role
@@ -213,13 +213,4 @@ func (v *verification) checkBinding(want rmqtopology.Binding, queues []rmqtopolo
 	}
 	v.report.Objects = append(v.report.Objects, o)
 	return err
-}
-
-// describeBinding formats a binding for display.
-func describeBinding(b rmqtopology.Binding) string {
-	parts := []string{b.Source, "->", b.Destination, fmt.Sprintf("(%s)", b.RoutingKey)}
-	if len(b.Arguments) > 0 {
-		parts = append(parts, topology.CanonicalJSON(b.Arguments))
-	}
-	return strings.Join(parts, " ")
 }

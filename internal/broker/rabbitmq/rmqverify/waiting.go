@@ -54,7 +54,7 @@ func (v *verification) missingTarget(q rmqtopology.Queue, objects rmqtopology.Ob
 		return fmt.Sprintf("queue %q", key)
 	}
 	for _, b := range objects.Bindings {
-		if b.Source == exchange && b.RoutingKey == key && isMissing(verify.Binding, describeBinding(b)) {
+		if b.Source == exchange && b.RoutingKey == key && isMissing(verify.Binding, b.Describe()) {
 			return fmt.Sprintf("queue %q through a binding of exchange %q", b.Destination, exchange)
 		}
 	}
