@@ -354,6 +354,7 @@ func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest
 		resp.Error = argumentError(1, err)
 		return
 	}
+	set = rmqtopology.FitPermissions(set)
 	resp.Error = resp.Result.Set(ctx, types.ObjectValueMust(permissionsAttrTypes, map[string]attr.Value{
 		"configure": types.StringValue(set.Configure), "write": types.StringValue(set.Write), "read": types.StringValue(set.Read),
 		"notes": noteList(set.Notes),

@@ -24,7 +24,7 @@ var Broker = topology.Broker{
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		permissions, err := Permissions(m, role)
-		return topology.Grant{PermissionSet: permissions}, err
+		return topology.Grant{PermissionSet: FitPermissions(permissions)}, err
 	},
 }
 

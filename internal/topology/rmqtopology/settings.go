@@ -274,7 +274,8 @@ func (q Queue) EquivalentPolicy(liveArgs topology.Arguments, names []string, pol
 		return nil
 	}
 	p := Policy{
-		Name: q.Name + "-limits", Pattern: exactPattern(names), ApplyTo: "queues", Definition: topology.Arguments{},
+		Name: q.Name + "-limits", Pattern: fitPattern(exactPattern(names)), ApplyTo: "queues",
+		Definition: topology.Arguments{},
 	}
 	if others := q.OtherPolicies(policies, ""); len(others) > 0 {
 		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1

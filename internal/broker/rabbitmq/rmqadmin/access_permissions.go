@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // UserInVHost identifies [Permissions].
@@ -53,7 +56,35 @@ func (c *Client) PutPermissions(ctx context.Context, id UserInVHost, p Permissio
 			Reason: "the user or the vhost does not exist", Advice: "correct the name, or take it from the resource that creates it",
 		}
 	}
+	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "pattern_too_long") {
+		return p.tooLongError(id)
+	}
 	return err
+}
+
+func (p Permissions) longest() int { return max(len(p.Configure), len(p.Write), len(p.Read)) }
+
+func (p Permissions) tooLongError(id UserInVHost) error {
+	return fmt.Errorf("%s need a pattern of %d bytes, but RabbitMQ accepts only %d. Divide the topics among several "+
+		"users or vhosts, or give them names with a common beginning", id.describe(), p.longest(),
+		rmqtopology.MaxPatternBytes)
+}
+
+// CheckPatterns returns an error if the broker would refuse a pattern for its length. Not every version has that limit,
+// so it asks the broker about a policy with such a pattern, which writes nothing.
+func (v *View) CheckPatterns(ctx context.Context, id UserInVHost, p Permissions) error {
+	if p.longest() <= rmqtopology.MaxPatternBytes {
+		return nil
+	}
+	refusal, err := v.c.ValidatePolicy(ctx, id.VHost, rmqtopology.Policy{
+		Name: "trial", Pattern: strings.Repeat("a", p.longest()), ApplyTo: "queues",
+		Definition: topology.Arguments{"max-length": int64(1)},
+	})
+	// The vhost may not exist yet.
+	if version, _ := v.Version(ctx); refusal != "" || err != nil && rmqtopology.AtLeast(version, "4.3") {
+		return p.tooLongError(id)
+	}
+	return nil
 }
 
 // DeletePermissions removes a user's access to a vhost. It may be gone already.

@@ -70,6 +70,16 @@ func (m *permissionsModel) setPatterns(configure, write, read string) {
 	m.Configure, m.Write, m.Read = types.StringValue(configure), types.StringValue(write), types.StringValue(read)
 }
 
+func (m *permissionsModel) patterns() rmqadmin.Permissions {
+	return rmqadmin.Permissions{
+		Configure: m.Configure.ValueString(), Write: m.Write.ValueString(), Read: m.Read.ValueString(),
+	}
+}
+
+func patternsOf(set topology.PermissionSet) rmqadmin.Permissions {
+	return rmqadmin.Permissions{Configure: set.Configure, Write: set.Write, Read: set.Read}
+}
+
 func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "The minimum permissions that a user needs for its topics in one vhost, computed from their manifests. " +
@@ -121,7 +131,7 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 			tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {state.VHost, plan.VHost}, "user": {state.User, plan.User}})
 		}
 		plan.ID = accessID(plan.VHost, plan.User)
-		plan.computePatterns(ctx, diags)
+		plan.computePatterns(ctx, state, diags)
 		diags.Append(resp.Plan.Set(ctx, plan)...)
 	}
 	view, providerUser := r.viewForPlan(ctx, diags)
@@ -138,6 +148,11 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 	userInVHost := plan.userInVHost()
 	r.claimUse(userKey(userInVHost.User), fmt.Sprintf("user %q", userInVHost.User), diags)
 	r.claimUse(rmqchange.VHostKey(userInVHost.VHost), fmt.Sprintf("vhost %q", userInVHost.VHost), diags)
+	if !req.State.Raw.Equal(resp.Plan.Raw) {
+		if err := view.CheckPatterns(ctx, userInVHost, plan.patterns()); err != nil {
+			diags.AddAttributeError(path.Root("grants"), "The permissions are too long", tfutil.Sentence(err))
+		}
+	}
 	switch {
 	case state == nil:
 		livePermissions, err := view.Permissions(ctx)
@@ -164,8 +179,8 @@ func (r *permissionsResource) checkUser(
 	}
 }
 
-// computePatterns sets the patterns from the grants.
-func (m *permissionsModel) computePatterns(ctx context.Context, diags *diag.Diagnostics) {
+// computePatterns sets the patterns from the grants. The state may be nil.
+func (m *permissionsModel) computePatterns(ctx context.Context, state *permissionsModel, diags *diag.Diagnostics) {
 	m.Configure, m.Write, m.Read = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
 	if !tfutil.FullyKnown(m.Grants) {
 		return
@@ -181,6 +196,10 @@ func (m *permissionsModel) computePatterns(ctx context.Context, diags *diag.Diag
 		sets = append(sets, grantSets...)
 	}
 	union := rmqtopology.UnitePermissions(sets)
+	// Keep long patterns that the broker already has, until the resource changes.
+	if state == nil || !state.ID.Equal(m.ID) || !state.Grants.Equal(m.Grants) || state.patterns() != patternsOf(union) {
+		union = rmqtopology.FitPermissions(union)
+	}
 	m.setPatterns(union.Configure, union.Write, union.Read)
 }
 
@@ -262,9 +281,7 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 			return r.errExists(plan.String(), plan.ID)
 		}
 	}
-	return admin.PutPermissions(ctx, plan.userInVHost(), rmqadmin.Permissions{
-		Configure: plan.Configure.ValueString(), Write: plan.Write.ValueString(), Read: plan.Read.ValueString(),
-	})
+	return admin.PutPermissions(ctx, plan.userInVHost(), plan.patterns())
 }
 
 func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
