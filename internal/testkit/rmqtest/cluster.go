@@ -23,14 +23,16 @@ import (
 // Call Stop only at the end, because it also stops the cluster's epmd.
 type Nodes []*Broker
 
-// Cluster starts a cluster for this test alone, and stops it when the test ends. It skips the test if [Shared] would,
-// or if the nodes would run in Docker, whose containers need their own network to find one another. The options are the
-// same as for [Dedicated].
+// Cluster starts a cluster for this test alone, and stops it when the test ends. It skips the test if the
+// environment names neither a broker nor a series, or if the nodes would run in Docker, whose containers need their own
+// network to find one another. The options are the same as for [Dedicated].
 //
 // A client connects to any node. A queue is led by the node through which it was declared.
 func Cluster(t testing.TB, size int, opts Options) Nodes {
 	t.Helper()
-	skipWithoutBroker(t)
+	if testing.Short() || os.Getenv(EnvVersion) == "" {
+		skipWithoutBroker(t)
+	}
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}
@@ -49,7 +51,7 @@ func Cluster(t testing.TB, size int, opts Options) Nodes {
 	if opts.Partitionable {
 		hosts = testnet.Hosts(t, size)
 		config := []string{"net_ticktime = 10"}
-		if slices.ContainsFunc([]string{"3", "4.0", "4.1"}, func(s string) bool { return inSeries(native.version, s) }) {
+		if usesMnesia(native.version) {
 			config = append(config, "cluster_partition_handling = pause_minority")
 		}
 		opts.Config = append(config, opts.Config...)
@@ -94,14 +96,28 @@ func (b *Broker) Name() string { return b.node.name }
 // Freeze suspends a cluster's node. Its connections stay open, and the kernel accepts new ones.
 func (b *Broker) Freeze() error { return b.node.server.signal(syscall.SIGSTOP) }
 
-// Thaw resumes a frozen node.
-func (b *Broker) Thaw() error { return b.node.server.signal(syscall.SIGCONT) }
+// Thaw resumes a frozen node. Before RabbitMQ 4.2 it also restarts the node.
+func (b *Broker) Thaw() error {
+	return b.rejoin(func() error { return b.node.server.signal(syscall.SIGCONT) })
+}
 
 // Partition cuts the node from its peers, but not from its clients. It needs [Options.Partitionable].
 func (b *Broker) Partition() error { return b.node.ports.host.Partition() }
 
-// Heal ends a partition. [Nodes.AwaitRunning] waits for the node to rejoin.
-func (b *Broker) Heal() error { return b.node.ports.host.Heal() }
+// Heal ends a partition. Before RabbitMQ 4.2 it also restarts the node. [Nodes.AwaitRunning] waits for it to rejoin.
+func (b *Broker) Heal() error { return b.rejoin(b.node.ports.host.Heal) }
+
+// rejoin ends a fault. Mnesia stays split unless the node has paused in time, so an operator has to restart the node.
+func (b *Broker) rejoin(endFault func() error) error {
+	if !usesMnesia(b.version) {
+		return endFault()
+	}
+	return errors.Join(b.Kill(), endFault(), b.Restart(context.Background()))
+}
+
+func usesMnesia(version string) bool {
+	return inSeries(version, "3") || inSeries(version, "4.0") || inSeries(version, "4.1")
+}
 
 // Leader returns the node that leads a queue, or its last leader if the queue is down. It asks the first node that
 // answers, and waits if the leader is not known yet.
