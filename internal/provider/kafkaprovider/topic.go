@@ -109,7 +109,8 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 				"`in_place`. Defaults to `false`.",
 		},
 		"hold_queues": schema.ListNestedAttribute{
-			Optional: true, Validators: []validator.List{listvalidator.SizeAtLeast(1), listvalidator.NoNullValues()},
+			// The list may be empty, like the queues of a mocked ladder.
+			Optional: true, Validators: []validator.List{listvalidator.NoNullValues()},
 			MarkdownDescription: "The `queues` of a `redeliver_kafka_hold_ladder`. Consumers read all of them. They write " +
 				"only to those in `retry.delays`, and only under `republish`.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{

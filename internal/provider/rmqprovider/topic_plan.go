@@ -21,7 +21,7 @@ import (
 // refuseConflictingDelays refuses retry.delays that differ from the ladder's. Equal delays are allowed, because
 // Terraform generates them for an imported topic.
 func (m *topicModel) refuseConflictingDelays(ctx context.Context, diags *diag.Diagnostics) {
-	if m.HoldQueues.IsNull() || m.HoldQueues.IsUnknown() || m.Retry.IsNull() || m.Retry.IsUnknown() {
+	if len(m.HoldQueues.Elements()) == 0 || m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return
 	}
 	delays, _ := m.Retry.Attributes()["delays"].(types.List)

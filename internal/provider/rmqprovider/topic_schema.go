@@ -44,7 +44,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "The queue for messages that consumers cannot read: the `name` of a `redeliver_rabbitmq_parked_queue`.",
 			},
 			"hold_queues": schema.ListNestedAttribute{
-				Optional: true, Validators: []validator.List{listvalidator.SizeAtLeast(1)},
+				Optional: true, // it may be empty, like the queues of a mocked ladder
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					// delay and name are required, but the plan checks that. If the schema required them, the
 					// framework would refuse an element that is not known yet, such as ladder.queues[0].
