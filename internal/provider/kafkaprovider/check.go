@@ -36,7 +36,7 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 		return nil
 	}
 	if err == nil && report.ValidationDenied != nil {
-		return fmt.Errorf("the new settings were not validated, because this user may not write them. To apply as "+
+		return fmt.Errorf("the change was not validated, because this user may not make it. To apply as "+
 			"this user, add the ACL for %w", report.ValidationDenied)
 	}
 	return err

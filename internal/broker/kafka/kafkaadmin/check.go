@@ -72,7 +72,7 @@ func Check(ctx context.Context, client *kgo.Client, change Change) (Report, erro
 		return Report{}, err
 	}
 	for _, step := range []func(context.Context) error{
-		c.checkRemovedTopics, c.checkSources, c.planSizeLimits, c.checkTopics, c.validate,
+		c.checkRemovedTopics, c.checkSources, c.planSizeLimits, c.checkTopics, c.checkDeletion, c.validate,
 	} {
 		if err := step(ctx); err != nil {
 			return Report{}, err
@@ -208,7 +208,9 @@ func (c *checker) checkTopics(ctx context.Context) error {
 		switch {
 		case q.Existing && !found:
 			c.MissingTopic = q.Topic
-		case q.Existing, isOwned && c.Replace:
+		case q.Existing:
+		case isOwned && c.Replace:
+			c.checkReplacement(ctx, q)
 		case !found:
 			c.writes = append(c.writes, createRequest(q))
 		case !isOwned && !c.isFromInterruptedUpdate(q, live):
@@ -372,10 +374,14 @@ func (c *checker) validate(ctx context.Context) error {
 		case kafkaapi.IsDenied(err) && !c.Applying:
 			c.ValidationDenied = err
 		case ok && !refusal.Retriable && !kafkaapi.IsDenied(err):
-			appendf(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
+			c.refuse(err)
 		case err != nil:
 			return err
 		}
 	}
 	return nil
+}
+
+func (c *checker) refuse(err error) {
+	appendf(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
 }
