@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -43,7 +44,7 @@ half of a low limit is copied to the back of the queue, and then acked. That nee
 on amq.default.
 
 Inspect refuses to run if it could lose a message, unless you pass --accept-loss. It then reports
-any loss, and the exit code is 1.
+any loss, and the exit code is 1. It is also 1 if waiting messages could not be scanned.
 
 ` + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s inspect orders.json\n"+
@@ -74,7 +75,9 @@ any loss, and the exit code is 1.
 				full); err != nil {
 				return err
 			}
-			if f.filters.EvalErrors().Failed+peek.Lost > 0 {
+			// Messages that another client has not acked are only noted, because a handler of dead letters may be running.
+			missedCount := peek.Missed - int(*cmp.Or(peek.Unacked, new(int64)))
+			if f.filters.EvalErrors().Failed+peek.Lost > 0 || missedCount > 0 {
 				return errFindings
 			}
 			return nil
