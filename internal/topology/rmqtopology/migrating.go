@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -36,6 +37,8 @@ type Migrating struct {
 	// Lock is an empty queue that is exclusive to the running migration. It has the branch's name, so it needs no
 	// other permissions.
 	Lock string
+	// SpareLocks take the place of a lock that has outlived its node.
+	SpareLocks [2]string
 }
 
 // Migrating returns the objects for a migration to q. The temporary queue has q's type and dead-letter route, and none
@@ -61,7 +64,19 @@ func (q Queue) Migrating() Migrating {
 	branch := name + topology.MigratingSuffix
 	return Migrating{
 		TempQueue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch,
+		SpareLocks: [2]string{hashedName(q.Name, q.Name+" lock 1"), hashedName(q.Name, q.Name+" lock 2")},
 	}
+}
+
+// OnOneNode returns q with a single replica, for a queue that only tests its arguments. It can then be deleted while
+// another node is away. An invalid number of replicas stays, for the broker to refuse.
+func (q Queue) OnOneNode() Queue {
+	size, isSet := q.Arguments[ArgQuorumGroupSize]
+	if n, _ := size.(int64); q.Type == Quorum && (!isSet || n > 1) {
+		q.Arguments = maps.Clone(q.Arguments)
+		q.Arguments[ArgQuorumGroupSize] = int64(1)
+	}
+	return q
 }
 
 // hashedName returns a reserved name that starts like prefix and is unique to content. It is short enough for a

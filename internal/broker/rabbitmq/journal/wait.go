@@ -19,6 +19,8 @@ type Wait struct {
 	Blocked bool
 	// KeepOld is true if a [Move] may move bindings and messages, but must not delete its queue.
 	KeepOld bool
+	// IsMemberAway is true if the queue is kept only because one of its nodes is away.
+	IsMemberAway bool
 	// Reason explains Blocked or KeepOld. It is "" if the step only waits for another step.
 	Reason string
 	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name,
@@ -96,8 +98,15 @@ func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s Step) (W
 	if len(users) > 0 {
 		return Wait{KeepOld: true, Reason: "these queues dead-letter to it by name: " + topology.QuotedList(users)}, nil
 	}
-	return wait, nil
+	old, _, err := view.FindQueue(ctx, j.vhost, s.From)
+	if away := old.AwayMembers(); len(away) > 0 {
+		wait.KeepOld, wait.IsMemberAway, wait.Reason = true, true, AwayReason(away[0])
+	}
+	return wait, err
 }
+
+// AwayReason is the reason for keeping a quorum queue that has a replica on an absent node.
+func AwayReason(node string) string { return "its replica on node " + node + " is away" }
 
 // checkRename keeps the old exchange, with all its bindings, until nothing uses it except bindings that pending steps
 // remove.

@@ -54,8 +54,14 @@
 //
 // Two runs would bind the branch to both queues and duplicate each moved message. So a run holds a lock: a queue that
 // is exclusive to its connection. A killed process releases it at once, and a lost machine after two or three
-// heartbeats. A run that loses its lock stops. A suspended process may notice that late, so a run also checks the
-// branch's binding before each move and a few times a second. Without AMQP there is no lock, and nothing is moved.
+// heartbeats. A run that loses its lock stops, takes the lock again and resumes. A suspended process may notice the
+// loss late, so a run also checks the branch's binding before each move and a few times a second. Without AMQP there is
+// no lock, and nothing is moved.
+//
+// # A node that is away
+//
+// A lock can outlive its node, so there are spare locks. No quorum queue is deleted while one of its members is away:
+// the run refuses or rolls back instead of deleting the old queue, and leaves the temporary queue empty and unbound.
 //
 // # Guarantees
 //

@@ -1,16 +1,19 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -19,6 +22,8 @@ const (
 	// dead, the broker closes its connection by then.
 	lockTimeout       = 4 * heartbeat
 	lockRetryInterval = 500 * time.Millisecond
+	// lockTries is how often a run takes the lock. It loses the lock with its node, and continues on another node.
+	lockTries = 5
 )
 
 // LockedError says that another run works on the queue.
@@ -56,26 +61,53 @@ func (e *LockLostError) Error() string {
 func (e *LockLostError) Unwrap() error { return e.Err }
 
 // lock declares a queue that is exclusive to a new connection. The returned context ends with a [LockLostError] if the
-// lock is lost.
-func (m *run) lock(ctx context.Context) (lockCtx context.Context, release func(), err error) {
+// lock is lost, or if the client leaves the management endpoint that it used when the run connected.
+func (m *run) lock(ctx context.Context, endpoint int) (lockCtx context.Context, release func(), err error) {
 	conn, err := m.broker.Dial(ctx, " (migration of "+m.oldName()+")")
 	if err != nil {
 		return nil, nil, err
 	}
-	closeConn := func() { _ = conn.Close(context.WithoutCancel(ctx)) }
-	ch, err := m.declareLock(ctx, conn)
-	if err != nil {
-		closeConn()
+	lockCtx, cancel := context.WithCancelCause(ctx)
+	release = func() {
+		cancel(nil)
+		_ = conn.Close(context.WithoutCancel(ctx))
+	}
+	lose := func(reason error) { cancel(&LockLostError{Lock: m.names.Lock, Err: reason}) }
+	go func() {
+		// A node that is cut off keeps its connections open, but the majority no longer respects its lock.
+		for sleep.For(lockCtx, lockRetryInterval) == nil {
+			if m.Client.Endpoint(lockCtx) != endpoint {
+				lose(errors.New("its node does not answer, or is cut off from the others"))
+				conn.Abandon()
+			}
+		}
+	}()
+	if err := m.holdLock(lockCtx, conn, lose); err != nil {
+		if ctx.Err() == nil && lockCtx.Err() != nil || conn.IsClosed() {
+			err = &LockLostError{Lock: m.names.Lock, Err: err}
+		}
+		release()
 		return nil, nil, err
+	}
+	return lockCtx, release, nil
+}
+
+// holdLock takes the lock, and calls lose when it is gone.
+func (m *run) holdLock(ctx context.Context, conn *amqp.Conn, lose func(reason error)) error {
+	name, err := m.awaitLock(ctx, conn)
+	if err != nil {
+		return err
+	}
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
 	}
 	closes := ch.NotifyClose(make(chan *amqp091.Error, 1))
 	// The run consumes from the lock queue, because the broker cancels the consumer if the queue is deleted.
-	deliveries, err := conn.Consume(ch, m.names.Lock, "lock")
+	deliveries, err := conn.Consume(ch, name, "lock")
 	if err != nil {
-		closeConn()
-		return nil, nil, fmt.Errorf("consuming from lock queue %q: %w", m.names.Lock, amqp.FormatReply(err))
+		return fmt.Errorf("consuming from lock queue %q: %w", name, amqp.FormatReply(err))
 	}
-	lockCtx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for d := range deliveries.Chan() { // discard whatever another client publishes here
 			_ = d.Ack(false) // a failure ends the deliveries
@@ -88,51 +120,81 @@ func (m *run) lock(ctx context.Context) (lockCtx context.Context, release func()
 			}
 		default:
 		}
-		cancel(&LockLostError{Lock: m.names.Lock, Err: reason})
+		lose(reason)
 	}()
-	return lockCtx, func() {
-		cancel(nil)
-		closeConn()
-	}, nil
+	return nil
 }
 
-// declareLock declares the lock. If another run holds it, declareLock retries, because that run's process may be dead.
-func (m *run) declareLock(ctx context.Context, conn *amqp.Conn) (*amqp091.Channel, error) {
-	args := amqp091.Table{}
-	for key, value := range m.names.LockArguments(holder()) {
-		args[key] = value
-	}
+// awaitLock retries while another run holds the lock, because that run's process may be dead.
+func (m *run) awaitLock(ctx context.Context, conn *amqp.Conn) (name string, err error) {
 	for deadline := time.Now().Add(lockTimeout); ; {
-		ch, err := conn.Channel()
-		if err != nil {
-			return nil, err
-		}
-		_, err = ch.QueueDeclare(m.names.Lock, false, true, true, false, args)
-		switch {
-		case err == nil:
-			return ch, nil
-		case amqp.ReplyCode(err) != amqp091.ResourceLocked:
-			return nil, fmt.Errorf("declaring lock queue %q: %w", m.names.Lock, amqp.FormatReply(err))
-		}
-		lockedErr := m.newLockedError(ctx)
-		if time.Now().After(deadline) {
-			return nil, lockedErr
+		name, err := m.tryLock(ctx, conn)
+		lockedErr, isLocked := errors.AsType[*LockedError](err)
+		if !isLocked || time.Now().After(deadline) {
+			return name, err
 		}
 		m.step = StepLock
 		m.reportProgress(Progress{Waiting: lockedErr.Error()})
 		if err := sleep.For(ctx, lockRetryInterval); err != nil {
-			return nil, fmt.Errorf("%w: %w", lockedErr, err)
+			return "", fmt.Errorf("%w: %w", lockedErr, err)
 		}
 	}
 }
 
-// newLockedError identifies the holder of the lock.
-func (m *run) newLockedError(ctx context.Context) *LockedError {
-	e := &LockedError{Queue: m.oldName(), Lock: m.names.Lock}
-	if live, err := m.findQueue(ctx, m.names.Lock); err == nil && live != nil {
-		e.Holder, e.From = rmqtopology.Holder(live.Arguments), live.Owner
+// tryLock declares the first lock queue that no absent node has left behind. It then checks that no run holds any of
+// the others, so of two runs that declare different queues, at least one sees the other.
+func (m *run) tryLock(ctx context.Context, conn *amqp.Conn) (string, error) {
+	names := slices.Concat([]string{m.names.Lock}, m.names.SpareLocks[:])
+	for i, name := range names {
+		// Ask first, because the broker takes a minute to refuse the declaration of an abandoned queue.
+		if isAbandoned, err := m.checkLock(ctx, name); err != nil {
+			return "", err
+		} else if !isAbandoned {
+			return name, m.declareLock(ctx, conn, name, slices.Concat(names[:i], names[i+1:]))
+		}
 	}
-	return e
+	return "", fmt.Errorf("the lock queues %s belong to nodes that are away: start one of these nodes, and apply again",
+		topology.QuotedList(names))
+}
+
+// declareLock declares a lock queue, and gives it up if another run holds one of the others.
+func (m *run) declareLock(ctx context.Context, conn *amqp.Conn, name string, others []string) error {
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
+	}
+	defer ch.Close()
+	_, err = ch.QueueDeclare(name, false, true, true, false, amqp091.Table(m.names.LockArguments(holder())))
+	switch {
+	case amqp.ReplyCode(err) == amqp091.ResourceLocked:
+		return &LockedError{Queue: m.oldName(), Lock: name}
+	case err != nil:
+		return fmt.Errorf("declaring lock queue %q: %w", name, amqp.FormatReply(err))
+	}
+	for _, other := range others {
+		if _, err := m.checkLock(ctx, other); err != nil {
+			_, deleteErr := ch.QueueDelete(name, false, false, false)
+			return cmp.Or(deleteErr, err)
+		}
+	}
+	return nil
+}
+
+// checkLock returns a [*LockedError] if a run holds a lock queue. The result isAbandoned is true if the queue has
+// outlived its node. The broker then cannot count its messages.
+func (m *run) checkLock(ctx context.Context, name string) (isAbandoned bool, err error) {
+	live, err := m.findQueue(ctx, name)
+	if live == nil {
+		return false, err
+	}
+	depths, err := m.Client.DepthsNow(ctx, m.VHost, []string{name})
+	switch {
+	case err != nil || !depths[0].Exists:
+		return false, err
+	case !depths[0].Known:
+		return true, nil
+	}
+	return false, &LockedError{Queue: m.oldName(), Lock: name, Holder: rmqtopology.Holder(live.Arguments), From: live.Owner}
 }
 
 // holder identifies this process to other runs.

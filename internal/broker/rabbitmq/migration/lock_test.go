@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -95,7 +94,7 @@ func (y *yard) counted(p *publishing) {
 	}
 }
 
-// TestLockLost: a run whose lock is lost stops at once, and the next one goes on. The run after it waits while it is there.
+// TestLockLost: a run whose lock is lost stops at once, takes the lock again and resumes.
 func TestLockLost(t *testing.T) {
 	t.Parallel()
 	for _, step := range testtier.Sample(t, 2, []Step{StepDivert, StepEmpty, StepReplace, StepReturn, StepRestore}) {
@@ -105,24 +104,20 @@ func TestLockLost(t *testing.T) {
 			ids := y.fill(2000)
 			o := y.options()
 			lost := false
-			var after atomic.Int32 // steps that were begun later
 			o.Progress = func(p Progress) {
 				switch {
-				case lost:
-					if p.Step != step {
-						after.Add(1)
+				case lost && p.Step != step:
+					if status, _ := y.request(http.MethodGet, "queues/%s/"+o.Queue.Migrating().Lock, nil); status != http.StatusOK {
+						t.Errorf("step %q ran without the lock", p.Step)
 					}
-				case p.Step == step:
+				case !lost && p.Step == step:
 					lost = true
 					y.closeHolder(o)
 				}
 			}
-			_, err := Run(t.Context(), o)
-			var gone *LockLostError
-			if !errors.As(err, &gone) || !strings.Contains(err.Error(), "Apply again") || after.Load() > 0 {
-				t.Errorf("%v, and %d steps after it", err, after.Load())
+			if report := y.runTo(o); !report.Resumed {
+				t.Errorf("the run did not resume: %+v", report)
 			}
-			y.runTo(y.options())
 			y.settled(y.after())
 			y.exactly(y.deliveries(), ids, 0)
 		})
@@ -162,7 +157,7 @@ func TestLockOfADeadPeer(t *testing.T) {
 	var err error
 	m.broker, err = Broker(o.Client, o.VHost)
 	testkit.Must(t, err)
-	held, release, err := m.lock(ctx)
+	held, release, err := m.lock(ctx, 0)
 	testkit.Must(t, err)
 	t.Cleanup(release)
 	began := time.Now()

@@ -100,14 +100,16 @@ type Report struct {
 	Unconfirmed int
 	// ByName counts the messages that arrived by name just before the delete. Later ones may be lost.
 	ByName int
+	// HasLeftover is true if the temporary queue is empty and unbound, but stays because one of its members is away.
+	HasLeftover bool
 }
 
 // Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
 // [*UndoneError] the queue is as it was. After any other error the next run resumes.
 func Run(ctx context.Context, o Options) (Report, error) {
 	m := newRun(o, liveReader{o.Client})
-	err := m.connect(ctx)
-	if err == nil {
+	err := m.runLocked(ctx)
+	for tries := 1; tries < lockTries && errors.As(err, new(*LockLostError)) && ctx.Err() == nil; tries++ {
 		err = m.runLocked(ctx)
 	}
 	var undoneErr *UndoneError
@@ -157,12 +159,16 @@ func newRun(o Options, r reader) *run {
 	return m
 }
 
-// runLocked runs under the lock, and stops at once if the lock is lost.
+// runLocked connects and runs under the lock. It stops at once if the lock is lost.
 func (m *run) runLocked(ctx context.Context) error {
+	endpoint := m.Client.Endpoint(ctx)
+	if err := m.connect(ctx); err != nil {
+		return err
+	}
 	if m.broker == nil {
 		return m.run(ctx)
 	}
-	lockCtx, release, err := m.lock(ctx)
+	lockCtx, release, err := m.lock(ctx, endpoint)
 	if err != nil {
 		return err
 	}
@@ -206,7 +212,9 @@ func (m *run) finishOtherRun(ctx context.Context) error {
 	}
 	other := newRun(o, m.reader)
 	other.broker = m.broker
-	if err := other.run(ctx); err != nil || m.From != "" || m.ResumeOnly {
+	err = other.run(ctx)
+	m.report.HasLeftover = other.report.HasLeftover
+	if err != nil || m.From != "" || m.ResumeOnly {
 		return err
 	}
 	return m.redeclareQueue(ctx)

@@ -51,6 +51,9 @@ func (m *run) recreateInAttempts(ctx context.Context) error {
 		err := m.recreate(ctx)
 		undoneErr, rolledBack := errors.AsType[*UndoneError](err)
 		stall, isStalled := errors.AsType[*stalledError](err)
+		if rolledBack && rmqadmin.IsMemberAway(err) {
+			continue // the next attempt waits for the node, and refuses if it stays away
+		}
 		if !rolledBack || !isStalled {
 			return err
 		}

@@ -121,12 +121,12 @@ func (m *run) begin(ctx context.Context, s *state) error {
 	if err := m.checkStart(ctx, *s.queue); err != nil {
 		return err
 	}
-	temp, err := m.findQueue(ctx, m.names.TempQueue.Name)
-	if err != nil {
-		return err
+	err := m.Client.AwaitMembers(ctx, m.VHost, m.Queue.Name, m.names.TempQueue.Name)
+	if err == nil {
+		err = m.dropLeftover(ctx)
 	}
-	if temp != nil {
-		return fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", temp.Name)
+	if err != nil {
+		return refuseIfAway(err)
 	}
 	if err := m.declareSwitch(ctx, s.oldArgs); err != nil {
 		return err
@@ -134,9 +134,33 @@ func (m *run) begin(ctx context.Context, s *state) error {
 	return m.probe(ctx)
 }
 
+// refuseIfAway turns an error into a refusal if it says that a queue's member is away.
+func refuseIfAway(err error) error {
+	if rmqadmin.IsMemberAway(err) {
+		return refusal{err}
+	}
+	return err
+}
+
+// dropLeftover deletes the empty quorum queue that an earlier run left because a node was away. It refuses any other
+// queue that has the temporary queue's name.
+func (m *run) dropLeftover(ctx context.Context) error {
+	temp, err := m.findQueue(ctx, m.names.TempQueue.Name)
+	if err == nil && temp != nil {
+		if temp.Type == rmqtopology.Quorum {
+			_, err = m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{temp.Name}})
+		}
+		if temp.Type != rmqtopology.Quorum || errors.As(err, new(*rmqadmin.NotEmptyError)) {
+			return fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", temp.Name)
+		}
+	}
+	m.report.HasLeftover = m.report.HasLeftover && err != nil
+	return err
+}
+
 // probe declares an unbound queue with the new arguments, to find out whether the broker accepts them.
 func (m *run) probe(ctx context.Context) error {
-	q := m.Queue
+	q := m.Queue.OnOneNode()
 	q.Name = m.names.TempQueue.Name
 	err := m.Client.CreateQueue(ctx, m.VHost, q)
 	if err == nil {
@@ -156,7 +180,8 @@ func (m *run) dropProbe(ctx context.Context, s *state) error {
 	}
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{m.names.TempQueue.Name}})
 	var notEmpty *rmqadmin.NotEmptyError
-	if errors.As(err, &notEmpty) {
+	// A probe has one member, so a queue with an absent member is no probe either.
+	if errors.As(err, &notEmpty) || rmqadmin.IsMemberAway(err) {
 		return nil
 	}
 	s.hasTemp = err != nil
@@ -171,7 +196,11 @@ func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err err
 			live = *s.queue
 		}
 		var refusalErr refusal
-		switch err := m.check(ctx, live); {
+		err := m.check(ctx, live)
+		if err == nil {
+			err = refuseIfAway(m.Client.RequireMembers(ctx, m.VHost, m.Queue.Name))
+		}
+		switch {
 		case errors.As(err, &refusalErr) && s.queue == nil:
 			return err, m.declareOld(ctx, s.oldArgs, err)
 		case errors.As(err, &refusalErr):
@@ -272,7 +301,8 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 			return err
 		}
 	}
-	if err := m.drainAndDelete(ctx, temp, func() error { return m.unbind(ctx, m.names.Switch, temp) }); err != nil {
+	err := m.drainAndDelete(ctx, temp, func() error { return m.unbind(ctx, m.names.Switch, temp) })
+	if m.report.HasLeftover = rmqadmin.IsMemberAway(err); err != nil && !m.report.HasLeftover {
 		return err
 	}
 	return m.restore(ctx)

@@ -46,7 +46,7 @@ func (m *run) redirect(ctx context.Context) error {
 		}
 	}
 	err = m.forward(ctx)
-	if _, keepsOld := errors.AsType[*ByNameError](err); err != nil && !keepsOld {
+	if _, isUsedByName := errors.AsType[*ByNameError](err); err != nil && !isUsedByName && !rmqadmin.IsMemberAway(err) {
 		return err
 	}
 	return cmp.Or(m.restore(ctx), err)

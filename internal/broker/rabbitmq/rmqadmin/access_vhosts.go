@@ -110,8 +110,16 @@ func (c *Client) DeleteVHostIfIdle(ctx context.Context, name string) ([]LiveQueu
 	return nil, c.DeleteVHost(ctx, name)
 }
 
-// DeleteVHost deletes a vhost with all its queues and messages.
+// DeleteVHost deletes a vhost with all its queues and messages. It refuses with a [*MemberAwayError].
 func (c *Client) DeleteVHost(ctx context.Context, name string) error {
+	queues, _ := c.Queues(ctx, name) // a broken vhost cannot be listed, and can still be deleted
+	for _, q := range queues {
+		if len(q.AwayMembers()) > 0 {
+			if err := c.AwaitMembers(ctx, name, q.Name); IsMemberAway(err) {
+				return err
+			}
+		}
+	}
 	defer c.forgetVHost(name)
 	return c.remove(ctx, describeVHost(name), "vhosts", name)
 }

@@ -21,6 +21,7 @@ import (
 // unacked messages and messages that wait to be dead-lettered. The counter opens one connection per vhost when it is
 // first needed and keeps it.
 type amqpCounter struct {
+	client      *Client
 	cfg         Config
 	endpoints   []*url.URL
 	dialTimeout time.Duration
@@ -37,6 +38,8 @@ type amqpVHost struct {
 	lock   chan struct{}
 	conn   *amqp091.Connection
 	socket net.Conn
+	// managementEndpoint is the client's endpoint when the connection was opened. The connection follows it.
+	managementEndpoint int
 }
 
 // amqpDepth is the result of a passive declare.
@@ -51,8 +54,10 @@ const (
 	getTimeout = 2 * time.Second
 )
 
-func newAMQPCounter(cfg Config, endpoints []*url.URL) *amqpCounter {
-	return &amqpCounter{cfg: cfg, endpoints: endpoints, dialTimeout: dialTimeout, vhosts: map[string]*amqpVHost{}}
+func (c *Client) newAMQPCounter(endpoints []*url.URL) *amqpCounter {
+	return &amqpCounter{
+		client: c, cfg: c.cfg, endpoints: endpoints, dialTimeout: dialTimeout, vhosts: map[string]*amqpVHost{},
+	}
 }
 
 // depths asks for the depth of each queue. Any permission on a queue is enough on most versions; 4.2 and 4.3.0 require
@@ -70,6 +75,10 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 	if a.discovery != nil && a.discovery.hasFailed.Load() {
 		return nil, errDiscoveryFailed
 	}
+	if current := a.client.Endpoint(ctx); current != v.managementEndpoint {
+		v.disconnect()
+		v.managementEndpoint = current
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
 	defer cancel()
 	for round := 0; ; round++ {
@@ -86,7 +95,7 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 			// permanent error is retried, because a new connection uses the current token.
 			(amqp.IsRefusal(err) || connerr.IsPermanent(err)) && (!isReused || a.cfg.Token == nil):
 			if a.discovery != nil {
-				a.discovery.hasFailed.Store(true)
+				a.discovery.fail()
 			}
 			return nil, err
 		}
@@ -200,7 +209,7 @@ func amqpAdvice(refusal *amqp091.Error) string {
 // connect tries the endpoints in turn.
 func (a *amqpCounter) connect(ctx context.Context, v *amqpVHost, vhost, queue string) error {
 	e := &UnreachableError{Op: "connect to", Object: "RabbitMQ over AMQP", VHost: vhost, Tries: 1}
-	for _, endpoint := range a.endpoints {
+	for _, endpoint := range a.client.nearest(v.managementEndpoint, a.endpoints) {
 		dial := a.dial
 		if a.discovery != nil {
 			dial = func(ctx context.Context, endpoint *url.URL, vhost string) (*amqp091.Connection, net.Conn, error) {
@@ -246,6 +255,8 @@ func (a *amqpCounter) dialAs(
 				return nil, err
 			}
 			socket = conn
+			// A frozen node accepts the connection and says nothing. amqp091 clears the deadline after the handshakes.
+			_ = conn.SetDeadline(time.Now().Add(dialTimeout))
 			// The handshakes take no context either.
 			stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
 			return conn, nil

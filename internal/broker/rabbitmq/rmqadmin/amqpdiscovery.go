@@ -30,7 +30,7 @@ const (
 )
 
 // amqpDiscovery finds the broker's AMQP listener on the management API's host, if no AMQP endpoint is configured.
-// Discovery runs once. After a failure the listener is not used again.
+// Discovery runs once. If its first connection fails, the listener is not used again.
 type amqpDiscovery struct {
 	lock        chan struct{}
 	hasSearched bool
@@ -55,11 +55,14 @@ type discoveredAMQP struct {
 	// The function verify checks that a new connection reaches the same broker as the management API. Its last
 	// parameter names the queue whose depth is needed.
 	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
-	// hasFailed is set after a failure. The endpoints are then no longer used.
+	// hasFailed is set by fail. The endpoints are then no longer used.
 	hasFailed atomic.Bool
 	// verifiedEndpoint is the last endpoint that passed verify.
 	verifiedEndpoint atomic.Pointer[url.URL]
 }
+
+// fail ends the use of the endpoints, unless one has worked before. A failure may then be that of one node.
+func (f *discoveredAMQP) fail() { f.hasFailed.Store(f.verifiedEndpoint.Load() == nil) }
 
 var errDiscoveryFailed = errors.New("the last attempt failed")
 
@@ -91,7 +94,7 @@ func (f *discoveredAMQP) dial(
 // queue's name.
 func (c *Client) AMQPEndpoints(ctx context.Context, vhost, queue string) ([]*url.URL, error) {
 	if c.amqp != nil {
-		return c.amqp.endpoints, nil
+		return c.nearest(c.Endpoint(ctx), c.amqp.endpoints), nil
 	}
 	if amqpCounts, err := c.exactDepths(ctx, vhost, []string{queue}); amqpCounts == nil {
 		return nil, err
@@ -115,10 +118,21 @@ func (f *discoveredAMQP) checkClusterName(ctx context.Context, a *amqpCounter, e
 	if !errors.Is(err, amqp091.ErrSASL) {
 		return cmp.Or(err, errors.New("the listener requires no login"))
 	}
-	if name, _ := conn.Properties["cluster_name"].(string); name == "" || name != f.cluster {
+	name, _ := conn.Properties["cluster_name"].(string)
+	// Each node of a cluster without a name reports its own, so also accept that of the node that the client has moved to.
+	if name == "" || name != f.cluster && name != a.client.currentClusterName(ctx) {
 		return fmt.Errorf("this is a different broker: its cluster is %q, but the management API's is %q", name, f.cluster)
 	}
 	return nil
+}
+
+// currentClusterName returns the cluster's name as the current management endpoint reports it, or "".
+func (c *Client) currentClusterName(ctx context.Context) string {
+	type wireName struct {
+		Name string `json:"name"`
+	}
+	response, _ := get[wireName](c.newCall(ctx, opRead, "the cluster's name", ""), nil, "cluster-name")
+	return response.Name
 }
 
 // exactDepths reads exact depths over AMQP, from the configured endpoints or else from the management API's host. It
@@ -163,9 +177,8 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpCounter, error) {
 		if err != nil {
 			return nil, err
 		}
-		cfg := c.cfg
-		cfg.MaxRetries = 0
-		b.counter = newAMQPCounter(cfg, endpoints)
+		b.counter = c.newAMQPCounter(endpoints)
+		b.counter.cfg.MaxRetries = 0
 		b.counter.dialTimeout, b.counter.discovery = discoveryDialTimeout, &discoveredAMQP{
 			timeout: discoveryTimeout, cluster: broker.ClusterName, verify: c.verifySameBroker,
 		}
@@ -182,7 +195,7 @@ func (c *Client) disableAMQP(ctx context.Context, counter *amqpCounter, cause er
 	if !errors.Is(cause, errDiscoveryFailed) {
 		b.unavailableReason = cause.Error()
 	}
-	counter.discovery.hasFailed.Store(true)
+	counter.discovery.fail()
 }
 
 // discoverEndpoints returns the AMQP listeners on the hosts of the management endpoints, or why there are none.

@@ -36,6 +36,8 @@ type call struct {
 	op, object, vhost string
 	// endpoint is the index of the only endpoint to use, or anyEndpoint to try all in turn.
 	endpoint int
+	// triesOnce disables retries.
+	triesOnce bool
 	// accept is the media type to accept, if it is not JSON.
 	accept string
 

@@ -24,6 +24,8 @@ type Client struct {
 	amqp            *amqpCounter  // nil without AMQP endpoints
 	discovery       amqpDiscovery // used if amqp is nil
 	currentEndpoint atomic.Int64  // the endpoint that answered last
+	majority        majorityCheck
+	absences        absences
 	requests        atomic.Int64
 
 	bindingListFails atomic.Bool
@@ -54,6 +56,7 @@ type Client struct {
 	newCountTimeout    time.Duration
 	newCountInterval   time.Duration
 	leaderTimeout      time.Duration
+	restartTimeout     time.Duration
 	pagingThreshold    int
 }
 
@@ -107,11 +110,13 @@ func New(cfg Config) (*Client, error) {
 		newCountTimeout:    newCountTimeout,
 		newCountInterval:   newCountInterval,
 		leaderTimeout:      leaderTimeout,
+		restartTimeout:     restartTimeout,
+		majority:           majorityCheck{lock: make(chan struct{}, 1)},
 		discovery:          amqpDiscovery{lock: make(chan struct{}, 1)},
 		pagingThreshold:    pagingThreshold,
 	}
 	if len(amqpEndpoints) > 0 {
-		c.amqp = newAMQPCounter(cfg, amqpEndpoints)
+		c.amqp = c.newAMQPCounter(amqpEndpoints)
 	}
 	c.countList = newSharedRead(c.readCounts)
 	c.queueList = newSharedRead(c.Queues)

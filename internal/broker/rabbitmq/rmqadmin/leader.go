@@ -30,29 +30,34 @@ func (e *NoLeaderError) Error() string {
 // queue is not an error.
 func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...string) error {
 	for _, name := range queues {
-		q, err := c.queue(ctx, vhost, name)
-		if ignoreNotFound(err) != nil {
+		if err := c.requireLeader(ctx, vhost, name); err != nil {
 			return err
-		}
-		// A queue that reports reductions (Erlang's measure of a process's work) has a leader. Message counts of 0 do
-		// not prove that, because they may be left from a deleted queue of the same name.
-		if err != nil || q.Type != rmqtopology.Quorum || valueOrZero(q.Reductions) > 0 {
-			continue
-		}
-		list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
-		if err != nil {
-			return err
-		}
-		if list[name].total > 0 {
-			continue
-		}
-		if answered, _, err := c.askLeader(ctx, vhost, name); err != nil {
-			return err
-		} else if !answered {
-			return &NoLeaderError{vhost, name}
 		}
 	}
 	return nil
+}
+
+func (c *Client) requireLeader(ctx context.Context, vhost, name string) error {
+	for start := time.Now(); ; {
+		q, err := c.queue(ctx, vhost, name)
+		// A queue that reports reductions (Erlang's measure of a process's work) has a leader. Message counts of 0 do
+		// not prove that, because they may be left from a deleted queue of the same name.
+		if err != nil || q.Type != rmqtopology.Quorum || valueOrZero(q.Reductions) > 0 {
+			return ignoreNotFound(err)
+		}
+		list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
+		if err != nil || list[name].total > 0 {
+			return err
+		}
+		if answered, _, err := c.askLeader(ctx, vhost, name); answered || err != nil {
+			return err
+		}
+		// If the leader's node has just left, the remaining majority is electing another.
+		mayElect := len(q.Online) < len(q.Members) && 2*len(q.Online) > len(q.Members)
+		if !mayElect || time.Since(start) >= c.restartTimeout || c.pause(ctx, restartInterval) != nil {
+			return &NoLeaderError{vhost, name}
+		}
+	}
 }
 
 // DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed Terraform run was declaring
@@ -60,6 +65,14 @@ func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...str
 func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (deleted bool, err error) {
 	var noLeaderErr *NoLeaderError
 	if err := c.RequireLeaders(ctx, vhost, queue); !errors.As(err, &noLeaderErr) {
+		return false, err
+	}
+	// RabbitMQ 3.10 counts no member of such a queue as online, although its nodes run.
+	live, err := c.Queue(ctx, vhost, queue)
+	if err == nil && len(live.Online) > 0 {
+		err = c.AwaitMembers(ctx, vhost, queue)
+	}
+	if ignoreNotFound(err) != nil {
 		return false, err
 	}
 	return true, c.DeleteQueue(ctx, vhost, queue)

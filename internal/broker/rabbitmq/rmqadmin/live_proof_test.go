@@ -132,7 +132,7 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	makeQueue(t, liveClient(t, other, as), vhost, "q", rmqtopology.Quorum, nil)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 
-	wrong := newAMQPCounter(c.cfg, []*url.URL{{Scheme: "amqp", Host: other.Address()}})
+	wrong := c.newAMQPCounter([]*url.URL{{Scheme: "amqp", Host: other.Address()}})
 	vhostList, err := liveClient(t, other, as).Ping(t.Context())
 	testkit.Must(t, err)
 	wrong.discovery = &discoveredAMQP{timeout: time.Minute, cluster: vhostList.ClusterName, verify: c.verifySameBroker}
@@ -156,7 +156,7 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	defer silent.Close()
 	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
 	const timeout = time.Second
-	depths := newAMQPCounter(c.cfg, []*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
+	depths := c.newAMQPCounter([]*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
 	depths.cfg.MaxRetries, depths.discovery = 0, &discoveredAMQP{timeout: timeout}
 	c.discovery.hasSearched, c.discovery.counter = true, depths
 	begun := time.Now()

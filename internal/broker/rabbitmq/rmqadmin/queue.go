@@ -25,6 +25,8 @@ type LiveQueue struct {
 	// State is the state of the queue's process: "running" if it is healthy, "down" or "minority" if its messages are
 	// unavailable, and "" if the broker does not report it.
 	State string
+	// Members are the nodes that have a replica of a quorum queue. Online are those of them that run.
+	Members, Online []string
 	// Consumers is from the statistics: up to 10 s old, and 0 in lists.
 	Consumers int
 	// ConsumerDetails are the consumers, as far as the broker knows and shows them. It is nil if they are unknown, as in
@@ -49,6 +51,8 @@ type wireQueue struct {
 	Arguments      topology.Arguments `json:"arguments"`
 	Policy         string             `json:"policy"`
 	State          string             `json:"state"`
+	Members        lenientList        `json:"members"`
+	Online         lenientList        `json:"online"`
 	Consumers      int                `json:"consumers"`
 	Subscribed     []wireConsumer     `json:"consumer_details"`
 	Messages       *int64             `json:"messages"`
@@ -69,6 +73,14 @@ func (f *lenientBool) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
+// lenientList reads a list of names that some versions write as "" if the queue's type has none.
+type lenientList []string
+
+func (l *lenientList) UnmarshalJSON(text []byte) error {
+	_ = json.Unmarshal(text, (*[]string)(l)) // anything but a list names nothing
+	return nil
+}
+
 // connectionName reads a connection's name from its details, which are "" or "none" if there is no connection.
 type connectionName string
 
@@ -83,11 +95,12 @@ func (n *connectionName) UnmarshalJSON(text []byte) error {
 
 var (
 	_ json.Unmarshaler = (*lenientBool)(nil)
+	_ json.Unmarshaler = (*lenientList)(nil)
 	_ json.Unmarshaler = (*connectionName)(nil)
 )
 
 const (
-	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state"
+	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state,members,online"
 	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready," +
 		"messages_unacknowledged,message_bytes,message_bytes_ready,reductions"
 )
@@ -97,6 +110,7 @@ func (w wireQueue) toLiveQueue() LiveQueue {
 		Name: w.Name, VHost: w.VHost, Type: w.Type,
 		Durable: bool(w.Durable), AutoDelete: bool(w.AutoDelete), Exclusive: bool(w.Exclusive), Owner: string(w.Owner),
 		Arguments: w.Arguments, Policy: w.Policy, State: w.State, Consumers: w.Consumers,
+		Members: w.Members, Online: w.Online,
 		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged, Bytes: valueOrZero(w.Bytes),
 	}
 }

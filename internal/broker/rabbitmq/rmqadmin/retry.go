@@ -33,7 +33,7 @@ func (x *call) retry(req *http.Request) (*response, error) {
 			return outcome.response, nil
 		case x.ctx.Err() != nil:
 			return nil, x.newError(req, 0, x.ctx.Err())
-		case round >= c.cfg.MaxRetries, outcome.isPermanent, wait > maxRetryAfter:
+		case round >= c.cfg.MaxRetries, x.triesOnce, outcome.isPermanent, wait > maxRetryAfter:
 			return nil, x.finalError(outcome, round+1, wait)
 		}
 		wait = max(wait, backoff(round))
@@ -62,9 +62,9 @@ type roundOutcome struct {
 // server's Retry-After.
 func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Duration) {
 	c := x.client
-	first, n := int(c.currentEndpoint.Load()), len(c.endpoints)
-	if x.endpoint != anyEndpoint {
-		first, n = x.endpoint, 1
+	first, n := x.endpoint, 1
+	if x.endpoint == anyEndpoint {
+		first, n = c.Endpoint(x.ctx), len(c.endpoints)
 	}
 	out.isPermanent = true
 	for i := range n {
@@ -81,7 +81,9 @@ func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Dura
 		}
 		out.response, out.isPermanent = resp, false
 		if !isRetryableStatus(resp.status) {
-			c.currentEndpoint.Store(int64(endpointIndex))
+			if i > 0 {
+				c.currentEndpoint.Store(int64(endpointIndex))
+			}
 			return out, 0
 		}
 		wait = max(wait, retryAfter(resp.header, time.Now()))

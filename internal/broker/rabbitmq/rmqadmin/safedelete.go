@@ -27,7 +27,7 @@ type SafeDelete struct {
 	// OwnBindings are the bindings that the caller manages. They are removed before messages are counted, so that none
 	// come in any more, and restored on a refusal and on every error. Bindings that do not exist are ignored.
 	OwnBindings []rmqtopology.Binding
-	// DeleteNonEmpty skips all checks: the queues are deleted with their messages.
+	// DeleteNonEmpty deletes the queues with their messages. Only their members are checked.
 	DeleteNonEmpty bool
 	// Watch, if set, is called while SafeDelete waits for queues to refresh their message counts, and once more before
 	// the delete. An error from Watch aborts the deletion. If Watch is set, SafeDelete also waits up to a minute for a
@@ -45,8 +45,9 @@ type SafeDeleteResult struct {
 }
 
 // SafeDelete deletes queues that hold no messages: see the package documentation for what that means and for the race
-// that remains. It refuses with [*NotEmptyError] and [*DeadLetterTargetError]. After any error, only the queues in the
-// result were deleted, and OwnBindings are restored. A [*RestoreError] names the bindings that could not be restored.
+// that remains. It refuses with [*NotEmptyError] and [*DeadLetterTargetError], and with [*MemberAwayError] if the
+// queues passed those checks. After any error, only the queues in the result were deleted, and OwnBindings are
+// restored. A [*RestoreError] names the bindings that could not be restored.
 func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResult, error) {
 	d := &deletion{c: c, req: req}
 	if req.DeleteNonEmpty {
@@ -281,6 +282,9 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depthInfo) erro
 			if destinationType(b) == toQueue && b.Destination == name {
 				bindings = append(bindings, b)
 			}
+		}
+		if err := d.c.requireMembersIfReplicated(ctx, d.req.VHost, name); err != nil {
+			return err
 		}
 		// With if-empty, the broker atomically checks that a classic queue has no ready message. Quorum queues reject
 		// the option.

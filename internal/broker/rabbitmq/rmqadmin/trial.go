@@ -30,7 +30,7 @@ const (
 // not declare the queue.
 func (c *Client) TryQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (refusal string, err error) {
 	trial := rmqtopology.Queue{Name: trialName(q.Name), Type: q.Type, Arguments: topology.Arguments{rmqtopology.ArgExpires: trialExpiry}}
-	maps.Copy(trial.Arguments, q.Arguments)
+	maps.Copy(trial.Arguments, q.OnOneNode().Arguments)
 	for _, key := range []string{rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey} {
 		// Leave out the dead-letter route, because it would need permissions on the exchange too.
 		if _, ok := trial.Arguments[key].(string); ok {

@@ -39,6 +39,9 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 		return err
 	}
 	moves := c.moveSteps(j)
+	if err := awaitMembers(ctx, admin, c.VHost, slices.Concat(c.updateSteps(), moves)); err != nil {
+		return err
+	}
 	for _, s := range moves {
 		if err := checkStep(ctx, migrationOf(ctx, admin, c.VHost, s), s); err != nil {
 			return fmt.Errorf("queue %q was not moved to %q: %w%s", s.From, s.To, err, overrideHint(err))

@@ -108,6 +108,11 @@ func (c Change) explainStep(s journal.Step, pauseNote string, diags *diag.Diagno
 func (rt *Runtime) checkSteps(
 	ctx context.Context, j *journal.Journal, c Change, steps []journal.Step, diags *diag.Diagnostics,
 ) {
+	if rt.refuseAwayMember(diags, func(client *rmqadmin.Client) error {
+		return awaitMembers(ctx, client, c.VHost, steps)
+	}) {
+		return
+	}
 	var deletedQueues []string
 	for _, s := range steps {
 		deletedQueues = append(deletedQueues, s.From)

@@ -59,6 +59,11 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 		names[i] = o.Name
 		mayBeAdopted = mayBeAdopted && rt.Claims.Has(o.Key(), adoptable)
 	}
+	if !mayBeAdopted && rt.refuseAwayMember(diags, func(client *rmqadmin.Client) error {
+		return client.AwaitMembers(ctx, deletedQueues[0].VHost, names...)
+	}) {
+		return
+	}
 	rt.RefuseLoss(ctx, diags, Loss{
 		VHost: deletedQueues[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Action: action, Accepted: p.DeleteNonEmpty,
 		mayBeAdopted: mayBeAdopted,

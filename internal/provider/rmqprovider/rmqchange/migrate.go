@@ -33,7 +33,7 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	}
 	o := migrationOf(ctx, admin, vhost, s)
 	o.OnReplaced = writePolicy
-	report, err := migration.Run(ctx, o)
+	report, err := rt.runMigration(ctx, o, s.Options)
 	if err == nil {
 		warnOfMigration(vhost, s.From, report, diags)
 		return writePolicy(ctx, false) // Run skips the policy if the queue already matched
@@ -59,7 +59,7 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 		}
 		return writePolicy(ctx, false)
 	}
-	if _, cleanupErr := migration.Run(ctx, o); cleanupErr != nil {
+	if _, cleanupErr := rt.runMigration(ctx, o, s.Options); cleanupErr != nil {
 		return unfinishedError(err, vhost, s.From, report)
 	}
 	return fmt.Errorf("%w%s. The queue has its bindings and messages: apply again to finish the change", err,
@@ -104,7 +104,7 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 		}
 		return err
 	}
-	report, err := migration.Run(ctx, o)
+	report, err := rt.runMigration(ctx, o, s.Options)
 	if migration.NeedsIdle(err) {
 		return fmt.Errorf("%w%s. Queue %q has the bindings now, and the old queue stays. Move those publishers to the new "+
 			"name, and apply again to move their messages and delete it", err, overrideHint(err), s.To)
@@ -236,10 +236,10 @@ func (rt *Runtime) finishMigrations(
 			continue
 		}
 		unlock := rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, queue))
-		report, err := migration.Run(ctx, migration.Options{
+		report, err := rt.runMigration(ctx, migration.Options{
 			Client: admin, VHost: vhost, Queue: rmqtopology.Queue{Name: queue}, ResumeOnly: true,
 			AllowOverflow: request.DeleteNonEmpty, Progress: LogProgress(ctx, queue),
-		})
+		}, journal.Options{})
 		unlock()
 		if err != nil {
 			err = fmt.Errorf("an interrupted migration must be finished before the queue is deleted: %w", err)

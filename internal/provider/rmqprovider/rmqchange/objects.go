@@ -292,6 +292,9 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 			return err
 		}
 	}
+	if err := admin.AwaitMembers(ctx, request.VHost, request.Queues...); err != nil {
+		return err
+	}
 	result, err := admin.SafeDelete(ctx, request)
 	// Save only other owners' bindings for a -replace. The new resource recreates its own bindings.
 	foreignBindings := SubtractBindings(result.Bindings, request.OwnBindings)

@@ -160,6 +160,9 @@ func (p PlannedResource) checkReplicas(
 			continue
 		}
 		vhostInfo, err := view.VHost(ctx, p.VHost)
+		if err == nil && q.CheckReplicas(vhostInfo.Nodes) != nil {
+			vhostInfo.Nodes, err = view.CountNodes(ctx, p.VHost)
+		}
 		if err != nil {
 			return err
 		}
@@ -305,7 +308,7 @@ func (p PlannedResource) checkPolicies(
 		if err != nil {
 			return err
 		}
-		if err := q.CheckReplicasOf(policies, live.Policy, vhostInfo.Nodes); err != nil {
+		if err := q.CheckReplicasOf(policies, live.Policy, max(vhostInfo.Nodes, len(live.Members))); err != nil {
 			texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, err))
 		}
 		effects := q.Effects(policies, live.Policy)

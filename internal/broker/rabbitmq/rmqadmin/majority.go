@@ -1,0 +1,80 @@
+package rmqadmin
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+)
+
+// A node that is cut off from its peers still answers, with stale objects and without its quorum queues. A client with
+// several endpoints therefore keeps to a node that sees most of them.
+
+// majorityInterval is how long an endpoint is used before it is checked again.
+const majorityInterval = 10 * time.Second
+
+// majorityCheck records the last check of an endpoint. Its lock is a semaphore.
+type majorityCheck struct {
+	lock      chan struct{}
+	endpoint  int
+	checkedAt time.Time
+}
+
+// Endpoint returns the index of the endpoint that requests go to. It first moves to the next endpoint whose node is in
+// the majority, if the current one is not. Without such a node, the endpoint stays.
+func (c *Client) Endpoint(ctx context.Context) int {
+	check := &c.majority
+	if len(c.endpoints) == 1 || acquire(ctx, check.lock) != nil {
+		return int(c.currentEndpoint.Load())
+	}
+	defer release(check.lock, 1)
+	current := int(c.currentEndpoint.Load())
+	if current == check.endpoint && time.Since(check.checkedAt) < majorityInterval {
+		return current
+	}
+	for i := range c.endpoints {
+		candidate := (current + i) % len(c.endpoints)
+		if 2*c.countRunningNodes(ctx, candidate) > len(c.endpoints) {
+			current = candidate
+			c.currentEndpoint.Store(int64(current))
+			break
+		}
+	}
+	if ctx.Err() == nil {
+		check.endpoint, check.checkedAt = current, time.Now()
+	}
+	return current
+}
+
+// countRunningNodes returns how many nodes an endpoint's node can reach, or 0 if it does not say. It reads the vhosts,
+// because the list of nodes needs the tag "monitoring".
+func (c *Client) countRunningNodes(ctx context.Context, endpoint int) (count int) {
+	type wireVHost struct {
+		ClusterState map[string]string `json:"cluster_state"`
+	}
+	x := c.newCall(ctx, opList, "the vhosts", "")
+	x.endpoint, x.triesOnce = endpoint, true
+	vhosts, _ := getExisting[wireVHost](x, query("disable_stats", "true", "columns", "cluster_state"), "vhosts")
+	if len(vhosts) == 0 {
+		return 0
+	}
+	for _, state := range vhosts[0].ClusterState {
+		if state != "nodedown" { // RabbitMQ 4 leaves such a node out
+			count++
+		}
+	}
+	return count
+}
+
+// nearest orders AMQP endpoints so that the node of a management endpoint comes first. That is the endpoint on the same
+// host or, if the hosts do not tell, at the same position.
+func (c *Client) nearest(current int, endpoints []*url.URL) []*url.URL {
+	management, err := url.Parse(string(c.endpoints[current]))
+	if err != nil {
+		return endpoints
+	}
+	first := current % len(endpoints)
+	rotated := slices.Concat(endpoints[first:], endpoints[:first])
+	first = max(0, slices.IndexFunc(rotated, func(u *url.URL) bool { return u.Hostname() == management.Hostname() }))
+	return slices.Concat(rotated[first:], rotated[:first])
+}

@@ -1,0 +1,120 @@
+package rmqadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// RabbitMQ deletes a quorum queue even while one of its members, the nodes with a replica, is away. That node keeps its
+// replica. When it returns, the replica joins any new queue of the same name, and loses that queue's messages.
+
+const (
+	// restartTimeout is how long a client waits for a node that may be restarting.
+	restartTimeout  = 30 * time.Second
+	restartInterval = time.Second
+)
+
+// MemberAwayError refuses to delete a quorum queue while one of its members is stopped or cut off.
+type MemberAwayError struct{ VHost, Queue, Node string }
+
+func (e *MemberAwayError) Error() string {
+	return fmt.Sprintf("refusing to delete quorum queue %q from vhost %q: its replica on node %[3]s is away, and on its "+
+		"return would lose the messages of a new queue of that name. Apply again when the node is back. If it is gone "+
+		"permanently, run rabbitmqctl forget_cluster_node %[3]s on another node first", e.Queue, e.VHost, e.Node)
+}
+
+// IsMemberAway reports whether err is a [*MemberAwayError].
+func IsMemberAway(err error) bool {
+	_, isAway := errors.AsType[*MemberAwayError](err)
+	return isAway
+}
+
+// AwayMembers returns the members of a quorum queue that are not online.
+func (q LiveQueue) AwayMembers() []string {
+	return slices.DeleteFunc(slices.Clone(q.Members), func(node string) bool { return slices.Contains(q.Online, node) })
+}
+
+// RequireMembers returns a [*MemberAwayError] if a member of the queue is away now. A missing queue is not an error.
+func (c *Client) RequireMembers(ctx context.Context, vhost, queue string) error {
+	// Without statistics, the answering node asks the other nodes instead of reporting what it last heard.
+	response, err := get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost),
+		query("disable_stats", "true", "columns", "members,online"), "queues", vhost, queue)
+	if err != nil {
+		return ignoreNotFound(err)
+	}
+	c.absences.forget(response.Online)
+	if away := response.toLiveQueue().AwayMembers(); len(away) > 0 {
+		return &MemberAwayError{VHost: vhost, Queue: queue, Node: away[0]}
+	}
+	return nil
+}
+
+// requireMembersIfReplicated is [Client.RequireMembers], without a request if the view shows that the queue has no
+// member besides the answering node.
+func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue string) error {
+	broker, _ := c.Ping(ctx) // RequireMembers reports an error
+	isOtherNode := func(node string) bool { return node != broker.Node }
+	// Lists may omit a queue whose leader's node is down, so a queue that is not found is read too.
+	if live, found, _ := c.view.FindQueue(ctx, vhost, queue); found && !slices.ContainsFunc(live.Members, isOtherNode) {
+		return nil
+	}
+	return c.RequireMembers(ctx, vhost, queue)
+}
+
+// AwaitMembers is [Client.RequireMembers], but first waits for a node that may be restarting. All calls share that
+// wait, so a node that stays away delays the client once.
+func (c *Client) AwaitMembers(ctx context.Context, vhost string, queues ...string) error {
+	for len(queues) > 0 {
+		err := c.requireMembersIfReplicated(ctx, vhost, queues[0])
+		if err == nil {
+			queues = queues[1:]
+			continue
+		}
+		away, isAway := errors.AsType[*MemberAwayError](err)
+		if !isAway || c.absences.duration(away.Node) >= c.restartTimeout || c.pause(ctx, restartInterval) != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CountNodes returns the size of the cluster, or 0 if it is unknown. Unlike [VHost.Nodes], it includes nodes that are
+// away: all of them if the user may list nodes, and otherwise the members of the vhost's queues.
+func (v *View) CountNodes(ctx context.Context, vhost string) (int, error) {
+	type node struct{}
+	if nodes, err := listAll[node](ctx, v.c, "nodes", "name"); err == nil {
+		return len(nodes), nil
+	}
+	info, err := v.VHost(ctx, vhost)
+	if err != nil {
+		return 0, err
+	}
+	queues, err := v.Queues(ctx, vhost)
+	away := map[string]bool{}
+	for _, q := range queues {
+		for _, name := range q.AwayMembers() {
+			away[name] = true
+		}
+	}
+	return info.Nodes + len(away), err
+}
+
+// absences records since when each node has been seen away.
+type absences struct{ since sync.Map }
+
+// duration records that a node is away, and returns for how long it has been.
+func (a *absences) duration(node string) time.Duration {
+	stored, _ := a.since.LoadOrStore(node, time.Now())
+	since, _ := stored.(time.Time)
+	return time.Since(since)
+}
+
+func (a *absences) forget(nodes []string) {
+	for _, node := range nodes {
+		a.since.Delete(node)
+	}
+}

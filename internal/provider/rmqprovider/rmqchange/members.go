@@ -1,0 +1,80 @@
+package rmqchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// A quorum queue is not deleted while one of its members, the nodes with a replica, is away. A change that needs the
+// delete is refused. A queue that is only left over stays, and a pending step deletes it later.
+
+// awaitMembers waits for the members of the queues that the steps cannot do without deleting. These are the queues to
+// recreate, and old work queues, whose consumers and publishers would otherwise keep using them.
+func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, steps []journal.Step) error {
+	for _, s := range steps {
+		if s.Kind == journal.Move && s.Role != topology.RoleWork {
+			continue
+		}
+		// An interrupted migration must run in any case, to let messages flow again.
+		isMigrating, err := rmqadmin.IsMigrating(ctx, client.View(), vhost, s.From)
+		if err == nil && !isMigrating {
+			err = client.AwaitMembers(ctx, vhost, s.From)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refuseAwayMember fails the plan if await reports that a queue's member is away. It reports whether it did.
+func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmin.Client) error) bool {
+	client, err := rt.ReachableClient()
+	if err != nil || rt.Applying.Load() {
+		return false
+	}
+	if err = await(client); rmqadmin.IsMemberAway(err) {
+		diags.AddError("A node is away", tfutil.Sentence(err))
+		return true
+	}
+	if err != nil {
+		rt.WarnUnchecked(diags, err)
+	}
+	return false
+}
+
+// runMigration runs a migration. If that has to leave its temporary queue, it adds the step that deletes the queue. The
+// parameter options has the settings of the queue's resource.
+func (rt *Runtime) runMigration(
+	ctx context.Context, o migration.Options, options journal.Options,
+) (migration.Report, error) {
+	report, err := migration.Run(ctx, o)
+	if !report.HasLeftover {
+		return report, err
+	}
+	j, journalErr := rt.Journal(ctx, o.VHost)
+	if journalErr == nil {
+		temp := rmqtopology.Queue{Name: cmp.Or(o.From, o.Queue.Name)}.Migrating().TempQueue
+		j.Add(journal.QueueStep(temp.Name, o.Queue, options))
+		journalErr = saveJournal(ctx, j)
+	}
+	return report, errors.Join(err, journalErr)
+}
+
+// warnOfPending warns that a step stays pending, and gives the reason.
+func warnOfPending(vhost string, s journal.Step, reason string, diags *diag.Diagnostics) {
+	diags.AddWarning(fmt.Sprintf("A change of %q is pending", s.Name()),
+		fmt.Sprintf("In vhost %q the %s stays as it is, because %s. It keeps working. The first apply after that "+
+			"has changed finishes the change.", vhost, s.Object(), reason))
+}
