@@ -189,11 +189,7 @@ func (s Spec) workObjects() Objects {
 		out.addExchange(scheme.exchange(scheme.returnExchange))
 		out.Bindings = append(out.Bindings, bindQueue(scheme.returnExchange, s.WorkQueueName(), s.WorkQueueName()))
 	}
-	for _, b := range s.bindings() {
-		if !slices.ContainsFunc(out.Bindings, func(existing Binding) bool { return existing.Key() == b.Key() }) {
-			out.Bindings = append(out.Bindings, b)
-		}
-	}
+	out.Bindings = append(out.Bindings, subtractBindings(s.bindings(), out.Bindings)...)
 	return out
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -73,25 +75,36 @@ func (m *run) detach(ctx context.Context, queue string) error {
 	return m.unbind(ctx, m.names.Switch, queue)
 }
 
-// rebind gives bindings another destination. Each new binding is created before the old one is removed.
+// concurrentRebinds is how many bindings are moved at a time.
+const concurrentRebinds = 8
+
+// rebind gives bindings another destination. An error stops it, but cancels no request, because the result of a
+// cancelled request is unknown.
 func (m *run) rebind(ctx context.Context, bindings []rmqtopology.Binding, to, kind string) error {
+	group, untilError := errgroup.WithContext(context.WithoutCancel(ctx))
+	group.SetLimit(concurrentRebinds)
 	for _, b := range bindings {
-		newBinding := b
-		newBinding.Destination, newBinding.DestinationType = to, kind
-		err := m.Client.Bind(ctx, m.VHost, newBinding)
-		if rmqadmin.IsMissingExchange(err) {
-			if _, lookupErr := m.Client.Exchange(ctx, m.VHost, b.Source); errors.Is(lookupErr, rmqadmin.ErrNotFound) {
-				continue // the binding was deleted with its exchange
-			}
-		}
-		if err == nil {
-			err = m.Client.Unbind(ctx, m.VHost, b)
-		}
-		if err != nil {
-			return err
+		if untilError.Err() == nil {
+			group.Go(func() error { return m.rebindOne(ctx, b, to, kind) })
 		}
 	}
-	return nil
+	return group.Wait()
+}
+
+// rebindOne creates the new binding before it removes the old one.
+func (m *run) rebindOne(ctx context.Context, b rmqtopology.Binding, to, kind string) error {
+	newBinding := b
+	newBinding.Destination, newBinding.DestinationType = to, kind
+	err := m.Client.Bind(ctx, m.VHost, newBinding)
+	if rmqadmin.IsMissingExchange(err) {
+		if _, lookupErr := m.Client.Exchange(ctx, m.VHost, b.Source); errors.Is(lookupErr, rmqadmin.ErrNotFound) {
+			return nil // the binding was deleted with its exchange
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return m.Client.UnbindExisting(ctx, m.VHost, b)
 }
 
 // reverseRoutes prepares to move messages back from the temporary queue, which holds them while the queue is recreated.

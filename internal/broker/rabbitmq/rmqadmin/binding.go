@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -193,8 +193,17 @@ func (c *Client) Unbind(ctx context.Context, vhost string, b rmqtopology.Binding
 	return err
 }
 
-// plainKey matches routing keys that are also the properties key of a binding without arguments.
-var plainKey = regexp.MustCompile(`^\w[\w.-]*$`)
+// UnbindExisting is [Client.Unbind] for a binding that the caller has just read. It saves a read of all bindings between
+// the two objects.
+func (c *Client) UnbindExisting(ctx context.Context, vhost string, b rmqtopology.Binding) error {
+	_, err := c.unbind(ctx, vhost, b, true)
+	return err
+}
+
+// propertiesKey returns the properties key of a binding without arguments.
+func propertiesKey(routingKey string) string {
+	return cmp.Or(strings.ReplaceAll(url.QueryEscape(routingKey), "~", "%7E"), "~")
+}
 
 // unbind is Unbind that also reports whether it may have removed the binding. If the binding is likely to exist, unbind
 // tries to delete it without reading it first.
@@ -208,8 +217,8 @@ func (c *Client) unbind(
 	defer unlock()
 	defer c.view.onBindingChanged(vhost, b)
 	x, info := c.newCall(ctx, opUnbind, describeBinding(b), vhost), bindingInfo(b)
-	if likelyExists && len(b.Arguments) == 0 && plainKey.MatchString(b.RoutingKey) {
-		info.PropertiesKey = b.RoutingKey
+	if likelyExists && len(b.Arguments) == 0 && checkBinding(vhost, b) == nil {
+		info.PropertiesKey = propertiesKey(b.RoutingKey)
 		if x.finish(x.api().DeleteBinding(vhost, info)) == nil {
 			return true, nil
 		}

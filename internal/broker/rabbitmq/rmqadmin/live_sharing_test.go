@@ -122,6 +122,25 @@ func TestLiveUnbindWithoutReading(t *testing.T) {
 	wantBindings(t, c, vhost, "q", other)
 }
 
+func TestLiveUnbindExistingTakesOneRequest(t *testing.T) {
+	t.Parallel()
+	c, _, vhost := live(t, nil)
+	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
+	var bindings []rmqtopology.Binding
+	for _, key := range []string{"", "#", "%7E", "-_.!'()", "a b", "a%20b", "a+b", "a.*", "a/b?c=d&e", "~", "ü日"} {
+		bindings = append(bindings, bindingTo("amq.topic", "q", key))
+	}
+	bind(t, c, vhost, bindings...)
+	for i, b := range bindings {
+		before := c.Requests()
+		testkit.Must(t, c.UnbindExisting(t.Context(), vhost, b))
+		if n := c.Requests() - before; n != 1 {
+			t.Errorf("key %q took %d requests", b.RoutingKey, n)
+		}
+		wantBindings(t, c, vhost, "q", bindings[i+1:]...)
+	}
+}
+
 func TestLiveReusedListsShowOwnWrites(t *testing.T) {
 	t.Parallel()
 	c, _, vhost := live(t, nil)
