@@ -68,6 +68,11 @@ func (q Queue) Migrating() Migrating {
 	}
 }
 
+// IsTempQueue reports whether a queue with a reserved name has the arguments of a temporary quorum queue.
+func IsTempQueue(arguments topology.Arguments) bool {
+	return arguments[ArgDeliveryLimit] == int64(failureQueueDeliveryLimit)
+}
+
 // OnOneNode returns q with a single replica, for a queue that only tests its arguments. It can then be deleted while
 // another node is away. An invalid number of replicas stays, for the broker to refuse.
 func (q Queue) OnOneNode() Queue {

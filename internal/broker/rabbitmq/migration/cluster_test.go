@@ -75,6 +75,9 @@ func TestANodeLeavesDuringARun(t *testing.T) {
 				t.Errorf("with the node away, the queue has %d of %d messages", n, len(ids))
 			}
 
+			// A publisher on the absent node may still have a message for the temporary queue.
+			rmqtest.Publish(t, y.b, y.vhost, "", "orders-migrating", message("stale"))
+			ids = append(ids, "stale")
 			testkit.Must(t, s.fault.end(away))
 			testkit.Must(t, nodes.AwaitRunning(t.Context(), len(nodes)))
 			y.b = away
@@ -91,11 +94,6 @@ func TestANodeLeavesDuringARun(t *testing.T) {
 func (y *yard) clusterClient(nodes rmqtest.Nodes, discovers bool) *rmqadmin.Client {
 	y.t.Helper()
 	cfg := rmqadmin.Config{Username: y.b.Username(), Password: y.b.Password()}
-	cfg.Logf = func(_ context.Context, text string, fields map[string]any) {
-		if ms, isTimed := fields["duration_ms"].(int64); !isTimed || ms > 1000 {
-			y.t.Log(time.Now().Format(time.TimeOnly), text, fields)
-		}
-	}
 	for _, b := range nodes {
 		cfg.Endpoints = append(cfg.Endpoints, b.ManagementURL())
 		if !discovers {

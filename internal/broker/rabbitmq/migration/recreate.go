@@ -121,14 +121,18 @@ func (m *run) begin(ctx context.Context, s *state) error {
 	if err := m.checkStart(ctx, *s.queue); err != nil {
 		return err
 	}
-	err := m.Client.AwaitMembers(ctx, m.VHost, m.Queue.Name, m.names.TempQueue.Name)
-	if err == nil {
-		err = m.dropLeftover(ctx)
-	}
-	if err != nil {
+	if err := m.Client.AwaitMembers(ctx, m.VHost, m.Queue.Name); err != nil {
 		return refuseIfAway(err)
 	}
-	if err := m.declareSwitch(ctx, s.oldArgs); err != nil {
+	temp, err := m.findQueue(ctx, m.names.TempQueue.Name)
+	if err != nil {
+		return err
+	}
+	// Reuse a temporary queue that stayed because a node was away. That node's publishers may have reached it since.
+	if s.hasTemp = temp != nil; s.hasTemp && !rmqtopology.IsTempQueue(temp.Arguments) {
+		return fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", temp.Name)
+	}
+	if err := m.declareSwitch(ctx, s.oldArgs); err != nil || s.hasTemp {
 		return err
 	}
 	return m.probe(ctx)
@@ -139,22 +143,6 @@ func refuseIfAway(err error) error {
 	if rmqadmin.IsMemberAway(err) {
 		return refusal{err}
 	}
-	return err
-}
-
-// dropLeftover deletes the empty quorum queue that an earlier run left because a node was away. It refuses any other
-// queue that has the temporary queue's name.
-func (m *run) dropLeftover(ctx context.Context) error {
-	temp, err := m.findQueue(ctx, m.names.TempQueue.Name)
-	if err == nil && temp != nil {
-		if temp.Type == rmqtopology.Quorum {
-			_, err = m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{temp.Name}})
-		}
-		if temp.Type != rmqtopology.Quorum || errors.As(err, new(*rmqadmin.NotEmptyError)) {
-			return fmt.Errorf("queue %q already exists, and the migration needs that name: delete the queue", temp.Name)
-		}
-	}
-	m.report.HasLeftover = m.report.HasLeftover && err != nil
 	return err
 }
 

@@ -2,6 +2,7 @@ package rmqadmin
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"slices"
 	"time"
@@ -34,9 +35,14 @@ func (c *Client) Endpoint(ctx context.Context) int {
 	}
 	for i := range c.endpoints {
 		candidate := (current + i) % len(c.endpoints)
-		if 2*c.countRunningNodes(ctx, candidate) > len(c.endpoints) {
+		count, err := c.countRunningNodes(ctx, candidate)
+		if 2*count > len(c.endpoints) {
 			current = candidate
 			c.currentEndpoint.Store(int64(current))
+			break
+		}
+		// The other nodes would repeat a refusal, and asking them would evade a rate limit.
+		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Status/100 == 4 {
 			break
 		}
 	}
@@ -46,24 +52,24 @@ func (c *Client) Endpoint(ctx context.Context) int {
 	return current
 }
 
-// countRunningNodes returns how many nodes an endpoint's node can reach, or 0 if it does not say. It reads the vhosts,
-// because the list of nodes needs the tag "monitoring".
-func (c *Client) countRunningNodes(ctx context.Context, endpoint int) (count int) {
+// countRunningNodes returns how many nodes an endpoint's node can reach. It reads the vhosts, because the list of nodes
+// needs the tag "monitoring".
+func (c *Client) countRunningNodes(ctx context.Context, endpoint int) (count int, err error) {
 	type wireVHost struct {
 		ClusterState map[string]string `json:"cluster_state"`
 	}
 	x := c.newCall(ctx, opList, "the vhosts", "")
 	x.endpoint, x.triesOnce = endpoint, true
-	vhosts, _ := getExisting[wireVHost](x, query("disable_stats", "true", "columns", "cluster_state"), "vhosts")
+	vhosts, err := getExisting[wireVHost](x, query("disable_stats", "true", "columns", "cluster_state"), "vhosts")
 	if len(vhosts) == 0 {
-		return 0
+		return 0, err
 	}
 	for _, state := range vhosts[0].ClusterState {
 		if state != "nodedown" { // RabbitMQ 4 leaves such a node out
 			count++
 		}
 	}
-	return count
+	return count, nil
 }
 
 // nearest orders AMQP endpoints so that the node of a management endpoint comes first. That is the endpoint on the same

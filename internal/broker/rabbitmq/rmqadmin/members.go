@@ -42,7 +42,7 @@ func (q LiveQueue) AwayMembers() []string {
 func (c *Client) RequireMembers(ctx context.Context, vhost, queue string) error {
 	// Without statistics, the answering node asks the other nodes instead of reporting what it last heard.
 	response, err := get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost),
-		query("disable_stats", "true", "columns", "members,online"), "queues", vhost, queue)
+		query("disable_stats", "true", "columns", "name,members,online"), "queues", vhost, queue)
 	if err != nil {
 		return ignoreNotFound(err)
 	}
@@ -53,13 +53,16 @@ func (c *Client) RequireMembers(ctx context.Context, vhost, queue string) error 
 	return nil
 }
 
-// requireMembersIfReplicated is [Client.RequireMembers], without a request if the view shows that the queue has no
-// member besides the answering node.
-func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue string) error {
+// requireMembersIfReplicated is [Client.RequireMembers], without a request if the queue has no member besides the
+// answering node. The parameter live is an earlier read of the queue, or empty if the view is to be used.
+func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue string, live LiveQueue) error {
+	if live.Name == "" {
+		live, _, _ = c.view.FindQueue(ctx, vhost, queue)
+	}
 	broker, _ := c.Ping(ctx) // RequireMembers reports an error
 	isOtherNode := func(node string) bool { return node != broker.Node }
 	// Lists may omit a queue whose leader's node is down, so a queue that is not found is read too.
-	if live, found, _ := c.view.FindQueue(ctx, vhost, queue); found && !slices.ContainsFunc(live.Members, isOtherNode) {
+	if live.Name != "" && !slices.ContainsFunc(live.Members, isOtherNode) {
 		return nil
 	}
 	return c.RequireMembers(ctx, vhost, queue)
@@ -69,7 +72,7 @@ func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue st
 // wait, so a node that stays away delays the client once.
 func (c *Client) AwaitMembers(ctx context.Context, vhost string, queues ...string) error {
 	for len(queues) > 0 {
-		err := c.requireMembersIfReplicated(ctx, vhost, queues[0])
+		err := c.requireMembersIfReplicated(ctx, vhost, queues[0], LiveQueue{})
 		if err == nil {
 			queues = queues[1:]
 			continue

@@ -123,6 +123,9 @@ func TestRetryAfterAsADate(t *testing.T) {
 	}
 }
 
+// queueReads counts the requests for queues, without those that look for the majority.
+func (f *fakeBroker) queueReads() int { return strings.Count(strings.Join(f.requests(), " "), "/api/queues/") }
+
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	dead := httptest.NewServer(nil)
@@ -140,8 +143,9 @@ func TestFailover(t *testing.T) {
 	if len(*waits) != 0 {
 		t.Errorf("waited before trying another endpoint: %v", *waits)
 	}
-	if broken.count() != 1 || good.count() != 3 {
-		t.Errorf("requests to the broken one: %d (want 1), to the good one: %d (want 3, it is remembered)", broken.count(), good.count())
+	if broken.queueReads() != 1 || good.queueReads() != 3 {
+		t.Errorf("requests to the broken one: %q (want 1), to the good one: %q (want 3, it is remembered)",
+			broken.requests(), good.requests())
 	}
 }
 
@@ -162,7 +166,7 @@ func TestTooManyRequestsDoesNotMoveOn(t *testing.T) {
 	limited := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusTooManyRequests, "") })
 	other := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, queueJSON) })
 	c, waits := newClient(t, func(cfg *Config) { cfg.MaxRetries = 2 }, limited.URL, other.URL)
-	if _, err := c.Queue(t.Context(), "v", "q"); err == nil || limited.count() != 3 || other.count() != 0 || len(*waits) != 2 {
+	if _, err := c.Queue(t.Context(), "v", "q"); err == nil || limited.queueReads() != 3 || other.count() != 0 || len(*waits) != 2 {
 		t.Errorf("limited %d, other %d, waits %v, error %v", limited.count(), other.count(), *waits, err)
 	}
 }

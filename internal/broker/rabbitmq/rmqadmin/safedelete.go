@@ -217,7 +217,7 @@ func (d *deletion) proveWithoutList(
 	if err != nil || !isProvenEmpty {
 		return nil, err
 	}
-	return map[string]depthInfo{name: {kind: live.Type}}, nil
+	return map[string]depthInfo{name: {kind: live.Type, live: live}}, nil
 }
 
 func indexDepths(depths []depthInfo) map[string]depthInfo {
@@ -283,7 +283,7 @@ func (d *deletion) delete(ctx context.Context, depths map[string]depthInfo) erro
 				bindings = append(bindings, b)
 			}
 		}
-		if err := d.c.requireMembersIfReplicated(ctx, d.req.VHost, name); err != nil {
+		if err := d.c.requireMembersIfReplicated(ctx, d.req.VHost, name, depths[name].live); err != nil {
 			return err
 		}
 		// With if-empty, the broker atomically checks that a classic queue has no ready message. Quorum queues reject
