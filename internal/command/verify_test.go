@@ -67,7 +67,8 @@ func TestVerifyListsExtraBindings(t *testing.T) {
 	b.provision(b.spec())
 	b.request("POST", "bindings", "e/amq.topic/q/orders", map[string]any{"routing_key": "#"})
 	b.run("verify", "orders.json").exits(0).says(": OK (", "not in the manifest: binding amq.topic -> orders (#)")
-	b.run("verify", "-o", "json", "orders.json").exits(0).says(`"in_order": true`, `"extra_bindings"`, `"routing_key": "#"`)
+	b.run("verify", "-o", "json", "orders.json").exits(0).
+		says(`"in_order": true`, `"extra_bindings"`, `"routing_key": "#"`)
 }
 
 // TestVerifyWithoutPermission: what a user may not see is unknown, and never missing.

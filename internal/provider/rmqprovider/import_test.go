@@ -187,7 +187,9 @@ import {
 
 // eachWayToImport runs a test with import blocks, and with the command followed by a refresh. The function that the
 // test gets forgets resources and imports them again. Its ids are by address, and lack the vhost.
-func eachWayToImport(t *testing.T, config string, test func(*testing.T, *bundle, *commandLine, func(map[string]string))) {
+func eachWayToImport(
+	t *testing.T, config string, test func(*testing.T, *bundle, *commandLine, func(map[string]string)),
+) {
 	t.Helper()
 	t.Parallel()
 	for _, way := range []string{"block", "command"} {

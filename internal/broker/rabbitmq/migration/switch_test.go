@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// TestOneOfManyBindingsIsRefused fails one of the concurrent moves. No binding is lost, and the next run moves them all.
+// TestOneOfManyBindingsIsRefused fails one of the concurrent moves. No binding is lost, and the next run succeeds.
 func TestOneOfManyBindingsIsRefused(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)

@@ -193,8 +193,8 @@ func (c *Client) Unbind(ctx context.Context, vhost string, b rmqtopology.Binding
 	return err
 }
 
-// UnbindExisting is [Client.Unbind] for a binding that the caller has just read. It saves a read of all bindings between
-// the two objects.
+// UnbindExisting is [Client.Unbind] for a binding that the caller has just read. It saves a read of all bindings
+// between the two objects.
 func (c *Client) UnbindExisting(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	_, err := c.unbind(ctx, vhost, b, true)
 	return err
