@@ -81,8 +81,8 @@ func TestANodeIsAway(t *testing.T) {
 	safe.Edit(`"order.*"`, `"order.#"`)
 	safe.Edit(`"2m"]`, `"3m"]`)
 	tftest.Expect(t, safe.Apply(), "is pending", "node "+away.Name()+" is away")
-	oldHoldQueue := "queues/%s/orders-hold-2m"
-	safe.b.mustExist(oldHoldQueue, "queues/%s/orders-hold-3m")
+	oldHoldQueue := "queues/%s/orders-hold-120s"
+	safe.b.mustExist(oldHoldQueue, "queues/%s/orders-hold-180s")
 	tftest.Expect(t, safe.Plan("-detailed-exitcode"), "is pending")
 
 	// Follow the advice for a node that is gone permanently.
