@@ -10,6 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
@@ -30,7 +31,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 	if err != nil {
 		return ops.Status{}, err
 	}
-	return readStatus(ctx, client, t.m)
+	return readStatus(ctx, client.View(), client, t.m)
 }
 
 // statsReader is a client, or the statistics of a vhost that were read in bulk.
@@ -64,14 +65,18 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	}
 	out := make([]ops.Status, len(manifests))
 	for i, m := range manifests {
-		if out[i], err = readStatus(ctx, readers[m.VHost], m); err != nil {
+		if out[i], err = readStatus(ctx, client.View(), readers[m.VHost], m); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (ops.Status, error) {
+func readStatus(
+	ctx context.Context, view *rmqadmin.View, client statsReader, m topology.Manifest,
+) (ops.Status, error) {
+	version, _ := view.Version(ctx) // cached by Broker.Admin
+	notes := rmqverify.TransientExchanges(ctx, client, version, m)
 	queues := ops.QueuesOf(m)
 	histories := make([]rmqadmin.History, len(queues))
 	for i := range queues {
@@ -95,11 +100,14 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 		q.Messages, q.Ready, q.Unacked, q.Consumers = stats.Messages, stats.Ready, stats.Unacknowledged, stats.Consumers
 		q.In, q.Out, q.Acked, q.Oldest = stats.In, stats.Out, stats.Acked, stats.Oldest
 		histories[i] = stats.History
+		notes = append(notes, rmqverify.OneReplica(ctx, view, m.VHost,
+			rmqtopology.Queue{Name: q.Name, Type: rmqtopology.Quorum}, stats.Members)...)
 		if stats.NoCapacity && q.Role == topology.RoleWork {
 			q.Reportf("has a length limit of 0, so it drops or rejects every message that no consumer takes at once: " +
 				"raise or remove max-length or max-length-bytes in its arguments or policy")
 		}
-		if stats.State != "running" {
+		// Without statistics, RabbitMQ 3 calls a running queue "live".
+		if stats.State != "running" && stats.State != "live" {
 			q.State = stats.State
 		}
 		if q.Messages == nil {
@@ -114,7 +122,7 @@ func readStatus(ctx context.Context, client statsReader, m topology.Manifest) (o
 		q.Due = countDue(m, *q)
 	}
 	reportFlow(queues, histories)
-	s := ops.NewStatus(m, queues)
+	s := ops.NewStatus(m, queues, notes...)
 	s.DueIncludesRunning = retriesWaitOnBroker(m)
 	return s, nil
 }

@@ -115,7 +115,7 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	if !ok {
 		return
 	}
-	queue, err := a.open(manifest, source)
+	queue, err := a.open(ctx, manifest, source)
 	AddBrokerError(&resp.Diagnostics, "Could not replay", err)
 	if err != nil {
 		return
@@ -185,10 +185,15 @@ func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ to
 	return manifest, queue.ManifestQueue, true
 }
 
-func (a *replayAction) open(m topology.Manifest, source topology.ManifestQueue) (rmqtransfer.Queue, error) {
+func (a *replayAction) open(
+	ctx context.Context, m topology.Manifest, source topology.ManifestQueue,
+) (rmqtransfer.Queue, error) {
 	client, err := a.Runtime.ClientForWrite()
 	if err == nil {
 		err = a.Runtime.RabbitMQ.Unreachable
+	}
+	if err == nil {
+		err = client.CheckSameCluster(ctx, m.VHost, source.Name)
 	}
 	if err != nil {
 		return rmqtransfer.Queue{}, err

@@ -77,8 +77,9 @@ func (*queueDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, re
 			"overridden_by":   overridesAttribute("The arguments that a policy sets or overrides, and the policy responsible for each."),
 			"messages":        messagesAttribute(),
 			"consumers": schema.Int64Attribute{
-				Computed:            true,
-				MarkdownDescription: "The number of consumers. Without the user tag `monitoring`, it comes from statistics and can be 10 seconds old.",
+				Computed: true,
+				MarkdownDescription: "The number of consumers. Without the user tag `monitoring`, it comes from statistics and " +
+					"can be 10 seconds old. Null if the broker keeps no statistics.",
 			},
 		},
 	}
@@ -125,8 +126,10 @@ func (m *queueDataModel) setComputed(ctx context.Context, view *rmqadmin.View, l
 	if err != nil {
 		return err
 	}
-	consumers, err := view.Consumers(ctx, vhost, name)
-	if err != nil {
+	switch consumers, err := view.Consumers(ctx, vhost, name); {
+	case err == nil:
+		m.Consumers = types.Int64Value(int64(len(consumers)))
+	case !errors.Is(err, rmqadmin.ErrNoStatistics):
 		return err
 	}
 	queue := rmqtopology.Queue{Name: name, Type: live.Type, Arguments: live.Arguments}
@@ -148,6 +151,5 @@ func (m *queueDataModel) setComputed(ctx context.Context, view *rmqadmin.View, l
 	}
 	m.OverriddenBy = overridesOf(effects)
 	m.Messages = messagesOf(&depths[0])
-	m.Consumers = types.Int64Value(int64(len(consumers)))
 	return nil
 }

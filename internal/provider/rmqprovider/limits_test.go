@@ -2,6 +2,7 @@ package rmqprovider_test
 
 import (
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -70,4 +71,178 @@ func TestLongPermissionPatterns(t *testing.T) {
 	} else {
 		c.Plan()
 	}
+}
+
+const ordersManifest = `
+output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }
+`
+
+// redeliver runs the command with the manifest of [ordersManifest] as its input, and checks its exit code.
+func (c *commandLine) redeliver(code int, args ...string) string {
+	t, broker := c.b.t, c.b.broker
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), tftest.CommandBinary(t), args...)
+	cmd.Stdin = strings.NewReader(c.Must("output", "-raw", "manifest"))
+	cmd.Env = []string{
+		"REDELIVER_RABBITMQ_ENDPOINTS=" + broker.ManagementURL(), "REDELIVER_RABBITMQ_USERNAME=" + broker.Username(),
+		"REDELIVER_RABBITMQ_PASSWORD=" + broker.Password(),
+	}
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != code {
+		t.Errorf("redeliver %v: %v, want exit code %d\n%s", args, err, code, out)
+	}
+	return strings.Join(strings.Fields(string(out)), " ")
+}
+
+// reports checks that verify and status pass, and whether they and audit have a text.
+func (c *commandLine) reports(isReported bool, text string) {
+	c.b.t.Helper()
+	c.b.waitCounted("orders", 0)
+	c.b.waitCounted("dead", 0)
+	auditCode := 0
+	if isReported {
+		auditCode = 1
+	}
+	for _, out := range []string{
+		c.redeliver(0, "verify", "-"), c.redeliver(0, "status", "-"), c.redeliver(auditCode, "audit", "--vhost", c.b.vhost),
+	} {
+		if strings.Contains(out, text) != isReported {
+			c.b.t.Errorf("want %q: %t, in %s", text, isReported, out)
+		}
+	}
+}
+
+func TestBindingToATransientExchange(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.request("PUT", "exchanges/%s/events", map[string]any{"type": "topic", "durable": false})
+	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", "") + ordersManifest)
+	c.Edit(`["5s"] }`, `["5s"] }`+"\n"+`bindings = [{ exchange = "events", routing_key = "#" }]`)
+	const text = `Exchange "events" is not durable`
+	isDeleted := !rmqtest.HasVersion(b.broker, "4.3")
+	mustEqual(t, "the plan warns", strings.Contains(c.Apply(), text), isDeleted)
+	c.reports(isDeleted, text)
+
+	b.request("DELETE", "exchanges/%s/events", nil)
+	b.request("PUT", "exchanges/%s/events", map[string]any{"type": "topic", "durable": true})
+	tftest.ExpectNot(t, c.Apply(), text, "one replica")
+	c.reports(false, text)
+}
+
+func TestQuorumQueueWithOneReplica(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.broker = rmqtest.Cluster(t, 2, rmqtest.Options{Settings: []string{"quorum_cluster_size 1"}})[0]
+	const text = `queue "orders" has one replica on a cluster of 2 nodes`
+	for size, isReported := range map[string]bool{"": true, "1": false, "2": false} {
+		b.vhost = rmqtest.VHost(t, b.broker)
+		more := ""
+		if size != "" {
+			more = `extra_arguments = { "x-quorum-initial-group-size" = ` + size + ` }`
+		}
+		c := b.commandLine(b.block("") + boundTopic("shop", "orders", "dead", "") + ordersManifest)
+		c.Edit(`name  = "dead"`, `name = "dead"`+"\n"+more)
+		c.Edit(`["5s"] }`, `["5s"] }`+"\n"+more)
+		c.Apply()
+		mustEqual(t, "the plan warns", strings.Contains(c.Plan("-detailed-exitcode"), "has one replica"), isReported)
+		c.reports(isReported, text)
+	}
+}
+
+func TestVHostQueueLimit(t *testing.T) {
+	b := setup(t)
+	limit := func(n int) { b.request("PUT", "vhost-limits/%s/max-queues", map[string]int{"value": n}) }
+	c := b.commandLine(b.provider + migratingOrders(""))
+	limit(1)
+	c.refuses(nil, "has too many queues", "max-queues is 1", "the apply needs 2")
+	limit(2)
+	c.Apply()
+	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning")
+
+	c.Configure(b.provider + migratingOrders("delivery_limit = 30"))
+	limit(3)
+	tftest.Expect(t, c.PlanFails(), "the apply needs 4")
+	limit(4)
+	b.send(0, 3)
+	c.Apply()
+	b.holdsEach("orders", 3)
+}
+
+// TestSecondBroker starts one broker for two purposes: it is another cluster, and it keeps no statistics.
+func TestSecondBroker(t *testing.T) {
+	first := setup(t)
+	second := &bundle{broker: rmqtest.Dedicated(t, rmqtest.Options{
+		Config: []string{"management_agent.disable_metrics_collector = true"},
+	})}
+	t.Run("the AMQP endpoints of another cluster", func(t *testing.T) {
+		t.Parallel()
+		b, other := *first, *second
+		b.t, other.t, other.vhost = t, t, first.vhost
+		// The other cluster has the same user, vhost and queues.
+		user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+		rmqtest.Request(t, other.broker, "PUT", "/api/users/"+user, map[string]string{"password": password, "tags": ""})
+		other.request("PUT", "vhosts/%s", struct{}{})
+		other.request("PUT", "permissions/%s/"+user, allowAll)
+		other.request("PUT", "permissions/%s/"+other.broker.Username(), allowAll)
+		other.request("PUT", "queues/%s/orders", map[string]bool{"durable": true})
+
+		inheriting := b.blockAt(b.broker.ManagementURL(), user, password, "")
+		c := b.commandLine(inheriting + migratingOrders(""))
+		c.Setenv("REDELIVER_RABBITMQ_AMQP_ENDPOINTS=" + other.amqpEndpoint())
+		c.Apply()
+		texts := []string{"reach different brokers", other.amqpEndpoint(), "REDELIVER_RABBITMQ_AMQP_ENDPOINTS"}
+		tftest.Expect(t, c.PlanFails("-destroy"), texts...)
+		b.send(0, 3)
+		c.Configure(inheriting + migratingOrders("delivery_limit = 30"))
+		tftest.Expect(t, c.ApplyFails(), texts...)
+		c.Configure(b.provider + migratingOrders("delivery_limit = 30"))
+		c.Apply()
+		b.holdsEach("orders", 3)
+	})
+	t.Run("no statistics", func(t *testing.T) {
+		t.Parallel()
+		b := &bundle{t: t, broker: second.broker, vhost: rmqtest.VHost(t, second.broker)}
+		withAMQP := b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
+		config := func(more string) string {
+			return orders(`retry = { strategy = "republish" }
+bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]
+`+more) + ordersManifest + `
+data "redeliver_rabbitmq_queue" "orders" { name = redeliver_rabbitmq_topic.orders.name }
+data "redeliver_rabbitmq_topology" "orders" { manifest = redeliver_rabbitmq_topic.orders.manifest }
+output "seen" {
+  value = [data.redeliver_rabbitmq_queue.orders.consumers == null, data.redeliver_rabbitmq_topology.orders.in_order]
+}
+`
+		}
+		c := b.commandLine(b.block("") + config(""))
+		c.Apply()
+		mustEqual(t, "the data sources", strings.TrimSpace(c.Must("output", "-json", "seen")), "[true,true]")
+		tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning")
+		tftest.Expect(t, c.redeliver(0, "verify", "-"), "not checked: consumers: the broker keeps no statistics")
+		c.redeliver(0, "status", "-")
+		c.redeliver(0, "audit", "--vhost", b.vhost)
+
+		// Each piece of a refusal's advice lets the edit pass.
+		const migrate = "on_argument_change = \"migrate\"\n"
+		consumer := rmqtest.Channel(t, b.broker, b.vhost)
+		_, err := consumer.Consume("orders", "", false, false, false, false, nil)
+		testkit.Must(t, err)
+		c.Configure(b.block("") + config(migrate+"delivery_limit = 30"))
+		tftest.Expect(t, c.PlanFails(), "set the provider's rabbitmq.amqp_endpoints, and stop the queue's consumers",
+			`set delete_non_empty = true without on_argument_change = "migrate"`)
+		testkit.Must(t, consumer.Close())
+		b.send(0, 3)
+		c.Configure(withAMQP + config(migrate+"delivery_limit = 30"))
+		c.Apply()
+		b.holdsEach("orders", 3)
+
+		if !testtier.IsFull() {
+			return
+		}
+		b.subscribeToOrders()
+		c.Configure(withAMQP + config("delete_non_empty = true\ndelivery_limit = 40"))
+		c.Apply()
+		c.Configure(b.block("") + config("delete_non_empty = true\ndelivery_limit = 50"))
+		c.Apply()
+	})
 }

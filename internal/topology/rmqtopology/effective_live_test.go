@@ -78,6 +78,8 @@ func (q liveQueue) policies() []rmqtopology.Policy {
 	})
 	testkit.Must(q, err)
 	defer client.Close()
+	_, err = client.Ping(q.Context())
+	testkit.Must(q, err)
 	policies, err := client.Policies(q.Context(), q.vhost)
 	testkit.Must(q, err)
 	return policies

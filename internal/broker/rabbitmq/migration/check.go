@@ -151,6 +151,10 @@ func (m *run) checkIdle(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if reason == "" || err != nil {
 		return err
 	}
+	if broker, err := m.Client.Ping(ctx); err == nil && broker.StatisticsDisabled && m.broker == nil && !m.ReadOnly {
+		return refusef("queue %q may be in use, and %s. This broker keeps no statistics, so only AMQP shows its "+
+			"consumers: set the provider's rabbitmq.amqp_endpoints", m.oldName(), reason)
+	}
 	usage, err := m.describeUsage(ctx, m.oldName(), true)
 	if usage == "" && err == nil {
 		usage, err = m.describeFeederUsage(ctx)

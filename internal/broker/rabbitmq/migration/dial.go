@@ -28,6 +28,9 @@ func Broker(client *rmqadmin.Client, vhost string) (*amqp.Broker, error) {
 
 // connect sets m.broker if AMQP is configured or found on the management API's host.
 func (m *run) connect(ctx context.Context) error {
+	if err := m.Client.CheckSameCluster(ctx, m.VHost, m.oldName()); err != nil {
+		return refusal{err}
+	}
 	endpoints, err := m.Client.AMQPEndpoints(ctx, m.VHost, m.oldName())
 	if len(endpoints) > 0 {
 		m.broker, err = brokerAt(m.Client, m.VHost, endpoints)

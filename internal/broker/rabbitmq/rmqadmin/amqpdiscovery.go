@@ -3,7 +3,6 @@ package rmqadmin
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -15,8 +14,6 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 const (
@@ -139,6 +136,11 @@ func (c *Client) currentClusterName(ctx context.Context) string {
 // returns nil if that host offers no usable AMQP.
 func (c *Client) exactDepths(ctx context.Context, vhost string, queues []string) (map[string]amqpDepth, error) {
 	if c.amqp != nil {
+		if len(queues) > 0 {
+			if err := c.CheckSameCluster(ctx, vhost, queues[0]); err != nil {
+				return nil, err
+			}
+		}
 		return c.amqp.depths(ctx, vhost, queues)
 	}
 	counter, err := c.findAMQP(ctx)
@@ -278,32 +280,4 @@ func (c *Client) listensAt(ctx context.Context, port int) bool {
 	}
 	out, _ := x.tryEndpoints(req)
 	return out.response != nil && out.response.status == http.StatusOK
-}
-
-// verifySameBroker proves that a connection leads to the broker of the management API: two brokers may have the same
-// cluster name and queues. An exclusive queue that is declared over the connection has to show in the API. Its name
-// begins with that of a queue which is to be deleted, so that the user's permissions are likely to cover it.
-func (c *Client) verifySameBroker(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error {
-	ch, err := conn.Channel()
-	if err != nil {
-		return err
-	}
-	defer ch.Close()
-	name := queue + "-" + strings.ToLower(rand.Text())
-	if _, err := ch.QueueDeclare(name, false, true, true, false, amqp091.Table{"x-queue-type": "classic"}); err != nil {
-		return fmt.Errorf("declaring a queue to check that AMQP and the management API reach the same broker: %w", err)
-	}
-	defer func() { _, _ = ch.QueueDelete(name, false, false, false) }()
-	for start := time.Now(); ; {
-		_, err := c.queue(ctx, vhost, name)
-		if !errors.Is(err, ErrNotFound) {
-			return err
-		}
-		if time.Since(start) > sameBrokerTimeout {
-			return errors.New("AMQP and the management API reach different brokers")
-		}
-		if err := sleep.For(ctx, sameBrokerPoll); err != nil {
-			return err
-		}
-	}
 }

@@ -54,7 +54,9 @@ func TestPasswordGoesOnlyToTheSameCluster(t *testing.T) {
 				}
 			}()
 			c, _ := newClient(t, nil, "http://"+port.Addr().String())
-			c.broker = &Broker{ClusterName: test.management, listeners: []listener{{"amqp", port.Addr().(*net.TCPAddr).Port}}}
+			c.broker = &Broker{
+				ClusterName: test.management, listeners: []listener{{Protocol: "amqp", Port: port.Addr().(*net.TCPAddr).Port}},
+			}
 			if exact, err := c.exactDepths(t.Context(), "/", []string{"q"}); exact != nil || err != nil {
 				t.Errorf("%+v, %v", exact, err)
 			}

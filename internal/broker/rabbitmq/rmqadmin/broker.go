@@ -9,7 +9,7 @@ import (
 type Broker struct {
 	// Version is the RabbitMQ version, such as "3.10.8".
 	Version string
-	// ClusterName is the same on all nodes of a cluster.
+	// ClusterName is the same on all nodes of a cluster, if the cluster was given a name.
 	ClusterName string
 	// Node is the node that answered.
 	Node string
@@ -28,6 +28,7 @@ type Broker struct {
 
 // listener is a port of a node.
 type listener struct {
+	Node     string `json:"node"`
 	Protocol string `json:"protocol"` // "amqp", "amqp/ssl", "http", ...
 	Port     int    `json:"port"`
 }
@@ -46,6 +47,16 @@ type wireOverview struct {
 		Name    string `json:"name"`
 		Enabled bool   `json:"enabled"`
 	} `json:"exchange_types"`
+}
+
+// cachedBroker is the result of [Client.Ping], with which the provider and the command begin. It is zero before that.
+func (c *Client) cachedBroker() Broker {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.broker == nil {
+		return Broker{}
+	}
+	return *c.broker
 }
 
 // Ping reads the broker's overview, which also proves that the endpoint and the credentials are right. The first answer

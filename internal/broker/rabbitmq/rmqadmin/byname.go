@@ -88,6 +88,9 @@ func (c *Client) PublishedByName(ctx context.Context, vhost string) (int64, erro
 			In rate `json:"publish_in_details"`
 		} `json:"message_stats"`
 	}
+	if c.cachedBroker().StatisticsDisabled {
+		return 0, nil
+	}
 	x := c.newCall(ctx, opRead, "the statistics of the default exchange", vhost)
 	response, err := get[exchange](x, query("msg_rates_age", "600", "msg_rates_incr", "5"), "exchanges", vhost,
 		"amq.default")

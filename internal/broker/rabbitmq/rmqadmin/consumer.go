@@ -3,11 +3,15 @@ package rmqadmin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
+
+// ErrNoStatistics says that consumers are unknown.
+var ErrNoStatistics = errors.New("the broker keeps no statistics, so its management API shows no consumers")
 
 // Consumer is a subscription to a queue.
 type Consumer struct {
@@ -67,6 +71,9 @@ func (w wireQueue) consumerList() []Consumer {
 // listConsumers lists the consumers of a vhost by queue. A user without the tag "monitoring" can list only their own
 // consumers (3.10 and 4.3). For such a user it takes the counts from the queue statistics, which are up to 10 s old.
 func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]Consumer, error) {
+	if c.cachedBroker().StatisticsDisabled {
+		return nil, ErrNoStatistics
+	}
 	canSeeAll, err := c.canSeeAllObjects(ctx)
 	if err != nil {
 		return nil, err

@@ -109,11 +109,14 @@ func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, er
 	return depths[0].readyBytes, nil
 }
 
+const enableStatistics = "set management_agent.disable_metrics_collector and management.disable_stats to false"
+
 // explainMissingCount explains why a queue cannot be proven empty, and how to fix that.
 func (c *Client) explainMissingCount(ctx context.Context) string {
 	var text strings.Builder
 	if broker, err := c.Ping(ctx); err == nil && broker.StatisticsDisabled {
-		text.WriteString("This broker keeps no statistics, so the management API has no current count")
+		text.WriteString("This broker keeps no statistics, so the management API has no current count until you " +
+			enableStatistics)
 	} else {
 		fmt.Fprintf(&text, "RabbitMQ reported no new count within %s. "+
 			"Check that the queue has a leader, and check the broker's quorum_tick_interval", c.newCountTimeout)
@@ -124,7 +127,7 @@ func (c *Client) explainMissingCount(ctx context.Context) string {
 	}
 	if c.amqp == nil && c.discovery.usableCounter() == nil {
 		fmt.Fprintf(&text, ". An exact count needs AMQP, which is not available on the management API's host (%s): "+
-			"set the provider's rabbitmq.amqp_endpoints", c.discovery.unavailableReason)
+			"set the provider's rabbitmq.amqp_endpoints, and stop the queue's consumers", c.discovery.unavailableReason)
 	} else {
 		text.WriteString(". AMQP counts only ready messages: stop the queue's consumers, which may have unacknowledged ones")
 	}
@@ -195,8 +198,14 @@ func (v *View) UncountableQueues(
 		if err != nil {
 			return nil, "", err
 		}
-		if !isProvenEmpty {
-			names, reason = append(names, name), v.c.explainMissingCount(ctx)
+		if isProvenEmpty {
+			continue
+		}
+		names, reason = append(names, name), v.c.explainMissingCount(ctx)
+		// Neither AMQP nor stopping the consumers would help such a queue.
+		if mayHide, err := v.c.mayHideMessages(ctx, vhost, d, nil); mayHide || err != nil {
+			return names, fmt.Sprintf("This broker keeps no statistics, and only they count the messages of queue %q that "+
+				"wait for a delayed retry or a dead-letter target: %s", name, enableStatistics), err
 		}
 	}
 	return names, reason, nil

@@ -5,6 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
@@ -46,7 +50,7 @@ func (w wireExchange) toLiveExchange() LiveExchange {
 // Exchange reads one exchange. A missing exchange is [ErrNotFound].
 func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
 	x := c.newCall(ctx, opRead, describeExchange(name), vhost)
-	response, err := get[wireExchange](x, query("columns", columnsExchange), "exchanges", vhost, name)
+	response, err := x.getExchange(query("columns", columnsExchange), vhost, name)
 	if err != nil {
 		return LiveExchange{}, err
 	}
@@ -55,6 +59,20 @@ func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange
 	}
 	c.markVHostReadable(x.response.endpoint, vhost)
 	return response.toLiveExchange(), nil
+}
+
+// getExchange requests one exchange. Without statistics, RabbitMQ 3.10 answers 500 for an exchange that exists, and
+// shows it only in lists.
+func (x *call) getExchange(params url.Values, vhost, name string) (wireExchange, error) {
+	if b := x.client.cachedBroker(); b.StatisticsDisabled && strings.HasPrefix(b.Version, "3.") {
+		list, err := get[page[wireExchange]](x, query("columns", columnsExchange, "page", "1", "use_regex", "true",
+			"name", "^"+regexp.QuoteMeta(name)+"$", "page_size", strconv.Itoa(pageSize)), "exchanges", vhost)
+		// The filter ignores case.
+		if i := slices.IndexFunc(list.Items, func(e wireExchange) bool { return e.Name == name }); i >= 0 {
+			return list.Items[i], err
+		}
+	}
+	return get[wireExchange](x, params, "exchanges", vhost, name)
 }
 
 // listExchanges lists the exchanges of a vhost, the built-in ones included.

@@ -38,8 +38,11 @@ func TestLiveDeadLetteringByName(t *testing.T) {
 		"keeps-by-policy":                 {rmqtopology.Quorum, nil, sets(strategy, "at-least-once", overflow, "reject-publish"), false},
 		"keeps-by-both":                   {rmqtopology.Quorum, sets(strategy, "at-least-once"), sets(overflow, "reject-publish"), false},
 		"drops-head-by-policy":            {rmqtopology.Quorum, sets(strategy, "at-least-once", overflow, "reject-publish"), sets(overflow, "drop-head"), true},
-		"at-most-once-by-policy":          {rmqtopology.Quorum, sets(strategy, "at-least-once", overflow, "reject-publish"), sets(strategy, "at-most-once"), true},
 		"strategy-by-policy-without-room": {rmqtopology.Quorum, nil, sets(strategy, "at-least-once"), true},
+		"the-argument-wins": {
+			rmqtopology.Quorum, sets(strategy, "at-most-once", overflow, "reject-publish"),
+			sets(strategy, "at-least-once"), true,
+		},
 	} {
 		args := deadLettersTo("", "orders")
 		for key, value := range test.arguments {

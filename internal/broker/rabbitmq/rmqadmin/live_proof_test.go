@@ -177,7 +177,7 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 // TestEndpointsBeside: credentials go to no other host, and AMQP uses TLS if the management API does.
 func TestEndpointsBeside(t *testing.T) {
 	t.Parallel()
-	both := []listener{{"amqp", 5672}, {"amqp", 5672}, {"amqp/ssl", 5671}, {"http", 15672}}
+	both := []listener{{"a", "amqp", 5672}, {"b", "amqp", 5672}, {"a", "amqp/ssl", 5671}, {"a", "http", 15672}}
 	proxy := &url.URL{Scheme: "http", Host: "proxy.example:3128"}
 	for name, test := range map[string]struct {
 		endpoint  string

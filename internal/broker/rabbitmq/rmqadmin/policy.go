@@ -37,11 +37,7 @@ func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Poli
 	if p.Operator {
 		return fmt.Errorf("cannot create operator policy %q in vhost %q as a policy", p.Name, vhost)
 	}
-	broker, err := c.Ping(ctx)
-	if err != nil {
-		return err
-	}
-	p = p.On(broker.Version)
+	p = p.On(c.cachedBroker().Version)
 	if err := acquire(ctx, c.policyWrites); err != nil {
 		return x.newError(nil, 0, err)
 	}
@@ -84,14 +80,10 @@ func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Poli
 			return nil, err
 		}
 		for _, w := range response {
-			broker, err := c.Ping(ctx)
-			if err != nil {
-				return nil, err
-			}
 			out = append(out, rmqtopology.Policy{
 				Name: w.Name, Pattern: w.Pattern, ApplyTo: w.ApplyTo, Priority: w.Priority, Definition: w.Definition,
 				Operator: isOperator,
-			}.On(broker.Version).Compiled(definitions.ReadPattern))
+			}.On(c.cachedBroker().Version).Compiled(definitions.ReadPattern))
 		}
 	}
 	return out, nil

@@ -22,6 +22,11 @@ func (c *Client) Snapshot(ctx context.Context, vhost string) (definitions.Snapsh
 	if err != nil {
 		return s, err
 	}
+	if slices.ContainsFunc(s.Queues, func(q definitions.Queue) bool { return q.Topology().HasOneReplica(q.Members) }) {
+		if s.Nodes, err = c.view.Nodes(ctx, vhost); err != nil {
+			return s, err
+		}
+	}
 	exchanges, err := c.listExchanges(ctx, vhost)
 	if err != nil {
 		return s, err
@@ -62,7 +67,7 @@ func (c *Client) snapshotQueues(ctx context.Context, vhost string, hasStatistics
 	for _, live := range queues {
 		q := definitions.Queue{
 			Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive,
-			Arguments: live.Arguments, Policy: live.Policy,
+			Arguments: live.Arguments, Policy: live.Policy, Members: live.Members,
 		}
 		if depth := depths[q.Name]; depth.hasCounts {
 			q.Messages = &depth.total

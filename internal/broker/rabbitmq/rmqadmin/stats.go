@@ -22,11 +22,13 @@ type Stats struct {
 	Oldest time.Time
 	// NoCapacity says that an argument or a policy sets a length limit of 0.
 	NoCapacity bool
+	// Members are the nodes that have a replica of a quorum queue. They are left out if its arguments ask for one.
+	Members []string
 	// History is empty for a stream, whose consumers remove nothing.
 	History History
 }
 
-const columnsStats = "name,vhost,type,state,consumers,messages,messages_ready,messages_unacknowledged," +
+const columnsStats = "name,vhost,type,state,members,consumers,messages,messages_ready,messages_unacknowledged," +
 	"arguments,effective_policy_definition," +
 	"head_message_timestamp,messages_details.samples,messages_ready_details.samples," +
 	"message_stats.publish_details,message_stats.deliver_get_details.rate,message_stats.ack_details," +
@@ -38,13 +40,14 @@ type rate struct {
 	Samples Series   `json:"samples"`
 }
 
-// lengthLimits records whether a queue's arguments or policy set a length limit of 0.
-type lengthLimits struct{ hasZeroLimit bool }
+// notableSettings records whether a queue's arguments or policy set a length limit of 0, and one replica.
+type notableSettings struct{ hasZeroLimit, hasOneReplica bool }
 
 // UnmarshalJSON ignores anything but an object, because some brokers send an empty object as a list.
-func (l *lengthLimits) UnmarshalJSON(data []byte) error {
+func (l *notableSettings) UnmarshalJSON(data []byte) error {
 	var settings map[string]json.RawMessage
 	if json.Unmarshal(data, &settings) == nil {
+		l.hasOneReplica = string(settings[rmqtopology.ArgQuorumGroupSize]) == "1"
 		for _, key := range []string{rmqtopology.ArgMaxLength, rmqtopology.ArgMaxLengthBytes} {
 			l.hasZeroLimit = l.hasZeroLimit || string(settings[key]) == "0" ||
 				string(settings[rmqtopology.PolicyKey(key)]) == "0"
@@ -54,19 +57,20 @@ func (l *lengthLimits) UnmarshalJSON(data []byte) error {
 }
 
 type wireStats struct {
-	Name           string       `json:"name"`
-	VHost          string       `json:"vhost"`
-	State          string       `json:"state"`
-	Consumers      *int         `json:"consumers"`
-	Messages       *int64       `json:"messages"`
-	Ready          *int64       `json:"messages_ready"`
-	Unacknowledged *int64       `json:"messages_unacknowledged"`
-	Head           any          `json:"head_message_timestamp"`
-	Type           string       `json:"type"`
-	Arguments      lengthLimits `json:"arguments"`
-	Policy         lengthLimits `json:"effective_policy_definition"`
-	Depths         rate         `json:"messages_details"`
-	ReadyDepths    rate         `json:"messages_ready_details"`
+	Name           string          `json:"name"`
+	VHost          string          `json:"vhost"`
+	State          string          `json:"state"`
+	Consumers      *int            `json:"consumers"`
+	Messages       *int64          `json:"messages"`
+	Ready          *int64          `json:"messages_ready"`
+	Unacknowledged *int64          `json:"messages_unacknowledged"`
+	Head           any             `json:"head_message_timestamp"`
+	Type           string          `json:"type"`
+	Members        lenientList     `json:"members"`
+	Arguments      notableSettings `json:"arguments"`
+	Policy         notableSettings `json:"effective_policy_definition"`
+	Depths         rate            `json:"messages_details"`
+	ReadyDepths    rate            `json:"messages_ready_details"`
 	Rates          struct {
 		Publish    rate `json:"publish_details"`
 		Deliver    rate `json:"deliver_get_details"`
@@ -105,6 +109,9 @@ func (wire wireStats) stats() Stats {
 		Consumers: wire.Consumers,
 		In:        wire.Rates.Publish.Rate, Out: wire.Rates.Deliver.Rate, Acked: wire.Rates.Ack.Rate,
 		NoCapacity: wire.Arguments.hasZeroLimit || wire.Policy.hasZeroLimit,
+	}
+	if wire.Type == string(rmqtopology.Quorum) && !wire.Arguments.hasOneReplica {
+		s.Members = wire.Members
 	}
 	if r := wire.Rates; wire.Type != "stream" {
 		s.History = History{

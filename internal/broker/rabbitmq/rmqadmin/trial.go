@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -116,19 +117,22 @@ func trialName(name string) string {
 	return name[:min(len(name), maxNameBytes-len(suffix))] + suffix
 }
 
+// limitReached matches the refusals for a vhost's or the cluster's limit of queues or exchanges.
+var limitReached = regexp.MustCompile(`(queue|exchange) limit .* is reached`)
+
 // finishTrial interprets the result of a trial declaration, and removes the temporary object.
 func finishTrial(
 	ctx context.Context, declareErr error, trial, name string, remove func(context.Context) error,
 ) (refusal string, err error) {
 	var e *Error
-	// A 400 means that the broker refuses the settings. Reaching the vhost's object limit is not a refusal, because the
+	// A 400 means that the broker refuses the settings. Reaching a limit of objects is not a refusal, because the
 	// real object may replace an existing object.
-	if errors.As(declareErr, &e) && e.Status == http.StatusBadRequest && !strings.Contains(e.Reason, "limit in vhost") {
+	if errors.As(declareErr, &e) && e.Status == http.StatusBadRequest && !limitReached.MatchString(e.Reason) {
 		return strings.ReplaceAll(e.Reason, trial, name), nil
 	}
 	if errors.As(declareErr, &e) && e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError &&
 		!e.Is(ErrUnauthorized) {
-		return "", nil // the vhost does not exist yet, or is full
+		return "", nil // the vhost does not exist yet, or a limit is reached
 	}
 	if declareErr != nil {
 		return "", declareErr

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -39,7 +41,7 @@ func (c *Client) checkVHost(ctx context.Context, endpoint int, vhost string) err
 	}
 	x := c.newCall(ctx, opRead, vhostObject, vhost)
 	x.endpoint = endpoint
-	response, err := get[wireExchange](x, nil, "exchanges", vhost, probeExchange)
+	response, err := x.getExchange(nil, vhost, probeExchange)
 	if err != nil {
 		return err
 	}
@@ -112,6 +114,8 @@ type VHost struct {
 	DefaultQueueType topology.QueueType
 	// Nodes counts the cluster nodes that run the vhost or should run it.
 	Nodes int
+
+	nodeNames []string
 }
 
 // listVHosts lists the vhosts that the user may see, by name. Only administrators may read a single vhost.
@@ -125,7 +129,7 @@ func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
 		query("columns", "name,default_queue_type,cluster_state"), "vhosts")
 	out := make(map[string]VHost, len(response))
 	for _, w := range response {
-		v := VHost{Nodes: len(w.ClusterState)}
+		v := VHost{Nodes: len(w.ClusterState), nodeNames: slices.Sorted(maps.Keys(w.ClusterState))}
 		if w.DefaultQueueType != "undefined" { // brokers before 4.0 send this for "not set"
 			v.DefaultQueueType = topology.QueueType(w.DefaultQueueType)
 		}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
@@ -35,9 +36,13 @@ type View struct {
 	vhosts *lazyMap[*vhostView]
 	// vhostList has all vhosts that the user may see.
 	vhostList *readCache[map[string]VHost]
+	// queueLimits has the limit max-queues of each vhost that has one.
+	queueLimits *readCache[map[string]int]
 	// userTags has the user's tags.
 	userTags *readCache[[]string]
 	access   accessView
+	// isClusterChecked is true if [Client.CheckSameCluster] has nothing more to find out.
+	isClusterChecked atomic.Bool
 }
 
 // vhostView is a view of one vhost.
@@ -62,6 +67,9 @@ func newView(c *Client) *View {
 	v := &View{c: c, access: newAccessView(c)}
 	v.vhostList = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]VHost, error) {
 		return c.listVHosts(ctx)
+	}, nil)
+	v.queueLimits = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]int, error) {
+		return c.listQueueLimits(ctx)
 	}, nil)
 	v.vhosts = newLazyMap(v.newVHostView)
 	v.userTags = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]string, error) {
@@ -203,7 +211,7 @@ func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy
 }
 
 // Consumers returns the consumers of a queue. A queue that was read individually includes them. For other queues it
-// lists all consumers of the vhost.
+// lists all consumers of the vhost. The error is [ErrNoStatistics] if the broker reports no consumers at all.
 func (v *View) Consumers(ctx context.Context, vhost, queue string) ([]Consumer, error) {
 	q, found, err := v.FindQueue(ctx, vhost, queue)
 	if err != nil || !found || q.ConsumerDetails != nil {

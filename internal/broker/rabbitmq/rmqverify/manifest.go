@@ -37,6 +37,8 @@ func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (ve
 		return verify.Report{}, err
 	}
 	v.checkStuckDeadLetters(objects)
+	version, _ := view.Version(ctx) // checkQueues has reported an error
+	v.report.Warnings = append(v.report.Warnings, TransientExchanges(ctx, view, version, m)...)
 	return v.report, nil
 }
 
@@ -56,7 +58,8 @@ func (v *verification) recordDenial(subject string, err error) (isDenied bool, o
 	switch {
 	case err == nil:
 		return false, nil
-	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
+	case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable),
+		errors.Is(err, rmqadmin.ErrNoStatistics):
 		if !slices.ContainsFunc(v.report.Unseen, func(entry string) bool { return strings.HasPrefix(entry, subject+": ") }) {
 			v.report.Unseen = append(v.report.Unseen, fmt.Sprintf("%s: %v", subject, err))
 		}
@@ -164,9 +167,9 @@ func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, poli
 	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {
 		o.Status = verify.Drifted
 	}
-	return v.checkDeliveryLimit(rmqtopology.Deliveries{
-		Queue: rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}, Policies: policies, Policy: live.Policy,
-	})
+	liveQueue := rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}
+	v.report.Warnings = append(v.report.Warnings, OneReplica(v.ctx, v.view, v.vhost, liveQueue, live.Members)...)
+	return v.checkDeliveryLimit(rmqtopology.Deliveries{Queue: liveQueue, Policies: policies, Policy: live.Policy})
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.

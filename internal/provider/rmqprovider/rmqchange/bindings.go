@@ -17,7 +17,7 @@ import (
 
 // ReportMissing reports a binding's source or destination if it neither exists nor is planned. An update is refused,
 // because it would fail halfway. A create gets a warning, because another provider may create the object in the same
-// run.
+// run. It also warns of an exchange that a restart can delete.
 func (rt *Runtime) ReportMissing(
 	ctx context.Context, attrPath path.Path, object Object, isUpdate bool, diags *diag.Diagnostics,
 ) {
@@ -27,7 +27,12 @@ func (rt *Runtime) ReportMissing(
 	}
 	var found bool
 	if object.Kind == rmqtopology.BindingToExchange {
-		_, err = view.Exchange(ctx, object.VHost, object.Name)
+		var live rmqadmin.LiveExchange
+		live, err = view.Exchange(ctx, object.VHost, object.Name)
+		version, _ := view.Version(ctx) // cached since the provider was configured
+		if risk, applies := rmqtopology.TransientExchangeRisk(version, object.Name); applies && err == nil && !live.Durable {
+			diags.AddAttributeWarning(attrPath, fmt.Sprintf("Exchange %q is not durable", object.Name), risk.String())
+		}
 		// The amq.* exchanges are created with the vhost.
 		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(object.Name, "amq.")
 	} else {

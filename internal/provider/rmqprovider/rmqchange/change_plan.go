@@ -122,7 +122,7 @@ func (rt *Runtime) checkSteps(
 	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.MayQueryBroker(true) {
 		rt.RefuseLoss(ctx, diags,
 			Loss{VHost: c.VHost, Queues: deletedQueues, Action: ActionRecreate, Accepted: c.Options.Discard})
-	} else {
+	} else if !c.Options.Discard {
 		rt.refuseUncountableQueues(ctx, c.VHost, deletedQueues, diags)
 	}
 	client := rt.RabbitMQ.Client

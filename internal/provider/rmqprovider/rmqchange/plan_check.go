@@ -88,7 +88,7 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p PlannedResource, diags *diag
 	for _, check := range []func(context.Context, *Runtime, *rmqadmin.View, *diag.Diagnostics) error{
 		p.checkReplicas, p.tryQueue, p.checkExisting, p.checkExchanges, p.checkPolicyConflicts, p.checkPolicies,
 		p.checkConsumers, p.checkCycle, p.checkDefaultType,
-		p.checkDeadLetterType, p.checkDeliveryLimit,
+		p.checkDeadLetterType, p.checkDeliveryLimit, p.checkQueueLimit, p.checkOneReplica,
 	} {
 		if err := check(ctx, rt, view, diags); err != nil {
 			rt.WarnUnchecked(diags, err)
@@ -113,10 +113,15 @@ func (p PlannedResource) noteAdoptable(ctx context.Context, rt *Runtime, view *r
 	}
 }
 
-// WarnUnchecked warns once that the plan was not checked against the broker, and gives the reason.
+// WarnUnchecked warns once that the plan was not checked against the broker, and gives the reason. Endpoints of two
+// clusters are an error, because apply would refuse them.
 func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 	if errors.Is(err, errNotConfigured) || rt.Applying.Load() {
 		return // RefuseUnconfigured or the write reports it
+	}
+	if errors.Is(err, rmqadmin.ErrOtherCluster) {
+		diags.AddError("The endpoints belong to different brokers", tfutil.Sentence(err))
+		return
 	}
 	rt.warnUncheckedOnce.Do(func() {
 		diags.AddWarning("The plan was not checked against the broker",
@@ -374,7 +379,7 @@ func (p PlannedResource) checkConsumers(
 			continue
 		}
 		consumers, err := view.Consumers(ctx, p.VHost, q.Name)
-		if err != nil {
+		if err != nil && !errors.Is(err, rmqadmin.ErrNoStatistics) {
 			return err
 		}
 		if len(consumers) == 0 {

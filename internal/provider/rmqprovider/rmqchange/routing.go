@@ -23,7 +23,8 @@ type Routing struct {
 	Queues          map[string]rmqtopology.Queue
 	removedBindings []rmqtopology.Binding
 	// Policies are the planned changes of policy resources.
-	Policies []impact.Change
+	Policies    []impact.Change
+	queueDemand queueDemand
 }
 
 // builtInExchanges exist in every vhost, including a vhost that this run creates.

@@ -25,6 +25,9 @@ const (
 	RuleRouteMissing     topology.AuditRule = "dead-letter-route-missing"
 	RuleFanout           topology.AuditRule = "dead-letter-fanout"
 	RuleAlternate        topology.AuditRule = "alternate-exchange-unroutable"
+
+	RuleOneReplica        topology.AuditRule = "quorum-one-replica"
+	RuleTransientExchange topology.AuditRule = "exchange-transient"
 )
 
 // Rules lists the audit rules of RabbitMQ.
@@ -32,6 +35,7 @@ func Rules() []topology.AuditRule {
 	return []topology.AuditRule{
 		RuleUnroutable, RuleCycle, RuleDeliveryLimit, RuleExpires, RuleOverflows, RuleTemporary, RuleHoldConsumed, RuleHoldNoReturn, RuleNoExit,
 		RulePolicyShadowed, RulePolicyNotApplied, RuleWorkDrops, RuleRouteMissing, RuleFanout, RuleAlternate,
+		RuleOneReplica, RuleTransientExchange,
 	}
 }
 
@@ -76,11 +80,13 @@ func Run(s definitions.Snapshot) []topology.Finding {
 		v.checkDrops(q)
 		v.checkCycle(q)
 		v.checkDeliveryLimit(q)
+		v.checkReplicas(q)
 	}
 	v.checkExits()
 	v.checkUnusedQueues()
 	v.checkFanouts()
 	v.checkAlternates()
+	v.checkTransientExchanges()
 	v.checkShadowed()
 	v.checkNotApplied()
 	return v.findings

@@ -12,6 +12,8 @@ type Snapshot struct {
 	VHost string
 	// Version is the broker's, such as "4.3.6", or "" if it is unknown.
 	Version string
+	// Nodes names the cluster's nodes. It is known only for a live broker on which a quorum queue has one replica.
+	Nodes []string
 	// Queues and Exchanges are sorted by name. Exchanges include the built-in amq.* ones, but not the default exchange.
 	Queues    []Queue
 	Exchanges []Exchange
@@ -33,6 +35,8 @@ type Queue struct {
 	Arguments topology.Arguments
 	// Policy names the policy that the broker applies. It is "" if there is none, or if the broker does not report it.
 	Policy string
+	// Members are the nodes that have a replica of a quorum queue. A file does not name them.
+	Members []string
 	// Consumers and Messages are nil if they are unknown, as in a file. They can be 10 s old.
 	Consumers *int
 	Messages  *int64

@@ -1,0 +1,53 @@
+package rmqadmin
+
+import (
+	"context"
+	"slices"
+)
+
+// NoQueueLimit is the [View.QueueLimit] of a vhost without the limit max-queues.
+const NoQueueLimit = -1
+
+// QueueLimit returns how many queues a vhost may have. The limit of the whole cluster cannot be read.
+func (v *View) QueueLimit(ctx context.Context, vhost string) (int, error) {
+	limits, _, err := v.queueLimits.get(ctx, onlyKey)
+	if limit, isSet := limits[vhost]; isSet && limit >= 0 {
+		return limit, err
+	}
+	return NoQueueLimit, err
+}
+
+func (c *Client) listQueueLimits(ctx context.Context) (map[string]int, error) {
+	type wireLimits struct {
+		VHost string `json:"vhost"`
+		Value struct {
+			Queues *int `json:"max-queues"`
+		} `json:"value"`
+	}
+	response, err := get[[]wireLimits](c.newCall(ctx, opList, "the limits of the vhosts", ""), nil, "vhost-limits")
+	limits := map[string]int{}
+	for _, w := range response {
+		if w.Value.Queues != nil {
+			limits[w.VHost] = *w.Value.Queues
+		}
+	}
+	return limits, err
+}
+
+// Nodes names the cluster's nodes, sorted. It may leave out those that are down. It needs no request if the overview
+// lists their listeners.
+func (v *View) Nodes(ctx context.Context, vhost string) ([]string, error) {
+	broker, err := v.c.Ping(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []string
+	for _, l := range broker.listeners {
+		nodes = append(nodes, l.Node)
+	}
+	if len(nodes) > 0 {
+		return slices.Compact(slices.Sorted(slices.Values(nodes))), nil
+	}
+	info, err := v.VHost(ctx, vhost)
+	return info.nodeNames, err
+}

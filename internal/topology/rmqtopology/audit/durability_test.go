@@ -1,0 +1,57 @@
+package audit_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/audittest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/audit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+)
+
+func finds(s definitions.Snapshot, rule topology.AuditRule) bool {
+	return slices.ContainsFunc(audit.Run(s), func(f topology.Finding) bool { return f.Rule == rule })
+}
+
+func TestOneReplica(t *testing.T) {
+	t.Parallel()
+	nodes := []string{"a", "b", "c"}
+	for name, test := range map[string]struct {
+		arguments      string
+		members, nodes int
+		want           bool
+	}{
+		"one of three": {quorum, 1, 3, true},
+		"two of three": {quorum, 2, 3, false},
+		"one node":     {quorum, 1, 1, false},
+		"asked for":    {quorum + " quorum-initial-group-size=1", 1, 3, false},
+		"a stream":     {" queue-type=stream", 1, 3, false},
+	} {
+		s := read(t, audittest.Definitions("queue work"+test.arguments))
+		s.Queues[0].Members, s.Nodes = nodes[:test.members], nodes[:test.nodes]
+		if got := finds(s, audit.RuleOneReplica); got != test.want {
+			t.Errorf("%s: found: %t", name, got)
+		}
+	}
+}
+
+func TestTransientExchange(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		queue, version  string
+		isDurable, want bool
+	}{
+		"a durable queue":        {"", "4.0.5", false, true},
+		"a durable exchange":     {"", "4.0.5", true, false},
+		"a temporary queue":      {" auto_delete=true", "4.0.5", false, false},
+		"a transient queue":      {" durable=false", "4.0.5", false, false},
+		"a broker that keeps it": {"", "4.3.6", false, false},
+	} {
+		s := read(t, audittest.Definitions("exchange events topic; bind events work; queue work"+test.queue))
+		s.Version, s.Exchanges[len(s.Exchanges)-1].Durable = test.version, test.isDurable
+		if got := finds(s, audit.RuleTransientExchange); got != test.want {
+			t.Errorf("%s: found: %t", name, got)
+		}
+	}
+}
