@@ -152,7 +152,7 @@ func (m *run) probe(ctx context.Context) error {
 	q.Name = m.names.TempQueue.Name
 	err := m.Client.CreateQueue(ctx, m.VHost, q)
 	if err == nil {
-		return m.Client.DeleteQueue(ctx, m.VHost, q.Name)
+		return m.Client.DeleteProbe(ctx, m.VHost, q.Name)
 	}
 	if refusesArguments(err) {
 		err = fmt.Errorf("nothing was changed, because the broker refuses the new arguments: %w", err)

@@ -40,6 +40,16 @@ func (d *deletions) remainingDelay(vhost, name string) time.Duration {
 	return max(0, recreateDelay-time.Since(deletedAt))
 }
 
+// DeleteProbe deletes a queue that the caller has just declared on one node, under a name that no client consumes. It
+// has no consumers to cancel, so its name can be declared again at once.
+func (c *Client) DeleteProbe(ctx context.Context, vhost, name string) error {
+	err := c.DeleteQueue(ctx, vhost, name)
+	c.deletionTimes.mu.Lock()
+	defer c.deletionTimes.mu.Unlock()
+	delete(c.deletionTimes.deletedAt, queueKey{vhost, name})
+	return err
+}
+
 // awaitConsumersGone gives the broker time to cancel the consumers of a queue that this client has deleted.
 func (c *Client) awaitConsumersGone(ctx context.Context, vhost, name string) error {
 	if delay := c.deletionTimes.remainingDelay(vhost, name); delay > 0 {
