@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -16,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -34,6 +32,14 @@ func ownerToken(ctx context.Context, private tfutil.PrivateState) (owner string)
 // Refresh copies the server's settings into the state. A resource whose consumer was deleted stays in the state, with
 // no consumer settings.
 func (rt *runtime) Refresh(
+	ctx context.Context, conn *natsapi.Conn, state model, private tfutil.PrivateState, diags *diag.Diagnostics,
+) error {
+	return rt.withFailover(ctx, conn, func(conn *natsapi.Conn) error {
+		return rt.refresh(ctx, conn, state, private, diags)
+	})
+}
+
+func (rt *runtime) refresh(
 	ctx context.Context, conn *natsapi.Conn, state model, private tfutil.PrivateState, diags *diag.Diagnostics,
 ) (err error) {
 	owner := ownerToken(ctx, private)
@@ -56,6 +62,8 @@ func (rt *runtime) Refresh(
 		return lifecycle.ErrGone
 	case err != nil:
 		return err
+	case stream.CheckLeader() != nil:
+		return stream.CheckLeader()
 	case !q.Existing:
 		m.Stream, m.StreamSettings = types.StringValue(stream.Name()), tfutil.StringMap(stream.Settings())
 	}
@@ -82,43 +90,33 @@ func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags 
 		}
 	}
 	err := lifecycle.AwaitFailureQueues(ctx, c.desired.failureQueues, func(name string) error {
-		return checkFailureQueue(ctx, conn, c.desired.topic, name)
+		return rt.withFailover(ctx, conn, func(current *natsapi.Conn) error {
+			conn = current
+			return checkFailureQueue(ctx, conn, c.desired.topic, name)
+		})
 	})
 	if err != nil {
 		return false, err
 	}
 	defer rt.Locks.Lock(c.stream())()
 	var objections diag.Diagnostics
-	err = rt.check(ctx, conn, c, &objections)
+	err = rt.withFailover(ctx, conn, func(current *natsapi.Conn) error {
+		conn, objections = current, nil
+		return rt.check(ctx, conn, c, &objections)
+	})
 	diags.Append(objections.Errors()...) // the plan has shown the warnings
 	if err != nil || diags.HasError() {
 		return false, err
 	}
-	result, err := rt.writeWithReconnect(ctx, conn, c.Change)
+	// An interrupted write may have left a stream closed to publishers, or without its consumer.
+	var result natsadmin.Result
+	err = rt.withFailover(ctx, conn, func(conn *natsapi.Conn) (err error) {
+		result, err = natsadmin.Write(ctx, conn, c.Change)
+		return err
+	})
 	if len(result.Warnings) > 0 && err == nil {
 		diags.AddWarning(fmt.Sprintf("Queue %q has lower settings than the defaults", c.model.Name.ValueString()),
 			strings.Join(result.Warnings, "\n"))
 	}
 	return result.Incomplete, err
-}
-
-// reconnectWait is how long a write tries to replace a lost connection.
-const reconnectWait = 15 * time.Second
-
-// writeWithReconnect applies a change, and repeats it if the connection is lost. An interrupted write may have left a
-// stream closed to publishers, or without its consumer.
-func (rt *runtime) writeWithReconnect(
-	ctx context.Context, conn *natsapi.Conn, c natsadmin.Change,
-) (natsadmin.Result, error) {
-	result, err := natsadmin.Write(ctx, conn, c)
-	for deadline := time.Now().Add(reconnectWait); err != nil && !conn.IsConnected() && time.Now().Before(deadline); {
-		if sleep.For(ctx, 250*time.Millisecond) != nil {
-			break
-		}
-		if newConn, dialErr := rt.Connect(ctx); dialErr == nil {
-			conn = newConn
-			result, err = natsadmin.Write(ctx, conn, c)
-		}
-	}
-	return result, err
 }

@@ -111,9 +111,11 @@ func (c change) explainDrift(lastApplied desiredState, diags *diag.Diagnostics) 
 // Check implements [lifecycle.Driver].
 func (rt *runtime) Check(ctx context.Context, conn *natsapi.Conn, e edit, diags, objections *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)
-	if err := rt.check(ctx, conn, c, objections); err != nil {
-		return err
-	}
-	rt.checkFailureQueues(ctx, conn, c, diags)
-	return nil
+	return rt.withFailover(ctx, conn, func(conn *natsapi.Conn) error {
+		if err := rt.check(ctx, conn, c, objections); err != nil {
+			return err
+		}
+		rt.checkFailureQueues(ctx, conn, c, diags)
+		return nil
+	})
 }

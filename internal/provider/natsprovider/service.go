@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
-	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
@@ -85,20 +84,4 @@ func (rt *runtime) jetStreamDomain(manifest types.String) types.String {
 		return types.StringValue(natstopology.DomainOf(m))
 	}
 	return types.StringUnknown()
-}
-
-// Connect returns the run's connection, and dials again if it was lost.
-func (rt *runtime) Connect(ctx context.Context) (*natsapi.Conn, error) {
-	rt.dialMu.Lock()
-	defer rt.dialMu.Unlock()
-	if rt.conn != nil && rt.conn.IsConnected() {
-		return rt.conn, nil
-	}
-	cfg, err := rt.settings.Read()
-	if err != nil {
-		return nil, lifecycle.SettingsError{Err: err}
-	}
-	cfg.Name, cfg.Options = "terraform-provider-redeliver", append(cfg.Options, nats.NoReconnect())
-	rt.conn, err = natsapi.Dial(ctx, cfg)
-	return rt.conn, err
 }

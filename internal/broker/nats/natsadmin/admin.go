@@ -161,6 +161,8 @@ func (w *writer) deleteEmptyStream(ctx context.Context, name string) error {
 	switch {
 	case err != nil:
 		return err
+	case live.CheckLeader() != nil:
+		return live.CheckLeader()
 	case live.State.Msgs > 0:
 		return fmt.Errorf("stream %q received %s and was not deleted: stop its publishers and drain it", name,
 			plural.Messages(live.State.Msgs))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -88,10 +89,11 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 		appendIf(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
 			"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream,
 			replicas)
-		servers := len(c.conn.Servers()) // the whole cluster, if it advertises its servers
-		appendIf(&c.Conflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers),
-			"Stream %q cannot have %d replicas, because the cluster has only %d servers. Lower replicas.", to.Stream,
-			replicas, servers)
+		servers := len(c.conn.Servers()) // the running servers, if the cluster advertises them
+		appendIf(&c.Conflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers) &&
+			!c.placesOnAbsentServers(ctx, replicas),
+			"Stream %q cannot have %d replicas, because the cluster has only %d running servers. If a server is away, "+
+				"apply when it has returned. Otherwise lower replicas.", to.Stream, replicas, servers)
 	}
 	for _, subject := range to.Subjects {
 		streams, err := streamsWithSubject(ctx, c.conn, subject)
@@ -108,6 +110,18 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 			topology.QuotedList(streams))
 	}
 	return nil
+}
+
+// placesOnAbsentServers reports whether the cluster has enough servers if it counts the absent servers, as NATS does
+// since 2.12. The evidence is another stream with as many replicas.
+func (c *checker) placesOnAbsentServers(ctx context.Context, replicas int64) bool {
+	if !c.conn.HasVersion("2.12") {
+		return false
+	}
+	streams, _ := c.conn.Streams(ctx) // An error leaves no evidence.
+	return slices.ContainsFunc(streams, func(s natsapi.Stream) bool {
+		return s.Config.Number(natstopology.Replicas) >= replicas
+	})
 }
 
 // otherConsumers names a stream's consumers that receive any of these subjects, except the queue's own.

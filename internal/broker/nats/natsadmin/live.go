@@ -28,8 +28,8 @@ func readQueue(ctx context.Context, c *natsapi.Conn, q topology.JetStreamQueue) 
 	if err != nil {
 		return live, ignoreMissing(err)
 	}
-	if cluster := stream.Cluster; cluster != nil && cluster.Name != "" && cluster.Leader == "" {
-		return live, fmt.Errorf("stream %q has no leader, so its messages cannot be counted: try again when the cluster has recovered", q.Stream)
+	if err := stream.CheckLeader(); err != nil {
+		return live, err
 	}
 	live.stream = &stream
 	if name := stream.Config.Note(natstopology.RenamingTo); name != "" && !q.Existing {

@@ -146,13 +146,18 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to NATS at %s: %w%s", hosts, err, hint(err))
 	}
-	if serverVersion, err := version.NewVersion(c.ConnectedServerVersion()); err == nil &&
-		serverVersion.Core().LessThan(version.Must(version.NewVersion(natstopology.MinServerVersion))) {
+	if serverVersion := c.ConnectedServerVersion(); !c.HasVersion(natstopology.MinServerVersion) {
 		c.Close()
 		return nil, connerr.Permanent(fmt.Errorf("the NATS server at %s has version %s: upgrade it to %s or later", hosts,
 			serverVersion, natstopology.MinServerVersion))
 	}
 	return c, nil
+}
+
+// HasVersion reports whether the server has at least this version. It assumes so if the server's version is unknown.
+func (c *Conn) HasVersion(minimum string) bool {
+	serverVersion, err := version.NewVersion(c.ConnectedServerVersion())
+	return err != nil || !serverVersion.Core().LessThan(version.Must(version.NewVersion(minimum)))
 }
 
 // recordCallbackErrors keeps the errors of credentials callbacks. The client may hide them, because it reports only the

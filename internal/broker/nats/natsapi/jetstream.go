@@ -31,6 +31,19 @@ func (s Stream) Name() (name string) {
 // Settings are the stream's settings in canonical form.
 func (s Stream) Settings() topology.JetStreamSettings { return natstopology.Stream.Read(s.Config) }
 
+// CheckLeader fails if a replica without a leader has described the stream. Its counts and settings may be stale.
+func (s Stream) CheckLeader() error {
+	if s.Cluster != nil && s.Cluster.Name != "" && s.Cluster.Leader == "" {
+		return leaderlessError(fmt.Sprintf("stream %q has no leader, so its messages cannot be counted: "+
+			"try again when the cluster has recovered", s.Name()))
+	}
+	return nil
+}
+
+type leaderlessError string
+
+func (e leaderlessError) Error() string { return string(e) }
+
 // Consumer is a live consumer.
 type Consumer struct {
 	jetstream.ConsumerInfo
@@ -111,6 +124,12 @@ func IsStarting(err error) bool {
 		errors.Is(err, nats.ErrConnectionClosed)
 }
 
+// IsUnavailable reports whether a cluster's request may succeed on another server, or after an election.
+func IsUnavailable(err error) bool {
+	_, isLeaderless := errors.AsType[leaderlessError](err)
+	return isLeaderless || IsStarting(err)
+}
+
 // Stream reads a stream. If it is missing, the error matches [jetstream.ErrStreamNotFound].
 func (c *Conn) Stream(ctx context.Context, name string) (Stream, error) {
 	s, err := Call[Stream](ctx, c, "STREAM.INFO."+name, nil)
@@ -160,7 +179,8 @@ func list[T Stream | Consumer](ctx context.Context, c *Conn, operation string, i
 			return nil, err
 		}
 		if len(p.Missing) > 0 {
-			return nil, fmt.Errorf("the NATS cluster did not report on %s: try again when each has a leader", topology.QuotedList(p.Missing))
+			return nil, leaderlessError(fmt.Sprintf("the NATS cluster did not report on %s: try again when each has a leader",
+				topology.QuotedList(p.Missing)))
 		}
 		all = append(all, items(p)...)
 		if len(all) >= p.Total || len(items(p)) == 0 {
