@@ -87,6 +87,6 @@ func (rt *runtime) Connect(ctx context.Context) (*kgo.Client, error) {
 		return nil, lifecycle.SettingsError{Err: err}
 	}
 	// Cache metadata only briefly, because the run's own changes to topics make it stale.
-	rt.client, err = kafkaapi.Dial(ctx, cfg, kgo.MetadataMinAge(10*time.Millisecond))
+	rt.client, err = kafkaapi.DialMajority(ctx, cfg, kgo.MetadataMinAge(10*time.Millisecond))
 	return rt.client, err
 }

@@ -171,7 +171,9 @@ func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (isWritt
 		awaitApplied(ctx, client, w.topic, w.isApplied)
 	}
 	if c.Deletes() {
-		err = deleteTopics(ctx, client, c.RemovedTopics())
+		// A topic that the check did not find was not counted. It may exist, if a stale broker answered.
+		isUncounted := func(name string) bool { return r.Live[name].Name == "" }
+		err = deleteTopics(ctx, client, slices.DeleteFunc(c.RemovedTopics(), isUncounted))
 	}
 	return true, err
 }

@@ -3,9 +3,7 @@ package kafkaapi
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -22,6 +20,23 @@ const RequestTimeout = 15 * time.Second
 // Dial returns a client once a broker has answered it. extraOpts are applied after the options of the configuration.
 // The context bounds only this call.
 func Dial(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, error) {
+	client, _, err := dial(ctx, cfg, extraOpts)
+	return client, err
+}
+
+// dial also returns the addresses of the cluster's brokers, as the first bootstrap server to answer lists them.
+func dial(ctx context.Context, cfg Config, extraOpts []kgo.Opt) (client *kgo.Client, members []string, err error) {
+	if client, err = cfg.newClient(extraOpts); err != nil {
+		return nil, nil, err
+	}
+	if members, err = cfg.probe(ctx, client); err != nil {
+		client.Close()
+		return nil, nil, fmt.Errorf("cannot connect to Kafka at %s: %w", cfg.Address(), err)
+	}
+	return client, members, nil
+}
+
+func (cfg Config) newClient(extraOpts []kgo.Opt) (*kgo.Client, error) {
 	opts, err := cfg.Opts()
 	if err != nil {
 		return nil, err
@@ -29,10 +44,6 @@ func Dial(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, e
 	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.MaxVersions(MaxVersions())}, opts, extraOpts)...)
 	if err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
-	}
-	if err := cfg.probe(ctx, client); err != nil {
-		client.Close()
-		return nil, fmt.Errorf("cannot connect to Kafka at %s: %w", cfg.Address(), err)
 	}
 	return client, nil
 }
@@ -47,33 +58,28 @@ func MaxVersions() *kversion.Versions {
 
 // probe asks the bootstrap servers for the cluster's brokers. If the brokers have other addresses, it asks a few of
 // them too.
-func (cfg Config) probe(ctx context.Context, client *kgo.Client) error {
+func (cfg Config) probe(ctx context.Context, client *kgo.Client) (members []string, err error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	cluster, err := firstMetadata(timeoutCtx, client.SeedBrokers())
 	if err != nil {
-		return cfg.explain(err)
+		return nil, cfg.explain(err)
 	}
-	var (
-		brokers   []*kgo.Broker
-		addresses []string
-	)
-	for _, b := range cluster.Brokers {
-		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		if slices.Contains(cfg.Seeds(), address) {
-			return nil
-		}
-		if len(brokers) < 3 {
-			brokers, addresses = append(brokers, client.Broker(int(b.NodeID))), append(addresses, address)
-		}
+	members = addressesOf(cluster)
+	if slices.ContainsFunc(members, func(address string) bool { return slices.Contains(cfg.Seeds(), address) }) {
+		return members, nil
+	}
+	var brokers []*kgo.Broker
+	for _, b := range cluster.Brokers[:min(len(members), 3)] {
+		brokers = append(brokers, client.Broker(int(b.NodeID)))
 	}
 	// Check that an advertised address is reachable. Ignore a timeout, because the client may have spent the time on a
 	// bootstrap server that is down.
 	if _, err := firstMetadata(timeoutCtx, brokers); err != nil && timeoutCtx.Err() == nil {
-		return fmt.Errorf("the cluster sends clients to %s: %w; check the brokers' advertised.listeners",
-			strings.Join(addresses, ","), err)
+		return nil, fmt.Errorf("the cluster sends clients to %s: %w; check the brokers' advertised.listeners",
+			strings.Join(members[:len(brokers)], ","), err)
 	}
-	return ctx.Err()
+	return members, ctx.Err()
 }
 
 // firstMetadata asks all brokers for metadata at once, so that a silent broker delays nothing, and returns the first

@@ -1,0 +1,33 @@
+package kafkaprovider_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+)
+
+// A broker that is cut from its cluster still answers, and does not know the topics that were created since.
+func TestBootstrapServerInTheMinority(t *testing.T) {
+	testtier.Full(t)
+	t.Parallel()
+	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{Nodes: 3, Partitionable: true}))
+	addresses := w.cluster.Addresses(kafkatest.Plaintext)
+	w.Must(w.cluster.Partition(1))
+	testkit.WaitFor(t, func() (bool, string) {
+		w.client, w.adm = w.cluster.Admin(t, kgo.SeedBrokers(addresses[1]))
+		brokers, err := w.adm.ListBrokers(t.Context())
+		return err == nil && !slices.Contains(brokers.NodeIDs(), 1), fmt.Sprint(brokers, err)
+	})
+	w.Provider = `kafka = { brokers = "` + addresses[0] + `" }`
+	w.with(dlq("partitions = 1", "replication_factor = 3")).Apply()
+	w.Run(true, "plan", "-destroy", "-out=destroy.tfplan").Omits("Warning")
+	w.publish("@-dlq", 3, 0)
+	w.Run(false, "apply", "destroy.tfplan").Says("holds 3 messages")
+	w.PlanIsEmpty().Omits("Warning")
+}
