@@ -208,12 +208,12 @@ update-newest: ## raise the clients and golang.org/x in tools/newest.mod to thei
 BROKER ?= rabbitmq
 RABBITMQ ?= $(lastword $(VERSIONS))
 .PHONY: explore
-explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, EDITS=100 or TIME=10m, SHRINK=2m, SEED, WORKERS
+explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, EDITS=100 or TIME=10m, SHRINK=2m, SEED, WORKERS, CLUSTER=1
 	@REDELIVER_SEARCH_EDITS=$(or $(EDITS),$(if $(TIME),,100)) REDELIVER_SEARCH_TIME=$(TIME) REDELIVER_SEARCH_SEED=$(SEED) \
 	REDELIVER_SEARCH_SHRINK=$(SHRINK) REDELIVER_SEARCH_WORKERS=$(WORKERS) \
 	REDELIVER_SEARCH_OUT=$${REDELIVER_SEARCH_OUT:-$(CURDIR)/bin/counterexamples} PACKAGES=./internal/suites/applysearch/$(BROKER) \
 	REDELIVER_TEST_BROKER_VERSION=$(RABBITMQ) \
-		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/^search$$' $(TESTFLAGS)
+		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/$(if $(CLUSTER),^cluster$$/)^search$$' $(TESTFLAGS)
 
 .PHONY: explore-consumer
 explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis, kafka) SCENARIOS=30; SEED, RABBITMQ

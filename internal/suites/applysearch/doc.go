@@ -8,6 +8,8 @@
 //   - A5. A safe edit passes, and so does its revert. A refusal names a real hazard, and its advice works. An
 //     unchanged, sound configuration plans without a warning.
 //   - A6. Healthy messages wait at most 20 s plus the running handlers, also while others wait for a retry.
+//   - A7. With a node away, an edit succeeds, is refused before it changes anything, or leaves traffic flowing on the
+//     majority. Nothing is lost when the node returns.
 //
 // It runs the real Terraform and a separately built provider on a real broker. It has no broker-specific code, and is
 // used only by tests.
@@ -25,6 +27,12 @@
 // has other advice, as for an invalid value, the edit is dropped. Under a live load, consumers are busy and have a
 // waiting retry (consumer.go), and the step times their pauses (pause.go).
 //
+// # A node away
+//
+// On a cluster, each step has an [Outage]. Once its plan has passed, a node is stopped, killed, frozen or partitioned:
+// before a second plan, before the apply, or during the apply. All messages must then arrive without that node. The
+// step publishes more, brings the node back, and reads them through it. Finally the edit must apply (outage.go).
+//
 // # Adding a broker
 //
 // Add a subpackage named after the broker, with only a doc.go and test files. It fills in a [Driver], implements
@@ -33,20 +41,21 @@
 //	func TestMain(m *testing.M) { tftest.Main(m) }
 //	func TestApply(t *testing.T) { applysearch.Test(t, driver()) }
 //
-// [Test] has four subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a
+// [Test] has these subtests. "coverage" needs no broker, and fails for a configurable attribute that has neither a
 // generator nor an exemption. "cases" runs [Driver.Cases] and the scenarios in testdata/*.json. "search" runs generated
 // scenarios. A failure is saved as JSON: move the file to testdata to keep it as a case. "shifts" removes, inserts and
-// swaps the items of lists that resources use with count (shift.go).
+// swaps the items of lists that resources use with count (shift.go). "cluster" has the cases and the search of
+// a [ClusterDriver].
 //
 // # Running
 //
-// "make test-brokers" runs fixed seeds. "make explore" runs new ones, continues after a failure, and sets these
-// variables:
+// "make test-brokers" runs fixed seeds, and one sample on each cluster. "make explore" runs new seeds, on clusters with
+// CLUSTER=1. It continues after a failure, and sets these variables:
 //
 //	REDELIVER_SEARCH_EDITS     explore until this many edits were tried
 //	REDELIVER_SEARCH_TIME      explore for this long, such as 10m
 //	REDELIVER_SEARCH_SEED      the first seed; random by default
-//	REDELIVER_SEARCH_WORKERS   how many scenarios run at once; 4 by default
+//	REDELIVER_SEARCH_WORKERS   how many scenarios run at once; 4 by default, and 1 on a cluster
 //	REDELIVER_SEARCH_SHRINK    how long to shrink each failure, such as 2m; off by default
 //	REDELIVER_SEARCH_OUT       the directory for failures; a new temporary one by default
 //	REDELIVER_SEARCH_REPLAY    a pattern of saved scenarios, which "cases" runs instead of its own

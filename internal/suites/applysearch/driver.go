@@ -46,6 +46,11 @@ type Driver struct {
 	Warnings []string
 	// DuplicatesAfterKill is how many messages a killed apply may duplicate.
 	DuplicatesAfterKill int
+	// Cluster, if set, adds a search on clusters.
+	Cluster *ClusterDriver
+
+	// isOnCluster is set in the copy of the driver that runs the search on clusters.
+	isOnCluster bool
 }
 
 // Broker is a plain client of the broker under one scenario. It must not use the provider's own guards or clients.

@@ -101,8 +101,12 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 	}
 	return rapid.Custom(func(t *rapid.T) Step {
 		step := Step{Changes: d.drawEdit(t, e), Load: Pick(t, loads...)}
-		for d.IsException != nil && d.IsException(e, e.With(step.Changes...)) {
+		for d.isExcluded(e, step.Changes) {
 			step.Changes = d.drawEdit(t, e)
+		}
+		if d.isOnCluster {
+			step.Outage = d.drawOutage(t)
+			return step
 		}
 		if Chance(t, 40) {
 			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
@@ -118,6 +122,14 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 		step.PlanRevert = Chance(t, 50)
 		return step
 	}).Example(seed*1000 + index + 1)
+}
+
+func (d Driver) isExcluded(e Estate, changes []Change) bool {
+	unreplicates := func(c Change) bool {
+		return e.Resources[c.Address] != nil && slices.Contains(d.Cluster.Unreplicates, c.Attribute)
+	}
+	return d.IsException != nil && d.IsException(e, e.With(changes...)) ||
+		d.isOnCluster && slices.ContainsFunc(changes, unreplicates)
 }
 
 // targetsOf returns the attributes of an estate that have a generator's key.
@@ -159,13 +171,16 @@ func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change) {
 	return changes
 }
 
+// drawEvent draws a number of broker writes or Terraform events. Most applies are short, so it favours early events: it
+// halves the limit up to three times before it draws.
+func (d Driver) drawEvent(t *rapid.T) int {
+	return 1 + drawBelow(t, max(cmp.Or(d.MaxProgress, 3)>>drawBelow(t, 4), 1))
+}
+
 func (d Driver) drawInterruption(t *rapid.T, addsResource bool) Interruption {
-	// After is the number of broker writes or Terraform events before the signal. Most applies are short, so favour
-	// early events: halve the limit up to three times before drawing After.
-	limit := cmp.Or(d.MaxProgress, 3)
 	i := Interruption{
 		Signal: Pick(t, Interrupt, Kill),
-		After:  1 + drawBelow(t, max(limit>>drawBelow(t, 4), 1)),
+		After:  d.drawEvent(t),
 		Delay:  Pick(t, 0, 0, 0, 2*time.Millisecond, 10*time.Millisecond, 50*time.Millisecond),
 		Revert: Chance(t, 50),
 	}

@@ -12,6 +12,8 @@ type interrupter struct {
 	Interruption
 	// countsWrites is true if the broker reports writes, which then replace Terraform's events.
 	countsWrites bool
+	// act, if set, replaces the signal.
+	act func()
 
 	mu           sync.Mutex
 	processGroup int // 0 if Terraform is not running.
@@ -40,9 +42,11 @@ func (in *interrupter) countEvent() {
 	}
 	in.mu.Lock()
 	in.eventCount++
-	isDue := in.Signal != "" && in.eventCount == in.After
+	isDue := in.eventCount == in.After
 	in.mu.Unlock()
 	switch {
+	case isDue && in.act != nil:
+		in.act()
 	case isDue && in.Delay == 0:
 		in.signal()
 	case isDue:

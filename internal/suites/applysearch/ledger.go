@@ -39,6 +39,8 @@ type ledger struct {
 	sendMu sync.Mutex
 	// ticks counts the messages that the background load has sent. It drives [ledger.now].
 	ticks atomic.Int64
+	// failovers counts the starts and the ends of failovers, during which a cluster may refuse messages.
+	failovers atomic.Int64
 
 	mu      sync.Mutex
 	phase   phase
@@ -70,14 +72,20 @@ func (l *ledger) sendWithSuffix(ctx context.Context, suffix string, routes ...Ro
 		l.mu.Unlock()
 
 		ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+		failovers := l.failovers.Load()
 		err := route.Send(ctx, e.id)
 		cancel()
+		if err != nil && (l.isFailingOver() || l.failovers.Load() != failovers) {
+			err = errors.Join(ErrUnconfirmed, err)
+		}
 
 		l.mu.Lock()
 		e.err, e.sentAt = err, l.now()
 		l.mu.Unlock()
 	}
 }
+
+func (l *ledger) isFailingOver() bool { return l.failovers.Load()%2 == 1 }
 
 // recordFound records that a message was received. It ignores the messages of earlier steps, which are already checked.
 func (l *ledger) recordFound(id, place string) {
@@ -134,9 +142,21 @@ func (want expectation) fault(e *entry) (promise, summary string) {
 func (l *ledger) isComplete(want expectation) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !slices.ContainsFunc(l.entries, func(e *entry) bool {
-		return e.err == nil && len(e.foundIn) == 0 && !want.isExcused(e)
-	})
+	return !slices.ContainsFunc(l.entries, want.isMissing)
+}
+
+func (want expectation) isMissing(e *entry) bool {
+	return e.err == nil && len(e.foundIn) == 0 && !want.isExcused(e)
+}
+
+// describeMissing describes the missing messages of the earliest phase that has any.
+func (l *ledger) describeMissing(want expectation) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first := l.entries[slices.IndexFunc(l.entries, want.isMissing)]
+	return l.describe(slices.DeleteFunc(slices.Clone(l.entries), func(e *entry) bool {
+		return !want.isMissing(e) || e.phase != first.phase
+	}))
 }
 
 // placesWithDuplicates returns the places that still get duplicates after the apply. It does not return routes, because

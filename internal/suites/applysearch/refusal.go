@@ -63,10 +63,7 @@ func (s *stepRun) checkRefusal(ctx context.Context, plan result, oldSnapshot str
 	if s.MustApply {
 		s.addViolation("A5", "the plan refused an edit that must apply: "+refusal.Summary, refusal.String())
 	}
-	newSnapshot, err := s.broker.Snapshot(ctx)
-	if err == nil && newSnapshot != oldSnapshot {
-		s.addViolation("A3", "a refused plan changed the broker", "before:\n"+oldSnapshot+"\nafter:\n"+newSnapshot)
-	}
+	err := s.checkUnchanged(ctx, oldSnapshot)
 	for round := 0; round < maxAdviceRounds && len(plan.errors) > 0 && err == nil; round++ {
 		if cause := s.causeOf(plan.firstError()); cause.IsNeedless {
 			s.addViolation("A5", "a refusal has no hazard: "+cause.Name, plan.firstError().String())
@@ -74,6 +71,14 @@ func (s *stepRun) checkRefusal(ctx context.Context, plan result, oldSnapshot str
 		plan, err = s.followAdvice(ctx, plan.firstError())
 	}
 	return plan, err
+}
+
+func (s *stepRun) checkUnchanged(ctx context.Context, oldSnapshot string) error {
+	newSnapshot, err := s.broker.Snapshot(ctx)
+	if err == nil && newSnapshot != oldSnapshot {
+		s.addViolation("A3", "a refused plan changed the broker", "before:\n"+oldSnapshot+"\nafter:\n"+newSnapshot)
+	}
+	return err
 }
 
 // followAdvice plans with each setting that a refusal suggests, and keeps the first that works without accepting

@@ -20,6 +20,7 @@ type Step struct {
 	Changes      []Change     `json:"changes"`
 	Load         Load         `json:"load"`
 	Interruption Interruption `json:"interruption,omitzero"`
+	Outage       Outage       `json:"outage,omitzero"`
 	// MustApply makes a refused plan a failure.
 	MustApply bool `json:"must_apply,omitempty"`
 	// PlanRevert also plans the old configuration, if the edit applies at the first try.
@@ -71,8 +72,13 @@ func (s Step) String() string {
 	if i := s.Interruption; i.Signal != "" {
 		fmt.Fprintf(&b, "; %s %s after event %d, revert = %t", i.Signal, i.Delay, i.After, i.Revert)
 	}
+	if s.hasOutage() {
+		fmt.Fprintf(&b, "; %s", s.Outage)
+	}
 	return b.String()
 }
+
+func (s Step) hasOutage() bool { return s.Outage.Fault != "" }
 
 // violation is a broken guarantee about applies. The field promise holds an id from the package documentation, such as
 // "A4" (applies converge), or "test" for a fault of the search itself.

@@ -25,9 +25,9 @@ const (
 	exploredSteps = 10
 )
 
-// Test runs four subtests for a broker. "coverage" checks that each configurable attribute has a value generator or an
+// Test runs the subtests for a broker. "coverage" checks that each configurable attribute has a value generator or an
 // exemption. "cases" runs fixed scenarios, "shifts" edits lists that resources use with count, and "search" runs
-// generated scenarios.
+// generated scenarios. "cluster" has cases and a search with a node away.
 func Test(t *testing.T, d Driver) {
 	t.Parallel()
 	t.Run("coverage", func(t *testing.T) {
@@ -49,6 +49,13 @@ func Test(t *testing.T, d Driver) {
 		needTerraform(t)
 		d.search(t, readOptions(t))
 	})
+	if d.Cluster != nil {
+		t.Run("cluster", func(t *testing.T) {
+			t.Parallel()
+			needTerraform(t)
+			d.testCluster(t)
+		})
+	}
 }
 
 func (d Driver) runCases(t *testing.T) {
@@ -70,11 +77,15 @@ func (d Driver) runCases(t *testing.T) {
 		if err := json.Unmarshal(text, &scenario); err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
-		cases[strings.TrimSuffix(filepath.Base(file), ".json")] = scenario
+		if slices.ContainsFunc(scenario.Steps, Step.hasOutage) == d.isOnCluster {
+			cases[strings.TrimSuffix(filepath.Base(file), ".json")] = scenario
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if !d.isOnCluster {
+				t.Parallel()
+			}
 			counts := newTally()
 			for _, f := range d.replay(t, cases[name], counts) {
 				t.Error(f)
@@ -164,7 +175,8 @@ func (d Driver) search(t *testing.T, o options) {
 	}
 	workers.Wait()
 	t.Logf("%s, from seed %d, in %s:\n%s", d.Name, o.seed, time.Since(start).Round(time.Second), counts.report())
-	if counts.total(editDropped, estateRefused) > 3*counts.total(editApplied, applyInterrupted, applyFailed)+fixedSteps {
+	started := counts.total(editApplied, applyInterrupted, applyFailed, outageTried)
+	if counts.total(editDropped, estateRefused) > 3*started+fixedSteps {
 		t.Error("more than three in four plans were refused, so the search shows little")
 	}
 }

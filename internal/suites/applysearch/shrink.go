@@ -51,7 +51,8 @@ func (f *failure) simplerScenarios() (variants []Scenario) {
 		add(s.Estate, earlierSteps, smallerStep)
 	}
 	if lastStep.Load != Empty {
-		add(s.Estate, earlierSteps, Step{Changes: lastStep.Changes, Load: Empty, Interruption: lastStep.Interruption})
+		add(s.Estate, earlierSteps,
+			Step{Changes: lastStep.Changes, Load: Empty, Interruption: lastStep.Interruption, Outage: lastStep.Outage})
 	}
 	return variants
 }

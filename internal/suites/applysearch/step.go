@@ -33,6 +33,9 @@ var trafficRefusal = regexp.MustCompile(`has consumers|holds \d+ message`)
 // exchange. A plan cannot detect those publishers.
 var defaultExchangeRefusal = regexp.MustCompile(`(?s)through the default exchange.*allow_default_exchange_loss`)
 
+// maxUnacked is how many messages the consumers and the provider can have unacked at once.
+const maxUnacked = 256
+
 const verifyFails = "verify fails"
 
 // deleteRefusal matches the refusal to destroy a queue in which a message has arrived since the plan.
@@ -88,6 +91,11 @@ func (s *stepRun) addViolation(promise, summary, detail string) {
 
 // run plans and applies the edit, and checks the promises. An error is a fault of the search or the broker.
 func (s *stepRun) run(ctx context.Context) error {
+	if s.hasOutage() {
+		if err := s.broker.(Cluster).Avoid(ctx, s.Outage.Node); err != nil {
+			return err
+		}
+	}
 	s.routes = s.broker.Routes(s.old)
 	snapshot, err := s.broker.Snapshot(ctx)
 	if err != nil {
@@ -120,6 +128,9 @@ func (s *stepRun) run(ctx context.Context) error {
 	if s.Load == LiveAfterPlan {
 		s.startLoad(ctx, Live)
 	}
+	if s.hasOutage() {
+		return s.applyWithOutage(ctx)
+	}
 	in := &interrupter{Interruption: s.Interruption, countsWrites: s.watchesWrites}
 	s.takeFinishedRename() // resets the watcher
 	apply, err := s.apply(ctx, in, editPlanFile)
@@ -135,9 +146,7 @@ func (s *stepRun) run(ctx context.Context) error {
 	case in.wasSent():
 		s.tally.count(applyInterrupted, string(in.Signal))
 		s.wasKilled = in.Signal == Kill
-	case s.Load == LiveAfterPlan && apply.failedOnlyBy(trafficRefusal),
-		s.Load == Live && apply.failedOnlyBy(deleteRefusal),
-		s.hasLiveLoad.Load() && apply.failedOnlyBy(defaultExchangeRefusal):
+	case s.isLateRefusal(apply):
 		if err := s.checkLateRefusal(ctx, apply.firstError(), passedFirstPlan); err != nil {
 			return err
 		}
@@ -148,12 +157,19 @@ func (s *stepRun) run(ctx context.Context) error {
 	return s.applyAgain(ctx)
 }
 
+// isLateRefusal reports whether an apply was refused because of traffic that its plan could not see.
+func (s *stepRun) isLateRefusal(apply result) bool {
+	return s.Load == LiveAfterPlan && apply.failedOnlyBy(trafficRefusal) ||
+		s.Load == Live && apply.failedOnlyBy(deleteRefusal) ||
+		s.hasLiveLoad.Load() && apply.failedOnlyBy(defaultExchangeRefusal)
+}
+
 // apply runs an apply. After each of the provider's writes to the broker, it sends a message on every route if
 // background traffic is running. It also reports the write to the interrupter, which may then signal Terraform.
 func (s *stepRun) apply(ctx context.Context, in *interrupter, arg string) (result, error) {
 	s.ledger.setPhase(duringApply)
 	s.setWriteHook(func() {
-		if s.hasLiveLoad.Load() {
+		if s.hasLiveLoad.Load() && !s.ledger.isFailingOver() {
 			s.ledger.send(ctx, s.routes...)
 		}
 		in.countEvent()
@@ -298,22 +314,32 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 	return err
 }
 
+// expect returns what the ledger must show, if next is the result of the edit.
+func (s *stepRun) expect(next Deployment) expectation {
+	want := expectation{newRoutes: map[string]Route{}, duplicatePlaces: s.duplicatePlaces}
+	for _, route := range s.broker.Routes(next) {
+		want.newRoutes[route.Name] = route
+	}
+	for _, plan := range s.plans {
+		want.changedAddresses = append(want.changedAddresses, plan.changedAddresses...)
+	}
+	// A node that leaves can take along the acks of a consumer or of a move.
+	if s.hasOutage() && (s.Load == Live || s.Outage.When != BeforePlan) {
+		want.allowedDuplicates = maxUnacked
+	} else if s.wasKilled {
+		want.allowedDuplicates = s.driver.DuplicatesAfterKill
+	}
+	return want
+}
+
 // checkMessages drains the broker and compares the received messages with the sent messages. The parameter next holds
 // the result of the edit, even if the edit was reverted.
 func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) error {
 	if err := s.stopLoad(); err != nil {
 		return err
 	}
-	want := expectation{newRoutes: map[string]Route{}, duplicatePlaces: s.duplicatePlaces}
-	for _, route := range s.broker.Routes(next) {
-		want.newRoutes[route.Name] = route
-	}
-	if s.wasKilled {
-		want.allowedDuplicates = s.driver.DuplicatesAfterKill
-	}
-	warnedOfDuplicates := false
+	want, warnedOfDuplicates := s.expect(next), false
 	for _, plan := range s.plans {
-		want.changedAddresses = append(want.changedAddresses, plan.changedAddresses...)
 		warnedOfDuplicates = warnedOfDuplicates || slices.ContainsFunc(plan.warnings, func(w diagnostic) bool {
 			return duplicateWarning.MatchString(w.Summary)
 		})

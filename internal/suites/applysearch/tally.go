@@ -29,6 +29,14 @@ const (
 	estateRefused     outcome = "estates refused"
 	scenarioAbandoned outcome = "scenarios abandoned"
 	promiseViolated   outcome = "violations"
+
+	// These are counted by [Fault].
+	outageTried        outcome = "edits with a node away"
+	outageApplied      outcome = "applied with a node away"
+	outagePlanRefused  outcome = "refused in the plan, with a node away"
+	outageApplyRefused outcome = "refused in the apply, with a node away"
+	outageFailed       outcome = "failed as a node left"
+	outageMessages     outcome = "messages in edits with a node away"
 )
 
 // quotedName matches the names in a diagnostic's summary, which would split one reason into many.
@@ -43,13 +51,15 @@ type tally struct {
 
 func newTally() *tally { return &tally{reasons: map[outcome]map[string]int{}} }
 
-func (t *tally) count(o outcome, reason string) {
+func (t *tally) count(o outcome, reason string) { t.add(o, reason, 1) }
+
+func (t *tally) add(o outcome, reason string, n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.reasons[o] == nil {
 		t.reasons[o] = map[string]int{}
 	}
-	t.reasons[o][quotedName.ReplaceAllString(reason, "NAME")]++
+	t.reasons[o][quotedName.ReplaceAllString(reason, "NAME")] += n
 }
 
 func (t *tally) countMessages(n int) {
@@ -75,6 +85,7 @@ func (t *tally) report() string {
 	for _, o := range []outcome{
 		editTried, planRefused, applyRefused, adviceFollowed, editDropped, editApplied, applyInterrupted, applyFailed,
 		planEmpty, revertPlanned, recoveryRefused,
+		outageTried, outageApplied, outagePlanRefused, outageApplyRefused, outageFailed, outageMessages,
 		oldObjectKept, estateRefused, scenarioAbandoned, promiseViolated,
 	} {
 		formatCount := func(n int) string {

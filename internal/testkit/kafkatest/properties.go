@@ -63,6 +63,12 @@ func (c *Cluster) properties(index int, opts Options) map[string]string {
 		"num.io.threads":                           "4",
 		"background.threads":                       "2",
 	}
+	if opts.Partitionable {
+		// Only the test may take a node away, so a busy node gets more time before it is fenced or loses its election.
+		p["broker.session.timeout.ms"] = "9000"
+		p["controller.quorum.fetch.timeout.ms"], p["controller.quorum.election.timeout.ms"] = "5000", "3000"
+		p["controller.quorum.request.timeout.ms"] = "5000"
+	}
 	const module = "org.apache.kafka.common.security."
 	for _, listener := range []string{"sasl_plaintext", "sasl_ssl"} {
 		for mechanism, login := range map[string]string{

@@ -1,6 +1,7 @@
 package rmqtest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -64,6 +65,11 @@ func Cluster(t testing.TB, size int, opts Options) Nodes {
 		stopAtEnd(t, b)
 	}
 	return nodes
+}
+
+// CanCluster reports whether [Cluster] can start a series without building or downloading anything.
+func CanCluster(ctx context.Context, series string) bool {
+	return !isDockerRunning(ctx) && isAvailableLocally(ctx, series)
 }
 
 // Addresses returns the host and port of every node.
@@ -212,7 +218,7 @@ func tryCluster(ctx context.Context, src native, hosts []*testnet.Host, opts Opt
 	}
 	for _, n := range nodes {
 		b := brokerOf(n)
-		if err := b.awaitMembers(ctx, size); err != nil {
+		if err := errors.Join(b.awaitMembers(ctx, size), n.awaitStartup(ctx)); err != nil {
 			return nil, n.annotateStartError(err, 0)
 		}
 		if b.version, err = b.fetchVersion(ctx); err != nil {
@@ -221,6 +227,23 @@ func tryCluster(ctx context.Context, src native, hosts []*testnet.Host, opts Opt
 		cluster = append(cluster, b)
 	}
 	return cluster, nil
+}
+
+// awaitStartup waits for the end of a node's first boot. Until then, it misses the vhosts that other nodes create.
+func (n *node) awaitStartup(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for {
+		log, err := os.ReadFile(n.dir.file(consoleLog))
+		if err != nil || bytes.Contains(log, []byte("Server startup complete")) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%s does not finish its boot: %w", n.name, ctx.Err())
+		case <-time.After(pollInterval):
+		}
+	}
 }
 
 // awaitMembers waits until the node sees size running nodes in its cluster.

@@ -22,8 +22,11 @@ import (
 
 // broker is the part of the shared cluster whose names start with a prefix.
 type broker struct {
-	*proxy
 	cluster *kafkatest.Cluster
+	// addresses are the provider's brokers.
+	addresses []string
+	// options are for the test's own clients.
+	options []kgo.Opt
 	client  *kgo.Client
 	adm     *kadm.Client
 	prefix  string
@@ -33,7 +36,15 @@ type broker struct {
 
 func open(t *testing.T, _ search.Estate) search.Broker {
 	cluster := kafkatest.Shared(t)
-	b := &broker{proxy: newProxy(t, cluster.Address()), cluster: cluster, prefix: cluster.Name(t)}
+	p := newProxy(t, cluster.Address())
+	return struct {
+		*broker
+		*proxy
+	}{openCluster(t, cluster, p.addresses), p}
+}
+
+func openCluster(t *testing.T, cluster *kafkatest.Cluster, addresses []string) *broker {
+	b := &broker{cluster: cluster, addresses: addresses, prefix: cluster.Name(t)}
 	b.client, b.adm = cluster.Admin(t, kgo.ProducerLinger(0))
 	b.theirs = []string{b.prefix + "-log", b.prefix + "-events"}
 	for _, name := range b.theirs {
@@ -128,7 +139,7 @@ func (b *broker) Routes(d search.Deployment) (routes []search.Route) {
 func (b *broker) Consume(ctx context.Context, d search.Deployment, found search.FoundFunc) error {
 	return search.RunApplications(ctx, d, d.Addresses(topic), found, func(a search.Application) (redeliver.Runner, error) {
 		return library.Open(ctx, library.Config{
-			Brokers: strings.Split(b.cluster.Address(), ","), Manifest: a.Manifest, Consumer: a.Config,
+			Brokers: strings.Split(b.cluster.Address(), ","), Manifest: a.Manifest, Consumer: a.Config, Options: b.options,
 			Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 				if id, own := strings.CutPrefix(m.RoutingKey, a.Address+" "); own {
 					return a.Handle(id, m)
@@ -150,13 +161,15 @@ func report(r *kgo.Record, commit kadm.OffsetResponse, address string, found sea
 }
 
 // ends lists the end offsets of the scenario's Kafka topics.
-func (b *broker) ends(ctx context.Context) (kadm.ListedOffsets, error) {
-	topics, err := b.topics(ctx)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := b.adm.ListEndOffsets(ctx, topics...)
-	return ends, cmp.Or(err, ends.Error())
+func (b *broker) ends(ctx context.Context) (ends kadm.ListedOffsets, err error) {
+	err = search.Await(ctx, func(ctx context.Context) error { // A new leader reports no offsets at first.
+		topics, err := b.topics(ctx)
+		if err == nil {
+			ends, err = b.adm.ListEndOffsets(ctx, topics...)
+		}
+		return cmp.Or(err, ends.Error())
+	})
+	return ends, err
 }
 
 func (b *broker) topics(ctx context.Context) ([]string, error) {
@@ -189,8 +202,8 @@ func (b *broker) take(ctx context.Context, q queue, ends map[int32]kadm.ListedOf
 	if left == 0 {
 		return nil
 	}
-	client, err := b.cluster.Dial(ctx, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{q.topic: from}),
-		kgo.FetchMaxWait(100*time.Millisecond))
+	client, err := b.cluster.Dial(ctx, append(slices.Clone(b.options),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{q.topic: from}), kgo.FetchMaxWait(100*time.Millisecond))...)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,8 @@ func TestMain(m *testing.M) { tftest.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "kafka", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 4,
-		Loads: []search.Load{search.Empty, search.Empty, search.Full, search.Live, search.Live, search.LiveAfterPlan},
+		Cluster: clusterDriver(),
+		Loads:   []search.Load{search.Empty, search.Empty, search.Full, search.Live, search.Live, search.LiveAfterPlan},
 		Exemptions: map[string]string{
 			"*.delete_non_empty":                    "it opts out of the promises",
 			deadLetterQueue + ".allow_message_loss": "it opts out of the promises",

@@ -46,10 +46,15 @@ func open(t *testing.T, e search.Estate) search.Broker {
 		options.Config = "no_auth_user: u\naccounts { A { users: [{user: u, password: p}], " +
 			"jetstream {" + limits + "} } }"
 	}
-	server := natstest.New(t, options)
+	return openServer(t, natstest.New(t, options), e, 1)
+}
+
+// openServer adds the other team's streams, with this many replicas. The provider gets as many of the server's URLs.
+func openServer(t *testing.T, server *natstest.Server, e search.Estate, replicas int) *broker {
 	conn, js := server.Connect(t)
 	for name, retention := range theirStreams {
 		config := jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}, Retention: retention}
+		config.Replicas = replicas
 		if e.Setup[streamLimits] != "" {
 			config.ConsumerLimits = jetstream.StreamConsumerLimits{MaxAckPending: 2000, InactiveThreshold: time.Hour}
 		}
@@ -64,7 +69,8 @@ func open(t *testing.T, e search.Estate) search.Broker {
 	if _, err := js.CreateConsumer(t.Context(), "log", jetstream.ConsumerConfig{Durable: "theirs"}); err != nil {
 		t.Fatal(err)
 	}
-	return &broker{proxy: newProxy(t, strings.Split(server.URL(), ",")[0]), conn: conn.Conn, js: js, direct: server.URL()}
+	urls := strings.Split(server.URL(), ",")[:replicas]
+	return &broker{proxy: newProxy(t, urls), conn: conn.Conn, js: js, direct: server.URL()}
 }
 
 func (*broker) Config() string                                    { return "" }

@@ -17,6 +17,7 @@ func TestMain(m *testing.M) { tftest.Main(m) }
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{
 		Name: "nats", Estate: drawEstate, Generators: generators(), Cases: cases(), Open: open, MaxProgress: 12,
+		Cluster: clusterDriver(),
 		Lists: map[string]search.Attributes{
 			topicType + ".work": {
 				"name": search.Quote(search.Item), "allow_message_loss": "true", "retry.delays": `["5s"]`,
@@ -51,6 +52,8 @@ const (
 	accountLimits = "account_limits"
 	streamLimits  = "stream_limits"
 	nodes         = "nodes"
+	// replicas is the number of replicas of the streams that an edit adds.
+	replicas = "replicas"
 )
 
 func drawEstate(t *rapid.T) search.Estate {
@@ -203,8 +206,12 @@ func addTopic(t *rapid.T, at search.Target) (changes []search.Change) {
 	topic := newTopic(label)
 	if stream := search.Pick(t, "", "log", "bus", "jobs"); stream != "" {
 		topic["existing_stream"], topic["subjects"] = search.Quote(stream), filters(stream, label)[0]
+	} else {
+		topic["replicas"] = at.Estate.Setup[replicas]
 	}
-	for _, attribute := range []string{"name", "dead_letter_queue", "retry.delays", "existing_stream", "subjects"} {
+	for _, attribute := range []string{
+		"name", "dead_letter_queue", "retry.delays", "existing_stream", "subjects", "replicas",
+	} {
 		changes = append(changes,
 			search.Change{Address: topicType + "." + label, Attribute: attribute, Value: topic[attribute]})
 	}

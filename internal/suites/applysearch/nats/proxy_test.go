@@ -24,14 +24,18 @@ type proxy struct {
 // WatchWrites implements applysearch.WriteWatcher.
 func (p *proxy) WatchWrites(written func()) { p.written = written }
 
-func newProxy(t *testing.T, server string) *proxy {
+func newProxy(t *testing.T, servers []string) *proxy {
 	t.Helper()
-	u, err := url.Parse(server)
-	if err != nil {
-		t.Fatal(err)
-	}
 	p := new(proxy)
-	p.url = tcpproxy.New(t, u.Host, p.relay).Rewrite(server)
+	var urls []string
+	for _, server := range servers {
+		u, err := url.Parse(server)
+		if err != nil {
+			t.Fatal(err)
+		}
+		urls = append(urls, tcpproxy.New(t, u.Host, p.relay).Rewrite(server))
+	}
+	p.url = strings.Join(urls, ",")
 	return p
 }
 

@@ -28,12 +28,16 @@ import (
 
 // broker is the vhosts of one scenario.
 type broker struct {
-	node  *rmqtest.Broker
-	setup map[string]string
+	nodes rmqtest.Nodes
+	// node is the node that the test's own clients use.
+	node *rmqtest.Broker
+	// isNodeAway is set from the departure of a node until its return.
+	isNodeAway atomic.Bool
+	setup      map[string]string
 	// vhosts has the provider's default vhost, and then the one to which the estate may move.
 	vhosts []string
-	// proxy is the management API as the provider sees it.
-	proxy   *httptest.Server
+	// proxies has the URL of each node's management API as the provider sees it.
+	proxies []string
 	written func()
 	// finished is set when the provider sends the last request of a rename.
 	finished atomic.Bool
@@ -55,9 +59,10 @@ var (
 	_ search.RenameWatcher = (*broker)(nil)
 )
 
-func open(t *testing.T, node *rmqtest.Broker, e search.Estate) *broker {
+func open(t *testing.T, nodes rmqtest.Nodes, e search.Estate) *broker {
+	node := nodes[0]
 	b := &broker{
-		node: node, setup: e.Setup, vhosts: []string{"search-" + strings.ToLower(rand.Text()[:10])},
+		nodes: nodes, node: node, setup: e.Setup, vhosts: []string{"search-" + strings.ToLower(rand.Text()[:10])},
 		connections: map[located]*amqp091.Connection{}, publishers: map[string]*publisher{},
 		readers: map[string]*amqp091.Channel{},
 	}
@@ -84,12 +89,19 @@ func open(t *testing.T, node *rmqtest.Broker, e search.Estate) *broker {
 	if kind := e.Setup[hostPolicy]; kind != "" {
 		b.addHostPolicy(t, kind)
 	}
+	for _, node := range nodes {
+		b.proxies = append(b.proxies, b.newProxy(t, node))
+	}
+	return b
+}
+
+func (b *broker) newProxy(t *testing.T, node *rmqtest.Broker) string {
 	target, err := url.Parse(node.ManagementURL())
 	if err != nil {
 		t.Fatal(err)
 	}
 	var early sync.Map // by path: whether a record is one that a change deletes before its end
-	b.proxy = httptest.NewServer(&httputil.ReverseProxy{
+	proxy := httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
 			path := r.Out.URL.Path // the broker may perform a request whose response a kill cuts off
@@ -108,10 +120,12 @@ func open(t *testing.T, node *rmqtest.Broker, e search.Estate) *broker {
 			}
 			return nil
 		},
-		ErrorLog: log.New(io.Discard, "", 0), // A killed provider leaves requests unfinished.
+		// Close the connection, as a dead node does.
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+		ErrorLog:     log.New(io.Discard, "", 0), // A killed provider leaves requests unfinished.
 	})
-	t.Cleanup(b.proxy.Close)
-	return b
+	t.Cleanup(proxy.Close)
+	return proxy.URL
 }
 
 func (b *broker) addHostPolicy(t *testing.T, kind string) {
@@ -128,12 +142,16 @@ func (b *broker) addHostPolicy(t *testing.T, kind string) {
 
 // close deletes the vhosts, so that a long search does not slow the node down. Users go with the node.
 func (b *broker) close(t *testing.T) {
-	for _, connection := range b.connections {
-		connection.Close()
-	}
+	b.disconnect()
 	for _, vhost := range b.vhosts {
 		rmqtest.Request(t, b.node, http.MethodDelete, "/api/vhosts/"+vhost+"/deletion/protection", nil)
 		rmqtest.Request(t, b.node, http.MethodDelete, "/api/vhosts/"+vhost, nil)
+	}
+}
+
+func (b *broker) disconnect() {
+	for _, connection := range b.connections {
+		connection.Close()
 	}
 }
 
@@ -148,11 +166,11 @@ func (b *broker) Config() string {
 
 func (b *broker) Env() []string {
 	env := []string{
-		"REDELIVER_RABBITMQ_ENDPOINTS=" + b.proxy.URL, "REDELIVER_RABBITMQ_VHOST=" + b.vhosts[0],
+		"REDELIVER_RABBITMQ_ENDPOINTS=" + strings.Join(b.proxies, ","), "REDELIVER_RABBITMQ_VHOST=" + b.vhosts[0],
 		"REDELIVER_RABBITMQ_USERNAME=" + b.node.Username(), "REDELIVER_RABBITMQ_PASSWORD=" + b.node.Password(),
 	}
 	if b.setup[withoutAMQP] == "" {
-		env = append(env, "REDELIVER_RABBITMQ_AMQP_ENDPOINTS=amqp://"+b.node.Address())
+		env = append(env, "REDELIVER_RABBITMQ_AMQP_ENDPOINTS=amqp://"+strings.Join(b.nodes.Addresses(), ",amqp://"))
 	}
 	return env
 }
@@ -165,6 +183,7 @@ type object struct {
 	Destination string          `json:"destination,omitempty"`
 	RoutingKey  string          `json:"routing_key,omitempty"`
 	Exclusive   bool            `json:"exclusive,omitempty"`
+	Leader      string          `json:"leader,omitempty"`
 	Arguments   json.RawMessage `json:"arguments,omitempty"`
 	Definition  json.RawMessage `json:"definition,omitempty"`
 	// DeadLetters counts the messages that a quorum queue has yet to hand over to their dead-letter target.

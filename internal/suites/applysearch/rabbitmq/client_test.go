@@ -195,6 +195,9 @@ func (b *broker) Drain(ctx context.Context, deployments []search.Deployment, fou
 				if q.Exclusive || holds != (search.TypeOf(owners[queue]) == ladderType || q.Name == partnerHoldQueue) {
 					continue
 				}
+				if isTemporary(q.Name) && b.isNodeAway.Load() {
+					continue // The messages must reach their own queue without the node.
+				}
 				moving, err := b.drainQueue(queue, cmp.Or(owners[queue], q.Name), holds, found)
 				if err != nil {
 					return false, fmt.Errorf("draining %s: %w", q.Name, err)

@@ -27,12 +27,13 @@ func TestApply(t *testing.T) {
 		Exemptions:  exemptions(),
 		Cases:       cases(),
 		IsException: movesBeforeDestroy,
+		Cluster:     clusterDriver(),
 		Open: func(t *testing.T, e search.Estate) search.Broker {
 			started, err := node()
 			if err != nil {
 				t.Fatal(err)
 			}
-			return open(t, started, e)
+			return open(t, rmqtest.Nodes{started}, e)
 		},
 		Loads:               []search.Load{search.Empty, search.Full, search.Live, search.LiveAfterPlan},
 		MaxProgress:         24,
@@ -82,15 +83,19 @@ func movesBeforeDestroy(old, edited search.Estate) bool {
 	return moves && createsFirst
 }
 
+func nodeOptions() rmqtest.Options {
+	return rmqtest.Options{
+		Version:  os.Getenv(rmqtest.EnvVersion),
+		Plugins:  []string{"rabbitmq_consistent_hash_exchange"},
+		Settings: []string{"dead_letter_worker_publisher_confirm_timeout 1000"},
+		Progress: os.Stderr,
+	}
+}
+
 // lazyNode starts a node on first use, because the test of coverage needs none.
 func lazyNode(t *testing.T) func() (*rmqtest.Broker, error) {
 	return sync.OnceValues(func() (*rmqtest.Broker, error) {
-		node, err := rmqtest.Start(context.WithoutCancel(t.Context()), rmqtest.Options{
-			Version:  os.Getenv(rmqtest.EnvVersion),
-			Plugins:  []string{"rabbitmq_consistent_hash_exchange"},
-			Settings: []string{"dead_letter_worker_publisher_confirm_timeout 1000"},
-			Progress: os.Stderr,
-		})
+		node, err := rmqtest.Start(context.WithoutCancel(t.Context()), nodeOptions())
 		if err != nil {
 			return nil, fmt.Errorf("starting RabbitMQ: %w", err)
 		}
