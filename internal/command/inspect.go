@@ -44,7 +44,7 @@ half of a low limit is copied to the back of the queue, and then acked. That nee
 on amq.default.
 
 Inspect refuses to run if it could lose a message, unless you pass --accept-loss. It then reports
-any loss, and the exit code is 1. It is also 1 if waiting messages could not be scanned.
+any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all waiting messages.
 
 ` + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s inspect orders.json\n"+
@@ -75,9 +75,9 @@ any loss, and the exit code is 1. It is also 1 if waiting messages could not be 
 				full); err != nil {
 				return err
 			}
-			// Messages that another client has not acked are only noted, because a handler of dead letters may be running.
-			missedCount := peek.Missed - int(*cmp.Or(peek.Unacked, new(int64)))
-			if f.filters.EvalErrors().Failed+peek.Lost > 0 || missedCount > 0 {
+			// A limit asks for a sample. Unacked messages are only noted, because a handler may be working on them.
+			isIncomplete := f.o.Limit == 0 && peek.Missed > int(*cmp.Or(peek.Unacked, new(int64)))
+			if f.filters.EvalErrors().Failed+peek.Lost > 0 || isIncomplete {
 				return errFindings
 			}
 			return nil

@@ -266,7 +266,7 @@ func TestSQSInspectInOrder(t *testing.T) {
 	ids := numbered("m", 8)
 	b.put(b.m.DeadLetter.URL, ids...)
 	b.run("dlq", "inspect", "orders.json", "--limit", "5").exits(0).says("group  ", "8 messages", "blocks each message group for other consumers")
-	b.run("dlq", "inspect", "orders.json", "--filter", "tenant=none").exits(1).says("could not be scanned")
+	b.run("dlq", "inspect", "orders.json", "--limit", "0").exits(1).says("could not be scanned")
 	b.run("dlq", "replay", "orders.json", "--filter", "tenant=none").exits(1).says("could not be scanned", "a message that stays blocks the rest of its group")
 	b.run("dlq", "replay", "orders.json", "--limit", "8").exits(0).says("8 replayed")
 	if got := b.taken(b.m.WorkQueue.URL); !slices.Equal(got, ids) {

@@ -17,6 +17,12 @@ func TestUnfinishedMigration(t *testing.T) {
 	b.request("PUT", "exchanges", "orders-migrating", map[string]any{"type": "fanout", "durable": true, "arguments": map[string]any{"x-redeliver-replacing": "{}"}})
 	b.run("status", "orders.json").exits(1).says(`migration of queue "orders" is not finished`, "orders-migrating")
 	b.run("verify", "orders.json").exits(1).says(`migration of queue "orders" is not finished`, "orders-migrating")
+	b.request("PUT", "queues", "orders-migrating", map[string]bool{"durable": true})
+	b.publish("orders-migrating", "one", "two")
+	testkit.WaitFor(t, func() (bool, string) {
+		r := b.run("status", "orders.json").exits(1)
+		return contains(r.out, "and release 2 messages"), r.out
+	})
 	b.publish("orders-dlq", "one")
 	b.run("dlq", "replay", "orders.json").exits(2).says("is not finished", "--accept-loss")
 

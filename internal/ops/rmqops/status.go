@@ -86,6 +86,12 @@ func readStatus(
 		if q.Migration, err = rmqverify.Migration(ctx, client, m.VHost, q.Name); err != nil {
 			return ops.Status{}, err
 		}
+		if q.Migration != "" {
+			temp, _ := client.Stats(ctx, m.VHost, rmqtopology.Queue{Name: q.Name}.Migrating().TempQueue.Name)
+			if temp.Messages != nil && *temp.Messages > 0 {
+				q.Migration += " and release " + ops.MessageCount(*temp.Messages)
+			}
+		}
 		stats, err := client.Stats(ctx, m.VHost, q.Name)
 		switch {
 		case errors.Is(err, rmqadmin.ErrNotFound):
@@ -117,7 +123,7 @@ func readStatus(
 		}
 		if q.Messages == nil {
 			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, "+
-				"which is normal for a few seconds on a new queue", q.Name)
+				"which is normal for a few seconds on a new queue; otherwise the queue's node is down", q.Name)
 		}
 		q.Due = countDue(m, *q)
 	}

@@ -19,8 +19,8 @@ type Wait struct {
 	Blocked bool
 	// KeepOld is true if a [Move] may move bindings and messages, but must not delete its queue.
 	KeepOld bool
-	// IsMemberAway is true if the queue is kept only because one of its nodes is away.
-	IsMemberAway bool
+	// AwayNode is set if the queue is kept because this node, which has one of its replicas, is away.
+	AwayNode string
 	// Reason explains Blocked or KeepOld. It is "" if the step only waits for another step.
 	Reason string
 	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name,
@@ -100,7 +100,7 @@ func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s Step) (W
 	}
 	old, _, err := view.FindQueue(ctx, j.vhost, s.From)
 	if away := old.AwayMembers(); len(away) > 0 {
-		wait.KeepOld, wait.IsMemberAway, wait.Reason = true, true, AwayReason(away[0])
+		wait.KeepOld, wait.AwayNode, wait.Reason = true, away[0], AwayReason(away[0])
 	}
 	return wait, err
 }

@@ -22,6 +22,7 @@ const (
 	// dead, the broker closes its connection by then.
 	lockTimeout       = 4 * heartbeat
 	lockRetryInterval = 500 * time.Millisecond
+	nodeCheckInterval = 2 * time.Second
 	// lockTries is how often a run takes the lock. It loses the lock with its node, and continues on another node.
 	lockTries = 5
 )
@@ -49,12 +50,11 @@ func (e *LockedError) Error() string {
 
 // LockLostError says that a run has stopped because another one may have begun.
 type LockLostError struct {
-	Lock string
-	Err  error
+	Err error
 }
 
 func (e *LockLostError) Error() string {
-	return fmt.Sprintf("the migration's lock queue %q was lost: %v. The run has stopped. Apply again to resume", e.Lock, e.Err)
+	return fmt.Sprintf("the migration's lock queue was lost: %v. The run has stopped. Apply again to resume", e.Err)
 }
 
 // Unwrap returns the cause.
@@ -72,11 +72,11 @@ func (m *run) lock(ctx context.Context, endpoint int) (lockCtx context.Context, 
 		cancel(nil)
 		_ = conn.Close(context.WithoutCancel(ctx))
 	}
-	lose := func(reason error) { cancel(&LockLostError{Lock: m.names.Lock, Err: reason}) }
+	lose := func(reason error) { cancel(&LockLostError{Err: reason}) }
 	go func() {
 		// A node that is cut off keeps its connections open, but the majority no longer respects its lock.
-		for sleep.For(lockCtx, lockRetryInterval) == nil {
-			if m.Client.Endpoint(lockCtx) != endpoint {
+		for sleep.For(lockCtx, nodeCheckInterval) == nil {
+			if m.Client.HasLeft(lockCtx, endpoint) && lockCtx.Err() == nil {
 				lose(errors.New("its node does not answer, or is cut off from the others"))
 				conn.Abandon()
 			}
@@ -84,7 +84,7 @@ func (m *run) lock(ctx context.Context, endpoint int) (lockCtx context.Context, 
 	}()
 	if err := m.holdLock(lockCtx, conn, lose); err != nil {
 		if ctx.Err() == nil && lockCtx.Err() != nil || conn.IsClosed() {
-			err = &LockLostError{Lock: m.names.Lock, Err: err}
+			err = &LockLostError{Err: err}
 		}
 		release()
 		return nil, nil, err

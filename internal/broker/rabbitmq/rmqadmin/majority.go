@@ -52,6 +52,16 @@ func (c *Client) Endpoint(ctx context.Context) int {
 	return current
 }
 
+// HasLeft reports whether the client has left an endpoint whose node does not answer or is in the minority. It is false
+// if only a single request has failed there.
+func (c *Client) HasLeft(ctx context.Context, endpoint int) bool {
+	if c.Endpoint(ctx) == endpoint {
+		return false
+	}
+	count, _ := c.countRunningNodes(ctx, endpoint)
+	return 2*count <= len(c.endpoints)
+}
+
 // countRunningNodes returns how many nodes an endpoint's node can reach. It reads the vhosts, because the list of nodes
 // needs the tag "monitoring".
 func (c *Client) countRunningNodes(ctx context.Context, endpoint int) (count int, err error) {

@@ -120,7 +120,7 @@ func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait 
 }
 
 func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
-	if report != (migration.Report{}) {
+	if report != (migration.Report{HasLeftover: report.HasLeftover}) {
 		diags.AddWarning(fmt.Sprintf("Queue %q was migrated", queue), describeReport(vhost, queue, report)+".")
 	}
 }

@@ -235,43 +235,31 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 	view := f.rt.RabbitMQ.Client.FreshView()
 	for _, s := range steps {
 		wait, err := f.j.Wait(ctx, view, s)
+		switch {
+		case err != nil:
+			return err
+		case wait.Blocked, wait.KeepOld && s.Inherited, !f.mayRun(ctx, s):
+			continue
+		case s.Kind == journal.Update:
+			err = f.rt.recreate(ctx, f.vhost, s, f.diags)
+		default:
+			err = f.rt.move(ctx, f.vhost, s, wait, f.diags)
+			if away, isAway := errors.AsType[*rmqadmin.MemberAwayError](err); isAway { // the node left during the move
+				err, wait.KeepOld, wait.AwayNode = nil, true, away.Node
+			}
+		}
+		if err == nil && wait.Ready() {
+			err = f.markFinished(ctx, s)
+		}
 		if err != nil {
 			return err
 		}
-		if wait.Blocked || wait.KeepOld && s.Inherited || !f.mayRun(ctx, s) {
-			continue
-		}
-		err = f.finishQueue(ctx, s, wait)
-		if away, isAway := errors.AsType[*rmqadmin.MemberAwayError](err); isAway {
-			warnOfPending(f.vhost, s, journal.AwayReason(away.Node), f.diags)
-		} else if err != nil {
-			return err
+		if wait.AwayNode != "" {
+			warnOfPending(f.vhost, s, journal.AwayReason(wait.AwayNode), f.diags)
 		}
 		view = f.rt.RabbitMQ.Client.FreshView()
 	}
 	return nil
-}
-
-// finishQueue runs one step, as far as wait allows.
-func (f *finisher) finishQueue(ctx context.Context, s journal.Step, wait journal.Wait) (err error) {
-	if s.Kind == journal.Update {
-		err = f.rt.recreate(ctx, f.vhost, s, f.diags)
-	} else {
-		err = f.rt.move(ctx, f.vhost, s, wait, f.diags)
-	}
-	switch {
-	case err != nil:
-		return err
-	case wait.Ready():
-		return f.markFinished(ctx, s)
-	case wait.IsMemberAway:
-		// Messages flow again, so there is time to wait for a node that is restarting.
-		if err = f.rt.RabbitMQ.Client.AwaitMembers(ctx, f.vhost, s.From); err == nil {
-			wait.KeepOld, wait.IsMemberAway = false, false
-			return f.finishQueue(ctx, s, wait)
-		}
-	}
-	return err
 }
 
 // finishRoutes removes bindings and old exchanges.
