@@ -172,7 +172,7 @@ func TestVHostQueueLimit(t *testing.T) {
 func TestSecondBroker(t *testing.T) {
 	first := setup(t)
 	second := &bundle{broker: rmqtest.Dedicated(t, rmqtest.Options{
-		Config: []string{"management_agent.disable_metrics_collector = true"},
+		DefaultStatistics: true, Config: []string{"management_agent.disable_metrics_collector = true"},
 	})}
 	t.Run("the AMQP endpoints of another cluster", func(t *testing.T) {
 		t.Parallel()
@@ -236,13 +236,40 @@ output "seen" {
 		c.Apply()
 		b.holdsEach("orders", 3)
 
-		if !testtier.IsFull() {
-			return
+		if testtier.IsFull() { // a consumer that comes after the plan ends the migration, and does not block it
+			c.Configure(withAMQP + config(migrate+"delivery_limit = 35"))
+			c.Plan("-out=plan")
+			b.subscribeToOrders()
+			tftest.Expect(t, c.MustFail("apply", "-no-color", "plan"), "stop the queue's consumers")
+			b.mustBeGone("queues/%s/orders-migrating")
 		}
 		b.subscribeToOrders()
 		c.Configure(withAMQP + config("delete_non_empty = true\ndelivery_limit = 40"))
 		c.Apply()
-		c.Configure(b.block("") + config("delete_non_empty = true\ndelivery_limit = 50"))
+	})
+	t.Run("no statistics and no AMQP", func(t *testing.T) {
+		t.Parallel()
+		testtier.Full(t)
+		b := &bundle{t: t, broker: second.broker, vhost: rmqtest.VHost(t, second.broker)}
+		config := func(limit string) string {
+			return `resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic           = "orders"
+  convention      = "shove"
+  extra_arguments = { "x-max-length" = ` + limit + ` }
+}`
+		}
+		c := b.commandLine(b.block("") + config("1000"))
 		c.Apply()
+		c.Configure(b.block("") + config("2000"))
+		tftest.Expect(t, c.PlanFails(), "only AMQP shows its consumers")
+		c.Configure(b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + config("2000"))
+		c.Apply()
+		if !rmqtest.HasVersion(b.broker, "4.3") {
+			return
+		}
+		b.vhost = rmqtest.VHost(t, b.broker)
+		c = b.commandLine(b.block("") + delayed("1s", "2s", ""))
+		c.Apply()
+		tftest.Expect(t, c.PlanFails("-destroy"), "wait for a delayed retry", "disable_metrics_collector")
 	})
 }

@@ -140,7 +140,6 @@ func TestContradictionsOfPolicies(t *testing.T) {
 		"drop-head on quorum":               {Quorum, work, topology.Arguments{"overflow": "drop-head"}, nil, `x-overflow="drop-head"`},
 		"drop-head on classic":              {Classic, work, topology.Arguments{"overflow": "drop-head"}, nil, ""},
 		"drop-head, which is the default":   {Quorum, hold, topology.Arguments{"overflow": "drop-head"}, nil, ""},
-		"at most once":                      {Quorum, work, topology.Arguments{"dead-letter-strategy": "at-most-once"}, nil, ""},
 		"another dead-letter exchange":      {Quorum, work, topology.Arguments{"dead-letter-exchange": "dlx", "dead-letter-routing-key": "k"}, nil, ""},
 		"a dead-letter exchange for none":   {Quorum, topology.Arguments{}, topology.Arguments{"dead-letter-exchange": "dlx"}, nil, `x-dead-letter-exchange="dlx"`},
 		"a key without an exchange":         {Quorum, topology.Arguments{}, topology.Arguments{"dead-letter-routing-key": "k"}, nil, ""},
@@ -209,6 +208,7 @@ func TestPoliciesByVersion(t *testing.T) {
 		"leader locator": {Classic, ArgDeadLetterExchange, nil, "dlx", "queue-leader-locator", nil, "dlx"},
 		"expires":        {Quorum, ArgExpires, int64(1), int64(2), "", int64(2), int64(1)},
 		"negative limit": {Quorum, ArgDeliveryLimit, int64(5), int64(-1), "", int64(-1), int64(5)},
+		"strategy":       {Quorum, ArgDeadLetterStrategy, "a", "b", "", "a", "a"},
 		"retry delay":    {Quorum, ArgDelayedRetryMin, int64(1), int64(2), "", int64(1), int64(1)},
 	} {
 		p := Policy{Definition: topology.Arguments{PolicyKey(test.key): test.policy, test.sideSetting: true}}

@@ -1,6 +1,7 @@
 package rmqadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,9 @@ func (c *Client) watchCounts(
 	broker, err := c.Ping(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if broker.StatisticsDisabled && watch != nil {
+		return c.awaitProof(ctx, vhost, names, watch)
 	}
 	out := make([]depthInfo, len(names))
 	reductions, changes := make([]int64, len(names)), make([]int, len(names))
@@ -94,6 +98,54 @@ func (c *Client) watchCounts(
 			return nil, err
 		}
 	}
+}
+
+// awaitProof is watchCounts without statistics, where no count can be shown to be new. It waits until the queues are
+// known to be empty without one, or have ready messages. Old totals and closing consumers delay that by seconds. A
+// consumer that stays prevents it, so the wait then ends with an error that callers do not retry.
+func (c *Client) awaitProof(
+	ctx context.Context, vhost string, names []string, watch func() error,
+) ([]depthInfo, error) {
+	var out []depthInfo
+	for deadline := time.Now().Add(c.firstCountTimeout); len(out) < len(names); {
+		d, isKnown, err := c.proveDepth(ctx, vhost, names[len(out)])
+		switch {
+		case err != nil:
+			return nil, err
+		case isKnown:
+			out = append(out, d)
+			continue
+		case time.Now().After(deadline):
+			return nil, fmt.Errorf("queue %q cannot be proven empty. %s", d.Queue, c.explainMissingCount(ctx))
+		}
+		if err := cmp.Or(watch(), c.pause(ctx, c.newCountInterval)); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// proveDepth reads a quorum queue's depth, and reports whether it is known to be empty or to have ready messages.
+func (c *Client) proveDepth(ctx context.Context, vhost, name string) (d depthInfo, isKnown bool, err error) {
+	amqpCounts, err := c.exactDepths(ctx, vhost, []string{name})
+	if err != nil {
+		return d, false, err
+	}
+	depths, err := c.depths(ctx, vhost, []string{name}, time.Now(), 0)
+	if err != nil {
+		return d, false, err
+	}
+	d = depths[0]
+	isKnown, err = c.isEmptyWithoutNewCount(ctx, vhost, d, amqpCounts[name], nil)
+	d.Depth = Depth{Queue: name, Exists: d.Exists, Known: true}
+	if ready := amqpCounts[name].messages; ready > 0 {
+		d.setReady(ready)
+		return d, true, err
+	}
+	if err == nil && isKnown && d.Exists {
+		isKnown, err = c.leaderConfirmsEmpty(ctx, vhost, name)
+	}
+	return d, isKnown, err
 }
 
 // ReadyBytes returns the size of a queue's ready messages, counted after the call began. It takes 5 to 10 s, and needs
