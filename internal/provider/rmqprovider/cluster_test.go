@@ -55,6 +55,8 @@ func TestANodeIsAway(t *testing.T) {
 		}
 	}
 	lines["a new name"].Configure(lines["a new name"].b.provider + strings.ReplaceAll(config, `= "orders"`, `= "sales"`))
+	classic := onCluster(t, nodes, orders(`  queue_type = "classic"`))
+	classic.Edit(`"classic"`, `"quorum"`)
 	saved, safe := onCluster(t, nodes, config), onCluster(t, nodes, config)
 	saved.Edit("= 30", "= 40")
 	saved.Plan("-out=saved.tfplan")
@@ -70,6 +72,10 @@ func TestANodeIsAway(t *testing.T) {
 				tftest.Expect(t, lines[name].PlanFails(edit.args...), refusal...)
 			})
 		}
+		t.Run("a classic queue on that node", func(t *testing.T) {
+			t.Parallel()
+			tftest.Expect(t, classic.PlanFails(), `classic queue "orders"`, refusal[0])
+		})
 		t.Run("a saved plan", func(t *testing.T) {
 			t.Parallel()
 			tftest.Expect(t, saved.ApplyFails("saved.tfplan"), refusal...)

@@ -46,7 +46,7 @@ func warnOfKeptBindings(
 		return
 	}
 	diags.AddAttributeWarning(path.Root("bindings"), fmt.Sprintf("%s %q has unmanaged bindings", noun, name),
-		fmt.Sprintf("%s %q in vhost %q was imported with bindings that its configuration lacks: %s. They stay on the "+
-			"broker, unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.", noun, name, vhost,
-			strings.Join(descriptions, ", "), bindingTypeName))
+		fmt.Sprintf("%s %q in vhost %q has imported bindings that its configuration lacks: %s. The first update after an "+
+			"import removes no binding, so they keep routing, unmanaged unless a %s has them. Add them to bindings, or "+
+			"unbind them by hand.", noun, name, vhost, strings.Join(descriptions, ", "), bindingTypeName))
 }

@@ -23,8 +23,6 @@ const (
 	lockTimeout       = 4 * heartbeat
 	lockRetryInterval = 500 * time.Millisecond
 	nodeCheckInterval = 2 * time.Second
-	// lockTries is how often a run takes the lock. It loses the lock with its node, and continues on another node.
-	lockTries = 5
 )
 
 // LockedError says that another run works on the queue.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -109,7 +110,8 @@ type Report struct {
 func Run(ctx context.Context, o Options) (Report, error) {
 	m := newRun(o, liveReader{o.Client})
 	err := m.runLocked(ctx)
-	for tries := 1; tries < lockTries && errors.As(err, new(*LockLostError)) && ctx.Err() == nil; tries++ {
+	// A run loses the lock with its node, in a rolling restart several times. It continues on another node.
+	for errors.As(err, new(*LockLostError)) && sleep.For(ctx, lockRetryInterval) == nil {
 		err = m.runLocked(ctx)
 	}
 	var undoneErr *UndoneError

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // RabbitMQ deletes a quorum queue even while one of its members, the nodes with a replica, is away. That node keeps its
@@ -18,10 +20,18 @@ const (
 	restartInterval = time.Second
 )
 
-// MemberAwayError refuses to delete a quorum queue while one of its members is stopped or cut off.
-type MemberAwayError struct{ VHost, Queue, Node string }
+// MemberAwayError refuses to delete a quorum queue while one of its members is stopped or cut off. If IsClassic is true,
+// it is about a classic queue and its only node.
+type MemberAwayError struct {
+	VHost, Queue, Node string
+	IsClassic          bool
+}
 
 func (e *MemberAwayError) Error() string {
+	if e.IsClassic {
+		return fmt.Sprintf("cannot move or delete classic queue %q in vhost %q: its node %s is away, with its messages. "+
+			"Apply again when the node is back", e.Queue, e.VHost, e.Node)
+	}
 	return fmt.Sprintf("refusing to delete quorum queue %q from vhost %q: its replica on node %[3]s is away, and on its "+
 		"return would lose the messages of a new queue of that name. Apply again when the node is back. If it is gone "+
 		"permanently, run rabbitmqctl forget_cluster_node %[3]s on another node first", e.Queue, e.VHost, e.Node)
@@ -59,6 +69,9 @@ func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue st
 	if live.Name == "" {
 		live, _, _ = c.view.FindQueue(ctx, vhost, queue)
 	}
+	if live.Type == rmqtopology.Classic {
+		return c.requireHomeNode(ctx, live)
+	}
 	broker, _ := c.Ping(ctx) // RequireMembers reports an error
 	isOtherNode := func(node string) bool { return node != broker.Node }
 	// Lists may omit a queue whose leader's node is down, so a queue that is not found is read too.
@@ -66,6 +79,19 @@ func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue st
 		return nil
 	}
 	return c.RequireMembers(ctx, vhost, queue)
+}
+
+// requireHomeNode returns a [*MemberAwayError] if a classic queue's node is away. Every AMQP request for the queue would
+// hang. The broker reports the queue as running, but cannot count its messages.
+func (c *Client) requireHomeNode(ctx context.Context, q LiveQueue) error {
+	if nodes, _ := c.view.Nodes(ctx, q.VHost); q.Node == "" || slices.Contains(nodes, q.Node) {
+		return nil
+	}
+	depths, err := c.DepthsNow(ctx, q.VHost, []string{q.Name})
+	if err != nil || depths[0].Known {
+		return err
+	}
+	return &MemberAwayError{VHost: q.VHost, Queue: q.Name, Node: q.Node, IsClassic: true}
 }
 
 // AwaitMembers is [Client.RequireMembers], but first waits for a node that may be restarting. All calls share that

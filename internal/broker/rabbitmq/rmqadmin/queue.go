@@ -25,6 +25,8 @@ type LiveQueue struct {
 	// State is the state of the queue's process: "running" if it is healthy, "down" or "minority" if its messages are
 	// unavailable, and "" if the broker does not report it.
 	State string
+	// Node is the node of a classic queue, or of a quorum queue's leader.
+	Node string
 	// Members are the nodes that have a replica of a quorum queue. Online are those of them that run.
 	Members, Online []string
 	// Consumers is from the statistics: up to 10 s old, and 0 in lists.
@@ -51,6 +53,7 @@ type wireQueue struct {
 	Arguments      topology.Arguments `json:"arguments"`
 	Policy         string             `json:"policy"`
 	State          string             `json:"state"`
+	Node           string             `json:"node"`
 	Members        lenientList        `json:"members"`
 	Online         lenientList        `json:"online"`
 	Consumers      int                `json:"consumers"`
@@ -100,7 +103,7 @@ var (
 )
 
 const (
-	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state,members,online"
+	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state,node,members,online"
 	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready," +
 		"messages_unacknowledged,message_bytes,message_bytes_ready,reductions"
 )
@@ -110,7 +113,7 @@ func (w wireQueue) toLiveQueue() LiveQueue {
 		Name: w.Name, VHost: w.VHost, Type: w.Type,
 		Durable: bool(w.Durable), AutoDelete: bool(w.AutoDelete), Exclusive: bool(w.Exclusive), Owner: string(w.Owner),
 		Arguments: w.Arguments, Policy: w.Policy, State: w.State, Consumers: w.Consumers,
-		Members: w.Members, Online: w.Online,
+		Node: w.Node, Members: w.Members, Online: w.Online,
 		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged, Bytes: valueOrZero(w.Bytes),
 	}
 }

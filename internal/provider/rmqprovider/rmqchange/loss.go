@@ -146,8 +146,9 @@ func (rt *Runtime) refuseUncountableQueues(
 	if len(names) > 0 && !rt.PlansReadOnly(ctx, vhost, names[0], diags) {
 		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
 			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
-				"other objects. %s. To delete it anyway, with any messages, set delete_non_empty = true without on_argument_change = %q; "+
-				"before a destroy, apply that setting first.", QuoteNames(names), vhost, reason, OnChangeMigrate))
+				"other objects. %s. To accept the loss of any messages, set delete_non_empty = true without "+
+				"on_argument_change = %q; before a destroy, apply that setting first.",
+				QuoteNames(names), vhost, reason, OnChangeMigrate))
 	}
 }
 

@@ -20,10 +20,12 @@ import (
 // delete is refused. A queue that is only left over stays, and a pending step deletes it later.
 
 // awaitMembers waits for the members of the queues that the steps cannot do without deleting. These are the queues to
-// recreate, and old work queues, whose consumers and publishers would otherwise keep using them.
+// recreate, and old work queues, whose consumers and publishers would otherwise keep using them. A classic queue
+// cannot even be moved without its node.
 func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, steps []journal.Step) error {
 	for _, s := range steps {
-		if s.Kind == journal.Move && s.Role != topology.RoleWork {
+		live, _, _ := client.View().FindQueue(ctx, vhost, s.From) // the reads below report an error
+		if s.Kind == journal.Move && s.Role != topology.RoleWork && live.Type == rmqtopology.Quorum {
 			continue
 		}
 		// An interrupted migration must run in any case, to let messages flow again.

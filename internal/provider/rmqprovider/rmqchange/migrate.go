@@ -133,7 +133,7 @@ func describeReport(vhost, queue string, report migration.Report) string {
 		text += fmt.Sprintf(" and %d back into it", report.MovedBack)
 	}
 	if report.Resumed {
-		text += ". This run resumed an earlier apply, so messages that were in flight then may be duplicated"
+		text += ". This run resumed an earlier attempt, so messages that were in flight then may be duplicated"
 	}
 	if report.ByName > 0 {
 		text += fmt.Sprintf(". %d arrived through the default exchange just before the queue was deleted, so their "+

@@ -1,4 +1,4 @@
-package rmqtopology_test
+package rmqadmin_test
 
 import (
 	"encoding/json"
