@@ -62,7 +62,8 @@ func (n *node) format(ctx context.Context, clusterID string, properties map[stri
 func (n *node) start(ctx context.Context) error {
 	logPath := filepath.Join(n.dir, "log")
 	_ = os.Remove(logPath)
-	argv := n.host.Command(slices.Concat([]string{"java"}, n.jvmArgs, []string{"kafka.Kafka", n.configPath()})...)
+	java := slices.Concat([]string{"java"}, n.jvmArgs, []string{"kafka.Kafka", n.configPath()})
+	argv := n.host.SessionCommand(java...)
 	p, err := testproc.Start(logPath, argv[0], argv[1:]...)
 	if err != nil {
 		return err
