@@ -121,9 +121,13 @@ func readStatus(
 				return ops.Status{}, err
 			}
 		}
-		if q.Messages == nil {
+		switch {
+		case q.Messages != nil:
+		case stats.IsClassic: // its node would have counted; the broker still reports the queue as running
+			q.State = "down"
+		default:
 			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, "+
-				"which is normal for a few seconds on a new queue; otherwise the queue's node is down", q.Name)
+				"which is normal for a few seconds on a new queue", q.Name)
 		}
 		q.Due = countDue(m, *q)
 	}

@@ -55,8 +55,11 @@ func TestANodeIsAway(t *testing.T) {
 		}
 	}
 	lines["a new name"].Configure(lines["a new name"].b.provider + strings.ReplaceAll(config, `= "orders"`, `= "sales"`))
-	classic := onCluster(t, nodes, orders(`  queue_type = "classic"`))
-	classic.Edit(`"classic"`, `"quorum"`)
+	classic := onCluster(t, nodes, `
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
+  topic      = "orders"
+  convention = "shove"
+}`)
 	saved, safe := onCluster(t, nodes, config), onCluster(t, nodes, config)
 	saved.Edit("= 30", "= 40")
 	saved.Plan("-out=saved.tfplan")
@@ -74,7 +77,7 @@ func TestANodeIsAway(t *testing.T) {
 		}
 		t.Run("a classic queue on that node", func(t *testing.T) {
 			t.Parallel()
-			tftest.Expect(t, classic.PlanFails(), `classic queue "orders"`, refusal[0])
+			tftest.Expect(t, classic.PlanFails("-destroy"), `classic queue "orders-dlq"`, refusal[0])
 		})
 		t.Run("a saved plan", func(t *testing.T) {
 			t.Parallel()

@@ -122,7 +122,10 @@ func (m *run) checkStart(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if err := m.checkFull(ctx); err != nil {
 		return err
 	}
-	return m.checkBound(ctx)
+	if err := m.checkBound(ctx); err != nil {
+		return err
+	}
+	return m.checkConnections(ctx)
 }
 
 // check returns a [refusal] if the migration could lose, reorder or misroute messages.

@@ -132,6 +132,8 @@ type run struct {
 	reader reader
 	report Report
 	step   Step
+	// hasLock is false in a plan's check.
+	hasLock bool
 	// hasCreatedQueue is true if this run declared the new queue.
 	hasCreatedQueue bool
 	// capacity has the length limits of Queue.
@@ -175,6 +177,7 @@ func (m *run) runLocked(ctx context.Context) error {
 		return err
 	}
 	defer release()
+	m.hasLock = true
 	err = m.run(lockCtx)
 	var lostErr *LockLostError
 	var undoneErr *UndoneError

@@ -10,26 +10,32 @@ const NoQueueLimit = -1
 
 // QueueLimit returns how many queues a vhost may have. The limit of the whole cluster cannot be read.
 func (v *View) QueueLimit(ctx context.Context, vhost string) (int, error) {
-	limits, _, err := v.queueLimits.get(ctx, onlyKey)
-	if limit, isSet := limits[vhost]; isSet && limit >= 0 {
+	limits, _, err := v.limits.get(ctx, onlyKey)
+	if limit, isSet := limits[vhost]["max-queues"]; isSet && limit >= 0 {
 		return limit, err
 	}
 	return NoQueueLimit, err
 }
 
-func (c *Client) listQueueLimits(ctx context.Context) (map[string]int, error) {
+// LimitsConnections reports whether a vhost is known to have the limit max-connections.
+func (v *View) LimitsConnections(ctx context.Context, vhost string) bool {
+	limits, _, _ := v.limits.get(ctx, onlyKey) // a host may hide its limits
+	limit, isSet := limits[vhost]["max-connections"]
+	return isSet && limit >= 0
+}
+
+// vhostLimits has the limits that are set, by vhost and name.
+type vhostLimits map[string]map[string]int
+
+func (c *Client) listLimits(ctx context.Context) (vhostLimits, error) {
 	type wireLimits struct {
-		VHost string `json:"vhost"`
-		Value struct {
-			Queues *int `json:"max-queues"`
-		} `json:"value"`
+		VHost string         `json:"vhost"`
+		Value map[string]int `json:"value"`
 	}
 	response, err := get[[]wireLimits](c.newCall(ctx, opList, "the limits of the vhosts", ""), nil, "vhost-limits")
-	limits := map[string]int{}
+	limits := vhostLimits{}
 	for _, w := range response {
-		if w.Value.Queues != nil {
-			limits[w.VHost] = *w.Value.Queues
-		}
+		limits[w.VHost] = w.Value
 	}
 	return limits, err
 }

@@ -124,7 +124,9 @@ func TestRetryAfterAsADate(t *testing.T) {
 }
 
 // queueReads counts the requests for queues, without those that look for the majority.
-func (f *fakeBroker) queueReads() int { return strings.Count(strings.Join(f.requests(), " "), "/api/queues/") }
+func (f *fakeBroker) queueReads() int {
+	return strings.Count(strings.Join(f.requests(), " "), "/api/queues/")
+}
 
 func TestFailover(t *testing.T) {
 	t.Parallel()

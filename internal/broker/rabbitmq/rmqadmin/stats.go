@@ -22,6 +22,8 @@ type Stats struct {
 	Oldest time.Time
 	// NoCapacity says that an argument or a policy sets a length limit of 0.
 	NoCapacity bool
+	// IsClassic is true for a classic queue.
+	IsClassic bool
 	// Members are the nodes that have a replica of a quorum queue. They are left out if its arguments ask for one.
 	Members []string
 	// History is empty for a stream, whose consumers remove nothing.
@@ -109,6 +111,7 @@ func (wire wireStats) stats() Stats {
 		Consumers: wire.Consumers,
 		In:        wire.Rates.Publish.Rate, Out: wire.Rates.Deliver.Rate, Acked: wire.Rates.Ack.Rate,
 		NoCapacity: wire.Arguments.hasZeroLimit || wire.Policy.hasZeroLimit,
+		IsClassic:  wire.Type == string(rmqtopology.Classic),
 	}
 	if wire.Type == string(rmqtopology.Quorum) && !wire.Arguments.hasOneReplica {
 		s.Members = wire.Members

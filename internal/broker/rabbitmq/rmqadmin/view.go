@@ -36,8 +36,8 @@ type View struct {
 	vhosts *lazyMap[*vhostView]
 	// vhostList has all vhosts that the user may see.
 	vhostList *readCache[map[string]VHost]
-	// queueLimits has the limit max-queues of each vhost that has one.
-	queueLimits *readCache[map[string]int]
+	// limits has the limits of all vhosts.
+	limits *readCache[vhostLimits]
 	// userTags has the user's tags.
 	userTags *readCache[[]string]
 	access   accessView
@@ -68,8 +68,8 @@ func newView(c *Client) *View {
 	v.vhostList = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]VHost, error) {
 		return c.listVHosts(ctx)
 	}, nil)
-	v.queueLimits = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]int, error) {
-		return c.listQueueLimits(ctx)
+	v.limits = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (vhostLimits, error) {
+		return c.listLimits(ctx)
 	}, nil)
 	v.vhosts = newLazyMap(v.newVHostView)
 	v.userTags = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]string, error) {

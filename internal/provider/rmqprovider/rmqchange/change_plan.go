@@ -27,8 +27,8 @@ func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnos
 	}
 	if c.Unfinished {
 		diags.AddWarning(fmt.Sprintf("An interrupted change of %q will be finished", c.After.Queues[0].Name),
-			fmt.Sprintf("An earlier apply did not finish in vhost %q. No message was lost. Apply finishes or reverts its "+
-				"steps, and then makes any remaining change. It fails if another run is still at work.", c.VHost))
+			fmt.Sprintf("An earlier apply left steps to do in vhost %q. No message was lost. Apply finishes or reverts "+
+				"them, and then makes any remaining change. It fails if another run is still at work.", c.VHost))
 	}
 	j, err := rt.Journal(ctx, c.VHost)
 	if err == nil {
