@@ -213,7 +213,8 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 	for _, kind := range testtier.Sample(t, 1, interruptibles()) {
 		ways := map[string]func(i *interrupted){
 			"by the same configuration": func(i *interrupted) {
-				tftest.Expect(i.t, i.c.Apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue), "This run resumed an earlier attempt")
+				tftest.Expect(i.t, i.c.Apply(), fmt.Sprintf("Warning: Queue %q was migrated", i.queue),
+					"This run resumed an earlier attempt")
 				i.is(2000)
 			},
 			"by one that was taken back": func(i *interrupted) {

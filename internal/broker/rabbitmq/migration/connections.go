@@ -17,8 +17,8 @@ const (
 	connectionTries = 5
 )
 
-// checkConnections refuses a run that the vhost's connection limit would stop halfway. It opens the connections, because
-// the broker's own count lags, and hides those of other users.
+// checkConnections refuses a run that the vhost's connection limit would stop halfway. It opens the connections,
+// because the broker's own count lags, and hides those of other users.
 func (m *run) checkConnections(ctx context.Context) error {
 	if m.broker == nil || m.ReadOnly || !m.Client.View().LimitsConnections(ctx, m.VHost) {
 		return nil

@@ -192,7 +192,9 @@ func (m *run) checkLock(ctx context.Context, name string) (isAbandoned bool, err
 	case !depths[0].Known:
 		return true, nil
 	}
-	return false, &LockedError{Queue: m.oldName(), Lock: name, Holder: rmqtopology.Holder(live.Arguments), From: live.Owner}
+	return false, &LockedError{
+		Queue: m.oldName(), Lock: name, Holder: rmqtopology.Holder(live.Arguments), From: live.Owner,
+	}
 }
 
 // holder identifies this process to other runs.

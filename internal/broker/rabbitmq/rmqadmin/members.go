@@ -20,8 +20,8 @@ const (
 	restartInterval = time.Second
 )
 
-// MemberAwayError refuses to delete a quorum queue while one of its members is stopped or cut off. If IsClassic is true,
-// it is about a classic queue and its only node.
+// MemberAwayError refuses to delete a quorum queue while one of its members is stopped or cut off. If IsClassic is
+// true, it is about a classic queue and its only node.
 type MemberAwayError struct {
 	VHost, Queue, Node string
 	IsClassic          bool
@@ -81,8 +81,8 @@ func (c *Client) requireMembersIfReplicated(ctx context.Context, vhost, queue st
 	return c.RequireMembers(ctx, vhost, queue)
 }
 
-// requireHomeNode returns a [*MemberAwayError] if a classic queue's node is away. Every AMQP request for the queue would
-// hang. The broker reports the queue as running, but cannot count its messages.
+// requireHomeNode returns a [*MemberAwayError] if a classic queue's node is away. Every AMQP request for the queue
+// would hang. The broker reports the queue as running, but cannot count its messages.
 func (c *Client) requireHomeNode(ctx context.Context, q LiveQueue) error {
 	if nodes, _ := c.view.Nodes(ctx, q.VHost); q.Node == "" || slices.Contains(nodes, q.Node) {
 		return nil

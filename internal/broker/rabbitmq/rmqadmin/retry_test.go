@@ -168,7 +168,8 @@ func TestTooManyRequestsDoesNotMoveOn(t *testing.T) {
 	limited := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusTooManyRequests, "") })
 	other := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, queueJSON) })
 	c, waits := newClient(t, func(cfg *Config) { cfg.MaxRetries = 2 }, limited.URL, other.URL)
-	if _, err := c.Queue(t.Context(), "v", "q"); err == nil || limited.queueReads() != 3 || other.count() != 0 || len(*waits) != 2 {
+	_, err := c.Queue(t.Context(), "v", "q")
+	if err == nil || limited.queueReads() != 3 || other.count() != 0 || len(*waits) != 2 {
 		t.Errorf("limited %d, other %d, waits %v, error %v", limited.count(), other.count(), *waits, err)
 	}
 }
