@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"os"
 	"slices"
 	"time"
 
@@ -36,6 +37,10 @@ func (w writeRequest) run(ctx context.Context, adm *kadm.Client, dryRun bool) er
 		err := w.send(ctx, adm, dryRun)
 		if timedOut && !dryRun && (errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidPartitions)) {
 			return nil
+		}
+		// A broker is silent while it forwards the request to a frozen controller, and later sends it to the next one.
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			err = brokerError{errors.Join(err, kerr.RequestTimedOut), err.Error()}
 		}
 		timedOut = timedOut || errors.Is(err, kerr.RequestTimedOut)
 		return err

@@ -29,6 +29,14 @@ func clusterDriver() *search.ClusterDriver {
 			during(search.Outage{Fault: fault, When: search.AfterPlan}, set(ladder, "delays", `["5s", "30s", "1m", "2m"]`)),
 		}}
 	}
+	// A write waits for the active controller, which may be any node.
+	controller := search.Scenario{Estate: baseEstate()}
+	for node := range search.ClusterSize {
+		controller.Steps = append(controller.Steps, during(
+			search.Outage{Fault: search.Frozen, Node: node, When: search.DuringApply, After: 1},
+			set(dead, "partitions", fmt.Sprint(node+2))))
+	}
+	cases["the controller freezes during a write"] = controller
 	return &search.ClusterDriver{
 		Estate:       drawEstate,
 		Unreplicates: []string{"replication_factor", "convention"},
@@ -100,9 +108,10 @@ func (c *cluster) AwaitAbsence(ctx context.Context, node int) error {
 	})
 }
 
-// AwaitReturn gives the node its partitions back.
-func (c *cluster) AwaitReturn(ctx context.Context, _ int) error {
-	if err := c.reconnect(ctx); err != nil {
+// AwaitReturn gives the node its partitions back. It asks another node, because the node's own metadata is stale at
+// first, and says that nothing has happened.
+func (c *cluster) AwaitReturn(ctx context.Context, node int) error {
+	if err := c.reconnect(ctx, kgo.SeedBrokers(c.addresses[(node+1)%search.ClusterSize])); err != nil {
 		return err
 	}
 	return c.awaitPartitions(ctx, func(ctx context.Context, adm *kadm.Client, p kadm.PartitionDetail) bool {
