@@ -17,6 +17,7 @@ func exemptions() map[string]string {
 		"*.allow_message_loss":            optOut,
 		"*.allow_default_exchange_loss":   optOut,
 		exchangeType + ".delete_in_use":   optOut,
+		"*.exclusive_bindings":            "it asks for the removal of other teams' bindings",
 		vhostType + ".name":               "another name asks for the deletion of the vhost with all its queues",
 		userType + ".password_wo":         "it needs Terraform 1.11, and changes no route",
 		userType + ".password_wo_version": "it needs Terraform 1.11, and changes no route",
