@@ -39,7 +39,8 @@ func (w writeRequest) run(ctx context.Context, adm *kadm.Client, dryRun bool) er
 			return nil
 		}
 		// A broker is silent while it forwards the request to a frozen controller, and later sends it to the next one.
-		if errors.Is(err, os.ErrDeadlineExceeded) {
+		// The client then drops the connection, which also fails the other requests on it.
+		if errors.Is(err, os.ErrDeadlineExceeded) || kgo.IsRetryableBrokerErr(err) {
 			err = brokerError{errors.Join(err, kerr.RequestTimedOut), err.Error()}
 		}
 		timedOut = timedOut || errors.Is(err, kerr.RequestTimedOut)
