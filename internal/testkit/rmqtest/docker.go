@@ -70,9 +70,11 @@ func (docker) diesWithParent() bool { return false }
 // containerScript runs the broker until it exits, TERM arrives, or standard input closes. The docker client closes
 // standard input when this process ends, so the container does not outlive it.
 const containerScript = `exec 3<&0
+trap 'stopping=1' TERM
 docker-entrypoint.sh rabbitmq-server &
 server=$!
 trap 'kill -TERM $server' TERM
+[ -z "$stopping" ] || kill -TERM $server
 (cat <&3 >/dev/null; kill -TERM $server) 2>/dev/null &
 wait $server
 code=$?
