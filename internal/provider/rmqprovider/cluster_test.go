@@ -32,11 +32,18 @@ func TestANodeIsAway(t *testing.T) {
 	testtier.Full(t) // the apply search has a sample for CI
 	setup(t)
 	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true})
-	config := orders(`
+	const settings = `
   delivery_limit  = 30
-  retry           = { strategy = "republish", max_retries = 3 }
   bindings        = [{ exchange = "amq.topic", routing_key = "order.*" }]
-  extra_arguments = { "x-quorum-initial-group-size" = 3 }`)
+  extra_arguments = { "x-quorum-initial-group-size" = 3 }`
+	// There are few queues, because RabbitMQ 4.0 takes ten seconds for each to forget a node.
+	const config = `
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }
+resource "redeliver_rabbitmq_topic" "orders" {
+  name              = "orders"
+  retry             = { delays = ["5s"] }
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name` + settings + `
+}`
 	refused := map[string]struct {
 		from, to string
 		args     []string
@@ -60,7 +67,8 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   topic      = "orders"
   convention = "shove"
 }`)
-	saved, safe := onCluster(t, nodes, config), onCluster(t, nodes, config)
+	saved := onCluster(t, nodes, config)
+	safe := onCluster(t, nodes, orders(`  retry = { strategy = "republish", max_retries = 3 }`+settings))
 	saved.Edit("= 30", "= 40")
 	saved.Plan("-out=saved.tfplan")
 
