@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -55,7 +56,7 @@ func NewClient(ctx context.Context, manifest topology.Manifest, cfg ClientConfig
 		}
 	}
 	settings.Region = cmp.Or(cfg.Region, region, settings.Region)
-	return sqs.NewFromConfig(settings, func(o *sqs.Options) {
+	return sqs.NewFromConfig(settings, sqsapi.ReportTLSAlerts, func(o *sqs.Options) {
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = aws.String(cfg.Endpoint)
 		}

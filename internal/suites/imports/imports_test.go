@@ -38,6 +38,7 @@ type rule struct {
 	dirs   []string
 	except []string // last path elements of packages that the rule does not bind
 	deny   []string
+	allow  string // one package that deny does not cover
 }
 
 var rules = []rule{
@@ -170,9 +171,10 @@ var rules = []rule{
 		deny: []string{amqp},
 	},
 	{
-		why:  "what is shared over SQS knows none of those who share it",
-		dirs: []string{"internal/broker/sqs/sqsapi"},
-		deny: []string{terraform, amqp, module},
+		why:   "what is shared over SQS knows none of those who share it",
+		dirs:  []string{"internal/broker/sqs/sqsapi"},
+		deny:  []string{terraform, amqp, module},
+		allow: module + "internal/connerr",
 	},
 	{
 		why:  "brokers know nothing of each other",
@@ -271,7 +273,7 @@ func (r rule) binds(path string) bool {
 }
 
 func (r rule) denies(dep string) bool {
-	if dep == batching {
+	if dep == batching || dep == r.allow {
 		return false
 	}
 	if dep == module+"internal/testkit" && isBelow(module+r.dirs[0], dep) {

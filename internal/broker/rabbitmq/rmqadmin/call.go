@@ -238,7 +238,7 @@ func (c *Client) request(ctx context.Context, req *http.Request, endpointIndex i
 
 // send sends one request and reads the answer. Redirects are not followed, so that no other host gets the credentials.
 func (c *Client) send(req *http.Request) (*response, error) {
-	res, err := c.http.RoundTrip(req)
+	res, err := connerr.Do(c.http.RoundTrip, req)
 	if err != nil {
 		return nil, err
 	}

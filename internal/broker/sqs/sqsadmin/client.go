@@ -16,6 +16,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 )
 
 // maxConcurrentRequests bounds the requests that one client has open.
@@ -82,7 +84,7 @@ func New(ctx context.Context, cfg Config) (*Client, error) {
 			propagation: time.Minute, countPause: 5 * time.Second,
 		},
 	}
-	c.sqs = sqs.NewFromConfig(awsConfig, func(o *sqs.Options) {
+	c.sqs = sqs.NewFromConfig(awsConfig, sqsapi.ReportTLSAlerts, func(o *sqs.Options) {
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = aws.String(cfg.Endpoint)
 		}

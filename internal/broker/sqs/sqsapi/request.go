@@ -2,10 +2,13 @@ package sqsapi
 
 import (
 	"math/rand/v2"
+	"net/http"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 const (
@@ -21,6 +24,14 @@ const (
 	initialBackoff = 100 * time.Millisecond
 	maxBackoff     = 20 * time.Second
 )
+
+// ReportTLSAlerts makes a client send its requests with [connerr.Do].
+func ReportTLSAlerts(o *sqs.Options) { o.HTTPClient = alertReporter{o.HTTPClient} }
+
+type alertReporter struct{ next sqs.HTTPClient }
+
+// Do implements [sqs.HTTPClient].
+func (c alertReporter) Do(r *http.Request) (*http.Response, error) { return connerr.Do(c.next.Do, r) }
 
 // WithoutRetries turns off the SDK's retries, which would hide throttling and continue past a message's visibility
 // timeout. The exception is a request whose signature was refused, which had no effect. The SDK signs it again with the
