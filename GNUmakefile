@@ -216,10 +216,10 @@ explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, ED
 		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/$(if $(CLUSTER),^cluster$$/)^search$$' $(TESTFLAGS)
 
 .PHONY: explore-consumer
-explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis, kafka) SCENARIOS=30; SEED, RABBITMQ
+explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis, kafka) SCENARIOS=30, with CLUSTER=1 on three nodes; SEED, RABBITMQ
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),$(if $(REAL),30,10000)) REDELIVER_SEARCH_SEED=$(SEED) \
 		$(if $(filter rabbitmq,$(REAL)),bin/withbroker $(if $(RABBITMQ),-version $(RABBITMQ)) --) \
-		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test((Concurrent)?Simulation|Search)$$' \
+		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test((Concurrent)?Simulation|Search$(if $(CLUSTER),OnACluster))$$' \
 		$(if $(REAL),./redeliver/$(REAL),./internal/testkit/consumersearch) $(TESTFLAGS)
 
 .PHONY: explore-commands

@@ -8,6 +8,7 @@
 //	progress.go  the promise that no worker idles, and its exceptions
 //	search.go    running many scenarios, and shrinking one that fails
 //	real.go      scenarios on a real broker
+//	cluster*.go  scenarios on a real cluster whose node leaves
 //
 // This package's tests run the consumer against in-memory models of the brokers, on the virtual clock of
 // testing/synctest. Each broker's public package runs shorter scenarios on the real broker, so that a wrong model is

@@ -21,6 +21,7 @@ type Proxy struct {
 
 	mu     sync.Mutex
 	target string
+	pool   []string // replaces target: see [Proxy.Balance]
 	// gate pauses forwarding during [Proxy.Stall]. Each connection keeps the gate that it was accepted with, so
 	// replacing this field affects only new connections.
 	gate *gate
@@ -53,16 +54,16 @@ func Listen(ctx context.Context, target string, relay Relay) (*Proxy, error) {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
 			p.acceptedCount.Add(1)
 			p.mu.Lock()
-			go p.serve(p.connCtx, client, p.target, p.gate)
+			go p.serve(p.connCtx, client, p.nextTargets(), p.gate)
 			p.mu.Unlock()
 		}
 	}()
 	return p, nil
 }
 
-func (p *Proxy) serve(ctx context.Context, client net.Conn, target string, g *gate) {
+func (p *Proxy) serve(ctx context.Context, client net.Conn, targets []string, g *gate) {
 	defer client.Close()
-	server, err := new(net.Dialer).DialContext(ctx, "tcp", target)
+	server, err := dialFirst(ctx, targets)
 	if err != nil {
 		return
 	}
