@@ -41,7 +41,8 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 			return natstransport.MessageOf(m.Subject, m.Header, m.Data, m.Time)
 		},
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*natstransfer.Message], error) {
-			if conn, err = natsapi.Dial(ctx, transportCfg.Connection); err != nil {
+			probe := natsapi.ProbeStream(q.JetStream.Stream)
+			if conn, err = natsapi.DialServing(ctx, transportCfg.Connection, probe); err != nil {
 				return nil, transportCfg.BindError(q, err)
 			}
 			return natstransfer.Open(conn, transportCfg.Manifest, q), nil

@@ -24,6 +24,8 @@ import (
 type Config struct {
 	Connection natsapi.Config
 	Manifest   topology.Manifest
+	// stream is the stream that a server must serve; "" is the work queue's.
+	stream string
 }
 
 // Broker is the transport for one queue: a stream and its durable consumer.
@@ -53,6 +55,7 @@ var (
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
 	settings = settings.WithDefaults()
 	log := settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name)
+	cfg.stream = queue.JetStream.Stream
 	return &Broker{cfg: cfg, queue: queue, workers: settings.Workers, log: log}
 }
 

@@ -5,6 +5,7 @@
 //	broker.go      one queue: binding, and the checks of its live settings
 //	errors.go      why binding failed
 //	share.go       the connections that the topics of a process share
+//	silence.go     how they notice a frozen server
 //	session.go     a subscription
 //	connection.go  its connection, which it replaces while its leases last
 //	pull.go        the prefetch window: it asks for no more messages than the engine takes

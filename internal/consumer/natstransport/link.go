@@ -89,6 +89,7 @@ func (l *link) publish(ctx context.Context, stream string, msg *nats.Msg) error 
 	case answer.Stream != stream:
 		return settingsError{fmt.Sprintf("subject %q belongs to stream %q instead of %q", msg.Subject, answer.Stream, stream)}
 	}
+	conn.NoteProgress()
 	return nil
 }
 

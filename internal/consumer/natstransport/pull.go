@@ -83,6 +83,7 @@ func (s *session) onPulled(m *nats.Msg) {
 	if r, ok := parseReceipt(m.Reply); ok {
 		s.pendingMsgs, s.largestSize = max(0, s.pendingMsgs-1), max(s.largestSize/2, len(m.Data))
 		s.admit(m, r)
+		s.conn.NoteProgress()
 		if s.pendingMsgs == 0 {
 			s.pull()
 		}

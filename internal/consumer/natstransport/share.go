@@ -1,11 +1,12 @@
 package natstransport
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
 	"strconv"
-	"time"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 
@@ -30,16 +31,20 @@ type pooledConn struct {
 	// status has an element once conn is closed. Fits checks it instead of conn.IsClosed, which would block while a
 	// write hangs.
 	status chan nats.Status
+	// hasFailedProbe keeps new users away from a server that may be cut from its cluster.
+	hasFailedProbe atomic.Bool
 }
 
 // Fits implements shared.Conn.
-func (p *pooledConn) Fits(users int) bool { return users <= p.capacity && len(p.status) == 0 }
+func (p *pooledConn) Fits(users int) bool {
+	return users <= p.capacity && len(p.status) == 0 && !p.hasFailedProbe.Load()
+}
 
-// dial returns a handle to a pooled connection, which has at most capacity handles. The connection closes at its first
-// failure, and the caller dials again. The client's automatic reconnect is off, because it would send buffered data
-// late.
+// dial returns a handle to a pooled connection, which has at most capacity handles. The handle closes at the
+// connection's first failure, or when its server no longer serves the stream. The caller then dials again. The client's
+// automatic reconnect is off, because it would send buffered data late.
 func (cfg Config) dial(ctx context.Context, capacity int) (*natsapi.Share, error) {
-	c := cfg.Connection
+	c, probe := cfg.Connection, natsapi.ProbeStream(cmp.Or(cfg.stream, cfg.Manifest.WorkQueue.JetStream.Stream))
 	key := &shared.Key{
 		Settings: []string{c.URL, c.Domain, strconv.Itoa(capacity)}, Objects: []shared.Identity{shared.Pointer(c.TLS)},
 	}
@@ -52,16 +57,27 @@ func (cfg Config) dial(ctx context.Context, capacity int) (*natsapi.Share, error
 	}
 	// Dial without the inbox prefix, because each share of the connection gets its own inbox.
 	c.Inbox = ""
-	c.Options = slices.Concat([]nats.Option{nats.PingInterval(15 * time.Second)}, c.Options, []nats.Option{noReconnect})
+	c.Options = append(slices.Clone(c.Options), noReconnect, closeOnSilence)
 	p, release, err := connections.Get(ctx, key, func(ctx context.Context) (*pooledConn, error) {
-		conn, err := natsapi.Dial(ctx, c)
+		conn, err := natsapi.DialServing(ctx, c, func(ctx context.Context, conn *natsapi.Conn) error {
+			share, err := conn.Share(cfg.Connection.Inbox, func() bool { return false })
+			if err != nil {
+				return err
+			}
+			defer share.Close()
+			return probe(ctx, share.Conn)
+		})
 		if err != nil {
 			return nil, err
 		}
-		return &pooledConn{conn, capacity, conn.StatusChanged(nats.CLOSED)}, nil
+		return &pooledConn{conn: conn, capacity: capacity, status: conn.StatusChanged(nats.CLOSED)}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return p.conn.Share(cfg.Connection.Inbox, release)
+	share, err := p.conn.Share(cfg.Connection.Inbox, release)
+	if err == nil {
+		go share.Watch(probe, func() { p.hasFailedProbe.Store(true) })
+	}
+	return share, err
 }

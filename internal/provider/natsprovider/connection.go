@@ -3,9 +3,6 @@ package natsprovider
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
-	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -44,26 +41,11 @@ func (rt *runtime) replaceConn(ctx context.Context, failed *natsapi.Conn) (*nats
 	}
 	cfg.Name, cfg.Options = "terraform-provider-redeliver", append(cfg.Options, nats.NoReconnect())
 	if isConnected {
-		elsewhere := cfg
-		elsewhere.Options = append(slices.Clone(cfg.Options), nats.SetCustomDialer(avoidingDialer(failed.ConnectedAddr())))
-		if conn, err := natsapi.Dial(ctx, elsewhere); err == nil {
-			rt.conn = conn
-			return conn, nil
-		}
-		// The only address may be a load balancer's.
+		rt.conn, err = natsapi.DialElsewhere(ctx, cfg, failed)
+	} else {
+		rt.conn, err = natsapi.Dial(ctx, cfg)
 	}
-	rt.conn, err = natsapi.Dial(ctx, cfg)
 	return rt.conn, err
-}
-
-// avoidingDialer dials any address but its own value.
-type avoidingDialer string
-
-func (avoided avoidingDialer) Dial(network, address string) (net.Conn, error) {
-	if address == string(avoided) {
-		return nil, fmt.Errorf("the server at %s has just failed", address)
-	}
-	return (&net.Dialer{Timeout: 10 * time.Second}).DialContext(context.Background(), network, address)
 }
 
 // withFailover runs an operation, and repeats it on a new connection if its server is lost, is cut from its cluster, or

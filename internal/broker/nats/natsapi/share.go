@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 
@@ -28,6 +29,9 @@ type Share struct {
 	status    chan nats.Status
 	closed    chan struct{}
 	closeOnce sync.Once
+	// These belong to [Share.Watch].
+	hasProgressed atomic.Bool
+	probeErr      atomic.Pointer[error]
 
 	mu            sync.Mutex
 	subscriptions []*nats.Subscription
