@@ -56,6 +56,8 @@ func (c *Consumer) receive(s *session) {
 			c.admit(t)
 		case errors.Is(err, ErrRevoked):
 			c.dropRevoked()
+		case errors.Is(err, ErrDeleted):
+			c.deadLetterDeleted(s)
 		default:
 			c.endReceiving(s, err)
 			return
@@ -81,6 +83,24 @@ func (c *Consumer) dropRevoked() {
 	for _, t := range lostTasks {
 		c.noteHandedBack(t, ErrRevoked)
 		c.nextInLane(t, Action{})
+	}
+}
+
+// deadLetterDeleted dead-letters the waiting retries that Kafka has deleted, because a restart would lose them.
+func (c *Consumer) deadLetterDeleted(s *session) {
+	if c.policy().DeadLetter == nil {
+		return
+	}
+	isDeleted := func(t *task) bool { return t.session == s && s.journal.Deleted(&t.Delivery) }
+	var deleted []*heldTask
+	c.scheduler.change(func(time.Time) {
+		deleted = append(c.scheduler.held.take(isDeleted), c.scheduler.postponed.take(isDeleted)...)
+	})
+	for _, x := range deleted {
+		if x.next.Verb != VerbPublish {
+			x.next = c.policy().finalAction(CauseRetention, x.next.Reason)
+		}
+		c.perform(x.task, x.next)
 	}
 }
 

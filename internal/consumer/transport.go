@@ -101,7 +101,7 @@ type Leaser interface {
 
 // Journal is a session that stores the history of unsettled messages, for the consumer that gets them next. Its broker
 // has the capability StoresRetryState (Kafka). It is a [Leaser] whose Lost takes no lock, and its Receive may return
-// [ErrRevoked].
+// [ErrRevoked] or [ErrDeleted].
 type Journal interface {
 	// Begin comes before each call of the handler, and may wait for the broker. If the process ends before Wait or
 	// Settle, the next delivery may have a higher Count. After an error the handler is not called.
@@ -110,7 +110,14 @@ type Journal interface {
 	// Wait stores the retry count with which a delivery continues, and its due time. It may replace the message's body
 	// and headers with copies.
 	Wait(d *Delivery, retries int, due time.Time)
+
+	// Deleted reports whether the broker has deleted the message of a delivery that waits. It takes no lock.
+	Deleted(d *Delivery) bool
 }
+
+// ErrDeleted is returned by Receive in place of a delivery. The broker has deleted the messages of some deliveries, and
+// the session continues.
+var ErrDeleted = errors.New("the broker has deleted unsettled messages")
 
 // ErrRevoked is returned by Receive in place of a delivery. Some deliveries are lost, and the session continues.
 var ErrRevoked = fmt.Errorf("its partition was revoked: %w", redeliver.ErrLeaseLost)

@@ -220,19 +220,3 @@ func TestHistoryWithoutAnOffsetIsAnnounced(t *testing.T) {
 		})
 	}
 }
-
-func TestBackfilledRecordBehindAFreshOneIsRetried(t *testing.T) {
-	t.Parallel()
-	o := newTopic(t)
-	o.produce(0, "fresh")
-	old := &kgo.Record{Topic: o.work, Value: []byte("old"), Timestamp: time.Now().Add(-30 * topology.Day)}
-	testkit.Must(t, o.client.ProduceSync(t.Context(), old).FirstErr())
-	var seen calls
-	o.consume(redeliver.Config{}, seen.acking(first("old", redeliver.Retry(errBoom)),
-		first("fresh", redeliver.RetryAfter(8*topology.Day, errBoom)))) // Kafka would delete this one
-	o.untilEmpty()
-	if n := o.size(o.dlq); n != 1 {
-		t.Fatalf("%d dead letters, want 1", n)
-	}
-	seen.are(t, "fresh@0", "old@0", "old@1")
-}

@@ -111,7 +111,6 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 		}
 		s.memberOf(src.group).add(src, id)
 	}
-	s.readRetention(ctx, client)
 	serverSide, _ := client.OptValue(kgo.ServerSideBalancer).(bool)
 	for _, m := range s.members {
 		if err := m.join(serverSide); err != nil {

@@ -46,8 +46,8 @@ type partition struct {
 	noOffset bool
 	// next is the offset after the last delivered record. end is the offset after the last fetched record.
 	next, end int64
-	// maxTimestamp is the highest timestamp of the delivered records, in milliseconds.
-	maxTimestamp int64
+	// logStart is the first offset that Kafka still had at the last check.
+	logStart atomic.Int64
 	// trackCrashesTo is the end of the offsets that may have crashed the last owner. hasFetched is true after the first
 	// fetch.
 	trackCrashesTo int64
@@ -90,8 +90,6 @@ type entry struct {
 	history    progress.History
 	// deliveredAt is when it was delivered.
 	deliveredAt time.Time
-	// retentionStart is the timestamp from which its retention counts.
-	retentionStart int64
 	// isRedelivery is true if an earlier owner had it. tracksCrashes is true if its handler calls are committed before
 	// they begin.
 	isRedelivery, tracksCrashes bool
@@ -205,7 +203,6 @@ func (p *partition) rewind(offset int64) {
 		p.buffer, p.bufferBytes = p.buffer[:n-1], p.bufferBytes-sizeOf(p.buffer[n-1].Record)
 	}
 	p.priorState, p.next, p.end = truncate(p.priorState, offset), min(p.next, offset), offset
-	p.maxTimestamp = 0
 	p.version++
 }
 
@@ -235,8 +232,6 @@ func (p *partition) take() *entry {
 		partition: p, record: r, prev: p.entries.prev, succ: &p.entries, isRedelivery: r.Offset < p.priorState.Mark,
 	}
 	e.prev.succ, p.entries.prev = e, e
-	p.maxTimestamp = max(p.maxTimestamp, r.Timestamp.UnixMilli())
-	e.retentionStart = p.maxTimestamp
 	if e.isRedelivery {
 		_, e.history = p.priorState.Next(r.Offset)
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
@@ -46,7 +45,6 @@ type session struct {
 	// lifetime ends with the session. Its cause says why.
 	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
 	endLifetime context.CancelCauseFunc
-	retention   atomic.Int64
 	closeOnce   sync.Once
 	batch       batch
 
@@ -67,14 +65,13 @@ type session struct {
 	// pendingCopies counts the copies in flight. Up to maxExemptCopies of their records do not count towards the
 	// window.
 	pendingCopies, maxExemptCopies int
-	// hasRevoked is true until Receive has told the engine of lost deliveries.
-	hasRevoked, stopped bool
+	// hasRevoked and hasDeleted are true until Receive has told the engine of lost deliveries, or of deleted records.
+	hasRevoked, hasDeleted, stopped bool
 }
 
 var (
-	_ consumer.Journal           = (*session)(nil)
-	_ consumer.Leaser            = (*session)(nil)
-	_ consumer.RetentionReporter = (*session)(nil)
+	_ consumer.Journal = (*session)(nil)
+	_ consumer.Leaser  = (*session)(nil)
 )
 
 var errClosed = errors.New("the session is closed")
@@ -151,6 +148,9 @@ func (s *session) await() (*entry, error) {
 			return nil, consumer.ErrRevoked
 		case s.stopped:
 			return nil, io.EOF
+		case s.hasDeleted:
+			s.hasDeleted = false
+			return nil, consumer.ErrDeleted
 		case len(s.requeuedEntries) > 0:
 			e := s.requeuedEntries[0]
 			s.requeuedEntries = s.requeuedEntries[1:]
@@ -358,14 +358,10 @@ func (s *session) Resize(w consumer.Window) {
 	})
 }
 
-// Retention implements consumer.RetentionReporter. Kafka deletes a log from its start, so a record stays as long as any
-// before it, whatever its own timestamp is.
-func (s *session) Retention(d *consumer.Delivery) time.Duration {
-	retention := time.Duration(s.retention.Load())
-	if retention == 0 {
-		return 0
-	}
-	return retention + max(0, time.UnixMilli(entryOf(d).retentionStart).Sub(d.Message.FirstSeen))
+// Deleted implements consumer.Journal.
+func (s *session) Deleted(d *consumer.Delivery) bool {
+	e := entryOf(d)
+	return e.record.Offset < e.logStart.Load()
 }
 
 // Stop implements consumer.Session. The consumer keeps its partitions until Close.

@@ -9,13 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 const watchInterval = 5 * time.Second
@@ -32,9 +29,6 @@ func (m *member) watch() {
 			s.fail(err)
 		}
 		s.change(func() { m.watchFailure.recordResult(err) })
-		if m == s.members[0] && err == nil {
-			s.readRetention(s.lifetime, m.client)
-		}
 	}
 }
 
@@ -78,6 +72,10 @@ func (m *member) check() error {
 				err = cmp.Or(err, fmt.Errorf("partition %d of %q: %w", p.number, p.topic, start.Err))
 			default:
 				deletedOffsets[p] = p.skipTo(start.Offset)
+				p.logStart.Store(start.Offset)
+				if oldest := p.entries.succ.record; oldest != nil && oldest.Offset < start.Offset {
+					m.s.hasDeleted = true
+				}
 			}
 		})
 	})
@@ -85,27 +83,4 @@ func (m *member) check() error {
 		m.s.b.reportDeleted(p, n)
 	}
 	return err
-}
-
-// readRetention reads the work topic's retention, which limits how long a record can wait in the consumer for a retry.
-// A failure keeps the last value.
-func (s *session) readRetention(ctx context.Context, client *kgo.Client) {
-	if !s.b.isWorkQueue || s.b.cfg.Manifest.Retry.Strategy == topology.Republish {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
-	defer cancel()
-	resources, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, s.b.sources[0].topic)
-	if err != nil || len(resources) == 0 || resources[0].Err != nil {
-		return
-	}
-	configs := map[string]string{}
-	for _, c := range resources[0].Configs {
-		configs[c.Key] = c.MaybeValue()
-	}
-	if configs[kafkatopology.CleanupPolicy] == "compact" {
-		// A topic that is only compacted deletes nothing by age, so ignore its retention settings.
-		clear(configs)
-	}
-	s.retention.Store(int64(kafkatopology.RetentionOf(configs)))
 }

@@ -223,6 +223,9 @@ func (s kafkaSession) Lease(ctx context.Context, _ *consumer.Delivery) (context.
 	return ctx, func() { stop(); cancel(nil) }
 }
 
+// Deleted implements consumer.Journal. The model deletes no record.
+func (kafkaSession) Deleted(*consumer.Delivery) bool { return false }
+
 // Begin implements consumer.Journal.
 func (s kafkaSession) Begin(_ context.Context, d *consumer.Delivery) error {
 	s.lock()
