@@ -226,6 +226,8 @@ type DrainError struct {
 	Timeout time.Duration
 	// Stranded are the messages that were left.
 	Stranded []Stranded
+	// Uncommitted counts the finished messages that Kafka delivers again, because the last commit failed.
+	Uncommitted int
 }
 
 // Stranded is a message that was unfinished when the consumer closed.
@@ -249,7 +251,16 @@ const maxStrandedListed = 10
 // Error implements error.
 func (e *DrainError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "topic %q: %d message(s) left after the drain timeout of %s, which the broker redelivers: ", e.Topic, len(e.Stranded), e.Timeout)
+	fmt.Fprintf(&b, "topic %q: ", e.Topic)
+	if e.Uncommitted > 0 {
+		fmt.Fprintf(&b, "%d finished message(s) will run again, because the last commit failed", e.Uncommitted)
+		if len(e.Stranded) == 0 {
+			return b.String()
+		}
+		b.WriteString("; ")
+	}
+	fmt.Fprintf(&b, "%d message(s) left after the drain timeout of %s, which the broker redelivers: ",
+		len(e.Stranded), e.Timeout)
 	for i, s := range e.Stranded {
 		if i == maxStrandedListed {
 			fmt.Fprintf(&b, ", and %d more", len(e.Stranded)-i)

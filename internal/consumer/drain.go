@@ -98,12 +98,15 @@ func (c *Consumer) drain() error {
 		}
 	}
 	slices.SortFunc(stranded, func(a, b redeliver.Stranded) int { return cmp.Compare(a.DeliveryTag, b.DeliveryTag) })
+	uncommitted := 0
 	if s := c.current; s != nil {
 		s.end() // later outcomes are dropped
 		if err := s.Close(closeCtx); err != nil {
 			c.log.Debug("closing the session", "error", err)
 		}
-		c.noteUnsent(s)
+		if n := c.noteUnsent(s); s.journal != nil {
+			uncommitted = n
+		}
 	}
 	if c.publisher != nil {
 		if err := c.publisher.Close(closeCtx); err != nil {
@@ -117,8 +120,8 @@ func (c *Consumer) drain() error {
 	}()
 	await(closeCtx, sessionsClosed)
 	c.cancelHandlers(redeliver.ErrDraining)
-	if len(stranded) > 0 {
-		err := &redeliver.DrainError{Topic: c.manifest.Topic, Timeout: timeout, Stranded: stranded}
+	if len(stranded)+uncommitted > 0 {
+		err := &redeliver.DrainError{Topic: c.manifest.Topic, Timeout: timeout, Stranded: stranded, Uncommitted: uncommitted}
 		c.log.Error("shut down with unfinished messages", "stranded", len(stranded), "error", err)
 		return err
 	}

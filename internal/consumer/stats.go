@@ -208,16 +208,19 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventSetAsideFailed, Delay: next.Hold, Target: a.Target.Name, Err: err})
 }
 
-// noteUnsent counts and logs the batched acks that were still unsent when their session ended.
-func (c *Consumer) noteUnsent(s *session) {
+// noteUnsent counts and logs the batched acks that were still unsent when their session ended. It returns their
+// number.
+func (c *Consumer) noteUnsent(s *session) int {
 	batcher, ok := s.Session.(AckBatcher)
 	if !ok {
-		return
+		return 0
 	}
-	if n := batcher.Unsent(); n > 0 {
+	n := batcher.Unsent()
+	if n > 0 {
 		c.counters.dropped.Add(uint64(n)) //nolint:gosec // a number of messages
 		c.log.Info("acknowledgements did not reach the broker before the session ended; their messages will be redelivered", "session", s.number, "messages", n)
 	}
+	return n
 }
 
 // drop forgets a message that the broker will redeliver. The parameter reason is the transport's error. ErrLeaseLost,

@@ -36,6 +36,8 @@ func (cfg Config) withDefaults(defaults ...kgo.Opt) kafkaapi.Config {
 // source is a Kafka topic that a consumer reads.
 type source struct {
 	topic, group string
+	// id is the topic's id when the session began.
+	id [16]byte
 	// delay is how long each record of a hold queue waits.
 	delay time.Duration
 }
@@ -109,7 +111,8 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 		if err != nil {
 			return nil, b.cfg.BindError(src.topic, err)
 		}
-		s.memberOf(src.group).add(src, id)
+		src.id = id
+		s.memberOf(src.group).add(src)
 	}
 	serverSide, _ := client.OptValue(kgo.ServerSideBalancer).(bool)
 	for _, m := range s.members {

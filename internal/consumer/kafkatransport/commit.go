@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
@@ -17,12 +16,20 @@ import (
 // commitInterval is the pause between commits. A crash repeats the work of about this long.
 const commitInterval = 200 * time.Millisecond
 
-// snapshot is a partition's progress to commit. stateVersion is the partition's change counter when the snapshot was
-// taken.
+// rebalancePause is the pause before a commit is repeated that met the end of a rebalance.
+const rebalancePause = 50 * time.Millisecond
+
+// snapshot is a partition's progress to commit. stateVersion and stateAcks are the partition's counters when the
+// snapshot was taken.
 type snapshot struct {
 	*partition
 	state        progress.State
 	stateVersion uint64
+	stateAcks    int
+}
+
+func (p *partition) snapshot(isFinal bool) snapshot {
+	return snapshot{p, p.state(isFinal), p.version, p.acks}
 }
 
 // commitRegularly commits the partitions that have changed, until the session ends.
@@ -58,7 +65,7 @@ func (m *member) commitChanges() error {
 	m.endCommit = cancel
 	for _, p := range m.partitions {
 		if p.version != p.committedVersion {
-			snapshots = append(snapshots, snapshot{p, p.state(false), p.version})
+			snapshots = append(snapshots, p.snapshot(false))
 		}
 	}
 	m.s.mu.Unlock()
@@ -69,11 +76,9 @@ func (m *member) commitChanges() error {
 	return err
 }
 
-// handOver stops consuming partitions, and commits their final state for the group member that gets them next.
+// handOver stops consuming partitions, and commits their final state for the group member that gets them next. It
+// also waits for a handover that is in progress.
 func (m *member) handOver(ctx context.Context, parts []*partition) {
-	if len(parts) == 0 {
-		return
-	}
 	m.s.change(func() {
 		for _, p := range parts {
 			p.phase.CompareAndSwap(phaseOwned, phaseLeaving)
@@ -89,7 +94,7 @@ func (m *member) handOver(ctx context.Context, parts []*partition) {
 				continue
 			}
 			if p.version > 0 {
-				finalSnapshots = append(finalSnapshots, snapshot{p, p.state(true), p.version})
+				finalSnapshots = append(finalSnapshots, p.snapshot(true))
 			}
 			m.drop(p)
 		}
@@ -97,6 +102,18 @@ func (m *member) handOver(ctx context.Context, parts []*partition) {
 	if err := m.commit(ctx, finalSnapshots); err != nil {
 		m.s.b.log.Warn("the last commit of some partitions failed, so their next consumer repeats some messages",
 			"group", m.group, "error", err)
+	}
+	m.s.change(func() {
+		for _, x := range finalSnapshots {
+			m.s.countUncommitted(x.partition)
+		}
+	})
+}
+
+// countUncommitted counts the acks of a dropped partition that no commit has carried, if the session is ending.
+func (s *session) countUncommitted(p *partition) {
+	if s.stopped || s.lifetime.Err() != nil {
+		s.uncommitted += p.acks - p.committedAcks
 	}
 }
 
@@ -106,9 +123,12 @@ func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
 		return nil
 	}
 	err := m.send(ctx, snapshots)
-	for errors.Is(err, kerr.OffsetMetadataTooLarge) && m.metadataLimit > 0 {
-		m.s.change(func() { m.metadataLimit /= 2 })
-		err = m.send(ctx, snapshots)
+	for ; ; err = m.send(ctx, snapshots) {
+		if errors.Is(err, kerr.OffsetMetadataTooLarge) && m.metadataLimit > 0 {
+			m.s.change(func() { m.metadataLimit /= 2 })
+		} else if !isGenerationChange(err) || sleep.For(ctx, rebalancePause) != nil {
+			break
+		}
 	}
 	if err != nil {
 		m.s.b.requestsFailed.Add(1)
@@ -116,15 +136,24 @@ func (m *member) commit(ctx context.Context, snapshots []snapshot) error {
 	return err
 }
 
+// isGenerationChange reports whether Kafka refused a commit because the member is about to learn of a new generation.
+// The member still owns the partitions: the client's callbacks, which give them up, wait for m.commitLock.
+func isGenerationChange(err error) bool {
+	return errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) ||
+		errors.Is(err, kerr.StaleMemberEpoch)
+}
+
 // send sends one OffsetCommit request, with each partition's unsettled records encoded in the metadata. It records
 // which snapshots the broker has accepted.
-func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error) {
+//
+// It does not use the client's commits, because they wait while the member rejoins its group. That lasts until a killed
+// member's session has ended, or another member's handlers have. Kafka accepts commits during that time.
+func (m *member) send(ctx context.Context, snapshots []snapshot) error {
 	type encodedSnapshot struct {
 		snapshot
-		metadata       string
 		omittedOffsets int64
 	}
-	byPartition, offsets := map[topicPartition]encodedSnapshot{}, map[string]map[int32]kgo.EpochOffset{}
+	byPartition, byTopic := map[topicPartition]encodedSnapshot{}, map[string][]kmsg.OffsetCommitRequestTopicPartition{}
 	for _, x := range snapshots {
 		metadata, omittedOffsets := x.state.Encode(m.metadataLimit)
 		if omittedOffsets > 0 && !m.s.b.isWorkQueue {
@@ -132,25 +161,19 @@ func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error)
 			// more.
 			metadata, omittedOffsets = x.state.WithoutHistory().Encode(m.metadataLimit)
 		}
-		byPartition[topicPartition{x.topic, x.number}] = encodedSnapshot{x, metadata, omittedOffsets}
-		if offsets[x.topic] == nil {
-			offsets[x.topic] = map[int32]kgo.EpochOffset{}
-		}
-		offsets[x.topic][x.number] = kgo.EpochOffset{Epoch: -1, Offset: x.state.Offset()}
+		byPartition[topicPartition{x.topic, x.number}] = encodedSnapshot{x, omittedOffsets}
+		p := kmsg.NewOffsetCommitRequestTopicPartition()
+		p.Partition, p.Offset, p.Metadata = x.number, x.state.Offset(), &metadata
+		byTopic[x.topic] = append(byTopic[x.topic], p)
 	}
-	ctx = kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
-		for _, t := range request.Topics {
-			for i, p := range t.Partitions {
-				t.Partitions[i].Metadata = new(byPartition[topicPartition{t.Topic, p.Partition}].metadata)
-			}
-		}
-		return nil
-	})
-	var response *kmsg.OffsetCommitResponse
-	m.client.CommitOffsetsSync(ctx, offsets,
-		func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, r *kmsg.OffsetCommitResponse, err error) {
-			response, failure = r, err
-		})
+	request := kmsg.NewPtrOffsetCommitRequest()
+	request.Group, request.InstanceID = m.group, m.instanceID()
+	request.MemberID, request.Generation = m.client.GroupMetadata()
+	for topic, partitions := range byTopic {
+		request.Topics = append(request.Topics,
+			kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: m.sources[topic].id, Partitions: partitions})
+	}
+	response, failure := request.RequestWith(ctx, m.client)
 	if failure != nil {
 		return failure
 	}
@@ -161,6 +184,7 @@ func (m *member) send(ctx context.Context, snapshots []snapshot) (failure error)
 			x, wasSent := byPartition[topicPartition{m.nameOf(t.Topic, t.TopicID), p.Partition}]
 			if err := kerr.ErrorForCode(p.ErrorCode); err == nil && wasSent {
 				x.committedVersion, x.isMarkedOpen, x.hasOverflow = x.stateVersion, true, x.omittedOffsets > 0
+				x.committedAcks = x.stateAcks
 			} else if !errors.Is(failure, err) {
 				failure = errors.Join(failure, err)
 			}

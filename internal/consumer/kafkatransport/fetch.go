@@ -137,6 +137,9 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 		s.fail(fmt.Errorf("group %q: %w", m.group, f.Err))
 	case s.b.isOptionalAndMissing(topic, f.Err): // watch reports it
 	default:
+		if kafkaapi.IsMissing(f.Err) {
+			m.dropTopic(topic)
+		}
 		// End the session, because the client may never fetch this partition again.
 		s.fail(fmt.Errorf("fetching partition %d of %q: %w", f.Partition, topic, f.Err))
 	}

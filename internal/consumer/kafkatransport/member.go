@@ -5,16 +5,25 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
+
+// handoverTime is the part of the group's rebalance timeout that is not for running handlers, but for the commits that
+// follow them.
+const handoverTime = 2 * kafkaapi.RequestTimeout
+
+// maxRevokeWait gives the longest rebalance timeout that fits into a request.
+const maxRevokeWait = math.MaxInt32*time.Millisecond - handoverTime
 
 // topicPartition names a partition.
 type topicPartition struct {
@@ -63,9 +72,7 @@ func (s *session) memberOf(group string) *member {
 	return m
 }
 
-func (m *member) add(src source, id [16]byte) {
-	m.sources[src.topic], m.topicNames[id] = src, src.topic
-}
+func (m *member) add(src source) { m.sources[src.topic], m.topicNames[src.id] = src, src.topic }
 
 func (m *member) topics() []string { return slices.Sorted(maps.Keys(m.sources)) }
 
@@ -80,12 +87,17 @@ func (m *member) nameOf(name string, id [16]byte) string {
 // join starts the client. serverSide says that the application has chosen KIP-848.
 func (m *member) join(serverSide bool) error {
 	defer close(m.clientReady)
+	versions := kversion.Stable()
+	if _, lacksIDs := m.topicNames[[16]byte{}]; lacksIDs {
+		versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 9) // later versions name topics by id
+	}
 	opts, err := m.s.b.cfg.withDefaults(
-		m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
+		kgo.MaxVersions(versions), m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
 		// The client notices added partitions only when it refreshes its metadata.
 		kgo.MetadataMaxAge(watchInterval),
 		// The partitions of a member that has left are reassigned only after the next heartbeat.
 		kgo.HeartbeatInterval(time.Second),
+		kgo.RebalanceTimeout(max(time.Minute, min(m.s.b.settings.DrainTimeout, maxRevokeWait)+handoverTime)),
 	).Opts()
 	if err != nil {
 		return err
@@ -107,6 +119,14 @@ func (m *member) join(serverSide bool) error {
 	go m.fetch()
 	go m.commitRegularly()
 	go m.watch()
+	return nil
+}
+
+// instanceID returns the id of a static member, or nil.
+func (m *member) instanceID() *string {
+	if id, _ := m.client.OptValue(kgo.InstanceID).(string); id != "" {
+		return &id
+	}
 	return nil
 }
 
@@ -163,12 +183,16 @@ func (m *member) find(topics map[string][]int32) (found []*partition) {
 }
 
 // onRevoked stops delivering from revoked partitions, waits for their running handlers, and commits. The handlers get
-// DrainTimeout, but at most half of the group's rebalance timeout.
+// DrainTimeout, or less if the application has set a short rebalance timeout.
 func (m *member) onRevoked(ctx context.Context, client *kgo.Client, topics map[string][]int32) {
+	if len(topics) == 0 {
+		return
+	}
 	<-m.clientReady
 	s := m.s
 	rebalanceTimeout, _ := client.OptValue(kgo.RebalanceTimeout).(time.Duration)
-	graceCtx, cancel := context.WithTimeout(s.lifetime, min(s.b.settings.DrainTimeout, rebalanceTimeout/2))
+	grace := min(s.b.settings.DrainTimeout, max(rebalanceTimeout/2, rebalanceTimeout-handoverTime))
+	graceCtx, cancel := context.WithTimeout(s.lifetime, grace)
 	defer cancel()
 	s.mu.Lock()
 	parts := m.find(topics)
@@ -189,6 +213,7 @@ func (m *member) onLost(_ context.Context, _ *kgo.Client, topics map[string][]in
 	m.s.change(func() {
 		for _, p := range m.find(topics) {
 			m.drop(p)
+			m.s.countUncommitted(p)
 		}
 		m.endCommit()
 	})
@@ -219,6 +244,18 @@ func (m *member) drop(p *partition) {
 	}
 }
 
+// dropTopic drops the partitions of a Kafka topic that was deleted. Older brokers would apply a commit to its
+// successor, because they know the topic only by its name.
+func (m *member) dropTopic(topic string) {
+	m.s.change(func() {
+		for _, p := range m.partitions {
+			if p.topic == topic {
+				m.drop(p)
+			}
+		}
+	})
+}
+
 // awaitChange releases the session's lock until the next broadcastChange. It returns false if ctx ends first.
 func (m *member) awaitChange(ctx context.Context) bool {
 	changed := m.changed
@@ -246,8 +283,31 @@ func (m *member) leave(ctx context.Context) error {
 	var all []*partition
 	m.s.change(func() { all = slices.Collect(maps.Values(m.partitions)) })
 	m.handOver(ctx, all)
-	err := m.client.LeaveGroupContext(ctx)
+	err := m.leaveGroup(ctx)
 	m.disconnect()
 	m.client.Close()
 	return err
+}
+
+// leaveGroup leaves the group. The client first waits for a rebalance to end, so that is cut short.
+func (m *member) leaveGroup(ctx context.Context) error {
+	const patience = 500 * time.Millisecond
+	result := make(chan error, 1)
+	go func() { result <- m.client.LeaveGroupContext(ctx) }()
+	for {
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(patience):
+		}
+		if m.instanceID() != nil {
+			return nil // a static member stays in its group
+		}
+		id, _ := m.client.GroupMetadata()
+		request := kmsg.LeaveGroupRequest{
+			Group: m.group, MemberID: id, Members: []kmsg.LeaveGroupRequestMember{{MemberID: id}},
+		}
+		// Ignore the result: Kafka then answers the client's JoinGroup request, and the client goes on to leave.
+		_, _ = request.RequestWith(ctx, m.client)
+	}
 }

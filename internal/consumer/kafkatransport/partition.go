@@ -67,6 +67,8 @@ type partition struct {
 
 	// version counts the changes, and committedVersion is the version that the broker has.
 	version, committedVersion uint64
+	// acks counts the settled records, and committedAcks those that the broker has.
+	acks, committedAcks int
 	// isMarkedOpen is true once a commit has marked the partition as in use, so that the next owner can detect a crash.
 	// hasOverflow is true if the last commit could not list all entries.
 	isMarkedOpen, hasOverflow bool

@@ -65,13 +65,16 @@ type session struct {
 	// pendingCopies counts the copies in flight. Up to maxExemptCopies of their records do not count towards the
 	// window.
 	pendingCopies, maxExemptCopies int
+	// uncommitted counts the acks that the end of the session has lost.
+	uncommitted int
 	// hasRevoked and hasDeleted are true until Receive has told the engine of lost deliveries, or of deleted records.
 	hasRevoked, hasDeleted, stopped bool
 }
 
 var (
-	_ consumer.Journal = (*session)(nil)
-	_ consumer.Leaser  = (*session)(nil)
+	_ consumer.Journal    = (*session)(nil)
+	_ consumer.Leaser     = (*session)(nil)
+	_ consumer.AckBatcher = (*session)(nil)
 )
 
 var errClosed = errors.New("the session is closed")
@@ -330,6 +333,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 		s.receivable.Signal()
 		return nil
 	}
+	e.acks++
 	e.unlink()
 	e.release()
 	s.addUnsettled(e, -1)
@@ -362,6 +366,13 @@ func (s *session) Resize(w consumer.Window) {
 func (s *session) Deleted(d *consumer.Delivery) bool {
 	e := entryOf(d)
 	return e.record.Offset < e.logStart.Load()
+}
+
+// Unsent implements consumer.AckBatcher.
+func (s *session) Unsent() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.uncommitted
 }
 
 // Stop implements consumer.Session. The consumer keeps its partitions until Close.

@@ -55,6 +55,7 @@ func (m *member) check() error {
 		}
 		existingTopics = append(existingTopics, t.Topic)
 		if m.topicNames[t.ID] == "" {
+			m.dropTopic(t.Topic)
 			return errRecreated
 		}
 	}
