@@ -45,6 +45,9 @@ type Commit struct {
 	Metadata string
 	// Ours is true if a redeliver consumer wrote the metadata.
 	Ours bool
+	// Lag is the number of unfinished offsets, if a share group reports it. Offset is then only a lower bound of them,
+	// because Kafka stores it one acknowledgement late.
+	Lag *int64
 }
 
 // Consumes reports whether a running member of the group reads a topic.

@@ -54,7 +54,7 @@ type checker struct {
 	Change
 	Report
 	client *kgo.Client
-	// cluster caches the consumer groups. It is filled by readGroups.
+	// cluster caches the groups of every kind. It is filled by readGroups.
 	cluster kafkatopology.Cluster
 	// groupDeniedErr is set if Kafka listed a group, but an ACL denied reading it. The cache lacks that group.
 	groupDeniedErr error
@@ -90,7 +90,7 @@ func (c *checker) readGroups(ctx context.Context) error {
 	if c.cluster.Groups != nil {
 		return nil
 	}
-	groups, err := readListedGroups(ctx, c.client)
+	groups, err := readReaders(ctx, c.client, c.Live)
 	if kafkaapi.IsDenied(err) && groups != nil {
 		c.groupDeniedErr = err
 	} else if err != nil {
@@ -133,9 +133,12 @@ func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (
 	for partition := range t.Partitions {
 		from, commit := g.Position(t, partition), g.Commits[t.Name][partition]
 		state, isOwnFormat := progress.Decode(commit.Offset, commit.Metadata)
-		if isOwnFormat && state.Mark <= t.End[partition] {
+		switch {
+		case isOwnFormat && state.Mark <= t.End[partition]:
 			n += state.Count(from, end[partition])
-		} else {
+		case commit.Lag != nil:
+			n += min(*commit.Lag, max(0, end[partition]-from))
+		default:
 			n += max(0, end[partition]-from)
 		}
 	}

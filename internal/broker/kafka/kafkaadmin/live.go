@@ -3,7 +3,6 @@ package kafkaadmin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -149,139 +147,6 @@ func offsetsOf(topics map[string]kafkatopology.Topic, listing kadm.ListedOffsets
 		}
 	}
 	return offsets, nil
-}
-
-// ReadAllGroups reads the consumer groups that the user may describe.
-func ReadAllGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatopology.Group, error) {
-	groups, err := readListedGroups(ctx, client)
-	// Ignore the groups that an ACL denies. With Describe on the cluster, Kafka also lists groups that the user may not
-	// read.
-	if kafkaapi.IsDenied(err) && groups != nil {
-		err = nil
-	}
-	return groups, err
-}
-
-func readListedGroups(ctx context.Context, client *kgo.Client) (map[string]kafkatopology.Group, error) {
-	listing, err := kafkaapi.RetryValue(ctx, func() (kadm.ListedGroups, error) {
-		return kadm.NewClient(client).ListGroups(ctx)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("listing the consumer groups: %w", err)
-	}
-	maps.DeleteFunc(listing, func(_ string, g kadm.ListedGroup) bool {
-		return !slices.Contains([]string{"", "consumer", "streams"}, g.ProtocolType)
-	})
-	return ReadGroups(ctx, client, listing.Groups()...)
-}
-
-// ReadGroups reads consumer groups. A group that does not exist has no members and no commits.
-func ReadGroups(ctx context.Context, client *kgo.Client, names ...string) (map[string]kafkatopology.Group, error) {
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return kafkaapi.RetryValue(ctx, func() (map[string]kafkatopology.Group, error) {
-		return readGroups(ctx, client, names)
-	})
-}
-
-// readGroups reads the groups' commits and members. If an ACL denies some groups, it returns the readable groups
-// together with that error.
-func readGroups(ctx context.Context, client *kgo.Client, names []string) (map[string]kafkatopology.Group, error) {
-	adm, groups := kadm.NewClient(client), map[string]kafkatopology.Group{}
-	var groupErr error
-	for name, response := range adm.FetchManyOffsets(ctx, names...) {
-		if err := cmp.Or(response.Err, response.Fetched.Error()); err != nil && !kafkaapi.IsMissing(err) {
-			groupErr = requestError("reading the offsets of", "group", []string{name}, "Describe", err)
-			if !kafkaapi.IsDenied(err) {
-				kafkaapi.ForgetCoordinator(ctx, client, name, err)
-				return nil, groupErr
-			}
-			continue
-		}
-		g := kafkatopology.Group{Name: name, Commits: map[string]map[int32]kafkatopology.Commit{}}
-		response.Fetched.Each(func(o kadm.OffsetResponse) {
-			if o.At < 0 {
-				return
-			}
-			if g.Commits[o.Topic] == nil {
-				g.Commits[o.Topic] = map[int32]kafkatopology.Commit{}
-			}
-			_, isOwnFormat := progress.Decode(o.At, o.Metadata)
-			g.Commits[o.Topic][o.Partition] = kafkatopology.Commit{Offset: o.At, Metadata: o.Metadata, Ours: isOwnFormat}
-		})
-		groups[name] = g
-	}
-	if err := readMembers(ctx, adm, groups); err != nil {
-		return nil, fmt.Errorf("describing consumer groups: %w", err)
-	}
-	return groups, groupErr
-}
-
-// readMembers asks for groups of the classic protocol, and then for groups of the consumer protocol.
-func readMembers(ctx context.Context, adm *kadm.Client, groups map[string]kafkatopology.Group) error {
-	if len(groups) == 0 {
-		return nil
-	}
-	classicGroups, err := adm.DescribeGroups(ctx, slices.Collect(maps.Keys(groups))...)
-	if err != nil {
-		return err
-	}
-	var nonClassicNames []string
-	for name, g := range classicGroups {
-		if kafkaapi.IsMissing(g.Err) || g.State == "Dead" {
-			nonClassicNames = append(nonClassicNames, name)
-		} else if g.Err != nil {
-			return g.Err
-		}
-		assignments := map[string]kadm.TopicsSet{}
-		for _, member := range g.Members {
-			singleMemberGroup := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{member}}
-			assignments[member.MemberID] = singleMemberGroup.AssignedPartitions()
-		}
-		groups[name] = withMembers(groups[name], g.State, g.JoinTopics(), assignments)
-	}
-	if len(nonClassicNames) == 0 {
-		return nil
-	}
-	versions, err := adm.ApiVersions(ctx)
-	if err != nil || slices.ContainsFunc(versions.Sorted(), lacksConsumerProtocol) {
-		return err
-	}
-	consumerGroups, err := adm.DescribeConsumerGroups(ctx, nonClassicNames...)
-	for name, g := range consumerGroups {
-		if g.Err != nil && !kafkaapi.IsMissing(g.Err) && !errors.Is(g.Err, kerr.UnsupportedVersion) {
-			return g.Err
-		}
-		assignments := map[string]kadm.TopicsSet{}
-		for _, member := range g.Members {
-			assignments[member.MemberID] = member.Assignment
-		}
-		groups[name] = withMembers(groups[name], g.State, g.SubscribedTopics(), assignments)
-	}
-	return err
-}
-
-// withMembers returns g with its members, partition owners and subscriptions. The parameter assignments maps each
-// member's id to its partitions.
-func withMembers(
-	g kafkatopology.Group, state string, topics []string, assignments map[string]kadm.TopicsSet,
-) kafkatopology.Group {
-	g.Members, g.Rebalancing = len(assignments), len(assignments) > 0 && state != "Stable"
-	g.Owners = map[string]map[int32]string{}
-	for member, partitions := range assignments {
-		partitions.Each(func(topic string, partition int32) {
-			if g.Owners[topic] == nil {
-				g.Owners[topic], topics = map[int32]string{}, append(topics, topic)
-			}
-			g.Owners[topic][partition] = member
-		})
-	}
-	g.Subscribed = slices.Compact(slices.Sorted(slices.Values(topics)))
-	return g
-}
-
-func lacksConsumerProtocol(broker kadm.BrokerApiVersions) bool {
-	_, has := broker.KeyMaxVersion(int16(kmsg.ConsumerGroupDescribe))
-	return broker.Err == nil && !has
 }
 
 // requestError describes an error of a request. operation is the ACL operation that the request needs.
