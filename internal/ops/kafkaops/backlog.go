@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -217,10 +218,32 @@ func (s partitionBacklog) countOld() int64 {
 	return s.Count(s.start, min(s.Mark, s.firstRecent)) + max(0, s.firstRecent-max(s.firstUnread, s.Mark))
 }
 
+// deletionNotes describes deleted records that are no finding. A dead-letter or parked queue deletes them only if its
+// owner has set a limit. A group without a commit may be newer than the records, or its offsets may have expired.
+func (b *backlog) deletionNotes(m topology.Manifest) []string {
+	var n int64
+	for _, s := range b.partitionBacklogs {
+		if b.IsFailureQueue() || !s.hasCommit {
+			n += s.Count(0, s.start)
+		}
+	}
+	switch {
+	case n == 0:
+	case b.IsFailureQueue():
+		return []string{fmt.Sprintf("Kafka deleted up to %s of %s %q before a replay or purge; to keep such messages, "+
+			"remove the queue's limits.", ops.MessageCount(n), ops.RoleName(b.Role), b.Topic)}
+	case !b.Existing && m.Discovery == nil:
+		return []string{fmt.Sprintf("Kafka deleted up to %s of topic %q, and group %q has no offset that shows whether "+
+			"it handled them; if it never ran, they are lost.", ops.MessageCount(n), b.Topic, b.Group)}
+	}
+	return nil
+}
+
 // findings reports the records that the group has lost.
 func (b *backlog) findings() []topology.Finding {
 	var lost kafkatopology.Missed
 	for _, s := range b.partitionBacklogs {
+		lost.Deleted += s.Loss.Recent(time.Now())
 		// Unsettled offsets before the partition's start were deleted before the group finished them. Ignore a single
 		// such offset after another library's commit, because it may have been a transaction marker.
 		if n := s.Count(0, s.start); s.hasCommit && (s.hasOurMetadata || n > 1) {

@@ -161,6 +161,7 @@ func (r measurement) status(m topology.Manifest, backlogs []*backlog) ops.Status
 	for i, b := range backlogs {
 		q := &queues[i]
 		*q = r.queueStatus(m, b)
+		notes = append(notes, b.deletionNotes(m)...)
 		if !b.IsFailureQueue() {
 			notes = append(notes, r.reportProblems(m, &queues[0], q, b)...)
 		}

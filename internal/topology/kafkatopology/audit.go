@@ -128,7 +128,8 @@ func AuditGroup(topic, group string, m Missed) []topology.Finding {
 	f := findings{object: GroupObject(topic, group)}
 	f.add(m.Deleted > 0, RuleUnreadDeleted, topology.SeverityError,
 		fmt.Sprintf("Kafka deleted up to %d records of topic %q before group %q handled them.", m.Deleted, topic, group),
-		"Publish them again, and raise the topic's retention.")
+		"Publish them again, and raise the topic's retention. It counts from each record's timestamp, which a "+
+			"publisher may set to an old event time.")
 	f.add(m.PastEnd, RuleGroupSkips, topology.SeverityError,
 		fmt.Sprintf("Group %q has committed past the end of Kafka topic %q, so it can skip new records.", group, topic),
 		"Stop its consumers, and reset its offsets to the earliest.")

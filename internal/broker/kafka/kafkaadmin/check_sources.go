@@ -157,7 +157,7 @@ func (c *checker) planStartOffsets(ctx context.Context, topic, group string) err
 	}
 	var offsets kadm.Offsets
 	for partition := range t.Partitions {
-		offsets.AddOffset(topic, partition, startOffsets[partition], -1)
+		offsets.Add(startOffset(topic, partition, startOffsets[partition]))
 	}
 	c.commits = append(c.commits, commitRequest(group, offsets))
 	return nil

@@ -176,6 +176,7 @@ func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (isWritt
 	for _, w := range r.writes {
 		awaitApplied(ctx, client, w.topic, w.isApplied)
 	}
+	commitFirstOffsets(ctx, adm, c, r)
 	if c.Deletes() {
 		// A topic that the check did not find was not counted. It may exist, if a stale broker answered.
 		isUncounted := func(name string) bool { return r.Live[name].Name == "" }

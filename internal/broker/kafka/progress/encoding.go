@@ -18,7 +18,9 @@ const MaxMetadata = 4096
 //
 //	offset             the committed offset
 //	mark - offset
-//	open               0 or 1
+//	open               0 or 1, plus 2 if the next two fields are present
+//	lost offsets
+//	time of the loss   in seconds after 1970
 //	for each run:
 //	  gap              from the end of the previous run, or from the offset
 //	  retries, flags   the flags are the low three bits, and say which of the following are present
@@ -36,6 +38,11 @@ const (
 )
 
 const (
+	isOpen = 1 << iota
+	hasLoss
+)
+
+const (
 	tickMillis = 100
 	// maxTicks is in the year 5138.
 	maxTicks = 1_000_000_000_000
@@ -50,10 +57,14 @@ func (s State) Encode(limit int) (metadata string, loweredBy int64) {
 	offset := s.Offset()
 	header := func(mark int64) []byte {
 		b := appendNumber(appendNumber(nil, offset), mark-offset)
+		var flags byte
 		if s.Open {
-			return append(b, 1)
+			flags = isOpen
 		}
-		return append(b, 0)
+		if s.Loss.Offsets == 0 {
+			return append(b, flags)
+		}
+		return appendNumber(appendNumber(append(b, flags|hasLoss), s.Loss.Offsets), s.Loss.At.Unix())
 	}
 	space := base64Encoding.DecodedLen(max(0, limit-len(prefix))) - len(header(s.Mark)) - crc32.Size
 	if space < 0 {
@@ -111,7 +122,11 @@ func Decode(offset int64, metadata string) (s State, ok bool) {
 		return fallback, false
 	}
 	s.Mark = offset + in.number(math.MaxInt64-offset)
-	s.Open = in.number(1) == 1
+	stateFlags := in.number(isOpen | hasLoss)
+	s.Open = stateFlags&isOpen != 0
+	if stateFlags&hasLoss != 0 {
+		s.Loss.Add(in.number(math.MaxInt64), time.Unix(in.number(maxTicks), 0))
+	}
 	for end, due := offset, int64(0); len(in.rest) > 0 && !in.hasFailed; {
 		r := Run{From: end + in.number(s.Mark-end-1)}
 		flags := in.number(math.MaxInt32<<flagBits | (1<<flagBits - 1))

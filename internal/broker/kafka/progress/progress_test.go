@@ -27,6 +27,19 @@ func TestGolden(t *testing.T) {
 	}
 }
 
+func TestLossIsStoredUntilItsWindowEnds(t *testing.T) {
+	s, at := sample, time.Unix(1_800_000_000, 0)
+	s.Loss.Add(7, at.Add(-time.Minute-LossWindow))
+	s.Loss.Add(20, at.Add(-time.Minute))
+	s.Loss.Add(30, at)
+	s.Loss.Add(0, at.Add(time.Minute))
+	metadata, _ := s.Encode(MaxMetadata)
+	got, _ := Decode(100, metadata)
+	if !reflect.DeepEqual(got, s) || got.Loss.Recent(at) != 50 || got.Loss.Recent(at.Add(LossWindow)) != 0 {
+		t.Errorf("Decode = %+v", got)
+	}
+}
+
 func TestUnusableMetadataSkipsNothing(t *testing.T) {
 	check := func(offset int64, metadata string) {
 		t.Helper()

@@ -18,6 +18,34 @@ type State struct {
 	Unsettled []Run
 	// Open says that a consumer works on the partition. If the next owner finds it set, that consumer may have crashed.
 	Open bool
+	// Loss is zero unless a consumer has recently passed offsets that Kafka had deleted.
+	Loss Loss
+}
+
+// LossWindow is how long health and status report a loss after a consumer has found it.
+const LossWindow = 5 * time.Minute
+
+// Loss counts the offsets that Kafka deleted before they were settled. A commit past them would otherwise leave no
+// evidence of the loss.
+type Loss struct {
+	Offsets int64
+	// At is when a consumer last found such offsets. Encoding rounds it down to a second.
+	At time.Time
+}
+
+// Recent returns the number of offsets within [LossWindow], and 0 after it.
+func (l Loss) Recent(now time.Time) int64 {
+	if now.Sub(l.At) >= LossWindow {
+		return 0
+	}
+	return l.Offsets
+}
+
+// Add counts offsets that a consumer has just found deleted.
+func (l *Loss) Add(offsets int64, now time.Time) {
+	if offsets > 0 {
+		*l = Loss{l.Recent(now) + offsets, now}
+	}
 }
 
 // Run is a range of unsettled offsets, [From, To). Some of them may have no record.
