@@ -227,6 +227,11 @@ explore-commands: withbroker ## run dead-letter commands through new scenarios o
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),100) REDELIVER_SEARCH_SEED=$(SEED) bin/withbroker -version $(RABBITMQ) -- \
 		go test -count 1 -timeout 0 -parallel 8 -run '^TestSearch$$' ./internal/suites/commandsearch $(TESTFLAGS)
 
+.PHONY: soak
+soak: withbroker ## deploy, pause and edit under traffic, and look for losses and leaks: TIME=5m on each broker, ON=kafka, RATE=100, RABBITMQ
+	@REDELIVER_SOAK_TIME=$(or $(TIME),5m) REDELIVER_SOAK_RATE=$(or $(RATE),100) PACKAGES=./internal/suites/following \
+		bin/withbroker -version $(RABBITMQ) -- scripts/test.sh -count 1 -timeout 0 -v -run '^TestSoak$$/$(ON)' $(TESTFLAGS)
+
 # Figures mean something on a machine that does nothing else. docs/performance.md has the commands of the committed
 # results. Flags come last: make bench BENCHFLAGS='-only republish'
 BENCHFLAGS ?=

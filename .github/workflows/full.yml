@@ -22,6 +22,7 @@ jobs:
           - make test-long VERSIONS=4.0
           - make test-long VERSIONS=4.3
           - make test-kafka REDELIVER_TEST_FULL=1
+          - make soak TIME=15m
     container:
       image: golang:1.26-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.

@@ -25,7 +25,7 @@ func TestServicesFollowAnApply(t *testing.T) {
 			s.apply(retry("4s", 2))
 			s.deliver()
 			s.start()
-			stop := s.traffic()
+			stop := s.traffic(100 * time.Millisecond)
 			defer stop()
 			s.changePolicy()
 			s.pauseAndResume()

@@ -32,6 +32,11 @@ type service struct {
 	manifest  redeliver.Manifest
 	publisher redeliver.Publisher
 	replicas  []consumer
+	// stopNewest shuts the last replica down.
+	stopNewest func()
+	// sent counts the messages of the traffic.
+	sent int
+	tally
 	// These count handler calls, and the subscriptions that have begun and ended.
 	calls, subscriptions, drains atomic.Int64
 
@@ -93,18 +98,23 @@ func (s *service) start() {
 	s.Must(err)
 	s.publisher, err = s.publish(ctx, s.config())
 	s.Must(err)
+	s.addReplica()
+	stopOldest := s.stopNewest
+	s.t.Cleanup(func() { stopOldest(); s.stopNewest(); _ = s.publisher.Close() })
+	s.addReplica()
+}
+
+func (s *service) addReplica() {
+	c, err := s.consume(s.t.Context(), s.config())
+	s.Must(err)
+	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
-	s.t.Cleanup(func() { running.Wait(); _ = s.publisher.Close() })
-	for range 2 {
-		c, err := s.consume(ctx, s.config())
-		s.Must(err)
-		s.replicas = append(s.replicas, c)
-		running.Go(func() {
-			if err := c.Run(ctx); ctx.Err() == nil {
-				s.t.Errorf("a consumer ended: %v", err)
-			}
-		})
-	}
+	running.Go(func() {
+		if err := c.Run(ctx); ctx.Err() == nil {
+			s.t.Errorf("a consumer ended: %v", err)
+		}
+	})
+	s.replicas, s.stopNewest = append(s.replicas, c), func() { cancel(); running.Wait() }
 }
 
 func (s *service) config() config {
@@ -120,15 +130,15 @@ func (c drainCounter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// traffic publishes until its result is called.
-func (s *service) traffic() (stop func()) {
+// traffic publishes with this pause between messages, until its result is called.
+func (s *service) traffic(pause time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
 		kinds := append(slices.Repeat([]string{"ok", "ok", "ok", "flaky"}, 3), "rejected")
-		for i := 0; ctx.Err() == nil; i++ {
-			s.send(fmt.Sprint(kinds[i%len(kinds)], "-", i))
-			_ = sleep.For(ctx, 100*time.Millisecond)
+		for ; ctx.Err() == nil; s.sent++ {
+			s.send(fmt.Sprint(kinds[s.sent%len(kinds)], "-", s.sent))
+			_ = sleep.For(ctx, pause)
 		}
 	})
 	return func() { cancel(); running.Wait() }
@@ -209,32 +219,46 @@ func (s *service) ids() (ids []string) {
 	return ids
 }
 
-// audit expects each message to be acked or in the dead-letter queue, as its id says.
-func (s *service) audit() {
-	var want, dead []string
-	repeated, charged := 0, 0
+// tally sums up the messages that have ended.
+type tally struct {
+	// dead are the ids that belong in the dead-letter queue.
+	dead              []string
+	repeated, charged int
+}
+
+// settle expects each message to be acked or dead-lettered, as its id says, and moves it from the ledger to the tally.
+func (s *service) settle() {
 	for _, id := range s.ids() {
 		e, end := s.ended(id), redeliver.EventAcked
 		if strings.HasPrefix(id, "rejected") || strings.HasPrefix(id, "doomed") {
-			want, end = append(want, id), redeliver.EventDeadLettered
+			s.dead, end = append(s.dead, id), redeliver.EventDeadLettered
 		}
-		if e.ends[0] != end {
-			s.t.Fatalf("%s: %+v, want %s", id, e, end)
+		if e.ends[0] != end || len(e.attempts) == 0 {
+			s.t.Fatalf("%s: %+v, want a handler call and %s", id, e, end)
 		}
 		if end == redeliver.EventAcked {
-			repeated, charged = repeated+len(e.ends)-1, charged+e.attempts[0]-1
+			s.repeated, s.charged = s.repeated+len(e.ends)-1, s.charged+e.attempts[0]-1
 		}
+		s.mu.Lock()
+		delete(s.ledger, id)
+		s.mu.Unlock()
 	}
+}
+
+// audit settles the ledger, and compares the dead-letter queue with it.
+func (s *service) audit() {
+	s.settle()
+	var dead []string
+	want := slices.Compact(slices.Sorted(slices.Values(s.dead)))
 	s.until("the dead letters have arrived", func() bool {
 		dead = nil
 		note := func(d *redeliver.DeadMessage) bool { dead = append(dead, string(d.Body)); return false }
 		s.Must(s.replay(s.t.Context(), s.config(), redeliver.ReplayOptions{DryRun: true, Filter: note}))
 		return len(dead) >= len(want)
 	})
-	slices.Sort(want)
 	if slices.Sort(dead); !slices.Equal(slices.Compact(dead), want) {
 		s.t.Errorf("the dead letters are %v, want %v", dead, want)
 	}
-	s.t.Logf("%d messages, %d dead letters, %d acked twice, %d deliveries counted before a first call",
-		len(s.ids()), len(want), repeated, charged)
+	s.t.Logf("%d messages of traffic, %d dead letters, %d acked twice, %d deliveries counted before a first call",
+		s.sent, len(want), s.repeated, s.charged)
 }

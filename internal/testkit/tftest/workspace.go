@@ -55,6 +55,12 @@ func New(t *testing.T) *Workspace {
 	return &Workspace{Dir: c.Dir, t: t, cli: c}
 }
 
+// UseProviderBinary runs the provider as a separate process, for a test that measures its own process.
+func (w *Workspace) UseProviderBinary() {
+	w.t.Helper()
+	w.cli.Setenv()
+}
+
 // State is the text of the state file.
 func (w *Workspace) State() Output {
 	w.t.Helper()
