@@ -31,7 +31,11 @@ func (a *app) initBrokers(cmd *cobra.Command) {
 	for _, k := range opsbrokers.Kinds {
 		a.brokers[k.Name] = k.New(opsbrokers.Settings{
 			Flag: a.flag, Prefix: a.scope.prefix, Version: a.version, StatusOnly: cmd.Name() == "status",
+			Login: a.login,
 		})
+	}
+	for _, k := range a.selectedKinds() {
+		a.useBrokers(k.Name)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
 	"github.com/spf13/cobra"
@@ -29,8 +30,8 @@ const envAMQPURL = "AMQP_URL"
 // which is not an existing file is a queue or topic name. Setting the variable does not.
 var envVHost = config.EnvName("vhost")
 
-// connectionFlags holds the RabbitMQ connection flags. An unset flag falls back to the environment variable that the
-// Terraform provider reads.
+// connectionFlags holds RabbitMQ's addresses, and the credentials and TLS settings of any broker. An unset flag falls
+// back to the environment variable that the Terraform provider reads.
 type connectionFlags struct {
 	management, amqp        []string
 	username, passwordFile  string
@@ -39,6 +40,8 @@ type connectionFlags struct {
 	insecure                bool
 
 	typedPassword *string // nil until the user has answered the password prompt
+	// usesRabbitMQ and hasWarned belong to [app.useBrokers].
+	usesRabbitMQ, hasWarned atomic.Bool
 }
 
 // addConnectionFlags adds the flags of a command that talks to a manifest's broker.
@@ -59,9 +62,9 @@ func (a *app) addRabbitMQFlags(cmd *cobra.Command) *cobra.Command {
 	}
 	f.StringSliceVar(&c.management, "management-url", nil, env("RabbitMQ management API URLs, such as https://host:15671", "endpoints"))
 	f.StringSliceVar(&c.amqp, "amqp-url", nil, env("AMQP addresses of the same broker, such as amqps://host:5671", "amqp_endpoints")+"; "+envAMQPURL+" can also contain credentials")
-	f.StringVar(&c.username, "username", "", env("RabbitMQ username", "username")+"; the password comes from "+config.EnvName("password")+", --password-file or a prompt")
-	f.StringVar(&c.passwordFile, "password-file", "", "file that contains the password")
-	f.StringVar(&c.tokenFile, "token-file", "", env("file that contains an OAuth 2 access token, instead of a username and password", "token_file")+"; reread for every request")
+	f.StringVar(&c.username, "username", "", env("username", "username")+"; the password comes from "+config.EnvName("password")+", --password-file or a prompt")
+	f.StringVar(&c.passwordFile, "password-file", "", env("file that contains the password", "password_file")+"; reread when it changes")
+	f.StringVar(&c.tokenFile, "token-file", "", env("file that contains an OAuth 2 access token, instead of a username and password", "token_file")+"; reread when it changes")
 	f.StringVar(&c.caCert, "ca-cert", "", env("CA bundle file (PEM)", "ca_cert"))
 	f.StringVar(&c.clientCert, "client-cert", "", env("client certificate file (PEM)", "client_cert"))
 	f.StringVar(&c.key, "client-key", "", env("client private key file (PEM)", "client_key"))
@@ -100,6 +103,7 @@ func (c *connectionFlags) settings() config.Settings {
 		{"endpoints", "management-url", c.management},
 		{"amqp_endpoints", "amqp-url", c.amqp},
 		{"username", "username", []string{c.username}},
+		{"password_file", "password-file", []string{c.passwordFile}},
 		{"token_file", "token-file", []string{c.tokenFile}},
 		{"ca_cert", "ca-cert", []string{c.caCert}},
 		{"client_cert", "client-cert", []string{c.clientCert}},
@@ -138,27 +142,28 @@ func (a *app) config(ctx context.Context) (cfg rmqadmin.Config, amqpURL string, 
 	}
 	switch {
 	case cfg.Token != nil:
-	case cfg.Username != "":
-		cfg.Password, err = a.password(ctx, cfg.Username, cfg.External)
-	default:
+	case cfg.Username == "":
 		cfg.Username = appURL.User.Username()
 		cfg.Password, _ = appURL.User.Password()
+		if cfg.Username != "" {
+			cfg.PasswordFile = settings.File("password")
+		}
+	case cfg.PasswordFile == nil:
+		cfg.Password, err = a.password(ctx, cfg.Username, cfg.External)
+	}
+	if cfg.PasswordFile != nil {
+		if _, err = cfg.PasswordFile(); err != nil {
+			err = fmt.Errorf("%s: %w", settings.Source("password_file"), cmp.Or(errors.Unwrap(err), err))
+		}
 	}
 	return cfg, amqpURL, err
 }
 
-// password reads the password from a file, the environment or a prompt. It prompts at most once.
+// password reads the password from the environment or a prompt. It prompts at most once.
 func (a *app) password(ctx context.Context, user string, usesExternalAuth bool) (string, error) {
 	c := &a.conn
-	switch {
-	case c.typedPassword != nil:
+	if c.typedPassword != nil {
 		return *c.typedPassword, nil
-	case c.passwordFile != "":
-		text, err := config.ReadSecret(c.passwordFile)
-		if err != nil {
-			err = fmt.Errorf("--password-file: %w", err)
-		}
-		return text, err
 	}
 	if text, isSet := os.LookupEnv(config.EnvName("password")); isSet {
 		return text, nil
@@ -196,14 +201,11 @@ func (a *app) password(ctx context.Context, user string, usesExternalAuth bool) 
 // amqpBroker returns the AMQP dialer for a vhost.
 func amqpBroker(cfg rmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, error) {
 	amqpCfg := amqp.Config{URL: amqpURL, VHost: vhost, Name: "redeliver command"}
-	if cfg.Username != "" || cfg.Token != nil || cfg.External {
-		amqpCfg.SASL = cfg.SASL
-	}
 	if amqpURL == "" {
 		if len(cfg.AMQPEndpoints) == 0 {
 			return nil, fmt.Errorf("this command needs AMQP, but no AMQP address is set: set --amqp-url, %s or %s", config.EnvName("amqp_endpoints"), envAMQPURL)
 		}
-		if amqpCfg.SASL == nil {
+		if cfg.Username == "" && cfg.Token == nil && !cfg.External {
 			return nil, fmt.Errorf("no username is set: set --username, %s, a token, or %s with credentials", config.EnvName("username"), envAMQPURL)
 		}
 		amqpCfg.URL = cfg.AMQPEndpoints[0]
@@ -220,6 +222,7 @@ func amqpBroker(cfg rmqadmin.Config, amqpURL, vhost string) (*amqp.Broker, error
 		uri.CertFile == "" {
 		amqpCfg.TLS = cfg.TLS
 	}
+	cfg.Authenticate(&amqpCfg)
 	broker, err := amqp.NewBroker(amqpCfg)
 	if err != nil {
 		return nil, fmt.Errorf("invalid AMQP address: %w", err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/sidecarbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -56,11 +56,10 @@ func (a *app) consumeCommand() *cobra.Command {
     --listen :9090 --output json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("secret-file") {
-				secret, err := config.ReadSecret(secretFile)
-				if err != nil {
+				cfg.Secret = secret.File(secretFile)
+				if _, err := cfg.Secret(); err != nil {
 					return fmt.Errorf("--secret-file: %w", err)
 				}
-				cfg.Secret = &secret
 			}
 			if !cmd.Flags().Changed("content-type") {
 				cfg.ContentType = ""
@@ -163,11 +162,11 @@ func (f headerFlags) read() (headers []sidecar.Header, _ error) {
 	}
 	for _, text := range f.files {
 		name, file, _ := strings.Cut(text, "=")
-		value, err := config.ReadSecret(file)
-		if err != nil {
+		value := secret.File(file)
+		if _, err := value(); err != nil {
 			return nil, usagef("--header-file: %w: write NAME=FILE", err)
 		}
-		headers = append(headers, sidecar.Header{Name: name, Value: value, Secret: true})
+		headers = append(headers, sidecar.Header{Name: name, File: value, Secret: true})
 	}
 	for _, text := range f.variables {
 		name, variable, _ := strings.Cut(text, "=")

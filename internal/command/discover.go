@@ -124,6 +124,7 @@ func (a *app) lookup(ctx context.Context, arg string) (name ops.Name, topics []t
 	}
 	discovery, isCached := a.scope.places[name.Place]
 	if !isCached {
+		a.useBrokers(name.Place.Broker)
 		if discovery, err = a.brokers.Discover(ctx, name.Place); err != nil {
 			return name, nil, fmt.Errorf("%q is not a file, and the broker cannot be searched for it: %w", arg, err)
 		}

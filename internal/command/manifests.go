@@ -85,6 +85,11 @@ func (a *app) sources(ctx context.Context, names ...string) ([]source, error) {
 	if len(matches) == 0 {
 		return nil, usagef("--topic %q matches no manifest: use one of these names or addresses:%s", a.topic, listSources(all))
 	}
+	var brokerNames []string
+	for _, s := range matches {
+		brokerNames = append(brokerNames, s.summary().Broker)
+	}
+	a.useBrokers(brokerNames...)
 	return matches, nil
 }
 
@@ -156,13 +161,17 @@ func (s source) name() string {
 }
 
 // topic is the topic's name, even if the manifest is invalid. It is empty if the manifest has none.
-func (s source) topic() string {
-	var m struct {
-		Topic string `json:"topic"`
-	}
+func (s source) topic() string { return s.summary().Topic }
+
+type manifestSummary struct {
+	Topic  string `json:"topic"`
+	Broker string `json:"broker"`
+}
+
+func (s source) summary() (m manifestSummary) {
 	text, _ := topology.ManifestJSON(s.text)
 	_ = json.Unmarshal(text, &m)
-	return m.Topic
+	return m
 }
 
 // matches reports whether --topic selects s. An unreadable file always matches, so that its error is reported.

@@ -110,10 +110,11 @@ region defaults to the one in the manifest. NATS uses --nats-url or REDELIVER_NA
 provider's other variables, such as REDELIVER_NATS_CREDENTIALS. Redis uses --redis-url or
 REDELIVER_REDIS_URL, and variables such as REDELIVER_REDIS_PASSWORD. Kafka uses --kafka-brokers or
 REDELIVER_KAFKA_BROKERS, and variables such as REDELIVER_KAFKA_SASL_MECHANISM. A command contacts
-only the brokers that it uses.
+only the brokers that it uses. The flags for the username, secret files and certificates also apply
+to NATS, Redis and Kafka, unless the command uses RabbitMQ too.
 
-Secrets come from the environment, a file or a prompt, never from the command line. Output is
-coloured only on a terminal; set NO_COLOR to turn colours off.
+Secrets come from the environment, a file or a prompt, never from the command line. Files are read
+again when they change. Output is coloured only on a terminal; set NO_COLOR to turn colours off.
 
 Exit codes:
 

@@ -61,7 +61,7 @@ its users need no token. --action-log records their replays and purges, and the 
 			server := web.New(cmd.Context(), cfg)
 			defer server.Close()
 			link := server.URL(address)
-			if baseLink, _, hasToken := strings.Cut(link, "#"); hasToken && cfg.Token != "" && !isTerminal(a.std.Out) {
+			if baseLink, _, hasToken := strings.Cut(link, "#"); hasToken && cfg.Token != nil && !isTerminal(a.std.Out) {
 				// Print the link without the token. The output may go to a service's log, and this token stays valid
 				// across restarts.
 				link = baseLink

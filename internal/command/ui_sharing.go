@@ -5,7 +5,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/web"
 )
 
@@ -43,33 +46,51 @@ func readSharingFlags(cmd *cobra.Command, cfg *web.Config) (err error) {
 	case header.Changed && (!validHeader.MatchString(cfg.UserHeader) || secretHeader.MatchString(cfg.UserHeader)):
 		return usagef("--user-header %q is not a header for a name: use one such as X-Forwarded-User", cfg.UserHeader)
 	}
-	if cfg.Token, err = readSecretFlag(cmd, "link-token-file"); err != nil {
+	// Read with Await, because opening a named pipe blocks until it has a writer.
+	if _, err := ops.Await(cmd.Context(), func() (struct{}, error) { return struct{}{}, watchSecrets(cmd, cfg) }); err != nil {
 		return err
-	}
-	if cfg.ProxySecret, err = readSecretFlag(cmd, "proxy-secret-file"); err != nil {
-		return err
-	}
-	if cfg.Token != "" && cfg.Token == cfg.ProxySecret {
-		return usagef("the token equals the proxy's secret, so its users could choose any name: use two secrets")
 	}
 	cfg.Actions, err = openActionLog(cmd)
 	return err
 }
 
-// readSecretFlag reads the file that a flag names. It returns "" without the flag.
-func readSecretFlag(cmd *cobra.Command, name string) (string, error) {
+// watchSecrets makes the page follow the files of its token and of the proxy's secret.
+func watchSecrets(cmd *cobra.Command, cfg *web.Config) error {
+	tokenFile, proxyFile := cmd.Flag("link-token-file"), cmd.Flag("proxy-secret-file")
+	current := secret.Parse(func(texts []string) ([]string, error) {
+		if texts[0] != "" && texts[0] == texts[1] {
+			return nil, usagef("the token equals the proxy's secret, so its users could choose any name: use two secrets")
+		}
+		return texts, nil
+	}, secretFlag(tokenFile), secretFlag(proxyFile))
+	if tokenFile.Changed {
+		cfg.Token = func() string { texts, _ := current(); return texts[0] }
+	}
+	if proxyFile.Changed {
+		cfg.ProxySecret = func() string { texts, _ := current(); return texts[1] }
+	}
+	_, err := current()
+	return err
+}
+
+// secretFlag returns the source of the file that a flag names. Without the flag, its text is "".
+func secretFlag(f *pflag.Flag) secret.Source {
 	const fix = "create it with: openssl rand -hex 32 >FILE"
-	f := cmd.Flag(name)
 	if !f.Changed {
-		return "", nil
+		return secret.Fixed("")
 	}
-	text, err := readSmallText(cmd.Context(), f.Value.String())
-	if err != nil {
-		return "", usagef("--%s: %w; %s", name, err, fix)
-	}
-	secret := strings.TrimSpace(string(text))
-	if !validSecret.MatchString(secret) {
-		return "", usagef("--%s %q must have one line of 16 to 512 letters, digits or ._~+/=-; %s", name, f.Value, fix)
-	}
-	return secret, nil
+	file := secret.File(f.Value.String())
+	return secret.Parse(func(texts []string) (string, error) {
+		text := strings.TrimSpace(texts[0])
+		if !validSecret.MatchString(text) {
+			return "", usagef("--%s %q must have one line of 16 to 512 letters, digits or ._~+/=-; %s", f.Name, f.Value, fix)
+		}
+		return text, nil
+	}, func() (string, error) {
+		text, err := file()
+		if err != nil {
+			err = usagef("--%s: %w; %s", f.Name, err, fix)
+		}
+		return text, err
+	})
 }

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 )
 
@@ -16,6 +17,18 @@ func URLSetting(flag, url string, envName func(string) string) (map[string]strin
 		return map[string]string{"url": url}, nil
 	}
 	return map[string]string{}, nil
+}
+
+// Login returns the settings that the command's flags for credentials and TLS give, by the names of the provider's
+// attributes. It may be nil.
+type Login func() map[string]string
+
+// AddTo adds the settings to those of other flags.
+func (l Login) AddTo(settings map[string]string) map[string]string {
+	if l != nil {
+		maps.Copy(settings, l())
+	}
+	return settings
 }
 
 // UnreadableStream is a stream that discovery could not read, with the reason.

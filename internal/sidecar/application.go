@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,9 +28,11 @@ type application struct {
 	// readyURL is nil without a readiness URL.
 	url, readyURL *url.URL
 	dialer        *dialer
-	// client posts the messages. The field header holds the HTTP headers that every request gets.
-	client client
-	header http.Header
+	// client posts the messages. The function credentials returns what every request gets.
+	client         client
+	credentials    func() *credentials
+	hasSecretFiles bool
+	logins         logins
 	// queue estimates how long requests wait inside the server. The field resends tracks interrupted requests that must
 	// be sent again, and limiter bounds the number of concurrent requests.
 	queue   serverQueue
@@ -64,7 +67,8 @@ func newApplication(cfg Config) (*application, error) {
 		MaxResponseHeaderBytes: maxResponseBytes,
 	}
 	a.client.dial, a.limiter.maxQueueWait = a.connect, min(cfg.Timeout, cfg.Consumer.DrainTimeout)/4
-	a.header, err = staticHeader(cfg.Headers)
+	a.hasSecretFiles = cfg.Secret != nil || slices.ContainsFunc(cfg.Headers, func(h Header) bool { return h.File != nil })
+	a.credentials, err = watchCredentials(cfg)
 	return a, err
 }
 
@@ -128,7 +132,8 @@ func (a *application) probe(ctx context.Context) error {
 	}
 	request := http.Request{Method: http.MethodGet, URL: a.readyURL, Header: http.Header{"User-Agent": {userAgent}}}
 	if a.readyURL.Scheme == a.url.Scheme && a.readyURL.Host == a.url.Host {
-		request.Header, request.Host = a.header, a.header.Get("Host")
+		request.Header = a.credentials().header
+		request.Host = request.Header.Get("Host")
 	}
 	response, err := a.probeTransport.RoundTrip(request.WithContext(ctx))
 	if err != nil {

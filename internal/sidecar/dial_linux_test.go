@@ -63,7 +63,7 @@ func TestFullListenBacklogFailsNoRequest(t *testing.T) {
 					for answered := 0; answered < 10; {
 						ctx, cancel := context.WithTimeout(all, 30*time.Second)
 						begun := time.Now()
-						r, connected, err := s.app.client.do(s.request(ctx, &redeliver.Message{}, begun))
+						r, connected, err := s.app.client.do(s.request(ctx, &redeliver.Message{}, s.app.credentials(), begun))
 						cancel()
 						// A busy machine can outlast the dial's limit. That pauses the consumer, and costs no attempt.
 						if !connected && time.Since(begun) >= probeTimeout {

@@ -45,7 +45,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if !s.app.resends.await(ctx, closing) {
 		return notAttempted
 	}
-	outcome, firstResult := s.post(ctx, m)
+	outcome, firstResult := s.postThroughRotation(ctx, m, closing)
 	if firstResult == resultDecided || firstResult == resultUnsent {
 		return outcome
 	}
@@ -103,7 +103,7 @@ func (s *Sidecar) resend(
 		return notAttempted, resultUnsent
 	}
 	s.app.client.closeIdle()
-	return s.post(ctx, m)
+	return s.postThroughRotation(ctx, m, closing)
 }
 
 // resends counts the interrupted requests that are to be sent again.
@@ -158,8 +158,8 @@ func (r *resends) await(ctx context.Context, closing <-chan struct{}) bool {
 }
 
 // post sends a message, unless the application is down. It pauses the consumer if the request shows that the
-// application is down.
-func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Outcome, result) {
+// application is down. It stores a complete response in last.
+func (s *Sidecar) post(ctx context.Context, m *redeliver.Message, last *response) (redeliver.Outcome, result) {
 	if s.downReason() != nil {
 		return notAttempted, resultUnsent
 	}
@@ -168,7 +168,8 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Out
 	timeoutCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	timing := s.app.queue.add(s.cfg.Timeout, s.cfg.AdaptsConcurrency, cancel)
-	r, wasSent, err := s.app.client.do(s.request(timeoutCtx, m, timing.sentAt.Add(s.cfg.Timeout)))
+	sent := s.app.credentials()
+	r, wasSent, err := s.app.client.do(s.request(timeoutCtx, m, sent, timing.sentAt.Add(s.cfg.Timeout)))
 	duration := s.app.queue.remove(timing, err == nil)
 	if wasSent {
 		s.durations.observe(duration)
@@ -178,6 +179,8 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Out
 	}
 	switch {
 	case err == nil:
+		r.sent, r.sentAt = sent, timing.sentAt
+		*last = r
 		return s.interpretResponse(ctx, r)
 	case ctx.Err() != nil:
 		return redeliver.Retry(context.Cause(ctx)), resultDecided
@@ -195,10 +198,10 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message) (redeliver.Out
 		}
 		return redeliver.Retry(err), resultDecided
 	case r.status != 0:
-		err = fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), s.shortenError(err))
+		err = fmt.Errorf("the body of its %s is incomplete: %w", statusText(r.status), s.shortenError(err, sent))
 		return redeliver.Retry(err), resultDecided
 	default:
-		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", s.shortenError(err))
+		err = fmt.Errorf("the connection to the application ended without a valid answer: %w", s.shortenError(err, sent))
 		s.markDown(err)
 		return redeliver.Retry(err), resultLost
 	}
@@ -218,6 +221,6 @@ func (s *Sidecar) interpretResponse(ctx context.Context, r response) (redeliver.
 }
 
 // shortenError shortens an error that quotes a malformed response.
-func (s *Sidecar) shortenError(err error) error {
-	return fmt.Errorf("%.*s", maxErrorText, s.redact(err.Error()))
+func (s *Sidecar) shortenError(err error, sent *credentials) error {
+	return fmt.Errorf("%.*s", maxErrorText, s.redact(err.Error(), sent))
 }

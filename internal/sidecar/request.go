@@ -41,8 +41,8 @@ var (
 )
 
 // request returns the request for one attempt.
-func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, deadline time.Time) *http.Request {
-	r := http.Request{Method: http.MethodPost, URL: s.url, Host: s.app.header.Get("Host"), Header: s.header(m, deadline)}
+func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, c *credentials, deadline time.Time) *http.Request {
+	r := http.Request{Method: http.MethodPost, URL: s.url, Host: c.header.Get("Host"), Header: s.header(m, c, deadline)}
 	r.ContentLength = int64(len(m.Body))
 	if r.ContentLength > 0 {
 		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(m.Body)), nil }
@@ -51,11 +51,11 @@ func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, deadline ti
 	return r.WithContext(ctx)
 }
 
-func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
+func (s *Sidecar) header(m *redeliver.Message, c *credentials, deadline time.Time) http.Header {
 	const usualCount = 14
 	h := headerBuilder{bytesLeft: maxHeaderBytes, linesLeft: maxHeaderLines, header: make(http.Header, usualCount)}
 	h.values = make([]string, 0, usualCount)
-	maps.Copy(h.header, s.app.header)
+	maps.Copy(h.header, c.header)
 	h.set(requestIDHeader, rand.Text())
 	if m.Tombstone {
 		h.set("Redeliver-Tombstone", "true")
@@ -106,9 +106,9 @@ func (s *Sidecar) header(m *redeliver.Message, deadline time.Time) http.Header {
 	if h.omittedCount > 0 {
 		h.set("Redeliver-Headers-Omitted", strconv.Itoa(h.omittedCount))
 	}
-	if s.signingKey != nil {
+	if c.signingKey != nil {
 		// Escape the dots in the id, because dots separate the parts of the signed text.
-		h.sign(s.signingKey, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
+		h.sign(c.signingKey, cmp.Or(strings.ReplaceAll(id, ".", "%2E"), rand.Text()), time.Now(), m.Body)
 	}
 	return h.header
 }

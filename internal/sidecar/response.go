@@ -23,6 +23,9 @@ const (
 
 // response is an application's complete answer.
 type response struct {
+	// sent are the credentials of the request, and sentAt is its time.
+	sent   *credentials
+	sentAt time.Time
 	status int
 	// hasWrongID is true if the response has the id of another request.
 	hasWrongID bool
@@ -52,20 +55,13 @@ func (e *StatusError) Error() string { return e.text }
 
 // statusError describes a response on one line. Error pages often quote the request, so its secrets are removed.
 func (s *Sidecar) statusError(r response) error {
-	body := s.redact(r.body)
+	body := s.redact(r.body, r.sent)
 	body = strings.ToValidUTF8(body[:min(len(body), maxErrorText)], "?")
 	words := strings.FieldsFunc(body, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
 	if len(words) == 0 {
 		return &StatusError{statusText(r.status)}
 	}
 	return &StatusError{statusText(r.status) + ": " + strings.Join(words, " ")}
-}
-
-func (s *Sidecar) redact(text string) string {
-	for _, secret := range s.redactions {
-		text = strings.ReplaceAll(text, secret, "...")
-	}
-	return text
 }
 
 // outcome maps a response's status and headers to the outcome of its message.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -61,7 +62,7 @@ type Config struct {
 	AdaptsConcurrency bool
 	Headers           []Header
 	// Secret signs the requests, unless it is nil.
-	Secret           *string
+	Secret           secret.Source
 	RejectOn, ParkOn []int
 	OrderingHeader   string
 	ContentType      string
@@ -73,15 +74,14 @@ type Config struct {
 
 // Sidecar posts the messages of one topic to an application.
 type Sidecar struct {
-	cfg         Config
-	manifest    topology.Manifest
-	policy      atomic.Pointer[policy]
-	app         *application
-	url         *url.URL
-	signingKey  []byte
-	redactions  []string                        // no error quotes these
-	orderingKey func(*redeliver.Message) string // nil unless the topic is sequenced
-	log         *slog.Logger
+	cfg          Config
+	manifest     topology.Manifest
+	policy       atomic.Pointer[policy]
+	app          *application
+	url          *url.URL
+	querySecrets []string                        // no error quotes these
+	orderingKey  func(*redeliver.Message) string // nil unless the topic is sequenced
+	log          *slog.Logger
 
 	// limiterGate lets only one worker of this topic at a time wait for a request slot. All topics share the slots, and
 	// so get them in rotation.
@@ -121,10 +121,7 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 		s.url, err = parseURL("--url", strings.ReplaceAll(cfg.URL, TopicPlaceholder, name), true)
 	}
 	if err == nil {
-		s.redactions = secretsOf(s.url, cfg.Headers)
-	}
-	if err == nil && cfg.Secret != nil {
-		s.signingKey, err = parseSecret(*cfg.Secret)
+		s.querySecrets = strings.FieldsFunc(s.url.RawQuery, func(r rune) bool { return r == '&' })
 	}
 	switch {
 	case s.policy.Load().Sequenced && s.policy.Load().NativeOrderKey:

@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -65,8 +66,8 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"--url is not an HTTP URL", to("")},
 		{"--url is not a loopback address", to("http://localhost.invalid/?key=hunter2")},
 		{"--ready-url is not a loopback address", func(c *Config) { c.ReadyURL = "http://app.invalid/" }},
-		{"--secret-file does not contain", func(c *Config) { c.Secret = new("hunter2") }},
-		{"--secret-file does not contain", func(c *Config) { c.Secret = new("") }},
+		{"--secret-file does not contain", func(c *Config) { c.Secret = secret.Fixed("hunter2") }},
+		{"--secret-file does not contain", func(c *Config) { c.Secret = secret.Fixed("") }},
 		{"cannot have 404", func(c *Config) { c.RejectOn = []int{404} }},
 		{"cannot have 500", func(c *Config) { c.ParkOn = []int{500} }},
 		{"both have 422", func(c *Config) { c.ParkOn = []int{422} }},
@@ -171,7 +172,7 @@ func FuzzHeader(f *testing.F) {
 			m.Headers[name+strings.Repeat("x", i)] = value
 		}
 		var written bytes.Buffer
-		if err := s.request(t.Context(), m, time.Now()).Write(&written); err != nil {
+		if err := s.request(t.Context(), m, s.app.credentials(), time.Now()).Write(&written); err != nil {
 			t.Fatal(err)
 		}
 		wire := written.Bytes()
@@ -219,7 +220,7 @@ func TestAnswerDuringAnUploadCounts(t *testing.T) {
 	}
 	m := &redeliver.Message{Body: make([]byte, 5<<20)}
 	for range 30 {
-		if r, _, err := s.app.client.do(s.request(t.Context(), m, time.Now())); r.status != 413 {
+		if r, _, err := s.app.client.do(s.request(t.Context(), m, s.app.credentials(), time.Now())); r.status != 413 {
 			t.Fatalf("got status %d and %v", r.status, err)
 		}
 	}

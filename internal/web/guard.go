@@ -85,10 +85,10 @@ func (s *Server) admit(r *http.Request) *apiError {
 		return &apiError{http.StatusForbidden, "the request comes from another origin: " + linkAdvice}
 	case s.isFromProxy(r) && s.user(r) == "":
 		return &apiError{http.StatusForbidden, "the proxy did not name one user: make it set " + s.cfg.UserHeader}
-	case s.isFromProxy(r) && token != "", sameSecret(token, s.token),
-		sameSecret(r.Header.Get("Authorization"), "Bearer "+s.token):
+	case s.isFromProxy(r) && token != "", sameSecret(token, s.token()),
+		sameSecret(r.Header.Get("Authorization"), "Bearer "+s.token()):
 		return nil
-	case s.cfg.ProxySecret != "" && !s.isFromProxy(r):
+	case s.cfg.ProxySecret != nil && !s.isFromProxy(r):
 		return &apiError{http.StatusForbidden, "the proxy's secret is missing or wrong: open " + s.URL("") +
 			", and make the proxy set " + SecretHeader}
 	// Answer the page with 403 and not 401, because a 401 makes the browser forget its login at the proxy.

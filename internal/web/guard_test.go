@@ -29,18 +29,18 @@ func TestGuards(t *testing.T) {
 			{"Sec-Fetch-Site", "same-site", 403},
 			{"Authorization", "", 401},
 			{"Authorization", "Bearer ", 401},
-			{"Authorization", "Bearer " + New(t.Context(), Config{}).token, 401},
+			{"Authorization", "Bearer " + New(t.Context(), Config{}).token(), 401},
 		} {
 			// The token counts for nothing in a query or a cookie.
-			w := p.send(http.MethodGet, "/api/overview?token="+p.server.token, nil, func(r *http.Request) {
-				r.AddCookie(&http.Cookie{Name: "token", Value: p.server.token})
+			w := p.send(http.MethodGet, "/api/overview?token="+p.server.token(), nil, func(r *http.Request) {
+				r.AddCookie(&http.Cookie{Name: "token", Value: p.server.token()})
 				if r.Header.Set(c.header, c.value); c.header == "Host" {
 					r.Host = c.value
 				}
 			})
 			h := w.Header()
 			if w.Code != c.want || !strings.HasPrefix(h.Get("Content-Security-Policy"), "default-src 'none';") || h.Get("Referrer-Policy") != "no-referrer" ||
-				h.Get("Set-Cookie")+h.Get("Access-Control-Allow-Origin") != "" || strings.Contains(w.Body.String(), p.server.token) {
+				h.Get("Set-Cookie")+h.Get("Access-Control-Allow-Origin") != "" || strings.Contains(w.Body.String(), p.server.token()) {
 				t.Errorf("%s %q: status %d, want %d; %v %s", c.header, c.value, w.Code, c.want, h, w.Body)
 			}
 		}

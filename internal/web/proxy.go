@@ -39,7 +39,7 @@ func (s *Server) underPrefix(page http.Handler) http.Handler {
 }
 
 func (s *Server) isFromProxy(r *http.Request) bool {
-	return s.cfg.ProxySecret != "" && sameSecret(r.Header.Get(SecretHeader), s.cfg.ProxySecret)
+	return s.cfg.ProxySecret != nil && sameSecret(r.Header.Get(SecretHeader), s.cfg.ProxySecret())
 }
 
 // user returns the name that the proxy vouches for, or "". It ignores a repeated header, because one of the values came

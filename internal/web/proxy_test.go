@@ -12,7 +12,8 @@ import (
 
 func TestBehindAProxy(t *testing.T) {
 	public, _ := ParsePublicURL("https://OPS.test:443/tools/dlq")
-	cfg := Config{PublicURL: public, Token: "lasting", UserHeader: "X-User", ProxySecret: "shared"}
+	cfg := Config{PublicURL: public, UserHeader: "X-User"}
+	cfg.Token, cfg.ProxySecret = func() string { return "lasting" }, func() string { return "shared" }
 	withPage(t, 1, cfg, func(t *testing.T, p *page) {
 		const token, proxy = tokenHeader + "=lasting ", SecretHeader + "=shared "
 		const refused = "refused"

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"embed"
@@ -12,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"sync"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
@@ -52,10 +52,11 @@ type Config struct {
 	Remote   bool
 	// PublicURL, if set, is the page's address at a reverse proxy: see [ParsePublicURL].
 	PublicURL *url.URL
-	// Token is the access token that API requests must carry. It defaults to a random token.
-	Token string
-	// A request with ProxySecret in [SecretHeader] needs no token, and has its user's name in UserHeader.
-	UserHeader, ProxySecret string
+	// Token returns the access token that API requests must carry. It defaults to a random token.
+	Token func() string
+	// A request with ProxySecret, if set, in [SecretHeader] needs no token, and has its user's name in UserHeader.
+	UserHeader  string
+	ProxySecret func() string
 	// Actions, if set, records replays and purges.
 	Actions *actionlog.Log
 	// Log receives one line for each finished replay, export and purge.
@@ -66,7 +67,7 @@ type Config struct {
 type Server struct {
 	http.Handler
 	cfg   Config
-	token string
+	token func() string
 
 	ctx  context.Context // the context of polls and jobs, which outlive their requests
 	stop context.CancelCauseFunc
@@ -79,7 +80,10 @@ type Server struct {
 
 // New returns a server. It sends no request to the broker until a page asks. Call Close when done.
 func New(ctx context.Context, cfg Config) *Server {
-	s := &Server{cfg: cfg, token: cmp.Or(cfg.Token, rand.Text()), poller: poller{cfg: cfg}}
+	s := &Server{cfg: cfg, token: cfg.Token, poller: poller{cfg: cfg}}
+	if s.token == nil {
+		s.token = sync.OnceValue(rand.Text)
+	}
 	s.ctx, s.stop = context.WithCancelCause(ctx)
 
 	api := http.NewServeMux()
@@ -107,10 +111,10 @@ func (s *Server) URL(address string) string {
 	if s.cfg.PublicURL != nil {
 		link = s.cfg.PublicURL.String() + "/"
 	}
-	if s.cfg.ProxySecret != "" {
+	if s.cfg.ProxySecret != nil {
 		return link
 	}
-	return link + "#token=" + s.token
+	return link + "#token=" + s.token()
 }
 
 // Serve answers requests until the context of New ends.

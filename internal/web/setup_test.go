@@ -178,7 +178,7 @@ func withPage(t *testing.T, topics int, cfg Config, test func(t *testing.T, p *p
 // send makes an authorized request, and waits until the server has nothing left to do.
 func (p *page) send(method, path string, body []byte, change ...func(*http.Request)) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, "http://127.0.0.1:8080"+path, bytes.NewReader(body))
-	r.Header.Set("Authorization", "Bearer "+p.server.token)
+	r.Header.Set("Authorization", "Bearer "+p.server.token())
 	for _, f := range change {
 		f(r)
 	}

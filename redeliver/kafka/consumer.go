@@ -71,8 +71,12 @@ type SASL struct {
 	Mechanism string
 	// Username and Password are for PLAIN and SCRAM.
 	Username, Password string
+	// Credentials, if set, replaces Username and Password. It is called for each login.
+	Credentials func(context.Context) (username, password string, err error)
 	// Token returns a token for OAUTHBEARER. It is called for each login.
 	Token func(context.Context) (string, error)
+	// Extensions are sent with the token, such as logicalCluster and identityPoolId for Confluent Cloud.
+	Extensions map[string]string
 	// AWS returns credentials for AWS_MSK_IAM. It is called for each login.
 	AWS func(context.Context) (aws.Auth, error)
 }
@@ -82,6 +86,7 @@ func (cfg Config) transportConfig() (kafkatransport.Config, error) {
 	transportCfg := kafkatransport.Config{Manifest: cfg.Manifest.Contract(), Connection: kafkaapi.Config{
 		Brokers: cfg.Brokers, TLS: cfg.TLS, Mechanism: cfg.SASL.Mechanism, Username: cfg.SASL.Username,
 		Password: cfg.SASL.Password, Token: cfg.SASL.Token, AWS: cfg.SASL.AWS, Options: cfg.Options,
+		Credentials: cfg.SASL.Credentials, Extensions: cfg.SASL.Extensions,
 	}}
 	if transportCfg.Manifest.Topic == "" {
 		return transportCfg, redeliver.ErrNoManifest

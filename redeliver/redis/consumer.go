@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -60,6 +61,13 @@ type Config struct {
 	// Defaults to those in URL, and none for sentinels.
 	Credentials Credentials
 
+	// CredentialsFunc is called for each connection, so that passwords and tokens can change. The fields that it sets
+	// replace those of Credentials. Each connection is then replaced after a minute, so renew a token earlier than that
+	// before it expires.
+	//
+	// Defaults to none.
+	CredentialsFunc func(ctx context.Context) (Credentials, error)
+
 	// TLS, if set, makes TLS mandatory.
 	//
 	// Defaults to TLS with the system's roots if the URL starts with rediss://.
@@ -88,7 +96,16 @@ func (cfg Config) transportConfig() (redistransport.Config, error) {
 		URL: cfg.URL, TLS: cfg.TLS, Username: login.Username, Password: login.Password,
 		SentinelUsername: login.SentinelUsername, SentinelPassword: login.SentinelPassword,
 	}
-	transportCfg := redistransport.Config{Manifest: cfg.Manifest.Contract(), Client: cfg.Client, Connection: connection}
+	if cfg.CredentialsFunc != nil {
+		connection.Credentials = func(ctx context.Context) (redisapi.Credentials, error) {
+			c, err := cfg.CredentialsFunc(ctx)
+			return redisapi.Credentials(c), err
+		}
+	}
+	transportCfg := redistransport.Config{
+		Manifest: cfg.Manifest.Contract(), Client: cfg.Client, Connection: connection,
+		CredentialsID: shared.Func(cfg.CredentialsFunc),
+	}
 	if transportCfg.Manifest.Topic == "" {
 		return transportCfg, redeliver.ErrNoManifest
 	}
@@ -97,7 +114,7 @@ func (cfg Config) transportConfig() (redistransport.Config, error) {
 	case err != nil:
 	case cfg.Client == nil:
 		_, err = transportCfg.Connection.Options()
-	case login != Credentials{}:
+	case login != Credentials{} || cfg.CredentialsFunc != nil:
 		err = errors.New("Config.Credentials have no effect on Config.Client: remove one of them")
 	case cfg.URL != "" || cfg.TLS != nil:
 		err = errors.New("URL and TLS have no effect on Config.Client: remove them, or remove Client")

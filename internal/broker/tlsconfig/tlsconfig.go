@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 )
 
 // Part names the part of the TLS configuration that caused an [Error].
@@ -36,33 +36,52 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Load makes a configuration. Each argument is PEM text, the name of a file, or empty; without ca, the system's
 // authorities are trusted. A certificate and its key must both be set, or neither. The error is an [*Error].
+// Connect with [Current], which reads the files again.
 func Load(ca, certificate, key string) (*tls.Config, error) {
+	current := secret.Parse(parse, Source(CA, ca), Source(Certificate, certificate), Source(Key, key))
+	m, err := current()
+	if err != nil {
+		return nil, err
+	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
-	roots, err := Read(CA, ca)
-	if err != nil {
-		return nil, err
+	m.apply(cfg)
+	if isFileName(ca) || isFileName(certificate) || isFileName(key) {
+		cfg.ClientSessionCache = &reloader{current}
 	}
+	return cfg, nil
+}
+
+// material is the part of a configuration that comes from PEM.
+type material struct {
+	roots        *x509.CertPool
+	certificates []tls.Certificate
+}
+
+func (m material) apply(cfg *tls.Config) {
+	if m.roots != nil {
+		cfg.RootCAs = m.roots
+	}
+	if m.certificates != nil {
+		cfg.Certificates = m.certificates
+	}
+}
+
+// parse reads the CA certificates, the client certificate and its key.
+func parse(texts []string) (m material, _ error) {
+	roots, certPEM, keyPEM := []byte(texts[0]), []byte(texts[1]), []byte(texts[2])
 	if len(roots) > 0 {
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(roots) {
-			return nil, &Error{CA, errors.New("no certificate in it can be read; it must be PEM")}
+		m.roots = x509.NewCertPool()
+		if !m.roots.AppendCertsFromPEM(roots) {
+			return m, &Error{CA, errors.New("no certificate in it can be read; it must be PEM")}
 		}
-	}
-	certPEM, err := Read(Certificate, certificate)
-	if err != nil {
-		return nil, err
-	}
-	keyPEM, err := Read(Key, key)
-	if err != nil {
-		return nil, err
 	}
 	switch {
 	case len(certPEM) == 0 && len(keyPEM) == 0:
-		return cfg, nil
+		return m, nil
 	case len(keyPEM) == 0:
-		return nil, &Error{Key, errors.New("the client certificate is set and its key is not; set both or neither")}
+		return m, &Error{Key, errors.New("the client certificate is set and its key is not; set both or neither")}
 	case len(certPEM) == 0:
-		return nil, &Error{Certificate, errors.New("the client key is set and its certificate is not; set both or neither")}
+		return m, &Error{Certificate, errors.New("the client key is set and its certificate is not; set both or neither")}
 	}
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
@@ -70,45 +89,32 @@ func Load(ca, certificate, key string) (*tls.Config, error) {
 		if x509.NewCertPool().AppendCertsFromPEM(certPEM) {
 			part = Key
 		}
-		return nil, &Error{part, fmt.Errorf("the client certificate and its key do not belong together: %w", err)}
+		return m, &Error{part, fmt.Errorf("the client certificate and its key do not belong together: %w", err)}
 	}
-	cfg.Certificates = []tls.Certificate{pair}
-	return cfg, nil
+	m.certificates = []tls.Certificate{pair}
+	return m, nil
 }
 
-// Read returns text itself if it is PEM or empty, and otherwise the content of the file that it names.
-func Read(part Part, text string) ([]byte, error) {
-	if text == "" || strings.Contains(text, "-----BEGIN") {
-		return []byte(text), nil
-	}
-	if strings.ContainsAny(text, "\r\n") {
-		return nil, &Error{part, errors.New("it is neither PEM text (there is no -----BEGIN in it) nor a file's name")}
-	}
-	content, err := readFile(text)
-	var pathErr *os.PathError
-	if part == Key && errors.As(err, &pathErr) {
-		// Leave the file name out of the error, because it may be a private key without its BEGIN and END lines.
-		err = pathErr.Err
-	}
-	if err != nil {
-		return nil, &Error{part, fmt.Errorf("it is not PEM text and cannot be read as a file: %w", err)}
-	}
-	return content, nil
-}
+func isFileName(text string) bool { return text != "" && !strings.Contains(text, "-----BEGIN") }
 
-// maxFileSize is the size limit of a PEM file in bytes.
-const maxFileSize = 8 << 20
-
-// readFile reads a PEM file. It converts UTF-16 and drops a byte order mark, which would hide the first block.
-func readFile(name string) ([]byte, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
+// Source gives text itself if it is PEM or empty, and otherwise the content of the file that it names.
+func Source(part Part, text string) secret.Source {
+	if !isFileName(text) {
+		return secret.Fixed(text)
 	}
-	defer file.Close()
-	content, err := topology.ReadAtMost(file, maxFileSize)
-	if text, decodeErr := topology.DecodeText(content); decodeErr == nil {
-		content = text
+	read := secret.PEMFile(text)
+	return func() (string, error) {
+		if strings.ContainsAny(text, "\r\n") {
+			return "", &Error{part, errors.New("it is neither PEM text (there is no -----BEGIN in it) nor a file's name")}
+		}
+		content, err := read()
+		if err == nil {
+			return content, nil
+		}
+		// Name no key's file, because the name may be a private key without its BEGIN and END lines.
+		if err = errors.Unwrap(err); part != Key {
+			err = &os.PathError{Op: "open", Path: text, Err: err}
+		}
+		return "", &Error{part, fmt.Errorf("it is not PEM text and cannot be read as a file: %w", err)}
 	}
-	return content, err
 }

@@ -14,14 +14,14 @@ func TestReadFile(t *testing.T) {
 		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := Read(CA, name); err != nil || string(got) != "--" {
+		if got, err := Source(CA, name)(); err != nil || got != "--" {
 			t.Errorf("file %q: %q, %v", content, got, err)
 		}
 	}
-	if err := os.Truncate(name, maxFileSize+1); err != nil {
+	if err := os.Truncate(name, 8<<20+1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(CA, name); err == nil || !strings.Contains(err.Error(), "larger than 8 MiB") {
+	if _, err := Source(CA, name)(); err == nil || !strings.Contains(err.Error(), "larger than 8 MiB") {
 		t.Errorf("a file over the limit: %v", err)
 	}
 }

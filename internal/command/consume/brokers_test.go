@@ -98,9 +98,13 @@ func login(t *testing.T, userURL string, envName func(string) string) []string {
 	}
 }
 
-func onRabbitMQ(t *testing.T, s spec) (o topic) {
+func onRabbitMQ(t *testing.T, s spec) topic {
 	t.Helper()
-	b := rmqtest.Shared(t)
+	return onNode(t, rmqtest.Shared(t), s)
+}
+
+func onNode(t *testing.T, b *rmqtest.Broker, s spec) (o topic) {
+	t.Helper()
 	vhost := rmqtest.VHost(t, b)
 	orders := rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: "orders", VHost: vhost}, Retry: s.retry(delay), Sequenced: s.sequenced,
@@ -246,9 +250,13 @@ func onNATS(t *testing.T, s spec) (o topic) {
 	return o
 }
 
-func onRedis(t *testing.T, s spec) (o topic) {
+func onRedis(t *testing.T, s spec) topic {
 	t.Helper()
-	server := redistest.New(t, redistest.Options{})
+	return onServer(t, redistest.New(t, redistest.Options{}), s)
+}
+
+func onServer(t *testing.T, server *redistest.Server, s spec) (o topic) {
+	t.Helper()
 	doc := server.Provision(t, redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: "orders"}}, Retry: s.retry(delay), Lease: s.lease,
 		DeadLetterQueue: "{orders}-dlq", ParkedQueue: "{orders}-parked",
@@ -285,9 +293,13 @@ func onRedis(t *testing.T, s spec) (o topic) {
 	return o
 }
 
-func onKafka(t *testing.T, s spec) (o topic) {
+func onKafka(t *testing.T, s spec) topic {
 	t.Helper()
-	cluster := kafkatest.Shared(t)
+	return onCluster(t, kafkatest.Shared(t), s)
+}
+
+func onCluster(t *testing.T, cluster *kafkatest.Cluster, s spec) (o topic) {
+	t.Helper()
 	orders := kafkatopology.Spec{Retry: s.retry(delay), Sequenced: s.sequenced}
 	orders.Topic, orders.Partitions = kafkatest.Name(t), 2
 	orders.DeadLetterQueue = orders.FailureTopic(topology.RoleDeadLetter)

@@ -103,13 +103,13 @@ func (s *session) inspect(conn *natsapi.Share) (*liveState, error) {
 	return state, cmp.Or(context.Cause(s.lifetime), err)
 }
 
-// reconnect dials until the session has a connection again. It ends the session if the server refuses the credentials
-// or a permission. It also ends the session if it has no unsettled delivery and no unconfirmed ack or nak, because a
-// new session then loses nothing.
+// reconnect dials until the session has a connection again. It ends the session if the server refuses a permission. It
+// also ends the session if it has no unsettled delivery and no unconfirmed ack or nak, because a new session then loses
+// nothing. Refused credentials do not end it, because the next dial may have new ones.
 func (s *session) reconnect(err error) {
 	for attempt := 0; err != nil; attempt++ {
 		kind, cause := kindOf(err), err
-		isRefused := errors.Is(kind, redeliver.ErrCredentials) || errors.Is(kind, redeliver.ErrPermission)
+		isRefused := errors.Is(kind, redeliver.ErrPermission)
 		s.change(func() {
 			s.outage.Store(&cause)
 			if isRefused || s.b.inFlight.Load() == 0 && len(s.unconfirmed) == 0 {

@@ -69,10 +69,11 @@ func (cfg Config) BindError(queue topology.ManifestQueue, err error) error {
 	return e
 }
 
-// isPermanent reports whether a failure lasts until an operator acts.
+// isPermanent reports whether a failure lasts until an operator acts. Refused credentials may be in rotation.
 func isPermanent(err error) bool {
 	kind := kindOf(err)
-	return !errors.Is(kind, redeliver.ErrUnreachable) && !errors.Is(kind, redeliver.ErrRefused)
+	return !errors.Is(kind, redeliver.ErrUnreachable) && !errors.Is(kind, redeliver.ErrRefused) &&
+		!errors.Is(kind, redeliver.ErrCredentials)
 }
 
 // isUnavailable reports whether a failure says that there is no master to talk to, whatever the command was.

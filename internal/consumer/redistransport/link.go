@@ -18,6 +18,8 @@ import (
 // Config says how to reach a topic.
 type Config struct {
 	Connection redisapi.Config
+	// CredentialsID identifies the application's callback behind Connection.Credentials.
+	CredentialsID shared.Identity
 	// Client, if set, replaces Connection. It belongs to the application.
 	Client   redis.UniversalClient
 	Manifest topology.Manifest
@@ -74,7 +76,7 @@ func (cfg Config) key() *shared.Key {
 		c := cfg.Connection
 		return &shared.Key{
 			Settings: []string{c.URL, c.Username, c.Password, c.SentinelUsername, c.SentinelPassword},
-			Objects:  []shared.Identity{shared.Pointer(c.TLS)},
+			Objects:  []shared.Identity{shared.Pointer(c.TLS), cfg.CredentialsID},
 		}
 	case *redis.Client:
 		return &shared.Key{Objects: []shared.Identity{shared.Pointer(client)}}

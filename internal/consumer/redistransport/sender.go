@@ -159,7 +159,7 @@ func (s *Sender) add(ctx context.Context, args []any) (results []any, err error)
 	}
 	pipe := master.Pipeline() // WAIT covers the writes of its own connection
 	addCmd, waitCmd := addScript.Eval(ctx, pipe, keys, args...), pipe.Do(ctx, wait...)
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	redisapi.Exec(ctx, pipe)
 	if results, err = addCmd.Slice(); err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/awslogin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -51,7 +52,7 @@ func NewClient(ctx context.Context, manifest topology.Manifest, cfg ClientConfig
 		}
 	} else {
 		var err error
-		if settings, err = config.LoadDefaultConfig(ctx, config.WithHTTPClient(PooledHTTPClient())); err != nil {
+		if settings, err = awslogin.Load(ctx, config.WithHTTPClient(PooledHTTPClient())); err != nil {
 			return nil, fmt.Errorf("configuring the AWS SDK: %w", err)
 		}
 	}

@@ -59,13 +59,14 @@ func host(address string) string {
 	return u.Host
 }
 
-// lostError returns the error that ends a session after a failed request, or nil if a retry may succeed.
+// lostError returns the error that ends a session after a failed request, or nil if a retry may succeed. That
+// includes refused credentials, which may be in rotation.
 func lostError(err error) *consumer.LostError {
 	isDenied, _ := sqsapi.Denied(err)
 	switch {
 	case sqsapi.IsQueueMissing(err):
 		return &consumer.LostError{Reason: consumer.LostQueueDeleted, Err: sqsapi.ServiceError(err)}
-	case isDenied, sqsapi.BadCredentials(err):
+	case isDenied:
 		return &consumer.LostError{Reason: consumer.LostAccess, Err: sqsapi.ServiceError(err)}
 	default:
 		return nil

@@ -155,7 +155,7 @@ func sendWithRetries[E any](
 			return
 		default:
 			s.b.recordFailure(&s.b.settleFailures, o.err)
-			if sqsapi.IsPermanent(o.err) {
+			if sqsapi.IsPermanent(o.err) && !sqsapi.BadCredentials(o.err) {
 				unsent.Add(int64(len(batch)))
 				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch),
 					"error", sqsapi.ServiceError(o.err))

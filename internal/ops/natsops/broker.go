@@ -19,6 +19,8 @@ import (
 type Access struct {
 	// URL overrides the URL in the environment. It must have no credentials.
 	URL string
+	// Login has the credentials and TLS settings of flags.
+	Login ops.Login
 	// Domain replaces the JetStream domain of a manifest and of the environment.
 	Domain string
 	// Prefix limits discovery to the streams whose names start with it.
@@ -94,7 +96,7 @@ func (b *Broker) Config(domain string) (natsapi.Config, error) {
 	if domain != "" {
 		flagSettings["domain"] = domain
 	}
-	settings := natsadmin.Settings{Given: flagSettings, Getenv: os.Getenv}
+	settings := natsadmin.Settings{Given: b.access.Login.AddTo(flagSettings), Getenv: os.Getenv}
 	if settings.Text("url") == "" {
 		return natsapi.Config{}, fmt.Errorf("no NATS server is set: set --nats-url or %s, such as nats://localhost:4222",
 			natsadmin.EnvName("url"))

@@ -22,7 +22,7 @@ import (
 // because that may prompt the user.
 var Kinds = []Kind{
 	{
-		Name: sqstopology.Name, Place: "an Amazon SQS region", ScopeFlag: "region",
+		Name: sqstopology.Name, Place: "an Amazon SQS region", ScopeFlag: "region", FindsCredentials: true,
 		Flags: []Flag{
 			{"region", "AWS region (default: from the manifest, the queue's URL or ARN, or the AWS configuration); the AWS SDK finds the credentials"},
 			{"profile", "AWS profile (or AWS_PROFILE)"},
@@ -41,7 +41,7 @@ var Kinds = []Kind{
 		},
 		New: func(s Settings) Broker {
 			return natsops.New(natsops.Access{
-				URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix, StatusOnly: s.StatusOnly,
+				URL: s.Flag("nats-url"), Domain: s.Flag("nats-domain"), Prefix: s.Prefix, StatusOnly: s.StatusOnly, Login: s.Login,
 			})
 		},
 		AuditRules: natstopology.AuditRules(), ImportConfig: importerFor(natsops.WriteConfig),
@@ -52,7 +52,7 @@ var Kinds = []Kind{
 			{"redis-url", "Redis server, such as redis://host:6379/0 or redis+sentinel://a,b/master (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
 		},
 		New: func(s Settings) Broker {
-			return redisops.New(redisops.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix})
+			return redisops.New(redisops.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix, Login: s.Login})
 		},
 		AuditRules: redistopology.AuditRules(), ImportConfig: importerFor(redisops.WriteConfig),
 	},
@@ -82,6 +82,8 @@ type Kind struct {
 	ScopeFlag string
 	// RoutesByKey says that a routing key alone, such as a NATS subject, selects where a message is published.
 	RoutesByKey bool
+	// FindsCredentials says that the broker's client finds its credentials and certificates without [Settings.Login].
+	FindsCredentials bool
 	// New must not connect, or read the environment.
 	New          func(Settings) Broker
 	AuditRules   []topology.AuditRule
@@ -97,6 +99,8 @@ type Flag struct{ Name, Usage string }
 type Settings struct {
 	// Flag returns the value of one of a kind's flags.
 	Flag func(name string) string
+	// Login has the flags for credentials and TLS, which all brokers share.
+	Login ops.Login
 	// Prefix limits discovery, audit and import to the names that start with it. Version is the version of redeliver.
 	Prefix, Version string
 	// StatusOnly says that the command needs only counts and settings.

@@ -19,6 +19,8 @@ import (
 type Access struct {
 	// URL overrides the URL in the environment. It must have no credentials.
 	URL string
+	// Login has the credentials and TLS settings of flags.
+	Login ops.Login
 	// Prefix limits discovery to the streams whose keys start with it, apart from the braces of a hash tag.
 	Prefix string
 }
@@ -77,6 +79,10 @@ func (b *Broker) Config() (redisapi.Config, error) {
 	flagSettings, err := ops.URLSetting("redis-url", b.access.URL, redisadmin.EnvName)
 	if err != nil {
 		return redisapi.Config{}, err
+	}
+	// Redis takes a token as the password.
+	if file := b.access.Login.AddTo(flagSettings)["token_file"]; file != "" {
+		flagSettings["password_file"] = file
 	}
 	settings := redisadmin.Settings{Given: flagSettings, Getenv: os.Getenv}
 	if settings.Text("url") == "" {

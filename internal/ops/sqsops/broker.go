@@ -20,6 +20,7 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/awslogin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
@@ -75,7 +76,7 @@ func (b *Broker) AWSConfig(ctx context.Context, m topology.Manifest) (aws.Config
 	if err != nil {
 		return aws.Config{}, Access{}, err
 	}
-	settings, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(r.Name),
+	settings, err := awslogin.Load(ctx, awsconfig.WithRegion(r.Name),
 		awsconfig.WithSharedConfigProfile(b.access.Profile), awsconfig.WithHTTPClient(sqstransport.PooledHTTPClient()))
 	if err != nil {
 		err = fmt.Errorf("cannot load the AWS configuration: %w", err)
@@ -96,7 +97,7 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 		return r, nil
 	}
 	access, retries := b.access, maxRetries
-	settings, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithRegion(name), awsconfig.WithSharedConfigProfile(access.Profile))
+	settings, err := awslogin.Load(ctx, awsconfig.WithRegion(name), awsconfig.WithSharedConfigProfile(access.Profile))
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}

@@ -36,6 +36,9 @@ func configSchema() schema.Attribute {
 		{Name: "sasl_mechanism", Description: "One of `" + strings.Join(kafkaapi.Mechanisms(), "`, `") + "`. `" + kafkaapi.MSKIAM +
 			"` takes the AWS SDK's credentials, and is untested."},
 		{Name: "token", Secret: true, Description: "The token for `" + kafkaapi.OAuthBearer + "`."},
+		lifecycle.FileSetting("token"),
+		{Name: "sasl_extensions", Description: "The SASL extensions for `" + kafkaapi.OAuthBearer + "`, separated by " +
+			"commas, such as `logicalCluster=lkc-abc123,identityPoolId=pool-xyz` for Confluent Cloud."},
 	}...)
 	attributes["tls"] = schema.BoolAttribute{
 		Optional: true,

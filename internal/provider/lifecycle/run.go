@@ -25,6 +25,7 @@ func ConnectionAttributes(envName func(string) string, settings ...Setting) map[
 	for _, s := range append(settings,
 		Setting{"username", "The user's name.", false},
 		Setting{"password", "The user's password.", true},
+		FileSetting("password"),
 		Setting{"ca_cert", "The CA bundle that verifies the server, as PEM or a path.", false},
 		Setting{"client_cert", "The client certificate, as PEM or a path.", false},
 		Setting{"client_key", "The client certificate's key, as PEM or a path.", true},
@@ -34,6 +35,13 @@ func ConnectionAttributes(envName func(string) string, settings ...Setting) map[
 		}
 	}
 	return attributes
+}
+
+// FileSetting returns the attribute that names a file with the value of a secret attribute.
+func FileSetting(name string) Setting {
+	return Setting{
+		Name: name + "_file", Description: "The path of a file to use instead of `" + name + "`. It is read for each login.",
+	}
 }
 
 // ConfiguredSettings returns the non-null string and bool attributes of object as text, by name.

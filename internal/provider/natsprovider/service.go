@@ -35,6 +35,7 @@ func configSchema() schema.Attribute {
 		{Name: "token", Secret: true, Description: "The authentication token."},
 		{Name: "credentials", Secret: true, Description: "A user's `.creds` file, as its content or its path."},
 		{Name: "nkey_seed", Secret: true, Description: "A user's NKey seed, which starts with `SU`."},
+		lifecycle.FileSetting("token"), lifecycle.FileSetting("nkey_seed"),
 	}...)
 	attributes["tls_first"] = schema.BoolAttribute{
 		Optional:            true,

@@ -40,7 +40,7 @@ func configSchema() schema.Attribute {
 			Name: "sentinel_username", Description: "The user's name on the sentinels, if they need one.",
 		}, lifecycle.Setting{
 			Name: "sentinel_password", Secret: true, Description: "The password of the sentinels, if they need one.",
-		}),
+		}, lifecycle.FileSetting("sentinel_password")),
 		MarkdownDescription: "The connection to Redis or Valkey. A configuration without Redis resources does not need it and never contacts Redis.",
 	}
 }

@@ -4,10 +4,6 @@ package sidecarbrokers
 import (
 	"context"
 	"fmt"
-	"net/url"
-	"time"
-
-	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/kafkaops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/natsops"
@@ -64,44 +60,19 @@ func Openers(ctx context.Context, all opsbrokers.Brokers, manifests []redeliver.
 	return out, nil
 }
 
-// tokenReloadInterval is how long an access token is used at most before its file is read again.
-const tokenReloadInterval = time.Minute
-
 func rabbitMQFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (brokerFactory, error) {
 	settings, err := b.(*rmqops.Broker).AMQPConfig(ctx, m.VHost())
 	if err != nil {
 		return nil, err
 	}
 	cfg := rabbitmq.Config{URL: settings.URL, Addresses: settings.Addresses, TLS: settings.TLS}
-	var login amqp091.Authentication
-	if settings.SASL != nil {
-		if login, err = settings.SASL(); err != nil {
+	if settings.Credentials != nil {
+		if _, err := settings.Credentials(ctx); err != nil {
 			return nil, err
 		}
-	}
-	switch auth := login.(type) {
-	case *amqp091.ExternalAuth:
-		u, _ := url.Parse(settings.URL) // AMQPConfig has checked it
-		query := u.Query()
-		query.Set("auth_mechanism", "external")
-		u.RawQuery = query.Encode()
-		cfg.URL = u.String()
-	case *amqp091.PlainAuth:
-		u, _ := url.Parse(settings.URL)
-		// Put the user into the URL, because errors take the user's name from there.
-		u.User = url.User(auth.Username)
-		cfg.URL = u.String()
-		cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
-			login, err := settings.SASL()
-			if err != nil {
-				return rabbitmq.Credentials{}, err
-			}
-			plain := login.(*amqp091.PlainAuth)
-			c := rabbitmq.Credentials{User: plain.Username, Password: plain.Password}
-			if c.User == "" {
-				c.Expires = time.Now().Add(tokenReloadInterval)
-			}
-			return c, nil
+		cfg.Credentials = func(ctx context.Context) (rabbitmq.Credentials, error) {
+			c, err := settings.Credentials(ctx)
+			return rabbitmq.Credentials(c), err
 		}
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
@@ -158,6 +129,12 @@ func redisFactory(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) 
 		Username: settings.Username, Password: settings.Password,
 		SentinelUsername: settings.SentinelUsername, SentinelPassword: settings.SentinelPassword,
 	}
+	if settings.Credentials != nil {
+		cfg.CredentialsFunc = func(ctx context.Context) (redis.Credentials, error) {
+			c, err := settings.Credentials(ctx)
+			return redis.Credentials(c), err
+		}
+	}
 	return func(m redeliver.Manifest) sidecar.Broker {
 		cfg := cfg
 		cfg.Manifest = m
@@ -175,7 +152,7 @@ func kafkaFactory(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) 
 	settings, err := b.(*kafkaops.Broker).Config()
 	login := kafka.SASL{
 		Mechanism: settings.Mechanism, Username: settings.Username, Password: settings.Password, Token: settings.Token,
-		AWS: settings.AWS,
+		AWS: settings.AWS, Credentials: settings.Credentials, Extensions: settings.Extensions,
 	}
 	return func(m redeliver.Manifest) sidecar.Broker {
 		cfg := kafka.Config{Brokers: settings.Brokers, TLS: settings.TLS, SASL: login, Options: settings.Options, Manifest: m}

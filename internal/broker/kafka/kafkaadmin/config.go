@@ -9,15 +9,17 @@ import (
 	"unicode"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	mskiam "github.com/twmb/franz-go/pkg/sasl/aws"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/awslogin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 )
 
 // Settings are the connection settings, by the names of the provider's attributes: brokers (separated by commas), tls,
-// ca_cert, client_cert, client_key, sasl_mechanism, username, password and token. A certificate implies tls.
+// ca_cert, client_cert, client_key, sasl_mechanism, sasl_extensions, username, password and token. The last two have
+// twins with the suffix _file. A certificate implies tls.
 // AWS_MSK_IAM takes its credentials from the AWS SDK's default sources.
 type Settings struct {
 	// Given are the attributes or flags that are set. The others come from the environment.
@@ -45,8 +47,8 @@ func (s Settings) Read() (kafkaapi.Config, error) {
 	if len(cfg.Brokers) == 0 {
 		return cfg, fmt.Errorf("no Kafka broker is configured: set %s, for example to localhost:9092", EnvName("brokers"))
 	}
-	if token := strings.TrimSpace(s.Text("token")); token != "" {
-		cfg.Token = func(context.Context) (string, error) { return token, nil }
+	if err := s.readLogin(&cfg); err != nil {
+		return cfg, err
 	}
 	if strings.EqualFold(cfg.Mechanism, kafkaapi.MSKIAM) {
 		cfg.AWS = defaultAWSCredentials()
@@ -55,6 +57,40 @@ func (s Settings) Read() (kafkaapi.Config, error) {
 		return cfg, err
 	}
 	return cfg, s.readTLS(&cfg)
+}
+
+func (s Settings) readLogin(cfg *kafkaapi.Config) error {
+	if password, isFile := secret.Setting("password", s.Given, s.Text); isFile {
+		var err error
+		if cfg.Password, err = password(); err != nil {
+			return err
+		}
+		if user := cfg.Username; user != "" {
+			cfg.Credentials = func(context.Context) (string, string, error) {
+				text, err := password()
+				return user, text, err
+			}
+		}
+	}
+	if token, _ := secret.Setting("token", s.Given, s.Text); token != nil {
+		text, err := token()
+		if err != nil {
+			return err
+		}
+		if strings.TrimSpace(text) != "" {
+			cfg.Token = func(context.Context) (string, error) {
+				text, err := token()
+				return strings.TrimSpace(text), err
+			}
+		}
+	}
+	cfg.Extensions = map[string]string{}
+	for pair := range strings.SplitSeq(s.Text("sasl_extensions"), ",") {
+		if name, value, _ := strings.Cut(pair, "="); strings.TrimSpace(pair) != "" {
+			cfg.Extensions[strings.TrimSpace(name)] = strings.TrimSpace(value)
+		}
+	}
+	return nil
 }
 
 func (s Settings) readTLS(cfg *kafkaapi.Config) (err error) {
@@ -80,7 +116,7 @@ func (s Settings) readTLS(cfg *kafkaapi.Config) (err error) {
 
 // defaultAWSCredentials reads the AWS SDK's configuration at the first login. The SDK renews credentials that expire.
 func defaultAWSCredentials() func(context.Context) (mskiam.Auth, error) {
-	load := sync.OnceValues(func() (aws.Config, error) { return awsconfig.LoadDefaultConfig(context.Background()) })
+	load := sync.OnceValues(func() (aws.Config, error) { return awslogin.Load(context.Background()) })
 	return func(ctx context.Context) (mskiam.Auth, error) {
 		awsConfig, err := load()
 		if err != nil {

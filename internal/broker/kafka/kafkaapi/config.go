@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 )
 
 // The SASL mechanisms.
@@ -43,8 +45,12 @@ type Config struct {
 	Mechanism string
 	// Username and Password are for PLAIN and SCRAM.
 	Username, Password string
+	// Credentials, if set, replaces Username and Password. It is called for each login.
+	Credentials func(context.Context) (username, password string, err error)
 	// Token returns a token for OAUTHBEARER. It is called for each login.
 	Token func(context.Context) (string, error)
+	// Extensions are sent with the token.
+	Extensions map[string]string
 	// AWS returns credentials for AWS_MSK_IAM. It is called for each login.
 	AWS func(context.Context) (aws.Auth, error)
 	// Options are applied after the settings above.
@@ -73,6 +79,10 @@ func (cfg Config) Opts() ([]kgo.Opt, error) {
 	opts := []kgo.Opt{kgo.SeedBrokers(cfg.Seeds()...), kgo.ClientID("redeliver")}
 	if mechanism != nil {
 		opts = append(opts, kgo.SASL(mechanism))
+	}
+	if tlsconfig.Reloads(cfg.TLS) {
+		// Come last, so that a dialer among the options cannot turn TLS off.
+		return append(append(opts, cfg.Options...), kgo.Dialer(cfg.dialTLS)), nil
 	}
 	if cfg.TLS != nil {
 		opts = append(opts, kgo.DialTLSConfig(cfg.TLS))
@@ -118,16 +128,15 @@ func (cfg Config) sasl() (sasl.Mechanism, error) {
 		isMet       bool
 	)
 	const login = "a username and a password"
-	hasLogin := cfg.Username != "" && cfg.Password != ""
-	scramAuth := scram.Auth{User: cfg.Username, Pass: cfg.Password}
+	hasLogin := cfg.Username != "" && cfg.Password != "" || cfg.Credentials != nil
 	switch name {
 	case "":
 	case Plain:
-		mechanism, requirement, isMet = plain.Auth{User: cfg.Username, Pass: cfg.Password}.AsMechanism(), login, hasLogin
+		mechanism, requirement, isMet = plain.Plain(cfg.plain), login, hasLogin
 	case ScramSHA256:
-		mechanism, requirement, isMet = scramAuth.AsSha256Mechanism(), login, hasLogin
+		mechanism, requirement, isMet = scram.Sha256(cfg.scram), login, hasLogin
 	case ScramSHA512:
-		mechanism, requirement, isMet = scramAuth.AsSha512Mechanism(), login, hasLogin
+		mechanism, requirement, isMet = scram.Sha512(cfg.scram), login, hasLogin
 	case OAuthBearer:
 		mechanism, requirement, isMet = oauth.Oauth(cfg.bearer), "a token", cfg.Token != nil
 	case MSKIAM:
@@ -138,21 +147,15 @@ func (cfg Config) sasl() (sasl.Mechanism, error) {
 	switch {
 	case mechanism != nil && !isMet:
 		return nil, fmt.Errorf("the SASL mechanism %s for Kafka needs %s", name, requirement)
-	case cfg.Username+cfg.Password != "" && requirement != login:
+	case (cfg.Username+cfg.Password != "" || cfg.Credentials != nil) && requirement != login:
 		return nil, fmt.Errorf("a username or password for Kafka is set: set the SASL mechanism to %s, %s or %s",
 			ScramSHA512, ScramSHA256, Plain)
 	case cfg.Token != nil && name != OAuthBearer:
 		return nil, fmt.Errorf("a token for Kafka is set: set the SASL mechanism to %s", OAuthBearer)
+	case len(cfg.Extensions) > 0 && name != OAuthBearer:
+		return nil, fmt.Errorf("SASL extensions for Kafka are set: set the SASL mechanism to %s", OAuthBearer)
 	case cfg.AWS != nil && name != MSKIAM:
 		return nil, fmt.Errorf("AWS credentials for Kafka are set: set the SASL mechanism to %s", MSKIAM)
 	}
-	return mechanism, nil
-}
-
-func (cfg Config) bearer(ctx context.Context) (oauth.Auth, error) {
-	token, err := cfg.Token(ctx)
-	if err != nil {
-		err = fmt.Errorf("getting the OAuth token: %w", err)
-	}
-	return oauth.Auth{Token: token}, err
+	return mechanism, checkExtensions(cfg.Extensions)
 }

@@ -7,15 +7,16 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nkeys"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 // Settings are the connection settings, by the names of the provider's attributes: url, domain, username, password,
-// token, credentials, nkey_seed, ca_cert, client_cert, client_key and tls_first.
+// token, credentials, nkey_seed, ca_cert, client_cert, client_key and tls_first. Password, token and nkey_seed have
+// twins with the suffix _file.
 type Settings struct {
 	// Given are the attributes or flags that are set. The others come from the environment.
 	Given  map[string]string
@@ -74,10 +75,10 @@ func (s Settings) Read() (natsapi.Config, error) {
 func (s Settings) authOption() (nats.Option, error) {
 	var explicitMethods, methods []string
 	for _, setting := range []string{"username", "token", "credentials", "nkey_seed"} {
-		if s.Given[setting] != "" {
+		if s.Given[setting]+s.Given[setting+"_file"] != "" {
 			explicitMethods = append(explicitMethods, setting)
 		}
-		if s.Text(setting) != "" {
+		if s.secret(setting) != nil {
 			methods = append(methods, setting)
 		}
 	}
@@ -87,40 +88,28 @@ func (s Settings) authOption() (nats.Option, error) {
 	switch {
 	case len(methods) > 1:
 		return nil, fmt.Errorf("the NATS settings %s are both set: use only one", strings.Join(methods[:2], " and "))
-	case len(methods) == 0 && s.Text("password") != "":
+	case len(methods) == 0 && s.secret("password") != nil:
 		return nil, errors.New("a NATS password is set without a username: set both, or neither")
 	case len(methods) == 0:
 		return nil, nil
 	}
-	switch text := s.Text(methods[0]); methods[0] {
+	switch methods[0] {
 	case "username":
-		return nats.UserInfo(text, s.Text("password")), nil
+		return passwordOption(s.Text("username"), s.secret("password"))
 	case "token":
-		return nats.Token(text), nil
+		if _, isFile := secret.Setting("token", s.Given, s.Text); !isFile {
+			return nats.Token(s.Text("token")), nil // unlike a callback, this yields to a token in the URL
+		}
+		return tokenOption(s.secret("token"))
 	case "credentials":
-		return credentialsOption(text)
+		return credentialsOption(tlsconfig.Source(tlsconfig.Key, s.Text("credentials")))
 	default:
-		return nkeyOption(text)
+		return nkeyOption(s.secret("nkey_seed"))
 	}
 }
 
-// credentialsOption takes the content of a .creds file, or its name.
-func credentialsOption(text string) (nats.Option, error) {
-	content, err := tlsconfig.Read(tlsconfig.Key, text)
-	if err == nil {
-		_, err = nkeys.ParseDecoratedUserNKey(content)
-	}
-	if err != nil {
-		return nil, errors.New("the NATS credentials cannot be read: give the name or the content of a user's .creds file")
-	}
-	return nats.UserCredentialBytes(content), nil
-}
-
-func nkeyOption(seed string) (nats.Option, error) {
-	pair, err := nkeys.ParseDecoratedUserNKey([]byte(strings.TrimSpace(seed)))
-	if err != nil {
-		return nil, errors.New("the NATS nkey_seed is invalid: give a user's seed, which starts with SU")
-	}
-	public, err := pair.PublicKey()
-	return nats.Nkey(public, pair.Sign), err
+// secret returns the source of a setting or its file, or nil.
+func (s Settings) secret(setting string) secret.Source {
+	source, _ := secret.Setting(setting, s.Given, s.Text)
+	return source
 }

@@ -119,7 +119,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 		options = append(options, nats.CustomInboxPrefix(cfg.Inbox))
 	}
 	if cfg.TLS != nil {
-		options = append(options, nats.Secure(cfg.TLS.Clone()))
+		options = append(options, secure(cfg.TLS))
 	}
 	options = append(append(options, cfg.Options...), c.chainErrorHandler, c.recordCallbackErrors)
 	done := make(chan error)

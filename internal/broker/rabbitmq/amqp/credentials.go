@@ -6,6 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
@@ -19,28 +20,29 @@ const (
 // Credentials are a user with a password, or with a token that expires.
 type Credentials struct {
 	User, Password string
-	// Expires is when the broker stops accepting Password. The zero value means never.
+	// Expires is when the broker stops accepting Password. The zero value means the expiry of a JWT, or else never.
 	Expires time.Time
 }
 
-// authenticate sets cfg.SASL from the Credentials or SASL callback. If neither is set, the URL's credentials apply.
-func (b *Broker) authenticate(ctx context.Context, cfg *amqp091.Config) (expires time.Time, err error) {
-	switch {
-	case b.cfg.Credentials != nil:
-		c, err := b.cfg.Credentials(ctx)
-		if err != nil {
-			return time.Time{}, &CredentialsError{err}
-		}
-		cfg.SASL = []amqp091.Authentication{&amqp091.PlainAuth{Username: c.User, Password: c.Password}}
-		return c.Expires, nil
-	case b.cfg.SASL != nil:
-		sasl, err := b.cfg.SASL()
-		if err != nil {
-			return time.Time{}, err
-		}
-		cfg.SASL = []amqp091.Authentication{sasl}
+// authenticate sets cfg.SASL from the Credentials callback. Without one, the URL's credentials apply.
+func (b *Broker) authenticate(ctx context.Context, cfg *amqp091.Config) (Credentials, error) {
+	if b.cfg.Credentials == nil {
+		return Credentials{}, nil
 	}
-	return time.Time{}, nil
+	c, err := b.credentials(ctx)
+	if err != nil {
+		return c, &CredentialsError{err}
+	}
+	cfg.SASL = []amqp091.Authentication{&amqp091.PlainAuth{Username: c.User, Password: c.Password}}
+	return c, nil
+}
+
+func (b *Broker) credentials(ctx context.Context) (Credentials, error) {
+	c, err := b.cfg.Credentials(ctx)
+	if c.Expires.IsZero() {
+		c.Expires = secret.Expiry(c.Password)
+	}
+	return c, err
 }
 
 // CredentialsError is an error of [Config].Credentials.
@@ -53,7 +55,7 @@ func (e *CredentialsError) Unwrap() error { return e.Err }
 
 // renewCredentials tells the broker a new secret before the old one expires, until the connection ends. If renewal
 // keeps failing, the broker closes the connection, and the next dial asks for new credentials.
-func (b *Broker) renewCredentials(c *Conn, expires time.Time) {
+func (b *Broker) renewCredentials(c *Conn, current Credentials) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	closes := c.NotifyClose(make(chan *amqp091.Error, 1))
@@ -61,20 +63,20 @@ func (b *Broker) renewCredentials(c *Conn, expires time.Time) {
 		<-closes //nolint:errcheck // the close reason does not matter here
 		cancel()
 	}()
-	for !expires.IsZero() {
-		remainingLifetime := time.Until(expires)
+	for !current.Expires.IsZero() {
+		remainingLifetime := time.Until(current.Expires)
 		if sleep.For(ctx, max(minRenewalInterval, remainingLifetime-remainingLifetime/renewalDivisor)) != nil {
 			return
 		}
-		next, err := b.cfg.Credentials(ctx)
-		if err == nil {
+		next, err := b.credentials(ctx)
+		if err == nil && next.Password != current.Password {
 			err = c.UpdateSecret(next.Password, "renewed before it expires")
 		}
 		switch {
 		case err == nil:
-			expires = next.Expires
+			current = next
 		case ctx.Err() == nil && b.cfg.OnRenewalError != nil:
-			b.cfg.OnRenewalError(FormatReply(err), expires)
+			b.cfg.OnRenewalError(FormatReply(err), current.Expires)
 		}
 	}
 }

@@ -28,11 +28,8 @@ const (
 
 // Config has a broker's connection settings.
 type Config struct {
-	// URL is the broker's AMQP URL. It includes the credentials, unless SASL or Credentials is set.
+	// URL is the broker's AMQP URL. It includes the credentials, unless Credentials is set.
 	URL string
-	// SASL authenticates each connection instead of the credentials in URL: by a token that is renewed, or by a client
-	// certificate. Optional.
-	SASL func() (amqp091.Authentication, error)
 	// Credentials is called for each connection, and again before its result expires. It overrides the credentials in
 	// URL. Optional.
 	Credentials func(context.Context) (Credentials, error)
@@ -216,7 +213,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 			return result.reader, nil
 		},
 	}
-	expires, err := b.authenticate(ctx, &cfg)
+	login, err := b.authenticate(ctx, &cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -233,8 +230,8 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	result.reader.frameMax.Store(int64(conn.Config.FrameSize))
 	result.Connection = conn
 	result.trackState()
-	if !expires.IsZero() {
-		go b.renewCredentials(result, expires)
+	if !login.Expires.IsZero() {
+		go b.renewCredentials(result, login)
 	}
 	return result, nil
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"sync"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -26,20 +27,34 @@ func (b *Broker) startTLS(ctx context.Context, conn net.Conn, uri amqp091.URI) (
 // reads the files each time, so a reconnect uses renewed certificates.
 func (b *Broker) tlsConfig(uri amqp091.URI) (*tls.Config, error) {
 	if b.cfg.TLS != nil {
-		cfg := b.cfg.TLS.Clone()
+		cfg := tlsconfig.Current(b.cfg.TLS)
 		if cfg.ServerName == "" {
 			cfg.ServerName = uri.Host
 		}
 		return cfg, nil
 	}
-	certificate, key := uri.CertFile, uri.KeyFile
-	if certificate == "" || key == "" { // amqp091-go uses neither without the other
-		certificate, key = "", ""
-	}
-	cfg, err := tlsconfig.Load(uri.CACertFile, certificate, key)
+	cfg, err := urlTLS(uri)
 	if err != nil {
 		return nil, fmt.Errorf("the URL's parameters cacertfile, certfile and keyfile: %w", err)
 	}
 	cfg.ServerName = cmp.Or(uri.ServerName, uri.Host)
 	return cfg, nil
+}
+
+// urlConfigs has a *tls.Config for the file names of each URL, so that their last good content outlasts a connection.
+var urlConfigs sync.Map
+
+func urlTLS(uri amqp091.URI) (*tls.Config, error) {
+	files := [3]string{uri.CACertFile}
+	if uri.CertFile != "" && uri.KeyFile != "" { // amqp091-go uses neither without the other
+		files[1], files[2] = uri.CertFile, uri.KeyFile
+	}
+	if cfg, ok := urlConfigs.Load(files); ok {
+		return tlsconfig.Current(cfg.(*tls.Config)), nil
+	}
+	cfg, err := tlsconfig.Load(files[0], files[1], files[2])
+	if err == nil {
+		urlConfigs.Store(files, cfg)
+	}
+	return cfg.Clone(), err
 }

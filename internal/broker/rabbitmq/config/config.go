@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -81,7 +81,7 @@ func (s Settings) Identity() string {
 		}
 	}
 	switch {
-	case s.givenText("password") != "":
+	case s.givenText("password") != "", s.givenText("password_file") != "":
 		return "username"
 	case s.Text("token_file") != "":
 		return "token_file"
@@ -89,6 +89,15 @@ func (s Settings) Identity() string {
 		return "token"
 	}
 	return "username"
+}
+
+// File returns the file that replaces a setting, such as password_file for "password", or nil.
+func (s Settings) File(setting string) secret.Source {
+	given := map[string]string{setting: s.givenText(setting), setting + "_file": s.givenText(setting + "_file")}
+	if source, isFile := secret.Setting(setting, given, s.Text); isFile {
+		return source
+	}
+	return nil
 }
 
 // Read makes the configuration of the client, and returns an error for every setting that cannot be used. No error
@@ -106,15 +115,13 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 	cfg := rmqadmin.Config{Endpoints: s.list("endpoints"), AMQPEndpoints: s.list("amqp_endpoints")}
 	switch s.Identity() {
 	case "token_file":
-		name := s.Text("token_file")
-		cfg.Token = func() (string, error) { return ReadSecret(name) }
+		cfg.Token = secret.File(s.Text("token_file"))
 	case "token":
-		token := s.Text("token")
-		cfg.Token = func() (string, error) { return token, nil }
+		cfg.Token = secret.Fixed(s.Text("token"))
 	default:
 		cfg.Username = s.Text("username")
 		if cfg.Username != "" {
-			cfg.Password = s.Text("password")
+			cfg.Password, cfg.PasswordFile = s.Text("password"), s.File("password")
 		}
 	}
 	parse("auth_mechanism", func(text string) error {
@@ -124,17 +131,19 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 		}
 		return nil
 	})
-	parse("headers", func(text string) error {
-		var fields map[string]string
-		if json.Unmarshal([]byte(text), &fields) != nil { // the JSON error may quote a secret
-			return errors.New(`it is not a JSON object of strings, such as {"X-Proxy-Token":"..."}`)
-		}
-		cfg.Headers = http.Header{}
-		for name, value := range fields {
-			cfg.Headers.Set(name, value)
-		}
-		return nil
-	})
+	if file := s.File("headers"); file != nil {
+		parse("headers_file", func(string) (err error) {
+			current := secret.Parse(func(texts []string) (http.Header, error) { return parseHeaders(texts[0]) }, file)
+			cfg.Headers, err = current()
+			cfg.HeadersFile = func() http.Header { headers, _ := current(); return headers }
+			return err
+		})
+	} else {
+		parse("headers", func(text string) (err error) {
+			cfg.Headers, err = parseHeaders(text)
+			return err
+		})
+	}
 	parse("http_proxy", func(text string) (err error) {
 		if cfg.Proxy, err = url.Parse(text); err != nil { // err quotes the password
 			return errors.New("it is not a URL like http://HOST:PORT; percent-encode special characters in the user and password")
@@ -180,28 +189,14 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 // AuthMechanisms returns the supported SASL mechanisms for AMQP; the first is the default.
 func AuthMechanisms() []string { return []string{"PLAIN", "EXTERNAL"} }
 
-// maxSecretSize is the size limit of a password or token file in bytes.
-const maxSecretSize = 1 << 20
-
-// ReadSecret reads a secret from a file. The error leaves out the file's name, because the user may have passed the
-// secret itself as the name.
-func ReadSecret(name string) (string, error) {
-	var content []byte
-	file, err := os.Open(name)
-	if err == nil {
-		defer file.Close()
-		content, err = topology.ReadAtMost(file, maxSecretSize)
+func parseHeaders(text string) (http.Header, error) {
+	var fields map[string]string
+	if json.Unmarshal([]byte(text), &fields) != nil { // the JSON error may quote a secret
+		return nil, errors.New(`it is not a JSON object of strings, such as {"X-Proxy-Token":"..."}`)
 	}
-	var pathErr *os.PathError
-	if errors.As(err, &pathErr) {
-		err = pathErr.Err
+	headers := http.Header{}
+	for name, value := range fields {
+		headers.Set(name, value)
 	}
-	if err != nil {
-		return "", fmt.Errorf("the file cannot be read: %w", err)
-	}
-	// Keep the raw bytes if they cannot be decoded, because a password need not be text.
-	if text, err := topology.DecodeText(content); err == nil {
-		content = text
-	}
-	return strings.TrimRight(string(content), "\r\n"), nil
+	return headers, rmqadmin.CheckHeaders(headers)
 }

@@ -50,22 +50,3 @@ func TestIdentity(t *testing.T) {
 		}
 	}
 }
-
-func TestReadSecret(t *testing.T) {
-	t.Parallel()
-	read := func(content string) (string, error) {
-		file := filepath.Join(t.TempDir(), "secret")
-		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return ReadSecret(file)
-	}
-	for content, want := range map[string]string{"\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", "p\xe9": "p\xe9"} {
-		if got, err := read(content); err != nil || got != want {
-			t.Errorf("%q is read as %q, %v", content, got, err)
-		}
-	}
-	if _, err := read(strings.Repeat("y", maxSecretSize+1)); err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
-		t.Errorf("a file over the limit: %v", err)
-	}
-}

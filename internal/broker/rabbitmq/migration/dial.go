@@ -42,12 +42,13 @@ func brokerAt(client *rmqadmin.Client, vhost string, endpoints []*url.URL) (*amq
 	if len(endpoints) == 0 {
 		return nil, ErrNoAMQP
 	}
-	_, tlsConfig, sasl := client.AMQP()
+	_, tlsConfig, authenticate := client.AMQP()
 	endpoint := *endpoints[0]
 	query := endpoint.Query()
 	query.Set("heartbeat", strconv.Itoa(int(heartbeat/time.Second)))
 	endpoint.RawQuery = query.Encode()
-	cfg := amqp.Config{URL: endpoint.String(), SASL: sasl, VHost: vhost, Name: "redeliver"}
+	cfg := amqp.Config{URL: endpoint.String(), VHost: vhost, Name: "redeliver"}
+	authenticate(&cfg)
 	if endpoint.Scheme == "amqps" {
 		cfg.TLS = tlsConfig
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
@@ -233,11 +234,14 @@ func (a *amqpCounter) connect(ctx context.Context, v *amqpVHost, vhost, queue st
 func (a *amqpCounter) dial(
 	ctx context.Context, endpoint *url.URL, vhost string,
 ) (*amqp091.Connection, net.Conn, error) {
-	sasl, err := a.cfg.SASL()
+	if a.cfg.External {
+		return a.dialAs(ctx, endpoint, vhost, &amqp091.ExternalAuth{})
+	}
+	login, err := a.cfg.credentials(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	return a.dialAs(ctx, endpoint, vhost, sasl)
+	return a.dialAs(ctx, endpoint, vhost, &amqp091.PlainAuth{Username: login.User, Password: login.Password})
 }
 
 func (a *amqpCounter) dialAs(
@@ -264,7 +268,7 @@ func (a *amqpCounter) dialAs(
 	}
 	cfg.Properties.SetClientConnectionName(a.cfg.UserAgent)
 	if endpoint.Scheme == "amqps" {
-		cfg.TLSClientConfig = a.cfg.TLS.Clone()
+		cfg.TLSClientConfig = tlsconfig.Current(a.cfg.TLS)
 		if cfg.TLSClientConfig == nil {
 			cfg.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
 		}

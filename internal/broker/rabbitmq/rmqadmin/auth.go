@@ -1,9 +1,8 @@
 package rmqadmin
 
 import (
+	"context"
 	"crypto/tls"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,10 +11,13 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 )
 
 // authorize corrects the basic authentication header that rabbit-hole, the management API library, always sets. It
-// replaces the header with the bearer token, or removes it if there is neither a token nor a user.
+// replaces the header with the bearer token, or with the current password, or removes it if there is no user.
 func (cfg Config) authorize(headers http.Header) error {
 	switch {
 	case cfg.Token != nil:
@@ -26,6 +28,12 @@ func (cfg Config) authorize(headers http.Header) error {
 		headers.Set("Authorization", "Bearer "+token)
 	case cfg.Username == "":
 		headers.Del("Authorization")
+	case cfg.PasswordFile != nil:
+		password, err := cfg.PasswordFile()
+		if err != nil {
+			return fmt.Errorf("the password: %w", err)
+		}
+		(&http.Request{Header: headers}).SetBasicAuth(cfg.Username, password)
 	}
 	return nil
 }
@@ -46,27 +54,50 @@ func (cfg Config) token() (string, error) {
 	return token, nil
 }
 
-// SASL returns the AMQP authentication for the configured credentials. It is called for every connection, because the
-// token may have been renewed.
-func (cfg Config) SASL() (amqp091.Authentication, error) {
+// tokenCheckInterval bounds how long an open AMQP connection keeps a token that was replaced.
+const tokenCheckInterval = 5 * time.Second
+
+// credentials returns the current login for AMQP.
+func (cfg Config) credentials(context.Context) (c amqp.Credentials, err error) {
+	c.User, c.Password = cfg.Username, cfg.Password
 	switch {
-	case cfg.External:
-		return &amqp091.ExternalAuth{}, nil
 	case cfg.Token != nil:
-		token, err := cfg.token()
 		// The token is sent as the password. RabbitMQ reads the user name from it.
-		return &amqp091.PlainAuth{Password: token}, err
+		c.Password, err = cfg.token()
+		c.Expires = time.Now().Add(tokenCheckInterval)
+		if expires := secret.Expiry(c.Password); !expires.IsZero() && expires.Before(c.Expires) {
+			c.Expires = expires
+		}
+	case cfg.PasswordFile != nil:
+		c.Password, err = cfg.PasswordFile()
 	}
-	return &amqp091.PlainAuth{Username: cfg.Username, Password: cfg.Password}, nil
+	return c, err
+}
+
+// Authenticate makes AMQP connections log in as the configured user, if there is one, and renew a token.
+func (cfg Config) Authenticate(to *amqp.Config) {
+	u, err := url.Parse(to.URL)
+	switch {
+	case err != nil: // amqp.NewBroker reports it
+		return
+	case cfg.External:
+		query := u.Query()
+		query.Set("auth_mechanism", "external")
+		u.RawQuery = query.Encode()
+	case cfg.Username != "" || cfg.Token != nil:
+		// Errors take the user's name from the URL.
+		u.User, to.Credentials = url.User(cfg.Username), cfg.credentials
+	}
+	to.URL = u.String()
 }
 
 // AMQP returns the settings for reaching the same broker as the same user over AMQP: the configured endpoints, if any,
-// the TLS configuration, and the authentication for each connection.
-func (c *Client) AMQP() (endpoints []*url.URL, tlsConfig *tls.Config, sasl func() (amqp091.Authentication, error)) {
+// the TLS configuration, and [Config.Authenticate].
+func (c *Client) AMQP() (endpoints []*url.URL, tlsConfig *tls.Config, authenticate func(*amqp.Config)) {
 	if c.amqp != nil {
 		endpoints = c.amqp.endpoints
 	}
-	return endpoints, c.cfg.TLS.Clone(), c.cfg.SASL
+	return endpoints, c.cfg.TLS.Clone(), c.cfg.Authenticate
 }
 
 // identity describes the management API's user, for error messages.
@@ -101,7 +132,7 @@ func (cfg Config) loginAdvice() string {
 	switch {
 	case cfg.Token != nil:
 		if token, err := cfg.token(); err == nil {
-			if expiresAt := expiry(token); !expiresAt.IsZero() && expiresAt.Before(time.Now()) {
+			if expiresAt := secret.Expiry(token); !expiresAt.IsZero() && expiresAt.Before(time.Now()) {
 				return "the access token expired at " + expiresAt.UTC().Format(time.RFC3339) +
 					": get a new one. To renew a token during a run, use token_file"
 			}
@@ -111,7 +142,7 @@ func (cfg Config) loginAdvice() string {
 	case cfg.Username == "":
 		return "the request was sent without authentication, and no proxy added any. " +
 			"The management API does not accept a client certificate as a login: set username and password, or a token"
-	case cfg.Password == "":
+	case cfg.Password == "" && cfg.PasswordFile == nil:
 		return fmt.Sprintf("no password is set for user %q: set password or REDELIVER_RABBITMQ_PASSWORD", cfg.Username)
 	}
 	return fmt.Sprintf("RabbitMQ does not accept user %q with this password: check both. "+
@@ -132,22 +163,6 @@ func (cfg Config) amqpLoginAdvice(err error) string {
 		return cfg.loginAdvice()
 	}
 	return ""
-}
-
-// expiry returns the time in a JWT's exp claim, or zero if the claim cannot be read.
-func expiry(token string) time.Time {
-	parts := strings.Split(token, ".")
-	if len(parts) != 3 {
-		return time.Time{}
-	}
-	text, err := base64.RawURLEncoding.DecodeString(parts[1])
-	var claims struct {
-		Expires float64 `json:"exp"`
-	}
-	if err != nil || json.Unmarshal(text, &claims) != nil || claims.Expires == 0 {
-		return time.Time{}
-	}
-	return time.Unix(int64(claims.Expires), 0)
 }
 
 // proxy returns the function that selects a request's HTTP proxy.

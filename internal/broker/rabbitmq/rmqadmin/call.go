@@ -227,7 +227,11 @@ func (c *Client) request(ctx context.Context, req *http.Request, endpointIndex i
 	}
 	out.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "application/json"))
 	out.Header.Set("User-Agent", c.cfg.UserAgent)
-	for name, values := range c.cfg.Headers {
+	headers := c.cfg.Headers
+	if c.cfg.HeadersFile != nil {
+		headers = c.cfg.HeadersFile()
+	}
+	for name, values := range headers {
 		out.Header[http.CanonicalHeaderKey(name)] = values
 		if http.CanonicalHeaderKey(name) == "Host" && len(values) > 0 {
 			out.Host = values[0]
@@ -238,7 +242,7 @@ func (c *Client) request(ctx context.Context, req *http.Request, endpointIndex i
 
 // send sends one request and reads the answer. Redirects are not followed, so that no other host gets the credentials.
 func (c *Client) send(req *http.Request) (*response, error) {
-	res, err := connerr.Do(c.http.RoundTrip, req)
+	res, err := connerr.Do(c.http.current().RoundTrip, req)
 	if err != nil {
 		return nil, err
 	}

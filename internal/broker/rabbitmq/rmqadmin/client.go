@@ -20,7 +20,7 @@ import (
 type Client struct {
 	cfg             Config
 	endpoints       []endpoint
-	http            *http.Transport
+	http            transport
 	amqp            *amqpCounter  // nil without AMQP endpoints
 	discovery       amqpDiscovery // used if amqp is nil
 	currentEndpoint atomic.Int64  // the endpoint that answered last
@@ -29,6 +29,7 @@ type Client struct {
 	requests        atomic.Int64
 
 	bindingListFails atomic.Bool
+	hasLoggedIn      atomic.Bool
 
 	exchangeLocks   exchangeLocks
 	deletionTimes   deletions
@@ -92,14 +93,14 @@ func New(cfg Config) (*Client, error) {
 	c := &Client{
 		cfg:       cfg,
 		endpoints: endpoints,
-		http: &http.Transport{
+		http: transport{inUse: &http.Transport{
 			Proxy:               cfg.proxy(),
 			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 			TLSClientConfig:     cfg.TLS.Clone(),
 			TLSHandshakeTimeout: tlsHandshakeTimeout,
 			MaxIdleConnsPerHost: idleConnsPerHost,
 			IdleConnTimeout:     idleTimeout,
-		},
+		}},
 		policyWrites:       make(chan struct{}, maxConcurrentPolicyWrites),
 		readableVHosts:     map[endpointVHost]bool{},
 		missingVHosts:      map[string]bool{},
@@ -131,7 +132,7 @@ func (c *Client) Requests() int64 { return c.requests.Load() }
 
 // Close closes the client's connections. Calls that are running fail or finish. It may be called more than once.
 func (c *Client) Close() {
-	c.http.CloseIdleConnections()
+	c.http.current().CloseIdleConnections()
 	c.discovery.lock <- struct{}{}
 	defer release(c.discovery.lock, 1)
 	for _, depths := range []*amqpCounter{c.amqp, c.discovery.counter} {

@@ -33,6 +33,8 @@ type Config struct {
 	// Username and Password authenticate every request and connection. An empty Username sends no basic authentication:
 	// Headers may carry other credentials, or a proxy may add them.
 	Username, Password string
+	// PasswordFile, if set, replaces Password. It is called before every request and connection.
+	PasswordFile func() (string, error)
 	// Token returns an OAuth 2 access token, which authenticates instead of a user and a password. It is called before
 	// every request and connection, so that a renewed token is used at once. Its error is shown, and ends the call.
 	Token func() (string, error)
@@ -47,6 +49,8 @@ type Config struct {
 	// Headers are sent with every request to the management API. They replace the client's own headers of the same
 	// name. Their values count as secrets.
 	Headers http.Header
+	// HeadersFile, if set, returns the current Headers.
+	HeadersFile func() http.Header
 	// RequestTimeout bounds every try of every request, its body included; 0 is [DefaultRequestTimeout].
 	RequestTimeout time.Duration
 	// MaxRetries is how often a request that failed on every endpoint is tried again: after a broken or refused
@@ -113,7 +117,7 @@ func (cfg Config) validate() error {
 	case strings.Contains(cfg.Username, ":"):
 		return invalidSetting("username",
 			"the user name contains a colon, which basic authentication does not allow: use another user")
-	case cfg.Username == "" && cfg.Password != "":
+	case cfg.Username == "" && (cfg.Password != "" || cfg.PasswordFile != nil):
 		return invalidSetting("username", "a password is given without a user name: set both, or neither")
 	case cfg.Token != nil && cfg.Username != "":
 		return invalidSetting("token", "both a token and a user name are set: set only one of them")
@@ -126,7 +130,12 @@ func (cfg Config) validate() error {
 	case !validHeaderValue(cfg.UserAgent):
 		return errors.New("the user agent has a line break or another control character in it: remove it")
 	}
-	for name, values := range cfg.Headers {
+	return CheckHeaders(cfg.Headers)
+}
+
+// CheckHeaders rejects headers that a request cannot carry. Its errors quote no value.
+func CheckHeaders(headers http.Header) error {
+	for name, values := range headers {
 		if !validHeaderName(name) {
 			return invalidSetting("headers",
 				"header %q: this is not a valid HTTP header name; use letters, digits and hyphens", name)

@@ -1,6 +1,7 @@
 package rmqadmin
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -29,6 +30,7 @@ func (x *call) retry(req *http.Request) (*response, error) {
 		}
 		outcome, wait := x.tryEndpoints(req)
 		switch {
+		case outcome.response != nil && c.mayBeRotation(outcome.response) && round < c.cfg.MaxRetries && !x.triesOnce:
 		case outcome.response != nil && !isRetryableStatus(outcome.response.status):
 			return outcome.response, nil
 		case x.ctx.Err() != nil:
@@ -47,6 +49,16 @@ func (x *call) retry(req *http.Request) (*response, error) {
 			return nil, x.newError(req, 0, err)
 		}
 	}
+}
+
+// mayBeRotation reports whether the broker has refused a password or token that has worked before, and that can change.
+// The broker may have the new one a moment before the file does.
+func (c *Client) mayBeRotation(resp *response) bool {
+	if resp.status < http.StatusMultipleChoices {
+		c.hasLoggedIn.Store(true)
+	}
+	return resp.status == http.StatusUnauthorized && bytes.Contains(resp.body, []byte(`"not_authorized"`)) &&
+		c.hasLoggedIn.Load() && (c.cfg.PasswordFile != nil || c.cfg.Token != nil)
 }
 
 // roundOutcome is the result of trying the endpoints once: a response, or each endpoint's connection error.

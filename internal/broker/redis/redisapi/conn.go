@@ -32,6 +32,8 @@ type Config struct {
 	Username, Password string
 	// SentinelUsername and SentinelPassword are for sentinels that need credentials.
 	SentinelUsername, SentinelPassword string
+	// Credentials, if set, is called for each connection. Its fields that are set replace those above.
+	Credentials func(context.Context) (Credentials, error)
 	// TLS, if set, makes TLS mandatory.
 	TLS *tls.Config
 	// PoolSize and PipelinePoolSize bound the connections outside a cluster, unless URL does. 0 is the default.
@@ -62,6 +64,9 @@ func (cfg Config) Options() (*redis.Options, error) {
 			sentinelForm + ", and percent-encode special characters in a user or password")
 	}
 	o.Username, o.Password = cmp.Or(cfg.Username, o.Username), cmp.Or(cfg.Password, o.Password)
+	if cfg.Credentials != nil {
+		cfg.renewLogins(o)
+	}
 	if cfg.TLS != nil {
 		// Verify every node against the URL's host. The certificates of a cluster's nodes have that name, not the
 		// nodes' addresses.
@@ -113,7 +118,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 		c.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
 			Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, ReadTimeout: o.ReadTimeout,
 			MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true, Protocol: o.Protocol,
-			Dialer: o.Dialer,
+			Dialer: o.Dialer, CredentialsProviderContext: o.CredentialsProviderContext, ConnMaxLifetime: o.ConnMaxLifetime,
 			// A cluster's options have no database, but Valkey 9 has databases in a cluster too.
 			NewClient: func(node *redis.Options) *redis.Client {
 				node.DB = o.DB

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 )
 
 // quietDialer dials like go-redis, but reports a failure at the connection's first use. go-redis writes failed
@@ -15,8 +17,8 @@ import (
 func quietDialer(o *redis.Options) func(ctx context.Context, network, address string) (net.Conn, error) {
 	// Set go-redis's default, which it applies only to a copy of o. Nothing else bounds a TLS handshake.
 	o.DialTimeout = cmp.Or(o.DialTimeout, 5*time.Second)
-	dial := redis.NewDialer(o)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		dial := redis.NewDialer(&redis.Options{DialTimeout: o.DialTimeout, TLSConfig: tlsconfig.Current(o.TLSConfig)})
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			// Wrap the error, because go-redis removes one layer of wrapping from the error of a handshake.

@@ -53,6 +53,10 @@ func (s sentinels) client(cfg Config, o *redis.Options) *redis.Client {
 		DialTimeout: o.DialTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, PoolSize: o.PoolSize,
 		MaxRetries: o.MaxRetries, DialerRetries: o.DialerRetries, Protocol: o.Protocol,
 		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer,
+		CredentialsProviderContext: o.CredentialsProviderContext, ConnMaxLifetime: o.ConnMaxLifetime,
+	}
+	if cfg.Credentials != nil {
+		failover.SentinelUsername, failover.SentinelPassword, failover.OnConnect = "", "", cfg.logInToSentinel
 	}
 	*pipelinePoolSize(failover) = *pipelinePoolSize(o)
 	return redis.NewFailoverClient(failover)

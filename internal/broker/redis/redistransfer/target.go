@@ -143,7 +143,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []
 			}
 		}
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	redisapi.Exec(ctx, pipe)
 	for i, command := range commands {
 		if command != nil {
 			errs[i] = r.commandError(command)

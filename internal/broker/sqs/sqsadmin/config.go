@@ -15,6 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/awslogin"
 )
 
 // DefaultMaxRetries is how often a request is retried if neither the configuration nor AWS_MAX_ATTEMPTS sets a limit.
@@ -110,7 +112,7 @@ func (cfg Config) load(ctx context.Context) (aws.Config, error) {
 		options = append(options, awsconfig.WithCredentialsProvider(
 			credentials.NewStaticCredentialsProvider(cfg.AccessKey, cfg.SecretKey, cfg.SessionToken)))
 	}
-	awsConfig, err := awsconfig.LoadDefaultConfig(ctx, options...)
+	awsConfig, err := awslogin.Load(ctx, options...)
 	if err != nil {
 		return awsConfig, fmt.Errorf("cannot read the configuration of the AWS SDK: %w", err)
 	}

@@ -44,6 +44,11 @@ func Schema() schema.Attribute {
 				Optional: true, Sensitive: true,
 				MarkdownDescription: env("password", "The user's password."),
 			},
+			"password_file": schema.StringAttribute{
+				Optional: true,
+				MarkdownDescription: env("password_file", "The path of a file with the password, instead of `password`. "+
+					"The file is read for every request and connection."),
+			},
 			"token": schema.StringAttribute{
 				Optional: true, Sensitive: true,
 				MarkdownDescription: env("token", "An OAuth 2 access token (JWT) to use instead of `username` and `password`; "+
@@ -52,7 +57,7 @@ func Schema() schema.Attribute {
 			"token_file": schema.StringAttribute{
 				Optional: true,
 				MarkdownDescription: env("token_file", "The path of a file with the access token, instead of `token`. "+
-					"The file is read for every request and connection, so a renewed token takes effect immediately."),
+					"The file is read for every request and connection, and open connections get a renewed token too."),
 			},
 			"auth_mechanism": schema.StringAttribute{
 				Optional: true, Validators: tfutil.OneOf(config.AuthMechanisms()),
@@ -84,6 +89,11 @@ func Schema() schema.Attribute {
 				Optional: true, Sensitive: true, ElementType: types.StringType,
 				MarkdownDescription: env("headers", "HTTP headers to send with every management API request, for example for a proxy. "+
 					"In the environment, use a JSON object."),
+			},
+			"headers_file": schema.StringAttribute{
+				Optional: true,
+				MarkdownDescription: env("headers_file", "The path of a file with the headers as a JSON object, "+
+					"instead of `headers`. The file is read for every request."),
 			},
 			"http_proxy": schema.StringAttribute{
 				Optional: true, Sensitive: true,
