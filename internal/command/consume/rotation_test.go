@@ -177,6 +177,9 @@ func (f *fixture) rotate(r rotation) {
 			t.Errorf("publishing %s: %v", id, err)
 		}
 	}
+	if r.lifetime > 0 && regexp.MustCompile("connection lost|no connection").MatchString(f.log()) {
+		t.Error("the sidecar has lost a connection that it could have renewed")
+	}
 	t.Logf("%d messages were published and handled", published.Load())
 	if t.Failed() {
 		t.Log(tail(f.log()))

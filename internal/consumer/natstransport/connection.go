@@ -19,6 +19,8 @@ const (
 	inspectInterval = 5 * time.Second
 	// redialDelay is the pause before a session dials again.
 	redialDelay = 250 * time.Millisecond
+	// moveTimeout bounds the wait for the deliveries in transit on a connection that is replaced.
+	moveTimeout = 5 * time.Second
 )
 
 var errLostTail = errors.New("the stream has lost its newest messages; set sync_interval or replicas to prevent that")
@@ -66,7 +68,7 @@ func (s *session) send(subject, reply string, body []byte) bool {
 	return err == nil
 }
 
-// watch follows the queue's live state, and replaces a lost connection.
+// watch follows the queue's live state, and replaces a connection that is lost or about to expire.
 func (s *session) watch() {
 	for {
 		select {
@@ -74,6 +76,8 @@ func (s *session) watch() {
 			if _, err := s.inspect(s.conn); err != nil && s.lifetime.Err() == nil {
 				s.b.requestsFailed.Add(1)
 			}
+		case <-s.conn.Renewal(redialDelay):
+			s.move()
 		case <-s.conn.Closed():
 			s.reconnect(cmp.Or(s.conn.LastError(), nats.ErrConnectionClosed))
 		case <-s.lifetime.Done():
@@ -151,6 +155,32 @@ func (s *session) redial() error {
 		conn.Close()
 	}
 	return err
+}
+
+// move replaces a connection before its login expires. The server would close it with deliveries in transit, and count
+// them. If the new connection fails, the session keeps the old one.
+func (s *session) move() {
+	conn, err := s.b.cfg.dial(s.lifetime, sessionsPerConn)
+	if err != nil {
+		return
+	}
+	unused := conn
+	defer func() { unused.Close() }()
+	if _, err := s.inspect(conn); err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(s.lifetime, moveTimeout)
+	defer cancel()
+	s.change(func() {
+		_ = s.pullSub.Drain() // it fails if the subscription has ended
+		s.await(ctx, func() bool { return !s.pullSub.IsValid() })
+		if s.lifetime.Err() == nil && !s.conn.IsClosed() { // a lost connection needs the checks of redial
+			unused = s.conn
+			if s.attach(conn) != nil {
+				conn.Close()
+			}
+		}
+	})
 }
 
 // hasLostTail reports whether the stream has lost a message that it had delivered, and so reuses its sequence. It

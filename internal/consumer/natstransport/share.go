@@ -37,7 +37,7 @@ type pooledConn struct {
 
 // Fits implements shared.Conn.
 func (p *pooledConn) Fits(users int) bool {
-	return users <= p.capacity && len(p.status) == 0 && !p.hasFailedProbe.Load()
+	return users <= p.capacity && len(p.status) == 0 && !p.hasFailedProbe.Load() && !p.conn.NeedsRenewal()
 }
 
 // dial returns a handle to a pooled connection, which has at most capacity handles. The handle closes at the

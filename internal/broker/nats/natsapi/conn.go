@@ -56,6 +56,8 @@ type Conn struct {
 	subscribeErr error
 	// callbackErr is the last error of a credentials callback.
 	callbackErr atomic.Pointer[error]
+	// renewAt is nil unless the login expires.
+	renewAt atomic.Pointer[time.Time]
 }
 
 type denialWatcher struct {
@@ -166,6 +168,7 @@ func (c *Conn) recordCallbackErrors(o *nats.Options) error {
 	if jwt := o.UserJWT; jwt != nil {
 		o.UserJWT = func() (string, error) {
 			token, err := jwt()
+			c.noteLogin(token)
 			return token, c.recordCallbackError(err)
 		}
 	}

@@ -115,6 +115,9 @@ func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error
 		}, out.causes)
 	}
 	e := x.responseError(out.response)
+	if !isRetryableStatus(out.response.status) {
+		return e
+	}
 	e.Advice = fmt.Sprintf("server error on attempt %d: check the server's log, and try again", tries)
 	if out.response.status == http.StatusTooManyRequests {
 		e.Advice = fmt.Sprintf("rate limited on attempt %d: lower the parallelism, or try again later", tries)
