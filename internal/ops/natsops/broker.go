@@ -36,19 +36,20 @@ type Broker struct {
 
 	mu sync.Mutex
 	// conns are the connections by their inbox prefix and domain.
-	conns map[[2]string]*natsapi.Conn
+	conns map[[2]string]*connection
 }
 
 // New returns a broker. It does not connect.
-func New(access Access) *Broker { return &Broker{access: access, conns: map[[2]string]*natsapi.Conn{}} }
+func New(access Access) *Broker { return &Broker{access: access, conns: map[[2]string]*connection{}} }
 
 // Open binds a manifest to the connection.
 func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-	inbox := natstopology.DiscoveryInbox
+	inbox, probe := natstopology.DiscoveryInbox, natsapi.ProbeAccount
 	if m.Discovery == nil {
 		inbox = natstopology.InboxPrefix(m.Topic, topology.AccessOperator)
+		probe = natsapi.ProbeStream(m.WorkQueue.JetStream.Stream)
 	}
-	conn, err := b.connect(ctx, inbox, natstopology.DomainOf(m))
+	conn, err := b.connect(ctx, inbox, natstopology.DomainOf(m), probe)
 	if err != nil {
 		return nil, err
 	}
@@ -60,30 +61,24 @@ func (b *Broker) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, conn := range b.conns {
-		conn.Close()
+		conn.close()
 	}
 }
 
-func (b *Broker) connect(ctx context.Context, inbox, domain string) (*natsapi.Conn, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (b *Broker) connect(ctx context.Context, inbox, domain string, probe natsapi.Probe) (*natsapi.Conn, error) {
 	if b.access.StatusOnly {
 		inbox += ".status"
 	}
 	key := [2]string{inbox, domain}
-	if conn := b.conns[key]; conn != nil && !conn.IsClosed() {
-		return conn, nil
-	}
-	cfg, err := b.Config(domain)
-	if err != nil {
-		return nil, err
-	}
-	cfg.Name, cfg.Inbox = "redeliver command", inbox
-	conn, err := natsapi.Dial(ctx, cfg)
-	if err == nil {
-		b.conns[key] = conn
-	}
-	return conn, err
+	b.mu.Lock()
+	conn := cmp.Or(b.conns[key], &connection{})
+	b.conns[key] = conn
+	b.mu.Unlock()
+	return conn.get(ctx, func() (natsapi.Config, error) {
+		cfg, err := b.Config(domain)
+		cfg.Name, cfg.Inbox = "redeliver command", inbox
+		return cfg, err
+	}, probe)
 }
 
 // Config reads the connection settings from the flags and the environment. domain is the manifest's JetStream domain.

@@ -47,7 +47,7 @@ func (b *Broker) CreateMissing(
 		if q.Existing {
 			q.StreamSettings = natstopology.StandInStream(q.Stream, manifests)
 		}
-		conn, err := b.connect(ctx, natstopology.DiscoveryInbox, q.Domain)
+		conn, err := b.connect(ctx, natstopology.DiscoveryInbox, q.Domain, natsapi.ProbeAccount)
 		if err == nil {
 			err = createQueue(ctx, conn, q, report)
 		}

@@ -31,7 +31,7 @@ type Account struct {
 
 // Read reads the streams and their durable consumers. It leaves out key-value and object stores.
 func (b *Broker) Read(ctx context.Context) (Account, error) {
-	conn, err := b.connect(ctx, natstopology.DiscoveryInbox, "")
+	conn, err := b.connect(ctx, natstopology.DiscoveryInbox, "", natsapi.ProbeAccount)
 	if err != nil {
 		return Account{}, err
 	}
