@@ -21,9 +21,9 @@ import (
 
 // Config specifies the topic, the handler and the connection to Redis or Valkey.
 type Config struct {
-	// URL is a redis://, rediss:// or unix:// URL, such as "redis://user:password@host:6379/0". In a cluster it names any
-	// node, and the library finds the others. With Sentinel it is "redis+sentinel://user:password@a:26379,b:26379/master",
-	// or starts with rediss+sentinel://.
+	// URL is a redis://, rediss:// or unix:// URL, such as "redis://user:password@host:6379/0". In a cluster it names
+	// any nodes, as in "redis://a:6379,b:6379", and the library finds the others. With Sentinel it is
+	// "redis+sentinel://user:password@a:26379,b:26379/master", or starts with rediss+sentinel://.
 	//
 	// Required, unless Client is set.
 	URL string
@@ -73,9 +73,11 @@ type Config struct {
 	// Defaults to TLS with the system's roots if the URL starts with rediss://.
 	TLS *tls.Config
 
-	// Client replaces URL and TLS, for token providers or several cluster addresses. It must send all commands to
-	// masters. Idle consumers wait in blocking reads. With a *redis.Client, they share up to three connections for
-	// that. With any other type of client, each consumer uses one connection. The library never closes the client.
+	// Client replaces URL and TLS. It must send all commands to masters, and follow failovers by itself. Prefer URL with
+	// Sentinel, because go-redis's failover client can stay with a master that is cut from the others.
+	//
+	// Idle consumers wait in blocking reads. With a *redis.Client, they share up to three connections for that. With
+	// any other type of client, each consumer uses one connection. The library never closes the client.
 	//
 	// Defaults to a client of the library's own.
 	Client redis.UniversalClient

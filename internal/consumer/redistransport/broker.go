@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -110,8 +111,13 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 		s.leases.Lock()
 		m.InFlight = s.leases.Len()
 		s.leases.Unlock()
-		if reason := s.outage.Load(); reason != nil && s.lifetime.Err() == nil {
+		switch reason, silence := s.outage.Load(), time.Since(*s.answeredAt.Load()); {
+		case s.lifetime.Err() != nil:
+		case reason != nil:
 			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis: %v", b.queue.Name, *reason)}
+		case silence > redisapi.RequestTimeout: // a cluster's client repeats a request before it reports a timeout
+			m.Down = []string{fmt.Sprintf("Redis has not answered the consumer of queue %q for %s",
+				b.queue.Name, silence.Round(time.Second))}
 		}
 	}
 	b.mu.Lock()

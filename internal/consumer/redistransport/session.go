@@ -28,6 +28,8 @@ type session struct {
 	unsentAcks atomic.Int64
 	// outage is why the last turn (an iteration of the loop) failed; nil if it did not.
 	outage atomic.Pointer[error]
+	// answeredAt is when the last turn succeeded. Even a resting session has a turn every [peekInterval].
+	answeredAt atomic.Pointer[time.Time]
 
 	// The lock of the leases table also guards the fields below.
 	leases *leases.Table[string, entry]

@@ -228,6 +228,9 @@ func (s *session) runTurn(ctx context.Context, t turn) error {
 	if err == nil && s.outage.Load() != nil { // the claim has shown that the server is a master
 		err = s.resume(ctx)
 	}
+	if err == nil {
+		s.answeredAt.Store(new(time.Now()))
+	}
 	return err
 }
 

@@ -21,12 +21,12 @@ func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 	defer client.Close()
 	defer master.Close()
 	if opts.Cluster {
-		testkit.Must(t, client.Do(ctx, "cluster", "meet", "127.0.0.1", s.port, s.busPort).Err())
+		testkit.Must(t, client.Do(ctx, "cluster", "meet", s.host.IP(), s.port, s.busPort).Err())
 		testkit.Must(t, replica.currentProcess().Await(ctx, func() error {
 			return client.ClusterReplicate(ctx, master.ClusterMyID(ctx).Val()).Err()
 		}))
 	} else {
-		testkit.Must(t, client.Do(ctx, "replicaof", "127.0.0.1", s.port).Err())
+		testkit.Must(t, client.Do(ctx, "replicaof", s.host.IP(), s.port).Err())
 	}
 	testkit.Must(t, replica.awaitReplication(ctx, "master_link_status:up"))
 	return replica

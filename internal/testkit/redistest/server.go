@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
@@ -39,6 +40,8 @@ type Options struct {
 	TLS *testcert.Pair
 	// Args are further arguments. By default the server has an append-only file, and never syncs it.
 	Args []string
+	// Host is the server's network namespace; nil is loopback.
+	Host *testnet.Host
 
 	// master is the server whose users the new server copies.
 	master *Server
@@ -49,6 +52,9 @@ type Server struct {
 	program, dir, password string
 	port, busPort, tlsPort int
 	args                   []string
+	host                   *testnet.Host
+	// readyLine is what the server logs when it has started.
+	readyLine string
 
 	mu      sync.Mutex
 	process *testproc.Process
@@ -84,17 +90,21 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{program: path, password: rand.Text(), port: ports[0], busPort: ports[1], tlsPort: ports[2]}
+	s := &Server{
+		program: path, password: rand.Text(), port: ports[0], busPort: ports[1], tlsPort: ports[2], host: opts.Host,
+		readyLine: "Ready to accept connections",
+	}
 	if s.dir, err = os.MkdirTemp("", "redeliver-redis-"); err != nil {
 		return nil, err
 	}
 	aclFile := filepath.Join(s.dir, "users.acl")
 	s.args = []string{
-		"--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--dir", s.dir, "--aclfile", aclFile, "--save", "",
+		"--bind", s.host.IP(), "--port", strconv.Itoa(s.port), "--dir", s.dir, "--aclfile", aclFile, "--save", "",
 		"--appendonly", "yes", "--appendfsync", "no",
 	}
 	if opts.Cluster {
-		s.args = append(s.args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports[1]), "--cluster-announce-ip", "127.0.0.1")
+		s.args = append(s.args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports[1]),
+			"--cluster-announce-ip", s.host.IP(), "--cluster-allow-replica-migration", "no")
 	}
 	if pair := opts.TLS; pair != nil {
 		s.args = append(s.args, "--tls-port", strconv.Itoa(s.tlsPort), "--tls-cert-file", pair.CertFile, "--tls-key-file", pair.KeyFile, "--tls-ca-cert-file", pair.CertFile)
@@ -128,14 +138,15 @@ func (s *Server) Client() *redis.Client {
 func (s *Server) Restart(ctx context.Context) error {
 	logPath := filepath.Join(s.dir, "log")
 	_ = os.Remove(logPath)
-	p, err := testproc.Start(logPath, s.program, s.args...)
+	argv := s.host.SessionCommand(append([]string{s.program}, s.args...)...)
+	p, err := testproc.Start(logPath, argv[0], argv[1:]...)
 	if err != nil {
 		return err
 	}
 	s.mu.Lock()
 	s.process = p
 	s.mu.Unlock()
-	return p.AwaitLog(ctx, "Ready to accept connections", 1)
+	return p.AwaitLog(ctx, s.readyLine, 1)
 }
 
 func (s *Server) formCluster(ctx context.Context) error {
@@ -154,10 +165,10 @@ func (s *Server) currentProcess() *testproc.Process {
 }
 
 // Address is the server's host and port.
-func (s *Server) Address() string { return "127.0.0.1:" + strconv.Itoa(s.port) }
+func (s *Server) Address() string { return s.host.IP() + ":" + strconv.Itoa(s.port) }
 
 // TLSAddress is the host and port of [Options.TLS].
-func (s *Server) TLSAddress() string { return "127.0.0.1:" + strconv.Itoa(s.tlsPort) }
+func (s *Server) TLSAddress() string { return s.host.IP() + ":" + strconv.Itoa(s.tlsPort) }
 
 // Password is the password of every user.
 func (s *Server) Password() string { return s.password }

@@ -54,7 +54,7 @@ func TestInvalidURLIsNotQuoted(t *testing.T) {
 		"", "redis://u:secret/x@host", "redis://u:1#secret@host", "u:secret@host", "redis://u:secret%zz@host",
 		"redis://host?secret=1", "redis://u:p@secret#x@host",
 		"redis+sentinel://u:secret/x@host/m", "redis+sentinel://u:secret@host",
-		"redis+sentinel://u:secret/m", "redis+sentinel://u:secret@a,/m",
+		"redis+sentinel://u:secret/m", "redis+sentinel://u:secret@a,/m", "redis://u:secret@a,", "redis://u:secret,b",
 	} {
 		if _, err := (redisapi.Config{URL: url}).Options(); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", url, err)
@@ -75,6 +75,22 @@ func TestSentinelURL(t *testing.T) {
 	o, err := redisapi.Config{URL: "rediss+sentinel://app:p%40@a.test,[::1]:5000/main/2"}.Options()
 	if err != nil || o.Addr != "a.test:26379,[::1]:5000/main" || o.Password != "p@" || o.DB != 2 || o.TLSConfig == nil {
 		t.Errorf("got %+v, %v", o, err)
+	}
+}
+
+func TestSeveralHosts(t *testing.T) {
+	t.Parallel()
+	cfg := redisapi.Config{URL: "rediss://app:p,q@a.test,[::1]:5000/2"}
+	addresses, err := cfg.Addresses()
+	testkit.Must(t, err)
+	o, _ := cfg.Options()
+	if strings.Join(addresses, " ") != "a.test:6379 [::1]:5000" || o.Password != "p,q" || o.DB != 2 {
+		t.Errorf("got %q and %+v", addresses, o)
+	}
+	server := redistest.New(t, redistest.Options{})
+	_, err = redisapi.Dial(t.Context(), redisapi.Config{URL: server.URL() + "," + server.Address()})
+	if !connerr.IsPermanent(err) || !strings.Contains(err.Error(), "is not in a cluster") {
+		t.Errorf("got %v", err)
 	}
 }
 

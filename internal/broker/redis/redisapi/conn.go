@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/hedge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
@@ -25,8 +26,9 @@ const RequestTimeout = 15 * time.Second
 
 // Config says how to connect.
 type Config struct {
-	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any node. With
-	// Sentinel it is redis+sentinel://HOST,HOST/MASTER[/DATABASE] or rediss+sentinel://, with the master's credentials.
+	// URL is a redis://, rediss:// or unix:// URL, and may hold credentials. In a cluster it names any nodes, as in
+	// redis://HOST,HOST. With Sentinel it is redis+sentinel://HOST,HOST/MASTER[/DATABASE] or rediss+sentinel://, with
+	// the master's credentials.
 	URL string
 	// Username and Password, if set, replace the credentials in URL.
 	Username, Password string
@@ -51,12 +53,14 @@ type Conn struct {
 	Replica bool
 
 	isBorrowed bool
+	// stopLookups, if set, ends the background lookups of the masters.
+	stopLookups func()
 }
 
 // Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
-// With Sentinel, Addr only describes the master.
+// With Sentinel or several nodes, Addr only describes them.
 func (cfg Config) Options() (*redis.Options, error) {
-	plainURL, sentinel := splitSentinels(cfg.URL)
+	plainURL, hosts := splitHosts(cfg.URL)
 	o, err := redis.ParseURL(plainURL)
 	if u, _ := url.Parse(plainURL); err != nil || u.Fragment != "" || u.Scheme != "unix" && u.Host == "" ||
 		u.User == nil && strings.Contains(cfg.URL, "@") {
@@ -74,8 +78,8 @@ func (cfg Config) Options() (*redis.Options, error) {
 		o.TLSConfig = cfg.TLS.Clone()
 		o.TLSConfig.ServerName = cmp.Or(cfg.TLS.ServerName, host)
 	}
-	if sentinel.master != "" {
-		o.Addr = sentinel.String()
+	if hosts.addresses != nil {
+		o.Addr = hosts.String()
 	}
 	// Turn off the client's retries. A command that is sent twice could add an entry twice, so callers decide what to
 	// repeat.
@@ -88,14 +92,17 @@ func (cfg Config) Options() (*redis.Options, error) {
 	return o, nil
 }
 
-// Addresses lists the server or the sentinels as HOST:PORT. A Unix socket has none.
+// Addresses lists the servers or the sentinels as HOST:PORT. A Unix socket has none.
 func (cfg Config) Addresses() ([]string, error) {
 	o, err := cfg.Options()
-	if _, sentinel := splitSentinels(cfg.URL); err != nil || sentinel.master != "" || o.Network == "unix" {
-		return sentinel.addresses, err
+	if _, hosts := splitHosts(cfg.URL); err != nil || hosts.addresses != nil || o.Network == "unix" {
+		return hosts.addresses, err
 	}
 	return []string{o.Addr}, nil
 }
+
+// balancedDials is how often a silent address is dialed. It may be a load balancer's.
+const balancedDials = 4
 
 // Dial connects, and refuses a server that is too old.
 func Dial(ctx context.Context, cfg Config) (*Conn, error) {
@@ -104,27 +111,48 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 		return nil, err
 	}
 	o.Dialer = quietDialer(o)
-	var client *redis.Client
-	if _, sentinel := splitSentinels(cfg.URL); sentinel.master != "" {
-		client = sentinel.client(cfg, o)
-	} else {
-		client = redis.NewClient(o)
+	_, hosts := splitHosts(cfg.URL)
+	attempts := hedge.Attempts[*Conn]{
+		Limit:   balancedDials,
+		Try:     func(ctx context.Context, _ int) (*Conn, error) { return dialNode(ctx, *o) },
+		IsFinal: func(error) bool { return true },
+		Discard: func(c *Conn) { _ = c.Close() },
 	}
+	switch {
+	case hosts.master != "":
+		if o.TLSConfig != nil && (cfg.TLS == nil || cfg.TLS.ServerName == "") {
+			o.TLSConfig.ServerName = "" // each server is verified by the name under which it is dialed
+		}
+		attempts.Try = func(ctx context.Context, _ int) (*Conn, error) { return cfg.dialMaster(ctx, hosts, *o) }
+	case hosts.addresses != nil:
+		attempts.Limit = len(hosts.addresses)
+		attempts.Try = func(ctx context.Context, n int) (*Conn, error) { return dialListedNode(ctx, hosts.addresses[n], *o) }
+		attempts.IsFinal = func(err error) bool { return connerr.IsPermanent(err) || isReply(err) && !IsStarting(err) }
+	}
+	return attempts.First(ctx)
+}
+
+// dialNode connects to a server, or to its cluster.
+func dialNode(ctx context.Context, o redis.Options) (*Conn, error) {
+	client := redis.NewClient(new(o))
 	c, err := Wrap(ctx, client, o.Addr)
 	if err != nil || c.Cluster {
 		_ = client.Close()
 	}
 	if err == nil && c.Cluster {
-		c.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
-			Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig, ReadTimeout: o.ReadTimeout,
-			MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true, Protocol: o.Protocol,
-			Dialer: o.Dialer, CredentialsProviderContext: o.CredentialsProviderContext, ConnMaxLifetime: o.ConnMaxLifetime,
-			// A cluster's options have no database, but Valkey 9 has databases in a cluster too.
-			NewClient: func(node *redis.Options) *redis.Client {
-				node.DB = o.DB
-				return redis.NewClient(node)
-			},
-		})
+		c.UniversalClient, c.stopLookups = newClusterClient(ctx, &o)
+	}
+	return c, err
+}
+
+// dialListedNode connects to one of a URL's several hosts. Outside a cluster, each would have other messages.
+func dialListedNode(ctx context.Context, address string, o redis.Options) (*Conn, error) {
+	o.Addr = address
+	c, err := dialNode(ctx, o)
+	if err == nil && !c.Cluster {
+		_ = c.Close()
+		return nil, connerr.Permanent(fmt.Errorf("the Redis URL lists several hosts, but %s is not in a cluster: "+
+			"name only the master, or use a URL such as %s", address, sentinelForm))
 	}
 	return c, err
 }
@@ -133,7 +161,7 @@ func Dial(ctx context.Context, cfg Config) (*Conn, error) {
 func Wrap(ctx context.Context, client redis.UniversalClient, address string) (*Conn, error) {
 	hello := redis.NewMapStringInterfaceCmd(ctx, "hello")
 	if err := client.Process(ctx, hello); err != nil {
-		return nil, fmt.Errorf("cannot connect to Redis at %s: %w%s", address, err, hint(err))
+		return nil, connectError(address, err)
 	}
 	if hello.Val()["mode"] == "sentinel" {
 		return nil, connerr.Permanent(fmt.Errorf("the server at %s is a sentinel: use a URL such as %s", address,
@@ -165,6 +193,9 @@ func (c *Conn) Close() error {
 	if c.isBorrowed {
 		return nil
 	}
+	if c.stopLookups != nil {
+		c.stopLookups()
+	}
 	return c.UniversalClient.Close()
 }
 
@@ -184,11 +215,15 @@ func (c *Conn) Refresh(ctx context.Context) {
 	}
 }
 
+func connectError(address string, err error) error {
+	return fmt.Errorf("cannot connect to Redis at %s: %w%s", address, err, hint(err))
+}
+
 func hint(err error) string {
 	switch text := err.Error(); {
-	case isFromSentinels(err) && errors.Is(err, redis.Nil):
+	case errors.Is(err, errNoMaster) && errors.Is(err, redis.Nil):
 		return "; the sentinels know no such master, so check its name"
-	case isFromSentinels(err) && redis.IsAuthError(err):
+	case errors.Is(err, errNoMaster) && redis.IsAuthError(err):
 		return "; check sentinel_username and sentinel_password (REDELIVER_REDIS_SENTINEL_USERNAME and _PASSWORD)"
 	case redis.IsAuthError(err):
 		return "; check the user and password"

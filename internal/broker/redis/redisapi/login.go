@@ -43,18 +43,13 @@ func (cfg Config) renewLogins(o *redis.Options) {
 	}
 }
 
-// logInToSentinel logs a new connection in, unless it goes to the master or needs no login. go-redis has a callback
-// only for the master's credentials, and calls this hook for both kinds of server.
-func (cfg Config) logInToSentinel(ctx context.Context, conn *redis.Conn) error {
+// sentinelLogin returns the current credentials for sentinels.
+func (cfg Config) sentinelLogin(ctx context.Context) (user, password string, err error) {
+	if cfg.Credentials == nil {
+		return cfg.SentinelUsername, cfg.SentinelPassword, nil
+	}
 	c, err := cfg.currentCredentials(ctx, "", "")
-	if err != nil || c.SentinelPassword == "" {
-		return err
-	}
-	hello := redis.NewMapStringInterfaceCmd(ctx, "hello")
-	if err := conn.Process(ctx, hello); !redis.IsAuthError(err) && hello.Val()["mode"] != "sentinel" {
-		return err
-	}
-	return conn.AuthACL(ctx, cmp.Or(c.SentinelUsername, "default"), c.SentinelPassword).Err()
+	return c.SentinelUsername, c.SentinelPassword, err
 }
 
 // Exec runs a pipeline, after which each command has its own error. go-redis sets none if the login is refused.

@@ -8,7 +8,7 @@ import (
 
 // pipelinePoolSize points to the option that bounds a client's second pool. An older go-redis has neither that pool nor
 // the option, so the result then has no effect.
-func pipelinePoolSize[Options redis.Options | redis.FailoverOptions](o *Options) *int {
+func pipelinePoolSize(o *redis.Options) *int {
 	if field := reflect.ValueOf(o).Elem().FieldByName("PipelinePoolSize"); field.IsValid() {
 		return field.Addr().Interface().(*int)
 	}

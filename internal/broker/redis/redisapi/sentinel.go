@@ -2,62 +2,165 @@ package redisapi
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"net"
-	"net/url"
-	"regexp"
-	"strings"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-const sentinelForm = "redis+sentinel://HOST:26379,HOST:26379/MASTER"
+const (
+	// sentinelInterval is how often a client asks the sentinels for the master.
+	sentinelInterval = time.Second
+	// balancedLifetime is how long a connection to the only listed sentinel is used. Its address may be a load
+	// balancer's.
+	balancedLifetime = 5 * time.Second
+	// epochMemory is how long a master that no sentinel names keeps out masters with older epochs. Sentinels that were
+	// set up anew count from 0 again.
+	epochMemory = 30 * time.Second
+)
 
-// sentinelURL matches the scheme, the credentials, the hosts, the master's name, and the database with any options.
-var sentinelURL = regexp.MustCompile(`^(rediss?)\+sentinel://([^/?#]*@)?([^/?#@]+)/([^/?#@]+)([^@]*)$`)
+var errNoMaster = errors.New("no sentinel named a master")
 
-// sentinels are the servers that know the address of a master.
-type sentinels struct {
-	addresses []string
-	master    string
+// failover follows the master that most sentinels name. go-redis's failover client listens to one sentinel, so it stays
+// with the old master if both are cut from the others.
+type failover struct {
+	hostList
+	tracker
+	// options are those of a sentinel's client, without the address.
+	options redis.Options
+	current atomic.Pointer[opinion]
+	// clients has the listed sentinels, and the others that those know. Only one goroutine at a time uses it.
+	clients map[string]*redis.Client
 }
 
-func (s sentinels) String() string { return strings.Join(s.addresses, ",") + "/" + s.master }
+// opinion is one sentinel's answer.
+type opinion struct {
+	master string
+	// epoch grows with every failover. It is 0 if the user may not ask for it.
+	epoch int64
+	peers []string
+	at    time.Time
+}
 
-// splitSentinels takes the sentinels out of a URL, and leaves a plain URL with the master's settings. It returns any
-// other URL as it is.
-func splitSentinels(text string) (plainURL string, result sentinels) {
-	parts := sentinelURL.FindStringSubmatch(text)
-	if parts == nil {
-		return text, result
+// dialMaster connects to the master of some sentinels, and follows its failovers. o are the master's options.
+func (cfg Config) dialMaster(ctx context.Context, s hostList, o redis.Options) (*Conn, error) {
+	f := &failover{hostList: s, tracker: tracker{next: o.Dialer}, clients: map[string]*redis.Client{}}
+	f.options = redis.Options{
+		CredentialsProviderContext: cfg.sentinelLogin, ConnMaxLifetime: o.ConnMaxLifetime, ClientName: o.ClientName,
+		Dialer: o.Dialer, DialTimeout: o.DialTimeout, ReadTimeout: o.ReadTimeout, PoolSize: 1, Protocol: o.Protocol,
+		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true,
 	}
-	for host := range strings.SplitSeq(parts[3], ",") {
-		u, err := url.Parse("//" + host)
-		if err != nil || u.Hostname() == "" {
-			return text, sentinels{}
+	if len(s.addresses) == 1 {
+		f.options.ConnMaxLifetime = balancedLifetime
+	}
+	f.use(s.addresses)
+	err := f.lookUp(ctx)
+	if err == nil && len(s.addresses) == 1 && len(f.clients) > 1 {
+		_ = f.lookUp(ctx) // the first answer stands if the other sentinels give none
+	}
+	if err != nil {
+		f.use(nil)
+		return nil, connectError(o.Addr, err)
+	}
+	o.Dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return f.dial(ctx, network, f.current.Load().master)
+	}
+	lifetime, stop := context.WithCancel(context.Background())
+	go func() {
+		defer f.use(nil)
+		for sleep.For(lifetime, sentinelInterval) == nil {
+			_ = f.lookUp(lifetime) // the master may still work
 		}
-		result.addresses = append(result.addresses, net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "26379")))
+	}()
+	client := redis.NewClient(&o)
+	c, err := Wrap(ctx, client, s.String())
+	if err != nil {
+		stop()
+		_ = client.Close()
+		return nil, err
 	}
-	result.master = parts[4]
-	return parts[1] + "://" + parts[2] + result.addresses[0] + parts[5], result
+	c.stopLookups = stop
+	return c, nil
 }
 
-// client connects to the current master, and follows a failover. o are the options of the plain URL.
-func (s sentinels) client(cfg Config, o *redis.Options) *redis.Client {
-	if o.TLSConfig != nil && (cfg.TLS == nil || cfg.TLS.ServerName == "") {
-		o.TLSConfig.ServerName = "" // each server is verified by the name under which it is dialed
+// use keeps clients for exactly these sentinels.
+func (f *failover) use(addresses []string) {
+	for address, client := range f.clients {
+		if !slices.Contains(addresses, address) {
+			_ = client.Close()
+			delete(f.clients, address)
+		}
 	}
-	failover := &redis.FailoverOptions{
-		MasterName: s.master, SentinelAddrs: s.addresses,
-		SentinelUsername: cfg.SentinelUsername, SentinelPassword: cfg.SentinelPassword,
-		Username: o.Username, Password: o.Password, DB: o.DB, TLSConfig: o.TLSConfig, ClientName: o.ClientName,
-		DialTimeout: o.DialTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, PoolSize: o.PoolSize,
-		MaxRetries: o.MaxRetries, DialerRetries: o.DialerRetries, Protocol: o.Protocol,
-		DisableIdentity: true, ContextTimeoutEnabled: true, Dialer: o.Dialer,
-		CredentialsProviderContext: o.CredentialsProviderContext, ConnMaxLifetime: o.ConnMaxLifetime,
+	for _, address := range addresses {
+		if f.clients[address] == nil {
+			o := f.options
+			o.Addr = address
+			f.clients[address] = redis.NewClient(&o)
+		}
 	}
-	if cfg.Credentials != nil {
-		failover.SentinelUsername, failover.SentinelPassword, failover.OnConnect = "", "", cfg.logInToSentinel
+}
+
+// lookUp asks the sentinels, and closes the connections to any other server than their master.
+func (f *failover) lookUp(ctx context.Context) error {
+	opinions, err := askAll(ctx, f.clients, f.ask)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNoMaster, err)
 	}
-	*pipelinePoolSize(failover) = *pipelinePoolSize(o)
-	return redis.NewFailoverClient(failover)
+	current := elect(f.current.Load(), slices.Collect(maps.Values(opinions)))
+	f.current.Store(current)
+	f.drop(func(address string) bool { return address != current.master })
+	// Take peers only from the listed sentinels. An old peer's address may now belong to another deployment.
+	var peers []string
+	for _, address := range f.addresses {
+		peers = append(peers, opinions[address].peers...)
+	}
+	if len(peers) > 0 {
+		f.use(append(peers, f.addresses...))
+	}
+	return nil
+}
+
+// elect returns the master with the most votes, and then the highest epoch. It does not return to a master that the
+// current one has replaced. current may be nil.
+func elect(current *opinion, opinions []opinion) *opinion {
+	votes := map[string]int{}
+	for _, o := range opinions {
+		votes[o.master]++
+	}
+	best := slices.MaxFunc(opinions, func(a, b opinion) int {
+		return cmp.Or(cmp.Compare(votes[a.master], votes[b.master]), cmp.Compare(a.epoch, b.epoch))
+	})
+	if current != nil && best.master != current.master && best.epoch < current.epoch &&
+		best.at.Sub(current.at) < epochMemory {
+		return current
+	}
+	return &best
+}
+
+func (f *failover) ask(ctx context.Context, sentinel *redis.Client) (opinion, error) {
+	state := redis.NewMapStringStringCmd(ctx, "sentinel", "master", f.master)
+	// During a failover, this names the new master before the state does.
+	master := redis.NewStringSliceCmd(ctx, "sentinel", "get-master-addr-by-name", f.master)
+	peers := redis.NewMapStringStringSliceCmd(ctx, "sentinel", "sentinels", f.master)
+	pipe := sentinel.Pipeline()
+	_ = pipe.BatchProcess(ctx, state, master, peers) // it only queues the commands
+	Exec(ctx, pipe)
+	if len(master.Val()) != 2 {
+		return opinion{}, cmp.Or(master.Err(), error(redis.Nil))
+	}
+	o := opinion{master: net.JoinHostPort(master.Val()[0], master.Val()[1]), at: time.Now()}
+	o.epoch, _ = strconv.ParseInt(state.Val()["config-epoch"], 10, 64)
+	for _, peer := range peers.Val() {
+		o.peers = append(o.peers, net.JoinHostPort(peer["ip"], peer["port"]))
+	}
+	return o, nil
 }
