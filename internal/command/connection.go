@@ -62,9 +62,13 @@ func (a *app) addRabbitMQFlags(cmd *cobra.Command) *cobra.Command {
 	}
 	f.StringSliceVar(&c.management, "management-url", nil, env("RabbitMQ management API URLs, such as https://host:15671", "endpoints"))
 	f.StringSliceVar(&c.amqp, "amqp-url", nil, env("AMQP addresses of the same broker, such as amqps://host:5671", "amqp_endpoints")+"; "+envAMQPURL+" can also contain credentials")
-	f.StringVar(&c.username, "username", "", env("username", "username")+"; the password comes from "+config.EnvName("password")+", --password-file or a prompt")
-	f.StringVar(&c.passwordFile, "password-file", "", env("file that contains the password", "password_file")+"; reread when it changes")
-	f.StringVar(&c.tokenFile, "token-file", "", env("file that contains an OAuth 2 access token, instead of a username and password", "token_file")+"; reread when it changes")
+	f.StringVar(&c.username, "username", "", env("username", "username")+"; the password comes from "+
+		config.EnvName("password")+", --password-file or a prompt")
+	f.StringVar(&c.passwordFile, "password-file", "",
+		env("file that contains the password", "password_file")+"; reread when it changes")
+	f.StringVar(&c.tokenFile, "token-file", "",
+		env("file that contains an OAuth 2 access token, instead of a username and password", "token_file")+
+			"; reread when it changes")
 	f.StringVar(&c.caCert, "ca-cert", "", env("CA bundle file (PEM)", "ca_cert"))
 	f.StringVar(&c.clientCert, "client-cert", "", env("client certificate file (PEM)", "client_cert"))
 	f.StringVar(&c.key, "client-key", "", env("client private key file (PEM)", "client_key"))

@@ -47,7 +47,8 @@ func readSharingFlags(cmd *cobra.Command, cfg *web.Config) (err error) {
 		return usagef("--user-header %q is not a header for a name: use one such as X-Forwarded-User", cfg.UserHeader)
 	}
 	// Read with Await, because opening a named pipe blocks until it has a writer.
-	if _, err := ops.Await(cmd.Context(), func() (struct{}, error) { return struct{}{}, watchSecrets(cmd, cfg) }); err != nil {
+	_, err = ops.Await(cmd.Context(), func() (struct{}, error) { return struct{}{}, watchSecrets(cmd, cfg) })
+	if err != nil {
 		return err
 	}
 	cfg.Actions, err = openActionLog(cmd)

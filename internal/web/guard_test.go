@@ -40,7 +40,8 @@ func TestGuards(t *testing.T) {
 			})
 			h := w.Header()
 			if w.Code != c.want || !strings.HasPrefix(h.Get("Content-Security-Policy"), "default-src 'none';") || h.Get("Referrer-Policy") != "no-referrer" ||
-				h.Get("Set-Cookie")+h.Get("Access-Control-Allow-Origin") != "" || strings.Contains(w.Body.String(), p.server.token()) {
+				h.Get("Set-Cookie")+h.Get("Access-Control-Allow-Origin") != "" ||
+				strings.Contains(w.Body.String(), p.server.token()) {
 				t.Errorf("%s %q: status %d, want %d; %v %s", c.header, c.value, w.Code, c.want, h, w.Body)
 			}
 		}

@@ -103,7 +103,8 @@ func rabbitMQLogin(user, file string) func(context.Context) (rabbitmq.Credential
 func rabbitMQPassword(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	b := rmqtest.Shared(t)
-	r, proxy, next := rotation{topic: onNode(t, b, s), countsReconnects: true}, tcpproxy.New(t, b.Address(), nil), rand.Text()
+	r := rotation{topic: onNode(t, b, s), countsReconnects: true}
+	proxy, next := tcpproxy.New(t, b.Address(), nil), rand.Text()
 	user, password := rmqtest.User(t, b, r.manifest.VHost(), ".*", ".*", ".*", "monitoring")
 	file, address := v.write("password", password), "amqp://"+proxy.Address()
 	r.env, r.flags = rabbitMQEnv(b.ManagementURL(), address), "--username "+user+" --password-file "+file
@@ -157,7 +158,8 @@ func rabbitMQTLS(t *testing.T, v volume, s spec) rotation {
 	}
 	management, amqp := front(strings.TrimPrefix(b.ManagementURL(), "http://")), front(b.Address())
 	address, file := "amqps://"+amqp.Address(), v.write("password", b.Password())
-	r.env, r.flags = rabbitMQEnv("https://"+management.Address(), address), "--username "+b.Username()+" --password-file "+file
+	r.env = rabbitMQEnv("https://"+management.Address(), address)
+	r.flags = "--username " + b.Username() + " --password-file " + file
 	usePublisher(t, &r, rabbitmq.OpenPublisher, rabbitmq.Config{
 		URL: address, Credentials: rabbitMQLogin(b.Username(), file), TLS: r.useCertificates(v, first, next),
 		Manifest: r.manifest,
@@ -194,7 +196,9 @@ func natsWith(t *testing.T, v volume, s spec, config string, settings map[string
 		testkit.Must(t, err)
 		return conn
 	}
-	orders := natstopology.Spec{Names: topology.Names{Topic: "orders"}, DeadLetterQueue: "orders-dlq", Retry: s.retry(delay)}
+	orders := natstopology.Spec{
+		Names: topology.Names{Topic: "orders"}, DeadLetterQueue: "orders-dlq", Retry: s.retry(delay),
+	}
 	conn := dial()
 	defer conn.Close()
 	testkit.Must(t, natsadmin.Apply(t.Context(), conn, natstopology.FailureQueue{Name: "orders-dlq"}.Queue()))
@@ -211,7 +215,8 @@ func natsWith(t *testing.T, v volume, s spec, config string, settings map[string
 		testkit.Must(t, err)
 		return int(stream.CachedInfo().State.Msgs)
 	}
-	usePublisher(t, &r, nats.OpenPublisher, nats.Config{URL: cfg.URL, TLS: cfg.TLS, Options: cfg.Options, Manifest: r.manifest})
+	usePublisher(t, &r, nats.OpenPublisher,
+		nats.Config{URL: cfg.URL, TLS: cfg.TLS, Options: cfg.Options, Manifest: r.manifest})
 	return r, server, func(config string) {
 		v.write("server.conf", config)
 		_, err := server.SetUser(t.Context(), "unused", "{}") // it reloads the configuration
@@ -293,7 +298,8 @@ func natsCredentials(t *testing.T, v volume, s spec) rotation {
 			`,"conn":-1,"mem_storage":-1,"disk_storage":-1,"streams":-1,"consumer":-1}`))
 	renew := func() {
 		user := newKey(t, nkeys.PrefixByteUser)
-		v.write("user.creds", "-----BEGIN NATS USER JWT-----\n"+sign(account, user, tokenLifetime, `"type":"user",`+unlimited)+
+		v.write("user.creds", "-----BEGIN NATS USER JWT-----\n"+
+			sign(account, user, tokenLifetime, `"type":"user",`+unlimited)+
 			"\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n"+user.seed+"\n------END USER NKEY SEED------\n")
 	}
 	renew()
@@ -311,7 +317,8 @@ func natsTLS(t *testing.T, v volume, s spec) rotation {
 	var certificates rotation
 	certificates.useCertificates(v, first, next)
 	r, server, _ := natsWith(t, v, s,
-		fmt.Sprintf("tls { cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60 }", first.CertFile, first.KeyFile),
+		fmt.Sprintf("tls { cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60 }",
+			first.CertFile, first.KeyFile),
 		map[string]string{"ca_cert": v.path("cert"), "client_cert": v.path("cert"), "client_key": v.path("key")})
 	r.renew, r.revoke = certificates.renew, func() {
 		overwrite(t, first, next)
@@ -385,7 +392,8 @@ func redisTLS(t *testing.T, v volume, s spec) rotation {
 	r := rotation{topic: onServer(t, server, s)}
 	url := "rediss://default:" + server.Password() + "@" + server.TLSAddress()
 	r.env = []string{"REDELIVER_REDIS_URL=" + url}
-	usePublisher(t, &r, redis.OpenPublisher, redis.Config{URL: url, TLS: r.useCertificates(v, first, next), Manifest: r.manifest})
+	usePublisher(t, &r, redis.OpenPublisher,
+		redis.Config{URL: url, TLS: r.useCertificates(v, first, next), Manifest: r.manifest})
 	r.revoke = func() {
 		client := server.Client()
 		defer client.Close()
@@ -412,8 +420,8 @@ func kafkaSCRAM(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	r, cluster, cfg := kafkaWith(t, s, nil, kafkatest.SASL)
 	file, next := v.write("password", kafkatest.Password), rand.Text()
-	r.env = append(r.env, "REDELIVER_KAFKA_SASL_MECHANISM="+kafkaapi.ScramSHA512)
-	r.flags = "--username " + kafkatest.SuperUser + " --password-file " + file
+	r.env = append(r.env, "REDELIVER_KAFKA_SASL_MECHANISM="+kafkaapi.ScramSHA512,
+		"REDELIVER_KAFKA_USERNAME="+kafkatest.SuperUser, "REDELIVER_KAFKA_PASSWORD_FILE="+file)
 	password := secrets.File(file)
 	cfg.SASL = kafka.SASL{Mechanism: kafkaapi.ScramSHA512, Credentials: func(context.Context) (string, string, error) {
 		text, err := password()
@@ -437,7 +445,8 @@ func kafkaToken(t *testing.T, v volume, s spec) rotation {
 	r, _, cfg := kafkaWith(t, s, nil, kafkatest.SASL)
 	r.lifetime, r.renew = tokenLifetime, func() {
 		encode, now := base64.RawURLEncoding.EncodeToString, time.Now()
-		claims := fmt.Appendf(nil, `{"sub":%q,"iat":%d,"exp":%d}`, kafkatest.SuperUser, now.Unix()-1, now.Add(tokenLifetime).Unix())
+		claims := fmt.Appendf(nil, `{"sub":%q,"iat":%d,"exp":%d}`,
+			kafkatest.SuperUser, now.Unix()-1, now.Add(tokenLifetime).Unix())
 		v.write("token", encode([]byte(`{"alg":"none"}`))+"."+encode(claims)+".\n")
 	}
 	r.renew()
@@ -493,7 +502,8 @@ func sqsSharedFile(t *testing.T, v volume, s spec) rotation {
 		return v.write("credentials", "[default]\naws_access_key_id = "+key+"\naws_secret_access_key = test\n")
 	}
 	r.env = []string{
-		"AWS_SHARED_CREDENTIALS_FILE=" + write("FIRST"), "AWS_CONFIG_FILE=" + v.path("none"), "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_SHARED_CREDENTIALS_FILE=" + write("FIRST"), "AWS_CONFIG_FILE=" + v.path("none"),
+		"AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ENDPOINT_URL=" + front.URL, "AWS_ENDPOINT_URL_SQS=" + front.URL, "AWS_ENDPOINT_URL_STS=" + front.URL,
 	}
 	r.flags = "--endpoint " + front.URL

@@ -295,13 +295,15 @@ func TestSecretsOfThePageRotate(t *testing.T) {
 	shell, _ := f.readOnlyShell()
 	token, proxy := rand.Text(), rand.Text()
 	commandtest.StartUI(t, shell.Command("ui orders.json --public-url https://ops.test --user-header X-User --listen "+
-		f.monitor+" --link-token-file "+v.write("token", token)+" --proxy-secret-file "+v.write("proxy", proxy)), os.Interrupt)
+		f.monitor+" --link-token-file "+v.write("token", token)+
+		" --proxy-secret-file "+v.write("proxy", proxy)), os.Interrupt)
 	want := func(isAdmitted bool, token, proxy string) {
 		t.Helper()
 		for _, header := range [][]string{
 			{"X-Redeliver-Token", token}, {"X-Redeliver-Token", "none", "X-User", "ada", "X-Redeliver-Proxy-Secret", proxy},
 		} {
-			if status, body := getWith(t, "http://"+f.monitor+"/api/overview", header...); status == http.StatusOK != isAdmitted {
+			status, body := getWith(t, "http://"+f.monitor+"/api/overview", header...)
+			if (status == http.StatusOK) != isAdmitted {
 				t.Errorf("%q: %d %s", header, status, body)
 			}
 		}

@@ -36,7 +36,8 @@ func TestARunOutlastsItsTokens(t *testing.T) {
 	defer wg.Wait()
 	defer stop()
 	client, err := rmqadmin.New(rmqadmin.Config{
-		Endpoints: []string{y.b.ManagementURL()}, AMQPEndpoints: []string{"amqp://" + y.b.Address()}, Token: secret.File(file),
+		Endpoints: []string{y.b.ManagementURL()}, AMQPEndpoints: []string{"amqp://" + y.b.Address()},
+		Token: secret.File(file),
 	})
 	testkit.Must(t, err)
 	defer client.Close()
