@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 )
 
 const (
@@ -208,7 +210,7 @@ func (s *session) runTurn(ctx context.Context, t turn) error {
 	if t.read {
 		read = s.sendRead(ctx, pipe, t.fetchLimit)
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	redisapi.Exec(ctx, pipe)
 	err := finishCopies()
 	if settleCmd != nil {
 		err = cmp.Or(s.finishSettle(ctx, nonCopies, settleCmd), err)
