@@ -52,13 +52,21 @@ func TestARunOutlastsItsTokens(t *testing.T) {
 		}
 	})
 	o := Options{Client: client, VHost: y.vhost, Queue: y.after()}
-	wait := sync.OnceFunc(func() { time.Sleep(2 * lifetime) })
-	o.Progress = func(p Progress) {
-		if p.Step == StepReplace {
-			wait()
-		}
+	// A job outlasts the first tokens, and messages arrive meanwhile.
+	ch := rmqtest.Channel(t, y.b, y.vhost)
+	testkit.Must(t, ch.Qos(1, 0, false))
+	deliveries, err := ch.Consume("orders", "job", false, false, false, false, nil)
+	testkit.Must(t, err)
+	job := <-deliveries
+	wg.Go(func() {
+		_ = sleep.For(ctx, 2*lifetime)
+		_ = ch.PublishWithContext(ctx, "topic", "order.made", false, false, message("new"))
+		_ = sleep.For(ctx, lifetime/2)
+		_, _ = ch.Cancel("job", false), job.Ack(false)
+	})
+	if y.runTo(o).Resumed {
+		t.Error("the run has lost its connection, and resumed")
 	}
-	y.runTo(o)
 	y.settled(y.after())
-	y.exactly(y.deliveries(), ids, 0)
+	y.exactly(inAnyOrder(y.deliveries()), append(ids[1:], "new"), 0)
 }
