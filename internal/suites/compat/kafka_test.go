@@ -45,6 +45,7 @@ func TestStateOnKafka(t *testing.T) {
 	eachSince(t, r0bee47da, func(t *testing.T, r release) {
 		cluster := kafkatest.New(t, kafkatest.Options{}) // the state has fixed names, and audit reads every topic
 		cluster.CreateTopic(t, "events", 1, nil)
+		cluster.CreateTopic(t, "dlq.legacy", 1, map[string]string{"retention.ms": "-1"}) // import-config skips it
 		env, open := []string{"REDELIVER_KAFKA_BROKERS=" + cluster.Address()}, openKafka(cluster.Config().Brokers)
 		r.checkState(t, "kafka", env)
 		r.checkCommands(t, "kafka", env, []string{"--kafka"}, open)
