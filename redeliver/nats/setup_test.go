@@ -13,6 +13,7 @@ import (
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
@@ -96,10 +97,10 @@ func (o *topic) run(c *nats.Consumer, err error) *nats.Consumer {
 	return c
 }
 
-// disconnect ends the last consumer's session. Its user is refused meanwhile, because it would reconnect otherwise.
+// disconnect ends the last consumer's session. Its user is denied meanwhile, because it would reconnect otherwise.
 func (o *topic) disconnect() {
 	before := o.last.Stats().SessionsLost
-	defer o.wires.refuse(natsgo.ErrAuthorization)()
+	defer o.wires.refuse(&natsapi.PermissionError{Subject: ">"})()
 	conformance.WaitForStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
 }
 

@@ -123,13 +123,13 @@ func (o *topic) run(c *redis.Consumer, err error) *redis.Consumer {
 	return c
 }
 
-// disconnect ends the last consumer's session. The user is disabled meanwhile, because the client would redial unnoticed.
+// disconnect ends the last consumer's session. Its user may run no script meanwhile, because a session outlasts a lost
+// connection and a refused login.
 func (o *topic) disconnect() {
 	user, before := o.user(topology.AccessConsumer), o.last.Stats().SessionsLost
-	o.do("acl", "setuser", user, "off")
-	o.do("client", "kill", "user", user)
+	o.do("acl", "setuser", user, "-eval", "-evalsha")
 	conformance.WaitForStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
-	o.do("acl", "setuser", user, "on")
+	o.do("acl", "setuser", user, "+eval", "+evalsha")
 }
 
 func (o *topic) publisher(retryTimeout time.Duration) redeliver.Publisher {
