@@ -209,15 +209,16 @@ func TestDefaultPublisherLeavesACutOffMaster(t *testing.T) {
 		}
 		cfg.Handler = always(redeliver.RetryAfter(time.Hour, errBoom))
 		o.run(redis.Open(t.Context(), cfg))
+		first, second := o.machines[1].Client(), o.machines[2].Client()
+		defer first.Close()
+		defer second.Close()
 		testkit.Must(t, o.machines[0].Partition())
 		leftAt, confirmed, kept := time.Now(), int64(0), int64(0)
 		for kept == 0 && time.Since(leftAt) < 3*time.Minute {
 			time.Sleep(100 * time.Millisecond)
 			testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{}))
 			confirmed++
-			for _, m := range o.machines[1:] {
-				kept = max(kept, m.Length(t.Context(), work))
-			}
+			kept = max(first.XLen(t.Context(), work).Val(), second.XLen(t.Context(), work).Val())
 		}
 		t.Logf("the majority had a message after %.1f s; %d confirmed messages are only on the old master",
 			time.Since(leftAt).Seconds(), confirmed-kept)

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 )
@@ -108,10 +110,5 @@ func (m *Machine) AwaitRejoin(ctx context.Context) error {
 	return m.nodes[0].awaitReplication(ctx, "master_link_status:up")
 }
 
-// Length is the length of a stream in the machine's copy of the first server's data. It is 0 after an error, such as a
-// replica's redirection.
-func (m *Machine) Length(ctx context.Context, stream string) int64 {
-	client := m.nodes[0].Client()
-	defer client.Close()
-	return client.XLen(ctx, stream).Val()
-}
+// Client returns a new client of the machine's copy of the first server's data.
+func (m *Machine) Client() *redis.Client { return m.nodes[0].Client() }
