@@ -43,7 +43,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
 		Message: func(_ topology.ManifestQueue, r *kgo.Record) redeliver.Message { return kafkatransport.MessageOf(r) },
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
-			if client, err = kafkaapi.Dial(ctx, transportCfg.Connection); err != nil {
+			if client, err = kafkaapi.DialMajority(ctx, transportCfg.Connection); err != nil {
 				return nil, err
 			}
 			return kafkatransfer.Open(client, transportCfg.Manifest, q), nil

@@ -92,7 +92,7 @@ func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Conf
 // Subscribe implements consumer.Transport. It does not wait to join the group: after a crash, that lasts until the
 // session of the crashed member has expired.
 func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
-	client, err := kafkaapi.Dial(ctx, b.cfg.Connection)
+	client, err := kafkaapi.DialMajority(ctx, b.cfg.Connection)
 	if err != nil {
 		return nil, b.cfg.BindError(b.sources[0].topic, err)
 	}
@@ -116,7 +116,7 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	}
 	serverSide, _ := client.OptValue(kgo.ServerSideBalancer).(bool)
 	for _, m := range s.members {
-		if err := m.join(serverSide); err != nil {
+		if err := m.join(kafkaapi.SeedsOf(client), serverSide); err != nil {
 			_ = s.Close(ctx) // it has delivered nothing
 			return nil, err
 		}
@@ -209,6 +209,8 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 			report.Down = append(report.Down, fmt.Sprintf("the consumer is rejoining group %q: %v", m.group, m.joinFailure.err))
 		case m.joinFailure.hasLasted(joinTolerance):
 			reportDegraded("the consumer has not joined group %q yet; check the group's other members", m.group)
+		case m.majorityFailure.hasLasted(failureTolerance):
+			reportDegraded("group %q may miss new messages: %v", m.group, m.majorityFailure.err)
 		case m.commitFailure.hasLasted(failureTolerance):
 			reportDegraded("commits to group %q fail, so a restart would repeat messages: %v", m.group, m.commitFailure.err)
 		}

@@ -53,8 +53,8 @@ type member struct {
 	// changed is closed and replaced after a commit, and when a revoked partition has no running handler left.
 	changed chan struct{}
 	// endPoll interrupts the current poll, and waits until its records are taken. endCommit cancels the current commit.
-	endPoll, endCommit                       func()
-	joinFailure, commitFailure, watchFailure failureStreak
+	endPoll, endCommit                                        func()
+	joinFailure, commitFailure, watchFailure, majorityFailure failureStreak
 }
 
 // memberOf returns the member of a group, and adds it if necessary.
@@ -85,7 +85,7 @@ func (m *member) nameOf(name string, id [16]byte) string {
 }
 
 // join starts the client. serverSide says that the application has chosen KIP-848.
-func (m *member) join(serverSide bool) error {
+func (m *member) join(seeds []string, serverSide bool) error {
 	defer close(m.clientReady)
 	versions := kversion.Stable()
 	if _, lacksIDs := m.topicNames[[16]byte{}]; lacksIDs {
@@ -105,7 +105,8 @@ func (m *member) join(serverSide bool) error {
 	ctx, disconnect := context.WithCancel(context.Background())
 	m.disconnect = disconnect
 	m.client, err = kgo.NewClient(append(opts,
-		kgo.WithContext(ctx), kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(m.topics()...), kgo.DisableAutoCommit(),
+		kgo.SeedBrokers(seeds...), kgo.WithContext(ctx),
+		kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(m.topics()...), kgo.DisableAutoCommit(),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		// Keep control records, because a transaction's marker has an offset, and the commit must advance past it.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
@@ -119,6 +120,9 @@ func (m *member) join(serverSide bool) error {
 	go m.fetch()
 	go m.commitRegularly()
 	go m.watch()
+	go kafkaapi.FollowMajority(m.client, m.s.b.cfg.Connection, func(err error) {
+		m.s.change(func() { m.majorityFailure.recordResult(err) })
+	})
 	return nil
 }
 

@@ -40,23 +40,25 @@ type producer struct {
 	batchClient   *kgo.Client
 	singleClients [len(oversizeOptions)]*kgo.Client
 	closed        bool
+	// seeds replace the configured seeds when a client starts. They were in the cluster's majority at the last check.
+	seeds []string
 }
 
 // checkWritable checks that Kafka topics exist, and that the user may write to them. A hold topic that was removed is
-// not an error.
-func (cfg Config) checkWritable(ctx context.Context, topics ...string) error {
-	client, err := kafkaapi.Dial(ctx, cfg.Connection)
+// not an error. It returns the seeds for producers.
+func (cfg Config) checkWritable(ctx context.Context, topics ...string) (seeds []string, err error) {
+	client, err := kafkaapi.DialMajority(ctx, cfg.Connection)
 	if err != nil {
-		return cfg.BindError(cfg.Manifest.WorkQueue.Kafka.Topic, err)
+		return nil, cfg.BindError(cfg.Manifest.WorkQueue.Kafka.Topic, err)
 	}
 	defer client.Close()
 	for _, topic := range topics {
 		id, err := requireTopic(ctx, client, topic, kmsg.ACLOperationWrite)
 		if err != nil && !cfg.isRemovedHold(topic, id, err) {
-			return cfg.BindError(topic, err)
+			return nil, cfg.BindError(topic, err)
 		}
 	}
-	return nil
+	return kafkaapi.SeedsOf(client), nil
 }
 
 // client returns *slot, and creates that client if it is nil. The slot is batchClient or an element of singleClients.
@@ -75,9 +77,13 @@ func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, erro
 		return nil, err
 	}
 	opts = append(opts, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation())
+	if len(p.seeds) > 0 {
+		opts = append(opts, kgo.SeedBrokers(p.seeds...))
+	}
 	if *slot, err = kgo.NewClient(append(opts, more...)...); err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}
+	go kafkaapi.FollowMajority(*slot, p.cfg.Connection, func(error) {}) // a failed write reports itself
 	return *slot, nil
 }
 

@@ -53,7 +53,13 @@ func NewPublisher(cfg Config, targets []*topology.ManifestTarget, settings redel
 
 // Check implements consumer.Publisher.
 func (p *Publisher) Check(ctx context.Context, _ []*topology.ManifestTarget) error {
-	return p.cfg.checkWritable(ctx, slices.Sorted(maps.Keys(p.producers))...)
+	seeds, err := p.cfg.checkWritable(ctx, slices.Sorted(maps.Keys(p.producers))...)
+	for _, topicProducer := range p.producers {
+		topicProducer.mu.Lock()
+		topicProducer.seeds = seeds
+		topicProducer.mu.Unlock()
+	}
+	return err
 }
 
 // Publish implements consumer.Publisher. The copy is made from the original Kafka record, so it keeps the details that

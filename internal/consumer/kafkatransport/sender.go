@@ -22,8 +22,9 @@ var _ publisher.Transport = (*Sender)(nil)
 
 // OpenSender checks that the topic exists, and that the user may write to it.
 func OpenSender(ctx context.Context, cfg Config) (*Sender, error) {
-	s := &Sender{producer{cfg: cfg, defaults: []kgo.Opt{kgo.RecordPartitioner(&roundRobinPartitioner{})}}}
-	return s, cfg.checkWritable(ctx, cfg.Manifest.WorkQueue.Kafka.Topic)
+	seeds, err := cfg.checkWritable(ctx, cfg.Manifest.WorkQueue.Kafka.Topic)
+	defaults := []kgo.Opt{kgo.RecordPartitioner(&roundRobinPartitioner{})}
+	return &Sender{producer{cfg: cfg, defaults: defaults, seeds: seeds}}, err
 }
 
 // roundRobinPartitioner hashes keys as Kafka does, and gives records without a key to the partitions in turn. The

@@ -78,10 +78,11 @@ func (b *Broker) connect(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := kafkaapi.Dial(ctx, cfg)
+	client, err := kafkaapi.DialMajority(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
+	go kafkaapi.FollowMajority(client, cfg, func(error) {}) // a failed request reports itself
 	b.conn = &conn{client: client, cfg: cfg}
 	return b.conn, nil
 }

@@ -2,6 +2,7 @@ package kafkaapi
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -9,10 +10,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
-// witnessWait is how long [DialMajority] waits for the brokers' views of their cluster.
-const witnessWait = 5 * time.Second
+const (
+	// maxWitnesses brokers are asked for their views of their cluster, and the first quorum of answers counts.
+	maxWitnesses, quorum = 3, 2
+	// witnessWait is how long they have to answer, and followInterval the pause before [FollowMajority] asks again.
+	witnessWait, followInterval = 5 * time.Second, 5 * time.Second
+)
+
+var errNoMajority = errors.New("most brokers do not answer; check the brokers, and the network to them")
 
 // DialMajority is [Dial] for a client that must not read stale topics and offsets. A broker that is cut from its
 // cluster keeps answering from its last metadata, as the leader of its old partitions. The other brokers no longer list
@@ -25,40 +34,90 @@ func DialMajority(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.C
 	clientOf := func(seeds []string) (*kgo.Client, error) {
 		return cfg.newClient(append(slices.Clone(extraOpts), kgo.SeedBrokers(seeds...)))
 	}
-	witnesses, err := clientOf(members[:min(len(members), 3)])
+	witnesses, err := clientOf(members[:min(len(members), maxWitnesses)])
 	if err != nil {
 		client.Close()
 		return nil, err
 	}
 	defer witnesses.Close()
-	for _, view := range readViews(ctx, witnesses.SeedBrokers(), 2) {
-		members = slices.DeleteFunc(members, func(address string) bool { return !slices.Contains(view, address) })
-	}
-	isOutside := func(seed string) bool { return !slices.Contains(members, seed) }
-	if len(members) == 0 || !slices.ContainsFunc(cfg.Seeds(), isOutside) {
+	members, _ = commonMembers(ctx, witnesses.SeedBrokers()) // the view of a single witness will do
+	seeds := seedsAmong(members, cfg.Seeds())
+	if slices.Equal(seeds, cfg.Seeds()) {
 		return client, nil
 	}
 	client.Close()
-	return clientOf(members)
+	return clientOf(seeds)
 }
 
-// readViews asks the brokers for the members of their cluster, and returns up to count of the first answers.
-func readViews(ctx context.Context, brokers []*kgo.Broker, count int) (views [][]string) {
+// FollowMajority keeps a client away from brokers that have left their cluster, until the client is closed. The client
+// drops such a broker by itself, but keeps asking its seeds. A seed that is cut off would bring the broker back, with
+// its stale leaders and coordinators, and a frozen seed would stall requests.
+//
+// After each check it calls report, with an error if too few brokers answer to tell.
+func FollowMajority(client *kgo.Client, cfg Config, report func(error)) {
+	ctx, current := client.Context(), SeedsOf(client)
+	for sleep.For(ctx, followInterval) == nil {
+		var (
+			members []string
+			err     error
+		)
+		brokers := client.DiscoveredBrokers()
+		if len(brokers) > 1 {
+			members, err = commonMembers(ctx, brokers[:min(len(brokers), maxWitnesses)])
+		}
+		report(err)
+		if seeds := seedsAmong(members, cfg.Seeds()); !slices.Equal(seeds, current) {
+			current = seeds
+			_ = client.UpdateSeedBrokers(seeds...) // the client has parsed these addresses before
+		}
+		if len(brokers) > 1 && len(members) != len(brokers) {
+			client.ForceMetadataRefresh()
+		}
+	}
+}
+
+// SeedsOf returns the seeds with which a client started.
+func SeedsOf(client *kgo.Client) []string {
+	seeds, _ := client.OptValue(kgo.SeedBrokers).([]string)
+	return seeds
+}
+
+// seedsAmong returns the configured seeds if all are members, or if no member is known. Otherwise it returns the
+// members, because a seed has left, or is a load balancer that may lead to a broker that has.
+func seedsAmong(members, configured []string) []string {
+	isOutside := func(seed string) bool { return !slices.Contains(members, seed) }
+	if len(members) == 0 || !slices.ContainsFunc(configured, isOutside) {
+		return configured
+	}
+	return members
+}
+
+// commonMembers returns the sorted addresses of the brokers that the first witnesses to answer all list.
+func commonMembers(ctx context.Context, witnesses []*kgo.Broker) (members []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, witnessWait)
 	defer cancel()
-	answers := make(chan []string, len(brokers))
-	for _, broker := range brokers {
+	answers := make(chan []string, len(witnesses))
+	for _, broker := range witnesses {
 		go func() {
 			cluster, _ := firstMetadata(ctx, []*kgo.Broker{broker}) // A broker that fails has no view.
 			answers <- addressesOf(cluster)
 		}()
 	}
-	for i := 0; i < len(brokers) && len(views) < count; i++ {
-		if view := <-answers; len(view) > 0 {
-			views = append(views, view)
+	views := 0
+	for range witnesses {
+		view := <-answers
+		if len(view) == 0 {
+			continue
+		}
+		if views++; views == 1 {
+			members = slices.Sorted(slices.Values(view))
+		}
+		members = slices.DeleteFunc(members, func(address string) bool { return !slices.Contains(view, address) })
+		if views == quorum {
+			return members, nil
 		}
 	}
-	return views
+	return members, errNoMajority
 }
 
 func addressesOf(cluster *kmsg.MetadataResponse) (addresses []string) {

@@ -1,0 +1,179 @@
+package kafka_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
+)
+
+// threeBrokers is a cluster in which each broker leads a partition of a work topic, and coordinates some groups.
+type threeBrokers struct{ *kafkatest.Cluster }
+
+func newThreeBrokers(t *testing.T) threeBrokers {
+	t.Helper()
+	testtier.Full(t)
+	return threeBrokers{kafkatest.New(t, kafkatest.Options{Nodes: 3, Partitionable: true})}
+}
+
+// addresses returns the brokers' addresses. The first is that of the given broker.
+func (c threeBrokers) addresses(l kafkatest.Listener, first int32) []string {
+	all := c.Addresses(l)
+	return slices.Concat(all[first-1:], all[:first-1])
+}
+
+// await waits until another broker than away says that all partitions are ready.
+func (c threeBrokers) await(t *testing.T, away int32, isReady func(*kadm.Client, kadm.PartitionDetail) bool) {
+	t.Helper()
+	testkit.WaitFor(t, func() (bool, string) {
+		client, err := c.Dial(t.Context(), kgo.SeedBrokers(c.addresses(kafkatest.Plaintext, away)[1]))
+		if err != nil {
+			return false, err.Error()
+		}
+		defer client.Close()
+		admin := kadm.NewClient(client)
+		topics, err := admin.ListTopicsWithInternal(t.Context())
+		topics.EachPartition(func(p kadm.PartitionDetail) {
+			if p.Err != nil || !isReady(admin, p) {
+				err = fmt.Errorf("a partition is not ready: %+v", p)
+			}
+		})
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
+// awaitReturn waits until a broker is in sync, and leads its partitions again.
+func (c threeBrokers) awaitReturn(t *testing.T, id int32) {
+	t.Helper()
+	c.await(t, id, func(admin *kadm.Client, p kadm.PartitionDetail) bool {
+		isInSync := len(p.ISR) == len(p.Replicas)
+		if isInSync && p.Leader != p.Replicas[0] {
+			// The next poll sees whether it worked.
+			_, _ = admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{p.Topic: {p.Partition: {}}})
+		}
+		return isInSync && p.Leader == p.Replicas[0]
+	})
+}
+
+func (o *topic) coordinator() int32 {
+	o.t.Helper()
+	found := o.admin.FindGroupCoordinators(o.t.Context(), o.group)[o.group]
+	testkit.Must(o.t, found.Err)
+	return found.NodeID
+}
+
+// defaultConfig has no options.
+func (o *topic) defaultConfig(role topology.AccessRole, brokers ...string) kafka.Config {
+	cfg := o.config(role)
+	cfg.Brokers, cfg.Options = brokers, nil
+	return cfg
+}
+
+// The broker that leaves always leads a partition. If the scenario says that it leads, it coordinates the group too.
+func TestSearchOnACluster(t *testing.T) {
+	t.Parallel()
+	c := newThreeBrokers(t)
+	consumersearch.RunOnCluster(t, consumersearch.Cluster{
+		Strategies: []topology.Strategy{topology.InPlace, topology.Republish}, CanSequence: true, CanBalance: true,
+		Provision: c.provisionScenario,
+	})
+}
+
+func (c threeBrokers) provisionScenario(t *testing.T, s consumersearch.ClusterScenario) consumersearch.ClusterTopic {
+	t.Helper()
+	o := provision(t, c.Cluster, orders(t, partitions(3), func(spec *kafkatopology.Spec) {
+		spec.Retry, spec.Sequenced = s.Retry(), s.Sequenced
+	}))
+	id := o.coordinator()
+	if !s.Leads {
+		id = id%3 + 1
+	}
+	seeds := c.addresses(kafkatest.SASL, id)
+	other, err := kafka.OpenPublisher(t.Context(), o.defaultConfig(topology.AccessPublisher, seeds[1:]...))
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = other.Close() })
+	if s.Balancer {
+		balancer := tcpproxy.New(t, seeds[0], nil)
+		balancer.Balance(seeds...)
+		seeds = []string{balancer.Address()}
+	}
+	consuming := o.defaultConfig(topology.AccessConsumer, seeds...)
+	leave, restore := c.Partition, c.Heal
+	restart := func(id int32) error { return c.Restart(t.Context(), id) }
+	switch s.Fault {
+	case consumersearch.Frozen:
+		leave, restore = c.Freeze, c.Thaw
+	case consumersearch.Killed:
+		leave, restore = func(id int32) error { c.Kill(id); return nil }, restart
+	case consumersearch.Stopped:
+		leave, restore = func(id int32) error { c.Stop(id); return nil }, restart
+	}
+	return consumersearch.ClusterTopic{
+		Open: func(ctx context.Context, settings redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
+			consuming.Consumer, consuming.Handler = settings, h
+			return kafka.Open(ctx, consuming)
+		},
+		OpenPublisher: func(ctx context.Context) (redeliver.Publisher, error) {
+			return kafka.OpenPublisher(ctx, o.defaultConfig(topology.AccessPublisher, seeds...))
+		},
+		Other: other,
+		Leave: func() error { return leave(id) },
+		Return: func() error {
+			err := restore(id)
+			c.awaitReturn(t, id)
+			return err
+		},
+	}
+}
+
+// The only seed is cut from its cluster. It does not know the topic, and thinks that it coordinates the group.
+func TestServiceStartsAtABrokerInTheMinority(t *testing.T) {
+	c := newThreeBrokers(t)
+	spec := orders(t, partitions(3), republish, func(s *kafkatopology.Spec) { s.ReplicationFactor = 3 })
+	_, admin := c.Admin(t)
+	found := admin.FindGroupCoordinators(t.Context(), spec.Group())[spec.Group()]
+	id := found.NodeID
+	testkit.Must(t, errors.Join(found.Err, c.Partition(id)))
+	c.await(t, id, func(_ *kadm.Client, p kadm.PartitionDetail) bool { return !slices.Contains(p.ISR, id) })
+	addresses := c.addresses(kafkatest.Plaintext, id)
+	_, admin = c.Admin(t, kgo.SeedBrokers(addresses[1]))
+	doc, err := spec.Manifest()
+	testkit.Must(t, err)
+	for _, q := range slices.Concat(kafkatopology.Sources(doc), kafkatopology.FailureQueues(doc)) {
+		_, err := admin.CreateTopic(t.Context(), 3, 3, nil, q.Topic)
+		testkit.Must(t, err)
+	}
+	c.await(t, id, func(*kadm.Client, kadm.PartitionDetail) bool { return true })
+	manifest, err := redeliver.ParseManifest(doc.Encode())
+	testkit.Must(t, err)
+
+	var seen calls
+	cfg := kafka.Config{
+		Brokers: addresses[:1], Manifest: manifest, Handler: seen.acking(first("m0", redeliver.Retry(errBoom))),
+	}
+	consumer := (&topic{t: t}).run(kafka.Open(t.Context(), cfg))
+	p, err := kafka.OpenPublisher(t.Context(), cfg)
+	testkit.Must(t, err)
+	defer p.Close()
+	for _, body := range numbered("m", 3) {
+		testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{Body: []byte(body)}))
+	}
+	seen.are(t, "m0@0", "m0@1", "m1@0", "m2@0")
+	if h := consumer.Health(); h.Status != redeliver.HealthOK {
+		t.Errorf("health is %+v", h)
+	}
+}
