@@ -178,19 +178,23 @@ func (q *scheduler) setSession(s *session) {
 // push adds a task that is due for its handler.
 func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now) }) }
 
-// pushNew is a faster push for the first delivery of a message, which needs no lookup in the history of failed
+// pushNew is a faster push for the first deliveries of messages, which need no lookup in the history of failed
 // messages.
-func (q *scheduler) pushNew(t *task) {
+func (q *scheduler) pushNew(tasks []*task) {
 	q.mu.Lock()
 	if q.isSteady() {
-		t.queuedAt = t.Received
-		q.ready.push(t)
-		q.wakeAndUnlock(t.Received)
+		for _, t := range tasks {
+			t.queuedAt = t.Received
+			q.ready.push(t)
+		}
+		q.wakeAndUnlock(tasks[0].Received)
 		return
 	}
 	now := q.clock.Now()
-	q.suspects.classify(t, &q.outage)
-	q.add(t, now)
+	for _, t := range tasks {
+		q.suspects.classify(t, &q.outage)
+		q.add(t, now)
+	}
 	q.unlock(now)
 }
 
@@ -232,6 +236,21 @@ func (q *scheduler) finishTask(worker int, o *redeliver.Outcome) (outageBegan, o
 	}
 	q.unlock(now)
 	return isLogged && !wasLogged, wasLogged && !isLogged
+}
+
+// finishSettled ends a worker's task that is settled, and starts its next task under the same lock, if one is ready.
+func (q *scheduler) finishSettled(worker int, o *redeliver.Outcome) (next *task, outageEnded bool) {
+	now := q.clock.Now()
+	q.mu.Lock()
+	wasLogged, wasImmediate := q.outage.shouldLog, q.startsImmediately()
+	q.finish(worker, o, now)
+	next, outageEnded = q.start(worker, now), wasLogged && !q.outage.shouldLog
+	if wasImmediate && q.isSteady() && (!q.isResizable || q.window() == q.wantedWindow) {
+		q.wakeAndUnlock(now)
+	} else {
+		q.unlock(now)
+	}
+	return next, outageEnded
 }
 
 // holdResult is the result of [scheduler.hold].

@@ -49,11 +49,23 @@ func (c *Consumer) startSession(s Session) {
 
 // receive takes deliveries off a session until it ends.
 func (c *Consumer) receive(s *session) {
+	buffer, _ := s.Session.(Buffer)
+	var burst []*task
 	for {
 		t := c.taskPool.get(s)
 		switch err := s.Receive(&t.Delivery); {
 		case err == nil:
-			c.admit(t)
+			isPlain := c.prepare(t)
+			if isPlain {
+				burst = append(burst, t)
+			}
+			if len(burst) > 0 && (!isPlain || buffer == nil || !buffer.HasBuffered()) {
+				c.scheduler.pushNew(burst)
+				burst = slices.Delete(burst, 0, len(burst))
+			}
+			if !isPlain {
+				c.admit(t)
+			}
 		case errors.Is(err, ErrRevoked):
 			c.dropRevoked()
 		case errors.Is(err, ErrDeleted):
@@ -130,16 +142,17 @@ func (c *Consumer) endReceiving(s *session, err error) {
 // errHung is the failure reason of a message whose handler ran into the consumer timeout.
 var errHung = errors.New("its handler ran into the broker's consumer timeout")
 
-// admit passes a new delivery to the workers, unless it has to wait or has failed already.
-func (c *Consumer) admit(t *task) {
+// prepare completes a new delivery. It reports whether the message has no history and waits for no other, as most do.
+func (c *Consumer) prepare(t *task) (isPlain bool) {
 	c.counters.delivered.Add(1)
 	c.completeMessage(&t.Message)
 	t.setRetries(c.policy().RetryCount(&t.Delivery))
 	hasDueHeader := c.policy().republishes() && t.Message.Headers[topology.HeaderNotBefore] != nil
-	if !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !hasDueHeader { // most messages
-		c.scheduler.pushNew(t)
-		return
-	}
+	return !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !hasDueHeader
+}
+
+// admit passes a delivery that is not plain to the workers, unless it has to wait or has failed already.
+func (c *Consumer) admit(t *task) {
 	var saved historyRecord
 	var isIsolated bool
 	c.scheduler.change(func(time.Time) {

@@ -63,6 +63,12 @@ type RequeueCounter interface {
 	RequeueUsesRetry() bool
 }
 
+// Buffer is a session that takes deliveries in bursts. The engine passes a burst to its workers under one lock.
+type Buffer interface {
+	// HasBuffered reports whether the next call of Receive returns a delivery at once.
+	HasBuffered() bool
+}
+
 // Holder is a session whose acknowledgements wait for those of earlier deliveries.
 type Holder interface {
 	// Hold marks a delivery that will stay unsettled for a while, so that later acks do not wait for it.
@@ -100,8 +106,8 @@ type Leaser interface {
 }
 
 // Journal is a session that stores the history of unsettled messages, for the consumer that gets them next. Its broker
-// has the capability StoresRetryState (Kafka). It is a [Leaser] whose Lost takes no lock, and its Receive may return
-// [ErrRevoked] or [ErrDeleted].
+// has the capability StoresRetryState (Kafka). It is a [Leaser] whose Lost takes no lock. Its Settle sends nothing, and
+// its Receive may return [ErrRevoked] or [ErrDeleted].
 type Journal interface {
 	// Begin comes before each call of the handler, and may wait for the broker. If the process ends before Wait or
 	// Settle, the next delivery may have a higher Count. After an error the handler is not called.

@@ -35,8 +35,15 @@ func (c *Consumer) work(worker int) {
 			c.work(worker)
 		}()
 	}()
-	for t := c.scheduler.next(worker); t != nil; t = c.scheduler.next(worker) {
+	var next *task
+	for {
+		t := next
+		if next = nil; t == nil {
+			t = c.scheduler.next(worker)
+		}
 		switch {
+		case t == nil:
+			return
 		case t.session.hasEnded.Load():
 			c.scheduler.finishTask(worker, nil)
 			c.nextInLane(t, Action{}) // the broker has requeued it, and no handler has seen it
@@ -53,10 +60,29 @@ func (c *Consumer) work(worker int) {
 			current = t
 			outcome := c.handle(c.handlerCtx, t)
 			current = nil
-			c.applyOutcome(worker, t, outcome)
+			if outcome.Kind() == redeliver.OutcomeAck && t.session.journal != nil {
+				next = c.ackAndContinue(worker, t, outcome)
+			} else {
+				c.applyOutcome(worker, t, outcome)
+			}
 		}
 	}
 }
+
+// ackAndContinue is a faster applyOutcome for an ack that cannot block. It returns the worker's next task, or nil.
+func (c *Consumer) ackAndContinue(worker int, t *task, ack redeliver.Outcome) *task {
+	isSettled := c.settle(t, Action{Fate: FateAcked, Verb: VerbAck})
+	next, outageEnded := c.scheduler.finishSettled(worker, &ack)
+	if outageEnded {
+		c.log.Info(outageEndedText)
+	}
+	if isSettled {
+		c.taskPool.put(t)
+	}
+	return next
+}
+
+const outageEndedText = "a message succeeded: retries run at their normal pace"
 
 // applyOutcome continues with a task whose handler has returned.
 func (c *Consumer) applyOutcome(worker int, t *task, o redeliver.Outcome) {
@@ -73,7 +99,7 @@ func (c *Consumer) applyOutcome(worker int, t *task, o redeliver.Outcome) {
 	case outageBegan:
 		c.log.Error("every message fails: retries are slowed down until one succeeds", "error", o.Err())
 	case outageEnded:
-		c.log.Info("a message succeeded: retries run at their normal pace")
+		c.log.Info(outageEndedText)
 	}
 	if o.Kind() != redeliver.OutcomeAck {
 		c.decide(t, o)

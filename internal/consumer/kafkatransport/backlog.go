@@ -73,7 +73,7 @@ func (s *session) isFull(p *partition) bool {
 // isBlockedByFailures reports whether a partition is full because of failures. Consumer lag can fill it too, but
 // then its other keys still run.
 func (s *session) isBlockedByFailures(p *partition) bool {
-	return p.backlog.failedCount >= max(1, p.running) && len(p.buffer) > 0 && s.isFull(p)
+	return p.backlog.failedCount >= max(1, int(p.running.Load())) && len(p.buffer) > 0 && s.isFull(p)
 }
 
 // needsPoll reports whether nothing can be delivered before the next poll, because every partition with due records is

@@ -220,7 +220,7 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 			reportDegraded("group %q cannot read all its partitions: %v", m.group, m.watchFailure.err)
 		}
 		for _, p := range m.partitions {
-			running += p.running
+			running += int(p.running.Load())
 			if p.hasOverflow {
 				reportDegraded("more messages wait in partition %d of %q than a commit can list, so a restart would repeat "+
 					"later messages; %s", p.number, p.topic, remedy)

@@ -203,7 +203,7 @@ func (m *member) onRevoked(ctx context.Context, client *kgo.Client, topics map[s
 	for _, p := range parts {
 		m.stop(p, phaseLeaving)
 	}
-	for slices.ContainsFunc(parts, func(p *partition) bool { return p.running > 0 }) && m.awaitChange(graceCtx) {
+	for slices.ContainsFunc(parts, func(p *partition) bool { return p.running.Load() > 0 }) && m.awaitChange(graceCtx) {
 	}
 	s.mu.Unlock()
 	ctx, cancel = context.WithTimeout(ctx, kafkaapi.RequestTimeout)
@@ -241,7 +241,7 @@ func (m *member) drop(p *partition) {
 	m.stop(p, phaseGone)
 	delete(m.partitions, topicPartition{p.topic, p.number})
 	m.s.unsettled.add(-p.unsettled.count, -p.unsettled.bytes)
-	m.s.b.leasesLost.Add(uint64(p.running)) //nolint:gosec // a number of handlers
+	m.s.b.leasesLost.Add(uint64(p.running.Load())) //nolint:gosec // a number of handlers
 	p.buffer = nil
 	if p.cancel != nil {
 		p.cancel(redeliver.ErrLeaseLost)

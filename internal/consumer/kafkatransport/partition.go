@@ -63,7 +63,10 @@ type partition struct {
 	entries   entry
 	unsettled load
 	backlog   backlog
-	running   int
+	// running counts the handler calls. startsFreely is true once ctx and isMarkedOpen are set, so that a call can begin
+	// without the lock.
+	running      atomic.Int32
+	startsFreely atomic.Bool
 
 	// version counts the changes, and committedVersion is the version that the broker has.
 	version, committedVersion uint64
@@ -222,24 +225,22 @@ func truncate(s progress.State, end int64) progress.State {
 	return result
 }
 
-// take turns the first fetched record into an entry.
-func (p *partition) take() *entry {
+// take turns the first fetched record into an entry. e is empty, except for succ.
+func (p *partition) take(e *entry) {
 	r := p.buffer[0].Record
 	p.buffer[0] = bufferedRecord{}
 	p.buffer, p.bufferBytes = p.buffer[1:], p.bufferBytes-sizeOf(r)
 	if len(p.buffer) == 0 {
 		p.buffer = nil
 	}
-	e := &entry{
-		partition: p, record: r, prev: p.entries.prev, succ: &p.entries, isRedelivery: r.Offset < p.priorState.Mark,
-	}
+	e.partition, e.record, e.prev, e.succ = p, r, p.entries.prev, &p.entries
+	e.isRedelivery = r.Offset < p.priorState.Mark
 	e.prev.succ, p.entries.prev = e, e
 	if e.isRedelivery {
 		_, e.history = p.priorState.Next(r.Offset)
 	}
 	e.tracksCrashes = r.Offset < p.trackCrashesTo || e.history.Crashes > 0
 	p.catchUp()
-	return e
 }
 
 func (e *entry) unlink() {

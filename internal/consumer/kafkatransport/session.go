@@ -57,6 +57,8 @@ type session struct {
 	// requeuedEntries are delivered again.
 	requeuedEntries []*entry
 	unsettled       load
+	// freeEntries is a list of settled entries to reuse, linked by succ.
+	freeEntries *entry
 	// window is the prefetch limit, which applies to inWindow(). A full window reopens when inWindow() drops to
 	// refillAt, so that deliveries come in bursts.
 	window, refillAt int
@@ -75,6 +77,7 @@ var (
 	_ consumer.Journal    = (*session)(nil)
 	_ consumer.Leaser     = (*session)(nil)
 	_ consumer.AckBatcher = (*session)(nil)
+	_ consumer.Buffer     = (*session)(nil)
 )
 
 var errClosed = errors.New("the session is closed")
@@ -115,6 +118,9 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	d.Message.Redelivered = e.isRedelivery
 	return nil
 }
+
+// HasBuffered implements consumer.Buffer.
+func (s *session) HasBuffered() bool { return s.batch.next < len(s.batch.entries) }
 
 // takeBatch waits for an entry, and adds those that are ready too. A redelivery ends the batch, because the engine may
 // suspect it of causing a crash, and narrow the window to isolate it.
@@ -192,7 +198,12 @@ func (s *session) take() *entry {
 		}
 		p = s.ready[s.readyIndex]
 	}
-	e := p.take()
+	e := s.freeEntries
+	if e == nil {
+		e = new(entry)
+	}
+	s.freeEntries = e.succ
+	p.take(e)
 	if s.sequenced {
 		e.reserve()
 	}
@@ -255,17 +266,23 @@ func entryOf(d *consumer.Delivery) *entry { return d.Entry.(*entry) }
 // have caused an earlier crash.
 func (s *session) Begin(ctx context.Context, d *consumer.Delivery) error {
 	e := entryOf(d)
+	// Count the call before reading the phase. A revocation does the opposite, so one of the two sees the other.
+	e.running.Add(1)
+	e.isRunning.Store(true)
+	if e.startsFreely.Load() && !e.tracksCrashes && e.phase.Load() == phaseOwned {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e.phase.Load() != phaseOwned {
+		s.endCall(e)
 		return redeliver.ErrLeaseLost
 	}
 	if e.ctx == nil {
 		e.ctx, e.cancel = context.WithCancelCause(ctx)
 	}
-	e.isRunning.Store(true)
-	e.running++
 	if e.isMarkedOpen && !e.tracksCrashes {
+		e.startsFreely.Store(true)
 		return nil
 	}
 	e.version++
@@ -285,8 +302,7 @@ func (s *session) endCall(e *entry) {
 	if !e.isRunning.Swap(false) {
 		return
 	}
-	e.running--
-	if e.running == 0 && e.phase.Load() == phaseLeaving {
+	if e.running.Add(-1) == 0 && e.phase.Load() == phaseLeaving {
 		e.member.broadcastChange()
 	}
 }
@@ -337,6 +353,8 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	e.unlink()
 	e.release()
 	s.addUnsettled(e, -1)
+	*e = entry{succ: s.freeEntries}
+	s.freeEntries = e
 	if s.inWindow() <= s.refillAt {
 		s.receivable.Signal()
 	}
