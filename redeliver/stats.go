@@ -25,8 +25,7 @@ type Stats struct {
 
 	// Exhausted counts the dead-lettered or discarded messages that ran out of retries.
 	Exhausted uint64
-	// TooOld counts those that were as old as give_up_after or, on Amazon SQS, whose wait would have outlasted the queue's
-	// retention.
+	// TooOld counts those that were as old as give_up_after, or whose wait did not fit into the queue's retention.
 	TooOld uint64
 	// DelayTooLong is always 0: a long delay does not dead-letter a message.
 	DelayTooLong uint64

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -154,8 +155,10 @@ func TestServiceStartsAtABrokerInTheMinority(t *testing.T) {
 	doc, err := spec.Manifest()
 	testkit.Must(t, err)
 	for _, q := range slices.Concat(kafkatopology.Sources(doc), kafkatopology.FailureQueues(doc)) {
-		_, err := admin.CreateTopic(t.Context(), 3, 3, nil, q.Topic)
-		testkit.Must(t, err)
+		testkit.WaitFor(t, func() (bool, string) { // a broker may still forward requests to the old controller
+			_, err := admin.CreateTopic(t.Context(), 3, 3, nil, q.Topic)
+			return err == nil || errors.Is(err, kerr.TopicAlreadyExists), fmt.Sprint(err)
+		})
 	}
 	c.await(t, id, func(*kadm.Client, kadm.PartitionDetail) bool { return true })
 	manifest, err := redeliver.ParseManifest(doc.Encode())

@@ -61,7 +61,7 @@ type Config struct {
 	// options for acks, isolation and start offsets. Do not set a group, topics, a transactional id or automatic commits.
 	//
 	// Defaults to classic groups and a heartbeat every second. The balancer is cooperative-sticky, or roundrobin while
-	// another member needs that.
+	// another member needs that. The rebalance timeout is Consumer.DrainTimeout plus 30 seconds, and at least a minute.
 	Options []kgo.Opt
 }
 
@@ -163,7 +163,8 @@ func (cfg Config) open(ctx context.Context, transportCfg kafkatransport.Config, 
 // it waits for running handlers, commits, and leaves the group.
 //
 // It returns nil after a clean shutdown, a *redeliver.DrainError that lists the messages whose handlers did not return
-// in time, or the reason why it stopped reconnecting (see redeliver.Config.MaxReconnectAttempts). Call it only once.
+// in time and counts those that could not be committed, or the reason why it stopped reconnecting (see
+// redeliver.Config.MaxReconnectAttempts). Call it only once.
 func (c *Consumer) Run(ctx context.Context) error { return c.follower.Run(ctx) }
 
 // Close shuts down as if Run's context had ended, waits, and returns the result of Run. It may be called at any time
