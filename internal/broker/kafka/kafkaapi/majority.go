@@ -49,9 +49,9 @@ func DialMajority(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.C
 	return clientOf(seeds)
 }
 
-// FollowMajority keeps a client away from brokers that have left their cluster, until the client is closed. The client
-// drops such a broker by itself, but keeps asking its seeds. A seed that is cut off would bring the broker back, with
-// its stale leaders and coordinators, and a frozen seed would stall requests.
+// FollowMajority keeps a client away from brokers that have left their cluster, until the client is closed. It also
+// replaces the client's seeds. A seed that is cut off would bring its broker back, with stale leaders and coordinators,
+// and a frozen seed would stall requests.
 //
 // After each check it calls report, with an error if too few brokers answer to tell.
 func FollowMajority(client *kgo.Client, cfg Config, report func(error)) {
@@ -70,10 +70,21 @@ func FollowMajority(client *kgo.Client, cfg Config, report func(error)) {
 			current = seeds
 			_ = client.UpdateSeedBrokers(seeds...) // the client has parsed these addresses before
 		}
-		if len(brokers) > 1 && len(members) != len(brokers) {
-			client.ForceMetadataRefresh()
+		if err == nil && len(members) > 0 && len(members) < len(brokers) {
+			dropAbsent(ctx, client, len(members))
 		}
 	}
+}
+
+// dropAbsent makes a client learn that only count brokers are left, which ends its requests to the others. Its own
+// refresh may be one of these requests. The client sends each request for metadata to the next of its brokers.
+func dropAbsent(ctx context.Context, client *kgo.Client, count int) {
+	for tries := 0; tries < maxWitnesses && len(client.DiscoveredBrokers()) > count; tries++ {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		_, _ = (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, client)
+		cancel()
+	}
+	client.ForceMetadataRefresh()
 }
 
 // SeedsOf returns the seeds with which a client started.
