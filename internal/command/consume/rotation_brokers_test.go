@@ -420,6 +420,7 @@ func kafkaSCRAM(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	r, cluster, cfg := kafkaWith(t, s, nil, kafkatest.SASL)
 	file, next := v.write("password", kafkatest.Password), rand.Text()
+	r.repeats = true
 	r.env = append(r.env, "REDELIVER_KAFKA_SASL_MECHANISM="+kafkaapi.ScramSHA512,
 		"REDELIVER_KAFKA_USERNAME="+kafkatest.SuperUser, "REDELIVER_KAFKA_PASSWORD_FILE="+file)
 	password := secrets.File(file)
@@ -464,6 +465,7 @@ func kafkaTLS(t *testing.T, v volume, s spec) rotation {
 	first, next := testcert.New(t), testcert.New(t)
 	r, cluster, cfg := kafkaWith(t, s, &first, kafkatest.TLS)
 	cfg.TLS = r.useCertificates(v, first, next)
+	r.repeats = true // the only node restarts
 	usePublisher(t, &r, kafka.OpenPublisher, cfg)
 	r.revoke = func() {
 		_, admin := cluster.Admin(t)

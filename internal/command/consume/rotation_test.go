@@ -53,6 +53,8 @@ type rotation struct {
 	lifetime time.Duration
 	// countsReconnects says that the broker counts a closed connection against the messages that it has delivered.
 	countsReconnects bool
+	// repeats says that the interruption makes messages run again, without using up an attempt.
+	repeats bool
 }
 
 func TestSecretsRotateUnderTraffic(t *testing.T) {
@@ -165,11 +167,11 @@ func (f *fixture) rotate(r rotation) {
 	drain()
 	f.stop()
 
-	if holdsJob {
-		f.wantAttempts("slow", 1)
+	if got := f.attempts("slow"); holdsJob && (slices.Max(got) > 1 || len(got) > 1 && !r.repeats) {
+		t.Errorf("the slow job had the attempts %v", got)
 	}
 	for _, id := range numbers(0, int(published.Load())) {
-		if err, wasResent := resent.Load(id); wasResent && r.lifetime == 0 {
+		if err, wasResent := resent.Load(id); wasResent && r.lifetime == 0 || r.repeats {
 			if got := f.attempts(id); len(got) == 0 || slices.Max(got) > 1 {
 				t.Errorf("message %s had the attempts %v", id, got)
 			}

@@ -124,7 +124,7 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 	switch _, isSessionError := errors.AsType[*kgo.ErrGroupSession](f.Err); {
 	case isTruncated:
 		s.b.log.Error("Kafka has lost the end of a partition; disable unclean leader election", "error", f.Err)
-	case isSessionError && !kafkaapi.IsDenied(f.Err) && !kafkaapi.IsCredentials(f.Err):
+	case isSessionError && !kafkaapi.IsDenied(f.Err):
 		s.b.log.Warn("the consumer has lost its partitions, and rejoins its group", "group", m.group, "error", f.Err)
 		s.change(func() {
 			// If the member has partitions again, it has already rejoined and the error is out of date.
@@ -135,6 +135,7 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 	case f.Err == nil, errors.Is(f.Err, context.DeadlineExceeded), errors.Is(f.Err, context.Canceled):
 	case isSessionError:
 		s.fail(fmt.Errorf("group %q: %w", m.group, f.Err))
+	case kafkaapi.IsCredentials(f.Err): // they may be in rotation; the client tries again, and watch reports it
 	case s.b.isOptionalAndMissing(topic, f.Err): // watch reports it
 	default:
 		if kafkaapi.IsMissing(f.Err) {

@@ -20,6 +20,8 @@ import (
 type Access struct {
 	// Brokers replaces the bootstrap servers in the environment. Commas separate them.
 	Brokers string
+	// Login has the credentials and TLS settings of flags.
+	Login ops.Login
 	// Prefix limits discovery to the Kafka topics whose names start with it.
 	Prefix string
 }
@@ -93,7 +95,7 @@ func (b *Broker) Config() (kafkaapi.Config, error) {
 		return kafkaapi.Config{}, ops.Invalidf("--kafka-brokers contains credentials, which other users can see in the "+
 			"process list: set %s and %s instead", kafkaadmin.EnvName("username"), kafkaadmin.EnvName("password"))
 	}
-	settings := kafkaadmin.Settings{Given: map[string]string{}, Getenv: os.Getenv}
+	settings := kafkaadmin.Settings{Given: b.access.Login.AddTo(map[string]string{}), Getenv: os.Getenv}
 	if b.access.Brokers != "" {
 		settings.Given["brokers"] = b.access.Brokers
 	}

@@ -63,7 +63,7 @@ var Kinds = []Kind{
 				"credentials and TLS come from REDELIVER_KAFKA_* variables"},
 		},
 		New: func(s Settings) Broker {
-			return kafkaops.New(kafkaops.Access{Brokers: s.Flag("kafka-brokers"), Prefix: s.Prefix})
+			return kafkaops.New(kafkaops.Access{Brokers: s.Flag("kafka-brokers"), Prefix: s.Prefix, Login: s.Login})
 		},
 		AuditRules: kafkatopology.AuditRules(), ImportConfig: importerFor(kafkaops.WriteConfig),
 	},
