@@ -197,13 +197,19 @@ func (c *Consumer) Health() redeliver.Health {
 			reportDegraded("messages could not be published to queue %q (%d so far): %v", target, failures.count, failures.err)
 		}
 	}
-	c.poller.Degrade(&h)
 	if c.isUnbatched.Load() {
 		reportDegraded(unbatchedWarning)
 	}
-	if c.paused && c.poller.Manifest().PollInterval() == 0 {
+	switch resumeError := c.poller.ResumeError(); {
+	case !c.paused:
+		c.poller.Degrade(&h)
+	case resumeError != "":
+		h.Paused = false
+		reportDown("the pause has ended, but the consumer cannot subscribe: %s", resumeError)
+	case c.poller.Manifest().PollInterval() == 0:
 		reportDegraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
-	} else if c.paused {
+	default:
+		c.poller.Degrade(&h)
 		reportDegraded("the manifest pauses the topic; to resume, remove paused and apply")
 	}
 	if v.staleReason != "" {

@@ -3,6 +3,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync/atomic"
@@ -15,6 +16,8 @@ import (
 type Poller struct {
 	current   atomic.Pointer[redeliver.Manifest]
 	pollError atomic.Pointer[string]
+	// resumeError is why the version that ends a pause could not be applied.
+	resumeError atomic.Pointer[string]
 }
 
 // Start returns a poller that uses the newest valid version of a manifest.
@@ -50,6 +53,11 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 		if isNew {
 			err = apply(ctx, next)
 		}
+		if isNew && err != nil && old.Contract().Paused && !next.Contract().Paused {
+			p.resumeError.Store(new(err.Error()))
+		} else if isNew || err == nil {
+			p.resumeError.Store(nil)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -64,6 +72,14 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 		}
 		p.pollError.Store(nil)
 	}
+}
+
+// ResumeError returns why a pause could not be ended, or "". It returns "" if p is nil.
+func (p *Poller) ResumeError() string {
+	if p == nil {
+		return ""
+	}
+	return *cmp.Or(p.resumeError.Load(), new(""))
 }
 
 const staleManifestMessage = "the followed manifest cannot be used, so the previous one stays in use"

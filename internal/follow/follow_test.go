@@ -211,6 +211,31 @@ func TestLongPauseSpendsNoRetry(t *testing.T) {
 	})
 }
 
+func TestAResumeThatCannotSubscribeIsDown(t *testing.T) {
+	t.Parallel()
+	onEveryBroker(t, func(t *testing.T, s *service) {
+		paused := s.doc()
+		paused.Paused = true
+		s.write(paused.Encode())
+		s.write(nil)
+		time.Sleep(takesEffect)
+		s.wantHealth(redeliver.HealthDegraded, paused, "remove paused") // an unreadable manifest does not end the pause
+		for _, text := range [][]byte{withQueues(t, s.topic, "absent").Encode(), {}} {
+			s.write(text)
+			time.Sleep(takesEffect)
+			h := s.Health()
+			if reasons := strings.Join(h.Reasons, "\n"); h.Status != redeliver.HealthDown || h.Paused ||
+				!strings.Contains(reasons, "absent") || strings.Contains(reasons, "remove paused") {
+				t.Errorf("health is %+v", h)
+			}
+		}
+		s.write(paused.Encode())
+		s.wantHealth(redeliver.HealthDegraded, paused, "remove paused")
+		s.write(s.doc().Encode())
+		s.wantHealth(redeliver.HealthOK, s.doc(), "")
+	})
+}
+
 func TestUnusableManifestChangesNothing(t *testing.T) {
 	t.Parallel()
 	onEveryBroker(t, func(t *testing.T, s *service) {
