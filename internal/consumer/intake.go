@@ -73,7 +73,7 @@ type intake struct {
 
 // setPolicy sets the policy. queueRetries is the number of retries that the queue allows.
 func (in *intake) setPolicy(p *Policy, queueRetries int) {
-	in.policy, in.suspects.policy, in.lastRetryCount = p, p, math.MaxInt
+	in.policy, in.suspects.policy, in.lastRetryCount, in.suspects.nearLimitCount = p, p, math.MaxInt, 0
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
 		// A message with this retry count is on its last delivery: the broker dead-letters it after a requeue.
 		in.lastRetryCount = queueRetries
@@ -82,6 +82,10 @@ func (in *intake) setPolicy(p *Policy, queueRetries int) {
 		if !p.PublishFinal {
 			in.suspects.nearLimitCount = int64(max(2, queueRetries-1))
 		}
+	}
+	// A low delivery limit ends a message before it has lost enough deliveries to be isolated twice.
+	if last := p.NativeLimit - 1; last >= 0 && p.lostDeliveries(&Delivery{Count: last}) < suspectLosses {
+		in.suspects.nearLimitCount = max(1, last)
 	}
 }
 

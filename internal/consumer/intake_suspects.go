@@ -26,9 +26,8 @@ const (
 type suspects struct {
 	policy *Policy
 	// nearLimitCount is the delivery count from which a message is a suspect because the broker's limit allows it only
-	// two deliveries, including the current one. It is 0 if the limit has spare deliveries beyond the retries. Ordinary
-	// retries may also cause such a count. These suspects therefore run one at a time, but concurrently with other
-	// messages.
+	// two deliveries, including the current one. It is 0 if the message is isolated before that. Ordinary retries may
+	// also cause such a count. These suspects therefore run one at a time, but concurrently with other messages.
 	nearLimitCount int64
 	// retrySeenAt is the time of the latest evidence that retries do explain such counts.
 	retrySeenAt time.Time

@@ -22,3 +22,18 @@ func TestPlanSaysThatNoRetryWaitsInAHoldQueue(t *testing.T) {
 		tftest.ExpectNot(t, c.Plan(), summary)
 	}
 }
+
+func TestPlanSaysThatNoDeliveryIsSpare(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	const summary, retry = "No delivery is spare for a crash", "\nretry = { max_retries = 3, delays = [\"5s\"] }"
+	c := b.commandLine(b.provider + orders("delivery_limit = 3"+retry))
+	tftest.Expect(t, c.Plan(), "Warning: "+summary, "Set delivery_limit to 13 or more")
+	for _, fine := range []string{
+		"delivery_limit = 4", "delivery_limit = 3\nsequenced = true",
+		"delivery_limit = 3\nacknowledge_warnings = [\"no_spare_delivery\"]",
+	} {
+		c.Configure(b.provider + orders(fine+retry))
+		tftest.ExpectNot(t, c.Plan(), summary)
+	}
+}

@@ -23,6 +23,8 @@ const (
 	// warningUnusedHoldQueues confirms that hold queues which the retry policy does not use are there for delays that
 	// handlers request.
 	warningUnusedHoldQueues = "unused_hold_queues"
+	// warningNoSpareDelivery accepts a delivery limit under which a crash can dead-letter healthy messages.
+	warningNoSpareDelivery = "no_spare_delivery"
 	// warningUnusedParkedQueue confirms that applications publish to the parked queue. Consumers that retry in place do
 	// not.
 	warningUnusedParkedQueue = "unused_parked_queue"

@@ -179,7 +179,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue,
 				warningUnusedHoldQueues, warningClassicInPlace, rmqchange.WarningPolicy, rmqchange.WarningDefaultType,
 				rmqchange.WarningCycle, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments,
-				rmqchange.WarningMissingHoldQueues),
+				rmqchange.WarningMissingHoldQueues, warningNoSpareDelivery),
 			"arguments": argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

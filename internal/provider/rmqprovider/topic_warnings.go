@@ -43,6 +43,13 @@ func (m *topicModel) warnOfRiskySettings(ctx context.Context, spec rmqtopology.S
 				"To accept this, set acknowledge_warnings = [%q].",
 				spec.Topic, spec.Retry.MaxRetries, topology.Republish, warningClassicInPlace))
 	}
+	if spec.LacksSpareDelivery() && !slices.Contains(acknowledged, warningNoSpareDelivery) {
+		diags.AddAttributeWarning(path.Root("delivery_limit"), "No delivery is spare for a crash",
+			fmt.Sprintf("Topic %q has delivery_limit %d and max_retries %d. A message that crashes its consumer can take "+
+				"healthy messages with it to the dead-letter queue. Set delivery_limit to %d or more, or set "+
+				"acknowledge_warnings = [%q].", spec.Topic, spec.DeliveryLimit, spec.Retry.MaxRetries,
+				spec.Retry.MaxRetries+topology.DeliveryHeadroom, warningNoSpareDelivery))
+	}
 	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {
 		return
 	}

@@ -20,6 +20,8 @@ type Scenario struct {
 	Faults    []Fault
 	// ScaleAt is when the instances after the first one start.
 	ScaleAt time.Duration
+	// DeliveryLimit, if set, replaces the default limit of a simulated quorum queue.
+	DeliveryLimit int64
 }
 
 // Kind selects the handler's behaviour for a message.

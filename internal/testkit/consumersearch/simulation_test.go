@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
@@ -99,6 +100,30 @@ func TestReportedFaults(t *testing.T) {
 			}
 			check(t, simulation{Scenario: s})
 		})
+	}
+}
+
+func TestACrashUnderALowDeliveryLimitSparesItsNeighbours(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.10", "4.3"} {
+		for _, strategy := range []string{"in_place", "republish"} {
+			for limit := int64(2); limit <= 6; limit++ {
+				t.Run(fmt.Sprint(version, "/", strategy, "/", limit), func(t *testing.T) {
+					t.Parallel()
+					for _, times := range [][2]time.Duration{{100 * ms, time.Second}, {ms, 20 * ms}, {time.Second, 300 * ms}} {
+						check(t, simulation{Scenario: Scenario{
+							Version: version, DeliveryLimit: limit, Instances: 1,
+							Topic: redelivertest.Topic{Broker: "rabbitmq", Strategy: strategy, MaxRetries: 1, Delays: Real().Tiers},
+							Bursts: []Burst{
+								{N: 3, Kind: Healthy, HandlerTime: times[1]},
+								{N: 1, Kind: Crashes, HandlerTime: times[0]},
+								{N: 30, Kind: Healthy, HandlerTime: times[1]},
+							},
+						}})
+					}
+				})
+			}
+		}
 	}
 }
 
@@ -193,6 +218,9 @@ func newModel(t *testing.T, s simulation) *model {
 	manifest, err := brokers.All.Decode(redelivertest.Manifest(t, s.Topic).Bytes())
 	if err != nil {
 		t.Fatal(err)
+	}
+	if s.DeliveryLimit > 0 {
+		manifest.WorkQueue.Arguments[rmqtopology.ArgDeliveryLimit] = s.DeliveryLimit
 	}
 	b, err := memory.NewRealTime(s.Version, topology.DefaultConsumerTimeout)
 	if err == nil {

@@ -177,12 +177,20 @@ func joinDelays(delays []time.Duration) string {
 	return strings.Join(texts, ", ")
 }
 
+// brokerCountsRetries reports whether a retry is a requeue. A message that is republished to a hold queue restarts with
+// a delivery count of zero, and a sequenced topic's retry stays in the consumer.
+func (s Spec) brokerCountsRetries() bool {
+	return s.Retry.Strategy != topology.Republish && s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
+}
+
+// LacksSpareDelivery reports whether delivery_limit leaves a consumer no delivery in which to tell a crashing message
+// from its neighbours.
+func (s Spec) LacksSpareDelivery() bool {
+	return s.DeliveryLimit == 1 || s.DeliveryLimit > 0 && s.brokerCountsRetries() && s.DeliveryLimit <= s.Retry.MaxRetries
+}
+
 func (s Spec) validateLimits() error {
-	isQuorum := s.queueType() == Quorum
-	// The broker counts a retry only if it is a requeue. A message that is republished to a hold queue restarts with a
-	// delivery count of zero, and a sequenced topic's retry stays in the consumer.
-	brokerCountsRetries := s.Retry.Strategy != topology.Republish &&
-		s.Retry.Strategy != topology.DeadLetterLoop && !s.Sequenced
+	isQuorum, brokerCountsRetries := s.queueType() == Quorum, s.brokerCountsRetries()
 	if extra, _ := s.extraArguments(topology.RoleWork); s.isCustom() && isQuorum && s.DeliveryLimit == 0 {
 		switch limit, hasLimit := extra[ArgDeliveryLimit].(int64); {
 		case limit > 0:
