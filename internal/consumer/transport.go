@@ -265,6 +265,8 @@ type LostReason string
 const (
 	// LostConnection: the connection ended: network, restart, or an operator closed it.
 	LostConnection LostReason = "connection lost"
+	// LostNode: the node still answers, but does not serve the queue, as in a partition.
+	LostNode LostReason = "node does not serve"
 	// LostChannel: the broker closed the channel with an error.
 	LostChannel LostReason = "channel closed by the broker"
 	// LostConsumerTimeout: a delivery was held longer than the broker's consumer timeout.

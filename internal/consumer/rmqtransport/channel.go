@@ -33,7 +33,8 @@ func (c *channel) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag-c.t
 
 func (s *session) newChannel(conn *amqp.Conn, ch *amqp091.Channel, prefetch int) *channel {
 	c := &channel{
-		conn: conn, ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)), cancels: ch.NotifyCancel(make(chan string, 1)),
+		conn: conn, ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)),
+		cancels: ch.NotifyCancel(make(chan string, 2)), // the consumer, and a probe
 	}
 	c.acks = newAcks(c, conn.Flush, prefetch, &s.lastSettledAt)
 	s.mu.Lock()

@@ -5,6 +5,8 @@
 //
 //	dial.go       connections: addresses, TLS, credentials that stay out of errors
 //	share.go      the connections that the topics of a process share
+//	subscribe.go  starting a session, on a node that reaches the queue
+//	watch.go      ending a session whose node or queue has stopped serving it
 //	session.go    one subscription: its own channels and delivery tags
 //	resize.go     replacing the AMQP consumer to change its prefetch
 //	extra_conn.go further connections, for channels on which many messages wait

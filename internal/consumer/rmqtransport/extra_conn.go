@@ -44,6 +44,9 @@ func (s *session) takeSpareChannel(prefetch int) (c *channel) {
 	defer t.mu.Unlock()
 	spareCount := 0
 	for _, extra := range t.extraConns {
+		if !extra.conn.IsUsable() {
+			continue
+		}
 		if c == nil && len(extra.spareChannels) > 0 {
 			c, extra.spareChannels = s.newChannel(extra.conn, extra.spareChannels[0], prefetch), extra.spareChannels[1:]
 			c.extraConn = extra

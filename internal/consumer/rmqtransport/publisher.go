@@ -41,7 +41,7 @@ type Publisher struct {
 // NewPublisher makes a publisher. It connects when it is first used.
 func NewPublisher(b *Broker) *Publisher {
 	return &Publisher{broker: b, out: amqp.NewPublisher(amqp.Options{
-		Dial: b.publisherDial(), PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked,
+		Dial: b.publisherDial(), BlamesNode: b.blamesNode, PerKey: true, Channels: targetChannels, OnBlocked: b.cfg.OnBlocked,
 	})}
 }
 

@@ -30,8 +30,7 @@ var (
 const (
 	// consumerTag names the first consumer of a session. It is short because every delivery carries it.
 	consumerTag = "redeliver"
-	// subscribeTimeout bounds a subscription. A queue that has no leader lets a consumer wait for ever, with a connection
-	// that is in good health.
+	// subscribeTimeout bounds a request of a running session, which a queue without a leader never answers.
 	subscribeTimeout = 30 * time.Second
 	// diagnoseTimeout bounds the connection that asks why a session ended.
 	diagnoseTimeout = 3 * time.Second
@@ -60,7 +59,8 @@ type session struct {
 
 	// deliveries is the subscription of the consumer that Receive reads.
 	deliveries *amqp.Subscription
-	// cancel cancels the newest consumer. consumerMu is held while that consumer is replaced: see Resize.
+	// newest is the newest consumer, and cancel cancels it. consumerMu is held while it is replaced: see Resize.
+	newest     *amqp.Subscription
 	cancel     func() error
 	consumerMu sync.Mutex
 	// successors counts the replacement consumers, and switchCount counts how many of them Receive has switched to. The
@@ -95,58 +95,18 @@ type session struct {
 	// consumer timeout, and keeps separate counts of all deliveries and of failed deliveries.
 	quorum43 bool
 
-	// lastTag is the tag of the last delivery, and settledCount is how many deliveries were settled: see
-	// [session.watch].
+	// lastTag is the tag of the last delivery, and settledCount is how many deliveries were settled.
 	lastTag, settledCount atomic.Uint64
 	// boundaryTag is the last delivery tag of the earlier consumers.
 	boundaryTag atomic.Uint64
-	// isDetached is true if [session.watch] has ended the session, because the consumer was detached from its queue.
-	isDetached atomic.Bool
+	// watchErr is why [session.watch] has ended the session.
+	watchErr atomic.Pointer[consumer.LostError]
 
 	// watchesMigration is true if the RabbitMQ user may read the queue's consumer count. A migration, which recreates
 	// the queue, varies that count to ask consumers to requeue their waiting messages. migrationDetector recognizes
 	// this signal.
 	watchesMigration  bool
 	migrationDetector rmqtopology.PulseDetector
-}
-
-// Subscribe implements consumer.Transport. It asks whether the queue is there
-// and consumes it.
-func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session, error) {
-	key := b.cfg.Key
-	if b.needsOwnConn.Swap(false) {
-		key = nil
-	}
-	t, release, err := b.acquireConn(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	abandoned := make(chan struct{})
-	s := &session{
-		broker: b, queue: b.cfg.Queue, sharedConn: t, release: release, tagSuffix: fmt.Sprint(".", t.sessions.Add(1)),
-		abandoned: abandoned, markAbandoned: sync.OnceFunc(func() { close(abandoned) }),
-		next: make(chan successor, 1), acksEach: b.cfg.AckEach,
-	}
-	version, _ := t.conn.Properties["version"].(string)
-	if b.cfg.Check != nil {
-		if err := b.cfg.Check(version); err != nil {
-			s.abandon()
-			return nil, err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
-	defer cancel()
-	s.consumerMu.Lock()
-	err = runUntilDone(ctx, func() error {
-		defer s.consumerMu.Unlock()
-		return s.subscribe(version, prefetch)
-	})
-	if err != nil {
-		s.abandon()
-		b.needsOwnConn.Store(endangersOthers(err))
-		return nil, b.subscribeError(t.conn.Address, err)
-	}
-	return s, nil
 }
 
 // runUntilDone runs do, and waits for it until ctx is done.
@@ -159,58 +119,6 @@ func runUntilDone(ctx context.Context, do func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-func (s *session) subscribe(version string, prefetch int) error {
-	b, conn := s.broker, s.sharedConn.conn
-	// The passive declare tells a missing queue from a missing permission. A 403 here proves nothing, so basic.consume
-	// decides.
-	_, findErr := conn.FindQueue(b.cfg.Queue)
-	if findErr != nil && amqp.ReplyCode(findErr) != amqp091.AccessRefused {
-		return findErr
-	}
-	if b.cfg.LoopQueue != "" {
-		// Require the dead-letter loop's hold queue, because without it the broker would drop every retry.
-		if _, err := conn.FindQueue(b.cfg.LoopQueue); amqp.ReplyCode(err) == amqp091.NotFound {
-			return err // the broker's reply names the queue
-		}
-	}
-	since43 := rmqtopology.AtLeast(version, "4.3")
-	s.quorum43 = b.cfg.Quorum && since43
-	s.watchesMigration = findErr == nil
-	if b.cfg.Quorum {
-		s.grace.Store(int64(amqp.SettleGrace))
-	}
-	ch, err := conn.Channel()
-	if err != nil {
-		return err
-	}
-	c := s.newChannel(conn, ch, prefetch)
-	s.activate(c)
-	if s.deliveries, err = s.consume(c, consumerTag, prefetch); err != nil {
-		return err
-	}
-	if b.cfg.Quorum && !since43 && !b.cfg.SingleActive {
-		go s.watch()
-	}
-	return nil
-}
-
-// consume starts a consumer.
-func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscription, error) {
-	if err := c.ch.Qos(prefetch, 0, false); err != nil {
-		return nil, err
-	}
-	if s.hasEnded.Load() {
-		return nil, errSessionEnded
-	}
-	tag += s.tagSuffix
-	s.cancel = func() error { return c.ch.Cancel(tag, false) }
-	deliveries, err := c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.watchesMigration})
-	if err == nil {
-		deliveries.Abandoned = s.abandoned
-	}
-	return deliveries, err
 }
 
 // Receive implements consumer.Session. If the broker cancels the consumer, Receive discards the buffered deliveries,
@@ -226,6 +134,9 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		}
 		if next.err != nil {
 			s.end()
+			if lost := s.watchErr.Load(); lost != nil {
+				return lost
+			}
 			return lostError(cmp.Or(s.closeError(), replyOf(next.err)))
 		}
 		s.boundaryTag.Store(s.lastTag.Load())
@@ -240,9 +151,9 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 	c := s.active.Load()
 	switch {
-	case s.isDetached.Load():
+	case s.watchErr.Load() != nil:
 		s.end()
-		return &consumer.LostError{Reason: consumer.LostDetached}
+		return s.watchErr.Load()
 	case len(c.cancels) > 0:
 		return s.endError(true)
 	case delivery == nil:

@@ -29,6 +29,8 @@ type sharedConn struct {
 	nodes *amqp.Broker
 	// sessions counts the sessions that have ever used the connection.
 	sessions atomic.Int64
+	// servedAt is when a quorum queue last answered a probe on conn, in nanoseconds since 1970: see [session.check].
+	servedAt atomic.Int64
 
 	mu sync.Mutex
 	// The next extra connection is not opened before nextExtraAt, or after the last session has left.
@@ -39,7 +41,7 @@ type sharedConn struct {
 
 // Fits implements shared.Conn.
 func (t *sharedConn) Fits(sessions int) bool {
-	return !t.conn.IsClosed() && sessions*channelsPerSession <= int(t.conn.Config.ChannelMax)
+	return t.conn.IsUsable() && sessions*channelsPerSession <= int(t.conn.Config.ChannelMax)
 }
 
 // acquireConn returns a shared connection. The error is a *redeliver.BindError.
@@ -75,6 +77,12 @@ func (t *sharedConn) close(ctx context.Context) (err error) {
 func endangersOthers(err error) bool {
 	code := amqp.ReplyCode(err)
 	return code == amqp091.NotAllowed || code == amqp091.InternalError || errors.Is(err, context.DeadlineExceeded)
+}
+
+// blamesNode reports whether a publish may have failed because of the node. A cut-off node also lacks new bindings.
+func (b *Broker) blamesNode(err error) bool {
+	return errors.Is(err, amqp.ErrUnconfirmed) || errors.Is(err, amqp.ErrNacked) ||
+		errors.Is(err, amqp.ErrUnroutable) && len(b.cfg.Addresses) > 0
 }
 
 // publisherDial returns the Dial of one amqp.Publisher. It stops sharing once a channel limit has closed a connection.

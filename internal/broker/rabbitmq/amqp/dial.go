@@ -127,17 +127,19 @@ type Conn struct {
 	reader  *wire
 	writer  *bufferedConn
 	state   *atomic.Pointer[connState]
+	// isAvoided is set by [Conn.Avoid].
+	isAvoided *atomic.Bool
 	// The function release is set only if several Conn handles share the connection (see [Conn.Share]). It gives up
 	// this handle, and reports whether it was the last handle.
 	release func() (last bool)
 }
 
-// Dial connects to the first node that answers, in the order of the configuration. The parameter purpose becomes part
-// of the connection's name. The error is a *DialError.
+// Dial connects to the first node that answers, in the order of the configuration, but to one that has failed
+// recently last. The parameter purpose becomes part of the connection's name. The error is a *DialError.
 func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	var failedHosts []string
 	var errs []error
-	for i, u := range b.urls {
+	for i, u := range b.dialOrder() {
 		timeout := time.Duration(math.MaxInt64)
 		// Divide the remaining time among the remaining nodes, so that an unresponsive node cannot use it all.
 		if deadline, ok := ctx.Deadline(); ok {
@@ -150,6 +152,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 		if ctx.Err() != nil || isClusterWideRefusal(err) {
 			return nil, &DialError{Address: u.Host, Err: err}
 		}
+		AvoidNode(u.Host)
 		failedHosts, errs = append(failedHosts, u.Host), append(errs, err)
 	}
 	return nil, &DialError{Address: strings.Join(failedHosts, ", "), Err: connerr.OfCluster(errs[0], errs)}
@@ -175,7 +178,7 @@ func IsConnectionLimit(err error) bool {
 }
 
 func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeout time.Duration) (*Conn, error) {
-	result, handshake := &Conn{Address: u.Host}, &handshakeConn{}
+	result, handshake := &Conn{Address: u.Host, isAvoided: new(atomic.Bool)}, &handshakeConn{}
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
 	properties.SetClientConnectionName(b.cfg.Name + purpose)
@@ -235,6 +238,9 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 	}
 	return result, nil
 }
+
+// BytesRead counts the bytes that the broker has sent.
+func (c *Conn) BytesRead() int64 { return c.reader.socket.count.Load() }
 
 // Flush writes the buffered frames now, without waiting for the background writer.
 func (c *Conn) Flush() { c.writer.writeBuffer() }

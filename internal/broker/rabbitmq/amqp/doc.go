@@ -5,6 +5,7 @@
 //	credentials.go   passwords, and tokens that expire
 //	handshake.go     telling a refused login from a dropped connection
 //	share.go         sharing a connection, such as between publishers
+//	failover.go      leaving a node that does not serve
 //	tls.go           TLS as the configuration or the URL says
 //	wire.go          the socket: deliveries are decoded here instead of by amqp091-go
 //	decode.go        a message's properties and headers

@@ -398,6 +398,7 @@ func (l *lane) expire(results []publishResult, now time.Time) []publishResult {
 	}
 	switch {
 	case len(results) > initialCount:
+		l.p.noteResult(l.links[0].conn, ErrUnconfirmed, now)
 		l.retireLinks(0)
 		l.window, l.quickConfirms, l.lastTimeoutAt = 1, 0, now
 		l.wake.Signal()

@@ -132,9 +132,12 @@ func (lnk *link) takeResults(results []publishResult, scanAll bool) []publishRes
 		return results
 	}
 	lnk.markReturned(answeredMessages)
-	l.recordConfirms(answeredMessages, time.Now())
+	now := time.Now()
+	l.recordConfirms(answeredMessages, now)
 	for pending := answeredMessages.head; pending != nil; pending = pending.next {
-		results = pending.finish(results, pending.brokerResult())
+		err := pending.brokerResult()
+		l.p.noteResult(lnk.conn, err, now)
+		results = pending.finish(results, err)
 	}
 	return l.orderResults(results)
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
 
 const (
@@ -39,6 +41,9 @@ type Options struct {
 	// Dial opens the publisher's connection, which must not consume: a broker that blocks publishers blocks everything on
 	// their connections.
 	Dial func(ctx context.Context) (*Conn, error)
+	// BlamesNode, if set, reports whether a message's error may be the node's fault. The publisher then dials again,
+	// unless the node has accepted another message within the confirm timeout.
+	BlamesNode func(error) bool
 	// Window bounds the messages that are unconfirmed on one channel.
 	//
 	// Defaults to DefaultWindow.
@@ -78,7 +83,9 @@ type Publisher struct {
 	dialFailures     int    // consecutive failures to connect
 	dialErr          error  // the error of the last failure to connect
 	backoffEnd       time.Time
-	isCheckScheduled bool // a call of checkTimeouts is due
+	isCheckScheduled bool      // a call of checkTimeouts is due
+	trustedAt        time.Time // when the node last accepted a message, or the publisher last left a node
+	isLeaving        bool      // the next channel needs a new connection, even if conn is open
 }
 
 // NewPublisher makes a publisher.
@@ -250,15 +257,18 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 	p.dialMu.Lock()
 	defer p.dialMu.Unlock()
 	p.mu.Lock()
-	conn, dialErr, backoff := p.conn, p.dialErr, time.Until(p.backoffEnd)
+	old, dialErr, backoff, isLeaving := p.conn, p.dialErr, time.Until(p.backoffEnd), p.isLeaving
+	p.isLeaving = false
 	p.mu.Unlock()
+	isOpen := old != nil && !old.IsClosed()
 	switch {
-	case conn != nil && !conn.IsClosed():
-		return conn, nil
+	case isOpen && !isLeaving:
+		return old, nil
+	case isOpen:
 	case backoff > 0:
 		return nil, dialErr
-	case conn != nil:
-		conn.releaseShare()
+	case old != nil:
+		old.releaseShare()
 	}
 	conn, err := p.opts.Dial(ctx)
 	p.mu.Lock()
@@ -269,6 +279,14 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 			conn.closeAbruptly()
 		}
 		return nil, ErrClosed
+	case isOpen && err != nil:
+		return old, nil
+	case isOpen:
+		// The messages in flight on the old connection may still be confirmed.
+		p.goroutines.Go(func() {
+			_ = sleep.For(p.ctx, p.timeout)
+			_ = old.Close(context.WithoutCancel(ctx))
+		})
 	case err != nil:
 		err = fmt.Errorf("%w: %w", ErrNotConnected, err)
 		if ctx.Err() != nil {
@@ -276,7 +294,7 @@ func (p *Publisher) connection(ctx context.Context) (*Conn, error) {
 		}
 		return nil, p.startBackoff(err)
 	}
-	p.conn = conn
+	p.conn, p.isLeaving = conn, false
 	p.goroutines.Go(func() { p.watchBlocked(conn) })
 	return conn, nil
 }
@@ -354,7 +372,10 @@ func (p *Publisher) checkTimeouts() {
 // openChannelWithTimeout is openChannel with a timeout, for callers that wait. On a timeout it abandons the connection
 // as unusable.
 func (p *Publisher) openChannelWithTimeout(conn *Conn) (*amqp091.Channel, error) {
-	timer := time.AfterFunc(openTimeout, conn.Abandon)
+	timer := time.AfterFunc(openTimeout, func() {
+		conn.Avoid()
+		conn.Abandon()
+	})
 	defer timer.Stop()
 	return p.openChannel(conn)
 }

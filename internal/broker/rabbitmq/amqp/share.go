@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -10,9 +11,9 @@ import (
 // channelsPerPublisher is the part of channel_max that each publisher on a shared connection may count on.
 const channelsPerPublisher = 16
 
-// Fits reports whether the connection is open and has channels for the given number of publishers.
+// Fits reports whether the connection is usable and has channels for the given number of publishers.
 func (c *Conn) Fits(publishers int) bool {
-	return !c.IsClosed() && publishers*channelsPerPublisher <= int(c.Config.ChannelMax)
+	return c.IsUsable() && publishers*channelsPerPublisher <= int(c.Config.ChannelMax)
 }
 
 // Share returns a handle to the connection for one of the components that share it, such as a publisher. The handle's
@@ -54,6 +55,9 @@ func (c *Conn) trackState() {
 			case b := <-blocks:
 				close(c.state.Swap(&connState{blocking: b, changeSignal: make(chan struct{})}).changeSignal)
 			case reply := <-closes:
+				if reply != nil && !reply.Server && strings.Contains(reply.Reason, "timeout") { // missed heartbeats
+					AvoidNode(c.Address)
+				}
 				close(c.state.Swap(&connState{closeReply: reply}).changeSignal)
 				// Close the socket here, after a delay. amqp091-go closes it only when it has every channel's lock, and
 				// a write to a broken network holds such a lock for a quarter of an hour. The delay lets a buffered

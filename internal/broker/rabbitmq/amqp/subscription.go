@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"sync"
@@ -16,6 +17,7 @@ type Subscription struct {
 	ch       *amqp091.Channel
 	tag      string
 	registry *subscriptions
+	probes   int
 
 	// endSignal is amqp091-go's delivery channel, which gets no deliveries because the socket reader (wire) intercepts
 	// them. It is closed when the consumer is cancelled, after the last delivery was added to inbox, or when ch is
@@ -57,6 +59,20 @@ func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.
 	}
 	s.closeSignal = ch.NotifyClose(make(chan *amqp091.Error, 1))
 	return s, nil
+}
+
+// probeMark separates a subscription's tag from the number of one of its probes.
+const probeMark = "/probe-"
+
+// Probe starts a further consumer on the subscription's channel, and cancels it at once. Next returns its deliveries
+// too. The caller must send no other request on the channel meanwhile.
+func (s *Subscription) Probe(queue string, args amqp091.Table) error {
+	s.probes++
+	tag := fmt.Sprint(s.tag, probeMark, s.probes)
+	if _, err := s.ch.Consume(queue, tag, false, false, false, false, args); err != nil {
+		return err
+	}
+	return s.ch.Cancel(tag, false)
 }
 
 // Next waits for a delivery. It returns nil when the consumer was cancelled, by either side, and all its deliveries
@@ -157,6 +173,10 @@ func (r *subscriptions) add(ch *amqp091.Channel, tag string) (*Subscription, err
 func (r *subscriptions) find(tag []byte) *Subscription {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if s := r.byTag[string(tag)]; s != nil {
+		return s
+	}
+	tag, _, _ = bytes.Cut(tag, []byte(probeMark))
 	return r.byTag[string(tag)]
 }
 

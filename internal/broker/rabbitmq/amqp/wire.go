@@ -67,6 +67,7 @@ type wire struct {
 	subscriptions subscriptions
 	// frameMax is the negotiated frame_max in bytes. It is 0 before the negotiation, or if the broker has no limit.
 	frameMax atomic.Int64
+	socket   *countingReader
 
 	// Only amqp091-go's reader goroutine uses the remaining fields.
 	reader *bufio.Reader
@@ -88,9 +89,23 @@ type partialMessage struct {
 }
 
 func newWire(conn net.Conn) *wire {
+	socket := &countingReader{Reader: conn}
 	return &wire{
-		Conn: conn, reader: bufio.NewReaderSize(conn, readBufferSize), partialMessages: map[uint16]*partialMessage{},
+		Conn: conn, socket: socket, reader: bufio.NewReaderSize(socket, readBufferSize),
+		partialMessages: map[uint16]*partialMessage{},
 	}
+}
+
+type countingReader struct {
+	io.Reader
+	count atomic.Int64
+}
+
+// Read implements io.Reader.
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.count.Add(int64(n))
+	return n, err
 }
 
 // Read implements net.Conn. It never goes beyond the end of a frame, so amqp091-go has handled each frame, such as a

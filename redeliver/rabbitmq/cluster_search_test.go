@@ -1,0 +1,109 @@
+package rabbitmq_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+)
+
+// partitionable starts a cluster with the settings that the guide to clusters recommends.
+func partitionable(t *testing.T) rmqtest.Nodes {
+	t.Helper()
+	options := rmqtest.Options{Partitionable: true, Settings: []string{"consumer_disconnected_timeout 5000"}}
+	// Of the clusters that the tests start, only that of 4.3 keeps the clients of a cut-off node.
+	if !testtier.IsFull() && rmqtest.CanCluster(t.Context(), "4.3") {
+		options.Version = "4.3"
+	}
+	return rmqtest.Cluster(t, 3, options)
+}
+
+func TestSearchOnACluster(t *testing.T) {
+	t.Parallel()
+	consumersearch.RunOnCluster(t, searchOn(partitionable(t)))
+}
+
+func searchOn(nodes rmqtest.Nodes, changes ...func(*rmqtopology.Spec)) consumersearch.Cluster {
+	return consumersearch.Cluster{
+		Strategies: []topology.Strategy{topology.InPlace, topology.Republish}, CanSequence: true, CanBalance: true,
+		Provision: func(t *testing.T, s consumersearch.ClusterScenario) consumersearch.ClusterTopic {
+			t.Helper()
+			return provisionOn(t, nodes, s, changes)
+		},
+	}
+}
+
+func provisionOn(
+	t *testing.T, nodes rmqtest.Nodes, s consumersearch.ClusterScenario, changes []func(*rmqtopology.Spec),
+) consumersearch.ClusterTopic {
+	t.Helper()
+	away, leader := nodes[0], nodes[1]
+	if s.Leads {
+		leader = away
+	}
+	w := newWorldOn(t, leader, append([]func(*rmqtopology.Spec){func(spec *rmqtopology.Spec) {
+		if s.Sequenced {
+			sequenced(spec)
+		}
+		if spec.Retry = s.Retry(); s.Strategy == topology.Republish {
+			spec.Retry.LastDelayRepeats = true
+			*spec = spec.WithExampleHolds(spec.Retry.Delays)
+		}
+	}}, changes...)...)
+	// Each scenario has new addresses, because the library remembers those that have failed.
+	first := tcpproxy.New(t, away.Address(), nil)
+	service := rabbitmq.Config{Manifest: w.manifest, URL: first.Rewrite(away.AMQPURLAs(w.vhost, w.user, w.pass))}
+	if !s.Balancer {
+		service.Addresses = nodes.Without(away).Addresses()
+	}
+	leave, back := away.Partition, away.Heal
+	switch restart := func() error { return away.Restart(t.Context()) }; s.Fault {
+	case consumersearch.Partitioned:
+	case consumersearch.Frozen:
+		leave, back = away.Freeze, away.Thaw
+	case consumersearch.Killed:
+		leave, back = away.Kill, restart
+	case consumersearch.Stopped:
+		leave, back = away.Halt, restart
+	}
+	return consumersearch.ClusterTopic{
+		Open: func(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
+			c := service
+			if c.Consumer, c.Handler = cfg, h; s.Sequenced {
+				c.Consumer.Sequence = &redeliver.Sequence{Key: redeliver.KeyFromHeader(consumersearch.KeyHeader)}
+			}
+			return rabbitmq.Open(ctx, c)
+		},
+		OpenPublisher: func(ctx context.Context) (redeliver.Publisher, error) {
+			c := service
+			c.URL = first.Rewrite(away.AMQPURL(w.vhost))
+			return rabbitmq.OpenPublisher(ctx, c)
+		},
+		Other: w.publisherWith(nodes[2].AMQPURL(w.vhost), redeliver.PublisherConfig{}),
+		Leave: func() error {
+			if s.Balancer {
+				first.Balance(nodes.Addresses()...)
+			}
+			return leave()
+		},
+		Return: func() error { return errors.Join(back(), nodes.AwaitRunning(t.Context(), len(nodes))) },
+	}
+}
+
+// A classic queue stays on its node, so only the service's own node can leave.
+func TestAClassicQueueIsReachedThroughAnotherNode(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	classic := func(spec *rmqtopology.Spec) { spec.QueueType, spec.Convention = rmqtopology.Classic, "shove" }
+	searchOn(partitionable(t), classic).Play(t, consumersearch.ClusterScenario{
+		Fault: consumersearch.Partitioned, Strategy: topology.InPlace, Instances: 1,
+	})
+}
