@@ -156,6 +156,7 @@ func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, erro
 
 // serveStatus runs the exporter until the context ends.
 func (a *app) serveStatus(ctx context.Context, args []string, address string, interval time.Duration) error {
+	a.rabbitMQ.RunsForLong = true
 	topics, err := a.topicsOf(ctx, args)
 	if err != nil {
 		return err

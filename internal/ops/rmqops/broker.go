@@ -32,6 +32,9 @@ type Access struct {
 
 // Broker is a RabbitMQ broker. It is safe for concurrent use.
 type Broker struct {
+	// RunsForLong makes the broker leave a cut-off node behind a load balancer. Set it before the first use.
+	RunsForLong bool
+
 	loadAccess func(context.Context) (Access, error)
 
 	mu     sync.Mutex
@@ -123,7 +126,9 @@ func (b *Broker) sharedClient(cfg rmqadmin.Config) (*rmqadmin.Client, error) {
 	cfg.AMQPEndpoints = nil // the client needs AMQP only to delete queues, which this package never does
 	cfg.External = false
 	var err error
-	b.client, err = rmqadmin.New(cfg)
+	if b.client, err = rmqadmin.New(cfg); err == nil && b.RunsForLong {
+		b.client.FollowBalancer()
+	}
 	return b.client, err
 }
 

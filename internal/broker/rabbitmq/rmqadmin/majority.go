@@ -19,16 +19,22 @@ type majorityCheck struct {
 	lock      chan struct{}
 	endpoint  int
 	checkedAt time.Time
+	// balancer is set by [Client.FollowBalancer].
+	balancer *balancerCheck
 }
 
 // Endpoint returns the index of the endpoint that requests go to. It first moves to the next endpoint whose node is in
 // the majority, if the current one is not. Without such a node, the endpoint stays.
 func (c *Client) Endpoint(ctx context.Context) int {
 	check := &c.majority
-	if len(c.endpoints) == 1 || acquire(ctx, check.lock) != nil {
+	if len(c.endpoints) == 1 && check.balancer == nil || acquire(ctx, check.lock) != nil {
 		return int(c.currentEndpoint.Load())
 	}
 	defer release(check.lock, 1)
+	if check.balancer != nil {
+		c.checkBalancer(ctx)
+		return 0
+	}
 	current := int(c.currentEndpoint.Load())
 	if current == check.endpoint && time.Since(check.checkedAt) < majorityInterval {
 		return current

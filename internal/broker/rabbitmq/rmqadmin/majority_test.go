@@ -3,9 +3,12 @@ package rmqadmin
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 )
 
 func TestRequestsGoToTheMajority(t *testing.T) {
@@ -47,6 +50,51 @@ func TestRequestsGoToTheMajority(t *testing.T) {
 			}
 			if node := nodes[tc.want]; node.queueReads() != 3 || node.count() != 4 {
 				t.Errorf("endpoint %d got %q, want one check and three reads", tc.want, node.requests())
+			}
+		})
+	}
+}
+
+func TestAClientBehindABalancerKeepsToTheMajority(t *testing.T) {
+	t.Parallel()
+	const most, alone = `{"b": "running", "c": "running"}`, `{"a": "running"}`
+	for name, tc := range map[string]struct {
+		states []string
+		// wantChecks is how often the last node is asked for its peers.
+		wantChecks int
+	}{
+		"the first node is cut off": {[]string{alone, most}, 2},
+		"a single node":             {[]string{alone}, balancerTries + 1},
+		"a healthy cluster":         {[]string{most}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var last *fakeBroker
+			var addresses []string
+			for _, state := range tc.states {
+				last = fake(t, func(w http.ResponseWriter, r *http.Request) {
+					if r.URL.Path == "/api/vhosts" {
+						reply(w, http.StatusOK, `[{"cluster_state": `+state+`}]`)
+					} else {
+						reply(w, http.StatusOK, queueJSON)
+					}
+				})
+				addresses = append(addresses, strings.TrimPrefix(last.URL, "http://"))
+			}
+			balancer := tcpproxy.New(t, "", nil)
+			balancer.Balance(addresses...)
+			c, _ := newClient(t, nil, "http://"+balancer.Address())
+			c.FollowBalancer()
+			for i := range 3 {
+				if i == 2 {
+					c.http.CloseIdleConnections() // the next connection goes to the first node again
+					c.majority.checkedAt = time.Time{}
+				}
+				_, err := c.Queue(t.Context(), "v", "q")
+				testkit.Must(t, err)
+			}
+			if reads := last.queueReads(); reads != 3 || last.count()-reads != tc.wantChecks {
+				t.Errorf("the last node got %q", last.requests())
 			}
 		})
 	}
