@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
@@ -106,4 +107,36 @@ func TestAClassicQueueIsReachedThroughAnotherNode(t *testing.T) {
 	searchOn(partitionable(t), classic).Play(t, consumersearch.ClusterScenario{
 		Fault: consumersearch.Partitioned, Strategy: topology.InPlace, Instances: 1,
 	})
+}
+
+// The first node is cut off before the service starts. It does not know the topic that was created since.
+func TestAServiceStartsBesideACutOffNode(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	nodes := partitionable(t)
+	away, rest := nodes[0], nodes.Without(nodes[0])
+	old, added := newWorldOn(t, away), newWorldOn(t, rest[0])
+	added.deleteQueue("orders")
+	testkit.Must(t, errors.Join(away.Partition(), rest.AwaitRunning(t.Context(), len(rest))))
+	added.declare()
+	for _, w := range []*world{old, added} {
+		first := tcpproxy.New(t, away.Address(), nil)
+		w.cluster, w.via = rest, first.Rewrite(away.AMQPURLAs(w.vhost, w.user, w.pass))
+		l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+			return redeliver.Ack()
+		})
+		first = tcpproxy.New(t, away.Address(), nil)
+		p, err := rabbitmq.OpenPublisher(t.Context(), rabbitmq.Config{
+			Manifest: w.manifest, URL: first.Rewrite(away.AMQPURL(w.vhost)), Addresses: rest.Addresses(),
+		})
+		testkit.Must(t, err)
+		defer p.Close()
+		if err := p.Publish(t.Context(), redeliver.Outgoing{}); err != nil { // the cut-off node may refuse one message
+			t.Log(err)
+			w.mustPublish(p, redeliver.Outgoing{})
+		}
+		l.await(redeliver.EventAcked, 1)
+		l.mustStop()
+	}
+	testkit.Must(t, errors.Join(away.Heal(), nodes.AwaitRunning(t.Context(), len(nodes))))
 }
