@@ -145,6 +145,49 @@ func TestRecordsThatWereDeletedUnread(t *testing.T) {
 	f.run("audit --kafka", 1, "kafka-unread-deleted:@/@-consumer", "kafka-group-skips:@-replay/@-consumer")
 }
 
+// deleteAll deletes the records of partition 0, as their retention would.
+func (f *fixture) deleteAll(topic string) {
+	f.T.Helper()
+	var until kadm.Offsets
+	until.AddOffset(f.text(topic), 0, -1, -1)
+	deleted, err := f.adm.DeleteRecords(f.T.Context(), until)
+	f.Must(err)
+	f.Must(deleted.Error())
+}
+
+func TestStatusReportsALossThatTheConsumerHasPassed(t *testing.T) {
+	f := setup(t)
+	f.commit("@-consumer", "@", 0)
+	f.fill("@", 0, 50, "old", 0)
+	f.deleteAll("@")
+	for range 2 { // the second consumer finds no loss itself
+		f.fill("@", 0, 1, "good", 0)
+		stop := f.consume()
+		f.counts("@", "0 0 0 0 1")
+		stop()
+		f.run("status orders.json", 1, `Kafka deleted up to 50 records of topic "@"`, "old event time")
+	}
+}
+
+func TestDeletedRecordsThatMayNotBeALoss(t *testing.T) {
+	f := setup(t, republish)
+	for _, topic := range []string{"@", "@-hold-3600s", "@-dlq"} {
+		f.fill(topic, 0, 3, "x", 0)
+		f.deleteAll(topic)
+	}
+	f.run("status orders.json", 0, `3 messages of topic "@", and group "@-consumer" has no offset`,
+		`3 messages of topic "@-hold-3600s"`, `3 messages of dead-letter queue "@-dlq" before a replay or purge`)
+
+	// The records were handled, or belong to a shared topic and are older than the group.
+	f.commit("@-consumer", "@-hold-3600s", 3)
+	f.commit("@-dlq-redeliver", "@-dlq", 3)
+	f.spec.Existing, f.spec.Partitions = true, 0
+	f.rewrite()
+	if out := f.run("status orders.json", 0, "no problems found"); strings.Contains(out, "Kafka deleted") {
+		t.Errorf("status says:\n%s", out)
+	}
+}
+
 func TestTransactionMarkersAreNoBacklog(t *testing.T) {
 	f := setup(t)
 	producer, _ := f.cluster.Admin(t, kgo.TransactionalID(f.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -142,20 +143,24 @@ func (b *Broker) isOptionalAndMissing(topic string, err error) bool {
 }
 
 const (
-	// degradedAfterLoss is how long health stays degraded after records were deleted.
-	degradedAfterLoss = 5 * time.Minute
 	// failureTolerance is how long commits may fail before health is degraded, and joinTolerance how long joining may
 	// take.
 	failureTolerance, joinTolerance = 10 * time.Second, time.Minute
 )
 
 const (
-	retentionAdvice = "raise the topic's retention, or add consumers"
+	retentionAdvice = "raise the topic's retention, which counts from each record's timestamp, or add consumers"
 	manifestAdvice  = "deploy the current manifest or, if the consumer has it, apply the topic and its ACLs"
 )
 
 // reportDeleted reports offsets that Kafka has deleted before the group settled them.
 func (b *Broker) reportDeleted(p *partition, n int64) {
+	// A topic that is managed elsewhere is often older than the group.
+	work := b.cfg.Manifest.WorkQueue.Kafka
+	if unknown := p.unknownOffsets.Swap(0); unknown > 0 && (!work.Existing || p.topic != work.Topic) {
+		b.log.Warn("Kafka has deleted messages, and the group has no offset that shows whether it handled them; if it "+
+			"never ran, they are lost; "+retentionAdvice, "kafka_topic", p.topic, "partition", p.number, "offsets", unknown)
+	}
 	if n == 0 {
 		return
 	}
@@ -185,7 +190,7 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	reportDegraded := func(format string, args ...any) {
 		report.Degraded = append(report.Degraded, fmt.Sprintf(format, args...))
 	}
-	if at := b.deletedAt.Load(); at != nil && time.Since(*at) < degradedAfterLoss {
+	if at := b.deletedAt.Load(); at != nil && time.Since(*at) < progress.LossWindow {
 		reportDegraded("up to %d messages are lost, because Kafka deleted them before they were handled; %s",
 			b.deletedOffsets.Load(), retentionAdvice)
 	}

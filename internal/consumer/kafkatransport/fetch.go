@@ -117,7 +117,9 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 		s.dequeue(p)
 		s.enqueue(p)
 	})
-	s.b.reportDeleted(p, deletedOffsets)
+	if p != nil {
+		s.b.reportDeleted(p, deletedOffsets)
+	}
 	if startsWithoutOffset {
 		s.b.warnNoOffset(p, f)
 	}

@@ -44,6 +44,10 @@ type partition struct {
 	hasPosition bool
 	// noOffset is true if no owner has committed.
 	noOffset bool
+	// loss counts the unsettled offsets that this or an earlier owner found deleted. unknownOffsets counts the offsets
+	// that were deleted while the group had no position, until they are reported.
+	loss           progress.Loss
+	unknownOffsets atomic.Int64
 	// next is the offset after the last delivered record. end is the offset after the last fetched record.
 	next, end int64
 	// logStart is the first offset that Kafka still had at the last check.
@@ -129,6 +133,7 @@ func newPartition(src source, number int32, offset int64, metadata string) *part
 	p.entries.prev, p.entries.succ = &p.entries, &p.entries
 	p.priorState, _ = progress.Decode(offset, metadata)
 	p.next, p.end = p.priorState.Offset(), p.priorState.Offset()
+	p.loss = p.priorState.Loss
 	if p.priorState.Open {
 		p.trackCrashesTo = p.priorState.Mark + crashTrackingSpan
 	}
@@ -178,6 +183,9 @@ func (p *partition) skipTo(start int64) (deletedOffsets int64) {
 	}
 	if p.hasPosition {
 		deletedOffsets = p.priorState.Count(p.end, start)
+		p.loss.Add(deletedOffsets, time.Now())
+	} else {
+		p.unknownOffsets.Store(start)
 	}
 	p.hasPosition, p.end = true, max(p.end, start)
 	p.version++
@@ -282,5 +290,9 @@ func (p *partition) state(isFinal bool) progress.State {
 		s.Append(r)
 	}
 	s.Mark = max(p.next, p.priorState.Mark)
+	// Earlier releases cannot decode a loss, so it stays out of the long-lived cursor of a dead-letter queue.
+	if p.loss.Recent(time.Now()) > 0 && p.member.s.b.isWorkQueue {
+		s.Loss = p.loss
+	}
 	return s
 }
