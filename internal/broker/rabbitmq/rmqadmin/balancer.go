@@ -26,9 +26,9 @@ func (c *Client) FollowBalancer() {
 	if len(c.endpoints) > 1 {
 		return
 	}
-	b, dial := &balancerCheck{}, c.http.DialContext
-	c.majority.balancer, c.http.MaxConnsPerHost = b, 1
-	c.http.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+	b, dial := &balancerCheck{}, c.http.inUse.DialContext
+	c.majority.balancer, c.http.inUse.MaxConnsPerHost = b, 1
+	c.http.inUse.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		b.hasRedialed.Store(true)
 		return dial(ctx, network, address)
 	}
@@ -43,7 +43,7 @@ func (c *Client) checkBalancer(ctx context.Context) {
 	isFirstCheck := b.mostNodes == 0
 	for try := range balancerTries {
 		if try > 0 {
-			c.http.CloseIdleConnections()
+			c.http.current().CloseIdleConnections()
 		}
 		count, err := c.countRunningNodes(ctx, 0)
 		b.mostNodes = max(b.mostNodes, count)

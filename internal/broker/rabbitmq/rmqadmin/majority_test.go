@@ -87,7 +87,7 @@ func TestAClientBehindABalancerKeepsToTheMajority(t *testing.T) {
 			c.FollowBalancer()
 			for i := range 3 {
 				if i == 2 {
-					c.http.CloseIdleConnections() // the next connection goes to the first node again
+					c.http.current().CloseIdleConnections() // the next connection goes to the first node again
 					c.majority.checkedAt = time.Time{}
 				}
 				_, err := c.Queue(t.Context(), "v", "q")
