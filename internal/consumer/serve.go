@@ -19,6 +19,9 @@ const (
 	// pauses exactly at the cap.
 	initialBackoff = 100 * time.Millisecond
 	maxBackoff     = 30 * time.Second
+	// maxFailoverBackoff bounds the pause while the broker is unreachable, so that work resumes soon after a failover.
+	// It does not apply with MaxReconnectAttempts, whose attempts would run out sooner.
+	maxFailoverBackoff = 5 * time.Second
 	// maxOpenBackoff bounds the pause while Open waits for the broker.
 	maxOpenBackoff = 2 * time.Second
 	// stableAfter is how long a session must last to reset the backoff.
@@ -238,6 +241,9 @@ func (c *Consumer) serve(ctx context.Context) error {
 			case c.cfg.MaxReconnectAttempts > 0 && attempt >= c.cfg.MaxReconnectAttempts:
 				return fmt.Errorf("gave up connecting after %d attempts: %w", attempt, err)
 			default:
+				if c.cfg.MaxReconnectAttempts == 0 && errors.Is(err, redeliver.ErrUnreachable) {
+					pause = min(pause, maxFailoverBackoff)
+				}
 				c.health.markConnectFailed(attempt, err)
 				c.log.Warn("connecting failed; will try again", "attempt", attempt, "next_pause", pause, "error", err)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
@@ -96,6 +97,19 @@ func provisionOn(
 			return leave()
 		},
 		Return: func() error { return errors.Join(back(), nodes.AwaitRunning(t.Context(), len(nodes))) },
+	}
+}
+
+// With its default timeouts, the broker keeps a lost node's consumer active for over two minutes. Health must say so.
+func TestHealthShowsTheWaitForATakeover(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	c := searchOn(rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true, Config: []string{"net_ticktime = 60"}}))
+	for _, fault := range []consumersearch.NodeFault{consumersearch.Partitioned, consumersearch.Killed} {
+		c.Play(t, consumersearch.ClusterScenario{
+			Fault: fault, Leads: true, Sequenced: true, Strategy: topology.InPlace, Instances: 2,
+			BrokerWait: 150 * time.Second,
+		})
 	}
 }
 

@@ -33,7 +33,7 @@ type Config struct {
 	Credentials func(ctx context.Context) (Credentials, error)
 
 	// Addresses are other nodes of the same cluster, as "host" or "host:port". They are tried in order if the previous
-	// node does not answer, or closes the connection.
+	// node does not answer, closes the connection, or is cut off from its peers.
 	//
 	// Defaults to none: the node in URL.
 	Addresses []string

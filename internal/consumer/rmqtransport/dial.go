@@ -63,6 +63,8 @@ type Broker struct {
 	nodes *amqp.Broker
 	// needsOwnConn gives the next session a connection of its own: see endangersOthers.
 	needsOwnConn atomic.Bool
+	// nodeLostAt is when a single active consumer lost its node, in nanoseconds since 1970. A delivery clears it.
+	nodeLostAt atomic.Int64
 }
 
 // NewBroker reads the configuration. It does not connect.

@@ -161,7 +161,9 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 	fillDelivery(d, delivery, time.Now(), s.quorum43)
 	d.Tag += c.tagOffset
-	s.lastTag.Store(d.Tag)
+	if s.lastTag.Swap(d.Tag) == 0 {
+		s.broker.nodeLostAt.Store(0)
+	}
 	s.lastDeliveredAt.Store(d.Received.UnixNano())
 	c.acks.deliver(d)
 	if s.needsResize.Load() {
@@ -217,9 +219,12 @@ func (s *session) end() {
 
 // Diagnose implements consumer.Diagnoser.
 func (s *session) Diagnose(err error) error {
-	var lost *consumer.LostError
-	if errors.As(err, &lost) && lost.Reason == consumer.LostCancelled {
-		return s.diagnoseCancel()
+	lost, isLost := errors.AsType[*consumer.LostError](err)
+	if isLost {
+		if lost.Reason == consumer.LostCancelled {
+			return s.diagnoseCancel()
+		}
+		s.broker.noteLoss(lost)
 	}
 	code := amqp.ReplyCode(err)
 	// If a channel limit closed the shared connection, give the next session its own connection. Otherwise the next

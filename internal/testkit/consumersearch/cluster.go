@@ -36,6 +36,8 @@ type ClusterScenario struct {
 	Sequenced bool
 	Strategy  topology.Strategy
 	Instances int
+	// BrokerWait is how long the broker's own settings keep back the messages of a lost node's consumers.
+	BrokerWait time.Duration
 }
 
 // Retry returns the retry policy of the scenario's topic.

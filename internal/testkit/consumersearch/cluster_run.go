@@ -93,7 +93,7 @@ func (r *clusterRun) play() {
 		startTraffic()
 	}
 	r.await("the fault", func() bool {
-		return r.flowsSince(r.leftAt, steadyFor) || time.Since(r.leftAt) > resumeWithin+2*steadyFor
+		return r.flowsSince(r.leftAt, steadyFor) || time.Since(r.leftAt) > max(resumeWithin, r.BrokerWait)+2*steadyFor
 	})
 	r.mark(&r.returnedAt)
 	testkit.Must(t, r.Return())
@@ -108,7 +108,8 @@ func (r *clusterRun) play() {
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if consuming, publishing := r.resumedAfter(); max(consuming, publishing) > resumeWithin {
+	if consuming, publishing := r.resumedAfter(); consuming > max(resumeWithin, r.BrokerWait) ||
+		publishing > resumeWithin {
 		r.violate("C10: work did not follow the majority", "consuming took %s, publishing %s", consuming, publishing)
 	}
 }
