@@ -471,7 +471,8 @@ func kafkaTLS(t *testing.T, v volume, s spec) rotation {
 		_, admin := cluster.Admin(t)
 		const prefix = "listener.name.ssl.ssl."
 		responses, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{
-			{Name: prefix + "keystore.key", Value: &next.Key}, {Name: prefix + "keystore.certificate.chain", Value: &next.Cert},
+			{Name: prefix + "keystore.key", Value: &next.Key},
+			{Name: prefix + "keystore.certificate.chain", Value: &next.Cert},
 			{Name: prefix + "truststore.certificates", Value: &next.Cert},
 		}, 1)
 		testkit.Must(t, err)

@@ -96,7 +96,9 @@ func TestTogetherOnRabbitMQ(t *testing.T) {
 		asked++ // the race detector sees a second caller
 		cfg := rmqadmin.Config{Endpoints: []string{broker.ManagementURL()}, Username: broker.Username(), Password: broker.Password()}
 		return rmqops.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) {
-			return amqp.NewBroker(amqp.Config{URL: "amqp://" + broker.Address(), VHost: vhost, SASL: cfg.SASL})
+			settings := amqp.Config{URL: "amqp://" + broker.Address(), VHost: vhost}
+			cfg.Authenticate(&settings)
+			return amqp.NewBroker(settings)
 		}}, nil
 	})}
 	together(t, all, manifests, 1)
