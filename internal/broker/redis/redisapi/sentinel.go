@@ -129,15 +129,20 @@ func (f *failover) lookUp(ctx context.Context) error {
 	return nil
 }
 
-// elect returns the master with the most votes, and then the highest epoch. It does not return to a master that the
-// current one has replaced. current may be nil.
+// elect returns the master with the most votes, and then the highest epoch. A tie keeps the current master. It does
+// not return to a master that the current one has replaced. current may be nil.
 func elect(current *opinion, opinions []opinion) *opinion {
 	votes := map[string]int{}
 	for _, o := range opinions {
 		votes[o.master]++
 	}
+	incumbent := map[string]int{}
+	if current != nil {
+		incumbent[current.master] = 1
+	}
 	best := slices.MaxFunc(opinions, func(a, b opinion) int {
-		return cmp.Or(cmp.Compare(votes[a.master], votes[b.master]), cmp.Compare(a.epoch, b.epoch))
+		return cmp.Or(cmp.Compare(votes[a.master], votes[b.master]), cmp.Compare(a.epoch, b.epoch),
+			cmp.Compare(incumbent[a.master], incumbent[b.master]))
 	})
 	if current != nil && best.master != current.master && best.epoch < current.epoch &&
 		best.at.Sub(current.at) < epochMemory {

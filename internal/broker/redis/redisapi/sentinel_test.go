@@ -21,6 +21,7 @@ func TestElect(t *testing.T) {
 		"only the cut one answers":   {&promoted, []opinion{old}, "promoted"},
 		"the epochs are forbidden":   {nil, []opinion{names("old", 0), names("new", 0), names("new", 0)}, "new"},
 		"a stranger has an address":  {&old, []opinion{old, old, names("foreign", 9)}, "old"},
+		"a tie keeps the master":     {&old, []opinion{names("alias", 1), old}, "old"},
 		"the sentinels are replaced": {&forgotten, []opinion{names("new", 0)}, "new"},
 	} {
 		if got := elect(test.current, test.opinions).master; got != test.want {
