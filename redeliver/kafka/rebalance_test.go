@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -136,4 +137,38 @@ func TestRebalanceWaitsForLongJobsAndOthersFlow(t *testing.T) {
 		o.untilEmpty()
 		seen.are(t, firstAttempts(slices.Concat(numbered("long", count), numbered("quick", count)))...)
 	})
+}
+
+// copyWatch is called before each write of a copy.
+type copyWatch func()
+
+func (w copyWatch) OnProduceRecordBuffered(*kgo.Record) { w() }
+
+// A long delay moves a record from one hold topic to the next without a handler call.
+func TestRebalanceWaitsForACopyBetweenHoldTopics(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, republish, noReplayTopic, func(s *kafkatopology.Spec) {
+		s.Retry.Delays = []time.Duration{time.Second}
+	})
+	o.options = []kgo.Opt{kgo.Balancers(kgo.RangeBalancer())} // a rebalance revokes every partition
+	var (
+		seen   calls
+		copies atomic.Int32
+	)
+	release := make(chan struct{})
+	handler := seen.acking(first("late", redeliver.RetryAfter(12*time.Second, errors.New("not yet"))))
+	o.consume(redeliver.Config{}, handler, kgo.WithHooks(copyWatch(func() {
+		if copies.Add(1) == 2 {
+			<-release
+		}
+	})))
+	o.produce(0, "late")
+	testkit.WaitFor(t, func() (bool, string) { return copies.Load() == 2, "the record has not left its first hold" })
+	o.consume(redeliver.Config{}, handler)
+	testkit.WaitFor(t, func() (bool, string) { return o.members() == 2, "the second consumer has not joined" })
+	time.Sleep(2 * time.Second) // the first consumer learns of the rebalance with its next heartbeat
+	close(release)
+	seen.are(t, "late@0", "late@1")
+	o.untilEmpty()
+	seen.are(t, "late@0", "late@1")
 }

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -35,7 +34,6 @@ func TestSearch(t *testing.T) {
 				) (consumersearch.Consumer, error) {
 					cfg := consuming
 					cfg.Consumer, cfg.Handler = settings, h
-					cfg.Consumer.DrainTimeout = 3 * time.Second // a killed instance tries to commit for this long
 					cfg.Options = append(slices.Clone(cfg.Options), shortSession(), kgo.Dialer(func(ctx context.Context, network,
 						_ string,
 					) (net.Conn, error) {

@@ -83,9 +83,13 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 		return
 	}
 	r := e.record
-	e.member.s.addPendingCopies(1)
+	endCopy, isOwned := e.member.s.beginCopy(e)
+	if !isOwned {
+		go done(redeliver.ErrLeaseLost)
+		return
+	}
 	p.producers[topic].produce(recordCopy, func(err error) {
-		defer e.member.s.addPendingCopies(-1)
+		defer endCopy()
 		if isTooLarge(err) && !isHold {
 			// Write the record again without our headers. It is then no larger than the original.
 			err = p.producers[topic].produceAlone(&kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers})

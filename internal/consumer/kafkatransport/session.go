@@ -178,14 +178,30 @@ func (s *session) mayTake() bool {
 
 func (s *session) inWindow() int { return s.unsettled.count - min(s.pendingCopies, s.maxExemptCopies) }
 
-// addPendingCopies notes that a copy was sent (1), or that its write has ended (-1).
-func (s *session) addPendingCopies(delta int) {
+// beginCopy notes that a record's copy is being written, unless the record is lost. A revocation waits for the copy as
+// for a handler, because the next owner would write another. The caller calls end after it has settled the record.
+func (s *session) beginCopy(e *entry) (end func(), isOwned bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pendingCopies += delta
-	if delta > 0 && s.inWindow() <= s.refillAt {
+	if e.isLost() {
+		return nil, false
+	}
+	p, calls := e.partition, int32(1)
+	if e.isRunning.Load() {
+		calls = 0 // the handler's call lasts until the settlement
+	}
+	p.running.Add(calls)
+	if s.pendingCopies++; s.inWindow() <= s.refillAt {
 		s.receivable.Signal()
 	}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.pendingCopies--
+		if p.running.Add(-calls) == 0 && p.phase.Load() == phaseLeaving {
+			p.member.broadcastChange()
+		}
+	}, true
 }
 
 // take takes a record from the partition whose turn it is.
