@@ -234,6 +234,7 @@ func natsSecret(t *testing.T, v volume, s spec, settings map[string]string, name
 	settings[name] = v.write("secret", secret)
 	r, _, reload := natsWith(t, v, s, fmt.Sprintf(format, authorization), settings)
 	secret, authorization = newSecret()
+	r.countsTransit = true
 	r.revoke, r.renew = func() { reload(fmt.Sprintf(format, authorization)) }, func() { v.write("secret", secret) }
 	return r
 }

@@ -53,6 +53,8 @@ type rotation struct {
 	lifetime time.Duration
 	// countsReconnects says that the broker counts a closed connection against the messages that it has delivered.
 	countsReconnects bool
+	// countsTransit says the same only of the deliveries that are in transit.
+	countsTransit bool
 	// repeats says that the interruption makes messages run again, without using up an attempt.
 	repeats bool
 }
@@ -120,9 +122,9 @@ func (f *fixture) rotate(r rotation) {
 		least := published.Load() + 20
 		f.until("messages flow", func() bool { return len(f.attempts(fmt.Sprint(least))) > 0 })
 	}
-	drain := func() {
-		f.until("the queue is empty", func() bool {
-			return len(f.attempts(fmt.Sprint(published.Load()-1))) > 0 && f.left() == 0
+	drainTo := func(left int) {
+		f.until("the queue is drained", func() bool {
+			return len(f.attempts(fmt.Sprint(published.Load()-1))) > 0 && f.left() == left
 		})
 	}
 	const interval = 10 * time.Millisecond
@@ -132,6 +134,11 @@ func (f *fixture) rotate(r rotation) {
 	if holdsJob {
 		f.publish("slow")
 		f.until("the slow job runs", func() bool { return len(f.attempts("slow")) > 0 })
+	}
+	replace := func() {
+		r.revoke()
+		time.Sleep(2 * time.Second) // the files lag behind the broker
+		r.renew()
 	}
 	switch {
 	case r.lifetime > 0:
@@ -147,24 +154,19 @@ func (f *fixture) rotate(r rotation) {
 			f.until(body+" is replayed", func() bool { return len(f.attempts(body)) >= 2 })
 			f.wantAttempts(body, 1, 1)
 		}
-	case r.countsReconnects:
+	case r.countsReconnects, r.countsTransit:
 		stopTraffic()
-		drain()
+		drainTo(len(f.attempts("slow")))
 		time.Sleep(time.Second) // for the last ack
-		stopTraffic = func() {}
-		fallthrough
-	default:
-		r.revoke()
-		time.Sleep(2 * time.Second) // the files lag behind the broker
-		r.renew()
-	}
-	if !holdsJob {
+		replace()
 		stopTraffic = repeat(t, interval, traffic)
+	default:
+		replace()
 	}
 	flow()
 	close(release)
 	stopTraffic()
-	drain()
+	drainTo(0)
 	f.stop()
 
 	if got := f.attempts("slow"); holdsJob && (slices.Max(got) > 1 || len(got) > 1 && !r.repeats) {
