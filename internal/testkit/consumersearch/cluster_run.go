@@ -231,6 +231,8 @@ func (r *clusterRun) judgeOrder(index int) {
 		case later.key != m.key || later.ackedAt.IsZero():
 		case m.ackedAt.IsZero():
 			r.violate("M2: a message was overtaken", "message %d", index)
+		case r.Fault == Frozen && m.isOwn && m.confirmedAt.Sub(m.offeredAt) > stallAfter:
+			// The publisher has sent it again, and the thawed node routes the first copy (docs/guarantees.md).
 		case !r.returnedAt.IsZero() && later.confirmedAt.Sub(m.confirmedAt) > steadyFor:
 			r.violate("M2: the node's return repeated an old message after newer ones", "message %d", index)
 		}
