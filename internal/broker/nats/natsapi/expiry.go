@@ -6,14 +6,18 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 )
 
-// renewalDivisor sets when a connection is replaced: with 1/renewalDivisor of its JWT's remaining lifetime left.
-const renewalDivisor = 5
+// A connection is replaced with 1/renewalDivisor of its JWT's remaining lifetime left, but at most maxRenewalLead,
+// because a renewal that fails is repeated until the JWT expires.
+const (
+	renewalDivisor = 5
+	maxRenewalLead = time.Minute
+)
 
 // noteLogin records the JWT with which the connection logs in.
 func (c *Conn) noteLogin(jwt string) {
 	// Leave a JWT alone that is about to expire, or that only this machine's clock takes for expired.
 	if expires := secret.Expiry(jwt); time.Until(expires) > time.Second {
-		c.renewAt.Store(new(expires.Add(-time.Until(expires) / renewalDivisor)))
+		c.renewAt.Store(new(expires.Add(-min(time.Until(expires)/renewalDivisor, maxRenewalLead))))
 	}
 }
 
