@@ -78,7 +78,8 @@ func (s Settings) authOption() (nats.Option, error) {
 		if s.Given[setting]+s.Given[setting+"_file"] != "" {
 			explicitMethods = append(explicitMethods, setting)
 		}
-		if s.secret(setting) != nil {
+		hasFileSetting := setting == "token" || setting == "nkey_seed"
+		if s.Text(setting) != "" || hasFileSetting && s.Text(setting+"_file") != "" {
 			methods = append(methods, setting)
 		}
 	}
