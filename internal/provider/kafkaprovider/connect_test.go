@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -73,7 +74,7 @@ func TestMutualTLSAndEveryMechanism(t *testing.T) {
 	pair := testcert.New(t)
 	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{TLS: &pair, MutualTLS: true}))
 	certs := fmt.Sprintf("ca_cert = %q, client_cert = %q, client_key = %q", pair.CertFile, pair.Cert, pair.Key)
-	token := kafkatest.Token(kafkatest.SuperUser)
+	token := kafkatest.Token(kafkatest.SuperUser, time.Hour)
 	secrets := []string{kafkatest.Password, token, strings.Fields(pair.Key)[3]}
 	w.connect(kafkatest.TLS, certs)
 	w.with(dlq()).Apply().Omits(secrets...)

@@ -2,7 +2,6 @@ package natsprovider_test
 
 import (
 	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"net"
 	"net/http"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/nats-io/nkeys"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
@@ -24,18 +21,19 @@ func TestCredentials(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
 	files := tftest.New(t)
-	secret, user := "s"+rand.Text(), newKey(files, nkeys.PrefixByteUser)
+	secret, user := "s"+rand.Text(), natstest.NewUserKey(t)
 	pair := testcert.New(t)
 	cert, key, certFile, keyFile := pair.Cert, pair.Key, pair.CertFile, pair.KeyFile
 	tls := fmt.Sprintf("cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60", certFile, keyFile)
 	client := fmt.Sprintf("ca_cert = %q, client_cert = %q, client_key = %q", certFile, cert, key)
-	operator, creds := operatorMode(files, user)
+	operator := natstest.NewOperator(t)
+	creds := operator.Credentials(t, user, 0)
 	for name, c := range map[string]struct{ server, attributes, secret string }{
 		"password":  {fmt.Sprintf("authorization { timeout: 60, user: me, password: %q }", secret), fmt.Sprintf(`username = "me", password = %q`, secret), secret},
 		"token":     {fmt.Sprintf("authorization { timeout: 60, token: %q }", secret), fmt.Sprintf("token = %q", secret), secret},
-		"nkey":      {fmt.Sprintf("authorization { timeout: 60, users: [{nkey: %s}] }", user.public), fmt.Sprintf("nkey_seed = %q", user.seed), user.seed},
-		"creds":     {operator, fmt.Sprintf("credentials = %q", files.Write("user.creds", creds)), user.seed},
-		"creds raw": {operator, fmt.Sprintf("credentials = %q", creds), user.seed},
+		"nkey":      {fmt.Sprintf("authorization { timeout: 60, users: [{nkey: %s}] }", user.Public), fmt.Sprintf("nkey_seed = %q", user.Seed), user.Seed},
+		"creds":     {operator.Config, fmt.Sprintf("credentials = %q", files.Write("user.creds", creds)), user.Seed},
+		"creds raw": {operator.Config, fmt.Sprintf("credentials = %q", creds), user.Seed},
 		"tls":       {"tls {" + tls + "}", client, strings.Fields(key)[3]},
 		"tls first": {"tls {" + tls + ", handshake_first: true }", client + ", tls_first = true", strings.Fields(key)[3]},
 	} {
@@ -107,38 +105,4 @@ sqs = { endpoint = %q, region = "eu-west-1", account_id = "000000000000", access
 	}
 	w.Provider = ""
 	w.Configure(dlq()).PlanFails().Says("No NATS server is configured")
-}
-
-type nkey struct {
-	nkeys.KeyPair
-	public, seed string
-}
-
-func newKey(w *tftest.Workspace, kind nkeys.PrefixByte) nkey {
-	pair, err := nkeys.CreatePair(kind)
-	w.Must(err)
-	public, err := pair.PublicKey()
-	w.Must(err)
-	seed, err := pair.Seed()
-	w.Must(err)
-	return nkey{pair, public, string(seed)}
-}
-
-// operatorMode is the configuration of a server that trusts JWTs, and a user's .creds file for it.
-func operatorMode(w *tftest.Workspace, user nkey) (config, creds string) {
-	jwt := func(issuer, subject nkey, claims string) string {
-		encode := base64.RawURLEncoding.EncodeToString
-		text := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." +
-			encode(fmt.Appendf(nil, `{"iat":1,"iss":%q,"sub":%q,"nats":{"version":2,%s}}`, issuer.public, subject.public, claims))
-		signature, err := issuer.Sign([]byte(text))
-		w.Must(err)
-		return text + "." + encode(signature)
-	}
-	const unlimited = `"subs":-1,"data":-1,"payload":-1`
-	operator, system, account := newKey(w, nkeys.PrefixByteOperator), newKey(w, nkeys.PrefixByteAccount), newKey(w, nkeys.PrefixByteAccount)
-	config = fmt.Sprintf("authorization { timeout: 60 }\noperator: %q\nsystem_account: %q\nresolver: MEMORY\nresolver_preload: {%[2]q: %q, %q: %q}",
-		jwt(operator, operator, `"type":"operator"`), system.public, jwt(operator, system, `"type":"account"`), account.public,
-		jwt(operator, account, `"type":"account","limits":{`+unlimited+`,"conn":-1,"mem_storage":-1,"disk_storage":-1,"streams":-1,"consumer":-1}`))
-	return config, fmt.Sprintf("-----BEGIN NATS USER JWT-----\n%s\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n%s\n------END USER NKEY SEED------\n",
-		jwt(account, user, `"type":"user",`+unlimited), user.seed)
 }

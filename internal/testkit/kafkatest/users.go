@@ -22,10 +22,10 @@ const (
 	Password = "kafkatest-7Qx2-secret"
 )
 
-// Token is an unsigned OAUTHBEARER token of a user, valid for an hour.
-func Token(user string) string {
+// Token is an unsigned OAUTHBEARER token of a user.
+func Token(user string, lifetime time.Duration) string {
 	encode, now := base64.RawURLEncoding.EncodeToString, time.Now().Unix()
-	claims := fmt.Appendf(nil, `{"sub":%q,"iat":%d,"exp":%d}`, user, now-1, now+3600)
+	claims := fmt.Appendf(nil, `{"sub":%q,"iat":%d,"exp":%d}`, user, now-1, now+int64(lifetime.Seconds()))
 	return encode([]byte(`{"alg":"none"}`)) + "." + encode(claims) + "."
 }
 

@@ -77,7 +77,7 @@ func TestSASL(t *testing.T) {
 		"PLAIN":              {cfg: login(sasl, kafkaapi.Plain, secret)},
 		"SCRAM-SHA-256":      {cfg: login(sasl, kafkaapi.ScramSHA256, secret)},
 		"SCRAM-SHA-512":      {cfg: login(sasl, "scram-sha-512", secret)},
-		"OAUTHBEARER":        {cfg: bearer(token(kafkatest.Token(kafkatest.SuperUser)))},
+		"OAUTHBEARER":        {cfg: bearer(token(kafkatest.Token(kafkatest.SuperUser, time.Hour)))},
 		"wrong PLAIN":        {login(sasl, kafkaapi.Plain, secret+"x"), refused, true},
 		"wrong SCRAM":        {login(sasl, kafkaapi.ScramSHA512, secret+"x"), refused, true},
 		"wrong token":        {bearer(token(secret)), refused, true},
