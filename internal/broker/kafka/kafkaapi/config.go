@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -81,10 +82,12 @@ func (cfg Config) Opts() ([]kgo.Opt, error) {
 		opts = append(opts, kgo.SASL(mechanism))
 	}
 	if tlsconfig.Reloads(cfg.TLS) {
-		// Come last, so that a dialer among the options cannot turn TLS off.
-		return append(append(opts, cfg.Options...), kgo.Dialer(cfg.dialTLS)), nil
-	}
-	if cfg.TLS != nil {
+		if slices.ContainsFunc(cfg.Options, isDialer) { // the client refuses that with any other TLS configuration
+			return nil, errors.New("TLS and the option kgo.Dialer are both set for Kafka: use only one")
+		}
+		dialer := &tlsDialer{cfg: cfg.TLS}
+		opts = append(opts, kgo.Dialer(dialer.dial), kgo.WithHooks(dialer))
+	} else if cfg.TLS != nil {
 		opts = append(opts, kgo.DialTLSConfig(cfg.TLS))
 	} else if cfg.NeedsTLS() {
 		opts = append(opts, kgo.DialTLS())

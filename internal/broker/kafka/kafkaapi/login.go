@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -55,8 +57,26 @@ func checkExtensions(extensions map[string]string) error {
 	return nil
 }
 
-// dialTLS dials like the client, with the current certificates.
-func (cfg Config) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: tlsconfig.Current(cfg.TLS)}
+// tlsDialer dials like the client, with the current certificates.
+type tlsDialer struct {
+	cfg     *tls.Config
+	timeout atomic.Int64
+}
+
+// OnNewClient implements kgo.HookNewClient. The client does not apply its dial timeout to a custom dialer.
+func (d *tlsDialer) OnNewClient(client *kgo.Client) {
+	timeout, _ := client.OptValue(kgo.DialTimeout).(time.Duration)
+	d.timeout.Store(int64(timeout))
+}
+
+func (d *tlsDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := tls.Dialer{
+		NetDialer: &net.Dialer{Timeout: time.Duration(d.timeout.Load())}, Config: tlsconfig.Current(d.cfg),
+	}
 	return dialer.DialContext(ctx, network, address)
+}
+
+// isDialer reports whether an option is kgo.Dialer, the only one that conflicts with kgo.DialTLS.
+func isDialer(opt kgo.Opt) bool {
+	return kgo.ValidateOpts(opt) == nil && kgo.ValidateOpts(opt, kgo.DialTLS()) != nil
 }
