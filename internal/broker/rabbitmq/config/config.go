@@ -117,7 +117,7 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 	case "token_file":
 		cfg.Token = secret.File(s.Text("token_file"))
 	case "token":
-		cfg.Token = secret.Fixed(s.Text("token"))
+		cfg.Token, cfg.IsTokenFixed = secret.Fixed(s.Text("token")), true
 	default:
 		cfg.Username = s.Text("username")
 		if cfg.Username != "" {

@@ -9,15 +9,20 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
-// balancerTries is how many connections a client tries in one check.
-const balancerTries = 4
+const (
+	// balancerTries is how many connections a client tries in one check.
+	balancerTries = 4
+	// maxFailedChecks is how many checks in a row find no majority before the cluster counts as smaller.
+	maxFailedChecks = 30
+)
 
 // balancerCheck is the state of a client that chooses its node through a load balancer.
 type balancerCheck struct {
 	// hasRedialed is true if the connection is not the one that was checked.
 	hasRedialed atomic.Bool
-	// mostNodes is the largest number of nodes that any node has reached.
-	mostNodes int
+	// mostNodes is the largest number of nodes that any node has reached since the cluster last shrank.
+	mostNodes    int
+	failedChecks int
 }
 
 // FollowBalancer makes a client with one endpoint keep to the majority, in case that endpoint is a load balancer. The
@@ -41,6 +46,7 @@ func (c *Client) checkBalancer(ctx context.Context) {
 		return
 	}
 	isFirstCheck := b.mostNodes == 0
+	b.failedChecks++
 	for try := range balancerTries {
 		if try > 0 {
 			c.http.current().CloseIdleConnections()
@@ -49,8 +55,12 @@ func (c *Client) checkBalancer(ctx context.Context) {
 		b.mostNodes = max(b.mostNodes, count)
 		// At first, a node that is alone may be the whole cluster or be cut off.
 		if 2*count > b.mostNodes && (count > 1 || !isFirstCheck) || count == 0 && connerr.Of(err) != connerr.TimedOut {
+			b.failedChecks = 0
 			break
 		}
+	}
+	if b.failedChecks == maxFailedChecks {
+		b.mostNodes, b.failedChecks = 0, 0
 	}
 	b.hasRedialed.Store(false)
 	c.majority.checkedAt = time.Now()

@@ -38,6 +38,8 @@ type Config struct {
 	// Token returns an OAuth 2 access token, which authenticates instead of a user and a password. It is called before
 	// every request and connection, so that a renewed token is used at once. Its error is shown, and ends the call.
 	Token func() (string, error)
+	// IsTokenFixed says that Token never changes, so that a refused request is not tried again.
+	IsTokenFixed bool
 	// External authenticates AMQP connections with the TLS client certificate (the SASL mechanism EXTERNAL) instead of
 	// the management API's credentials. The management API has no certificate login.
 	External bool

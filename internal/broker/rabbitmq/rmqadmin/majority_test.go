@@ -100,6 +100,27 @@ func TestAClientBehindABalancerKeepsToTheMajority(t *testing.T) {
 	}
 }
 
+func TestAClientBehindABalancerAcceptsASmallerCluster(t *testing.T) {
+	t.Parallel()
+	f := fake(t, func(w http.ResponseWriter, _ *http.Request) {
+		reply(w, http.StatusOK, `[{"cluster_state": {"a": "running"}}]`)
+	})
+	c, _ := newClient(t, nil, f.URL)
+	c.FollowBalancer()
+	c.majority.balancer.mostNodes = 3
+	for check := range maxFailedChecks + 3 {
+		before, want := f.count(), balancerTries
+		if check > maxFailedChecks {
+			want = 1
+		}
+		c.majority.checkedAt = time.Time{}
+		c.Endpoint(t.Context())
+		if got := f.count() - before; got != want {
+			t.Fatalf("check %d made %d requests, want %d", check, got, want)
+		}
+	}
+}
+
 func TestAMQPFollowsTheManagementEndpoint(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

@@ -58,7 +58,7 @@ func (c *Client) mayBeRotation(resp *response) bool {
 		c.hasLoggedIn.Store(true)
 	}
 	return resp.status == http.StatusUnauthorized && bytes.Contains(resp.body, []byte(`"not_authorized"`)) &&
-		c.hasLoggedIn.Load() && (c.cfg.PasswordFile != nil || c.cfg.Token != nil)
+		c.hasLoggedIn.Load() && (c.cfg.PasswordFile != nil || c.cfg.Token != nil && !c.cfg.IsTokenFixed)
 }
 
 // roundOutcome is the result of trying the endpoints once: a response, or each endpoint's connection error.

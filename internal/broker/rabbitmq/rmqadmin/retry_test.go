@@ -402,3 +402,26 @@ func TestVHostDeletedWhileListed(t *testing.T) {
 		t.Errorf("got %v, %v", all, err)
 	}
 }
+
+func TestOnlyATokenThatCanChangeIsTriedAgain(t *testing.T) {
+	t.Parallel()
+	for isFixed, wantPauses := range map[bool]int{true: 0, false: DefaultMaxRetries} {
+		f := fake(t, func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasSuffix(r.URL.Path, "/q") {
+				reply(w, http.StatusOK, queueJSON)
+			} else {
+				reply(w, http.StatusUnauthorized, `{"error":"not_authorized"}`)
+			}
+		})
+		c, pauses := newClient(t, func(cfg *Config) {
+			cfg.Username, cfg.Password = "", ""
+			cfg.Token, cfg.IsTokenFixed = func() (string, error) { return "token", nil }, isFixed
+		}, f.URL)
+		if _, err := c.Queue(t.Context(), "v", "q"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Queue(t.Context(), "v", "later"); err == nil || len(*pauses) != wantPauses {
+			t.Errorf("fixed %t: %d pauses, error %v", isFixed, len(*pauses), err)
+		}
+	}
+}
