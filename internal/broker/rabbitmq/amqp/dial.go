@@ -37,6 +37,8 @@ type Config struct {
 	OnRenewalError func(err error, expires time.Time)
 	// Addresses are further nodes ("host" or "host:port") with the same credentials.
 	Addresses []string
+	// KeepsOrder makes [Broker.Dial] try the nodes in their order, even one that has failed recently.
+	KeepsOrder bool
 	// TLS is used with amqps; if it is nil, the URL's parameters configure TLS. It is not modified.
 	TLS *tls.Config
 	// VHost is the virtual host. If it is empty, the vhost in URL is used.
@@ -49,6 +51,8 @@ type Config struct {
 type Broker struct {
 	cfg  Config
 	urls []*url.URL // one for each node, with credentials: never printed
+	// urlTLS is loaded from the URL's parameters. It keeps the last good content of their files.
+	urlTLS atomic.Pointer[tls.Config]
 }
 
 // NewBroker reads the configuration. It connects to nothing, and its errors
@@ -158,7 +162,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 	return nil, &DialError{Address: strings.Join(failedHosts, ", "), Err: connerr.OfCluster(errs[0], errs)}
 }
 
-// isClusterWideRefusal reports whether err is a refusal that every other node would repeat.
+// isClusterWideRefusal reports whether err is a refusal, or a lack of credentials, that applies to every node.
 func isClusterWideRefusal(err error) bool {
 	switch ReplyCode(err) {
 	case amqp091.AccessRefused: // ErrSASL has this code too
@@ -166,7 +170,8 @@ func isClusterWideRefusal(err error) bool {
 	case amqp091.NotAllowed:
 		return !IsConnectionLimit(err)
 	default:
-		return false
+		_, isCallbackError := errors.AsType[*CredentialsError](err)
+		return isCallbackError
 	}
 }
 

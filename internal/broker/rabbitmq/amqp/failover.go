@@ -25,6 +25,9 @@ func AvoidNode(address string) {
 
 // dialOrder returns the nodes in the order of the configuration, followed by those that have failed, the latest last.
 func (b *Broker) dialOrder() []*url.URL {
+	if b.cfg.KeepsOrder {
+		return b.urls
+	}
 	failedNodes.Lock()
 	defer failedNodes.Unlock()
 	for address, at := range failedNodes.at {

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"sync"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -33,28 +32,17 @@ func (b *Broker) tlsConfig(uri amqp091.URI) (*tls.Config, error) {
 		}
 		return cfg, nil
 	}
-	cfg, err := urlTLS(uri)
-	if err != nil {
-		return nil, fmt.Errorf("the URL's parameters cacertfile, certfile and keyfile: %w", err)
+	if b.urlTLS.Load() == nil {
+		if uri.CertFile == "" || uri.KeyFile == "" { // amqp091-go uses neither without the other
+			uri.CertFile, uri.KeyFile = "", ""
+		}
+		loaded, err := tlsconfig.Load(uri.CACertFile, uri.CertFile, uri.KeyFile)
+		if err != nil {
+			return nil, fmt.Errorf("the URL's parameters cacertfile, certfile and keyfile: %w", err)
+		}
+		b.urlTLS.Store(loaded)
 	}
+	cfg := tlsconfig.Current(b.urlTLS.Load())
 	cfg.ServerName = cmp.Or(uri.ServerName, uri.Host)
 	return cfg, nil
-}
-
-// urlConfigs has a *tls.Config for the file names of each URL, so that their last good content outlasts a connection.
-var urlConfigs sync.Map
-
-func urlTLS(uri amqp091.URI) (*tls.Config, error) {
-	files := [3]string{uri.CACertFile}
-	if uri.CertFile != "" && uri.KeyFile != "" { // amqp091-go uses neither without the other
-		files[1], files[2] = uri.CertFile, uri.KeyFile
-	}
-	if cfg, ok := urlConfigs.Load(files); ok {
-		return tlsconfig.Current(cfg.(*tls.Config)), nil
-	}
-	cfg, err := tlsconfig.Load(files[0], files[1], files[2])
-	if err == nil {
-		urlConfigs.Store(files, cfg)
-	}
-	return cfg.Clone(), err
 }

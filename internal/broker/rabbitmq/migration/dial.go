@@ -23,7 +23,7 @@ const heartbeat = 8 * time.Second
 // Broker returns the client's broker at its configured AMQP endpoints. It does not connect.
 func Broker(client *rmqadmin.Client, vhost string) (*amqp.Broker, error) {
 	endpoints, _, _ := client.AMQP()
-	return brokerAt(client, vhost, endpoints)
+	return brokerAt(client, amqp.Config{VHost: vhost}, endpoints)
 }
 
 // connect sets m.broker if AMQP is configured or found on the management API's host.
@@ -33,12 +33,13 @@ func (m *run) connect(ctx context.Context) error {
 	}
 	endpoints, err := m.Client.AMQPEndpoints(ctx, m.VHost, m.oldName())
 	if len(endpoints) > 0 {
-		m.broker, err = brokerAt(m.Client, m.VHost, endpoints)
+		// The first endpoint is the management client's node, which is in the majority.
+		m.broker, err = brokerAt(m.Client, amqp.Config{VHost: m.VHost, KeepsOrder: true}, endpoints)
 	}
 	return err
 }
 
-func brokerAt(client *rmqadmin.Client, vhost string, endpoints []*url.URL) (*amqp.Broker, error) {
+func brokerAt(client *rmqadmin.Client, cfg amqp.Config, endpoints []*url.URL) (*amqp.Broker, error) {
 	if len(endpoints) == 0 {
 		return nil, ErrNoAMQP
 	}
@@ -47,7 +48,7 @@ func brokerAt(client *rmqadmin.Client, vhost string, endpoints []*url.URL) (*amq
 	query := endpoint.Query()
 	query.Set("heartbeat", strconv.Itoa(int(heartbeat/time.Second)))
 	endpoint.RawQuery = query.Encode()
-	cfg := amqp.Config{URL: endpoint.String(), VHost: vhost, Name: "redeliver"}
+	cfg.URL, cfg.Name = endpoint.String(), "redeliver"
 	authenticate(&cfg)
 	if endpoint.Scheme == "amqps" {
 		cfg.TLS = tlsConfig
