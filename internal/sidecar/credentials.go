@@ -123,7 +123,7 @@ type logins struct {
 
 // observe records an answer, and reports whether a rotation may explain it. A 401 needs secrets that have worked before
 // or have just changed. A 403 often concerns the message, so it needs the change.
-func (l *logins) observe(r response, current *credentials) (mayBeRotation bool) {
+func (l *logins) observe(r response, current func() *credentials) (mayBeRotation bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -132,7 +132,7 @@ func (l *logins) observe(r response, current *credentials) (mayBeRotation bool) 
 			l.accepted, l.acceptedSentAt, l.refusedSince = r.sent, r.sentAt, time.Time{}
 		}
 	case r.outcome != "" || r.status != http.StatusUnauthorized && r.status != http.StatusForbidden:
-	case time.Since(current.changedAt) < rotationTime:
+	case time.Since(current().changedAt) < rotationTime:
 		return true
 	case r.status == http.StatusUnauthorized && l.accepted != nil:
 		if l.refusedSince.IsZero() {
@@ -163,7 +163,7 @@ func (s *Sidecar) postThroughRotation(
 	for pause := minRotationPause; ; pause = min(2*pause, maxRotationPause) {
 		var r response
 		outcome, result := s.post(ctx, m, &r)
-		if !s.app.hasSecretFiles || !s.app.logins.observe(r, s.app.credentials()) || r.sent == accepted {
+		if !s.app.hasSecretFiles || !s.app.logins.observe(r, s.app.credentials) || r.sent == accepted {
 			return outcome, result
 		}
 		if pause == 16*minRotationPause { // once, and not for a quick rotation
