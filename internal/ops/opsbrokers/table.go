@@ -36,7 +36,8 @@ var Kinds = []Kind{
 	{
 		Name: natstopology.Name, Place: "a NATS account", RoutesByKey: true,
 		Flags: []Flag{
-			{"nats-url", "NATS servers, such as nats://host:4222 (or REDELIVER_NATS_URL); credentials and TLS come from REDELIVER_NATS_* variables"},
+			{"nats-url", "NATS servers, such as nats://host:4222 (or REDELIVER_NATS_URL); " +
+				"credentials and TLS come from flags such as --username and --ca-cert, or REDELIVER_NATS_* variables"},
 			{"nats-domain", "JetStream domain (default: from the manifest, or REDELIVER_NATS_DOMAIN)"},
 		},
 		New: func(s Settings) Broker {
@@ -49,7 +50,9 @@ var Kinds = []Kind{
 	{
 		Name: redistopology.Name, Place: "a Redis database",
 		Flags: []Flag{
-			{"redis-url", "Redis server, such as redis://host:6379/0 or redis+sentinel://a,b/master (or REDELIVER_REDIS_URL); credentials and TLS come from REDELIVER_REDIS_* variables"},
+			{"redis-url", "Redis server, such as redis://host:6379/0 or redis+sentinel://a,b/master " +
+				"(or REDELIVER_REDIS_URL); " +
+				"credentials and TLS come from flags such as --username and --ca-cert, or REDELIVER_REDIS_* variables"},
 		},
 		New: func(s Settings) Broker {
 			return redisops.New(redisops.Access{URL: s.Flag("redis-url"), Prefix: s.Prefix, Login: s.Login})
@@ -60,7 +63,7 @@ var Kinds = []Kind{
 		Name: kafkatopology.Name, Place: "a Kafka cluster",
 		Flags: []Flag{
 			{"kafka-brokers", "Kafka bootstrap servers, such as host:9092,other:9092 (or REDELIVER_KAFKA_BROKERS); " +
-				"credentials and TLS come from REDELIVER_KAFKA_* variables"},
+				"credentials and TLS come from flags such as --username and --ca-cert, or REDELIVER_KAFKA_* variables"},
 		},
 		New: func(s Settings) Broker {
 			return kafkaops.New(kafkaops.Access{Brokers: s.Flag("kafka-brokers"), Prefix: s.Prefix, Login: s.Login})
