@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"log"
@@ -21,7 +20,6 @@ import (
 
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/nats-io/nkeys"
 	goredis "github.com/redis/go-redis/v9"
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -255,56 +253,20 @@ func natsToken(t *testing.T, v volume, s spec) rotation {
 	})
 }
 
-type nkey struct {
-	nkeys.KeyPair
-	public, seed string
-}
-
-func newKey(t *testing.T, kind nkeys.PrefixByte) nkey {
-	t.Helper()
-	pair, err := nkeys.CreatePair(kind)
-	testkit.Must(t, err)
-	public, err := pair.PublicKey()
-	testkit.Must(t, err)
-	seed, err := pair.Seed()
-	testkit.Must(t, err)
-	return nkey{pair, public, string(seed)}
-}
-
 func natsNKey(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	return natsSecret(t, v, s, map[string]string{}, "nkey_seed_file", func() (string, string) {
-		key := newKey(t, nkeys.PrefixByteUser)
-		return key.seed, fmt.Sprintf("users: [{nkey: %q}]", key.public)
+		key := natstest.NewUserKey(t)
+		return key.Seed, fmt.Sprintf("users: [{nkey: %q}]", key.Public)
 	})
 }
 
 func natsCredentials(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
-	encode := base64.RawURLEncoding.EncodeToString
-	sign := func(issuer, subject nkey, lifetime time.Duration, claims string) string {
-		text := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." + encode(fmt.Appendf(nil,
-			`{"iss":%q,"sub":%q,"exp":%d,"nats":{"version":2,%s}}`,
-			issuer.public, subject.public, time.Now().Add(lifetime).Unix(), claims))
-		signature, err := issuer.Sign([]byte(text))
-		testkit.Must(t, err)
-		return text + "." + encode(signature)
-	}
-	const unlimited, day = `"subs":-1,"data":-1,"payload":-1`, 24 * time.Hour
-	operator := newKey(t, nkeys.PrefixByteOperator)
-	system, account := newKey(t, nkeys.PrefixByteAccount), newKey(t, nkeys.PrefixByteAccount)
-	config := fmt.Sprintf("operator: %q\nsystem_account: %q\nresolver: MEMORY\nresolver_preload: {%[2]q: %q, %q: %q}",
-		sign(operator, operator, day, `"type":"operator"`), system.public, sign(operator, system, day, `"type":"account"`),
-		account.public, sign(operator, account, day, `"type":"account","limits":{`+unlimited+
-			`,"conn":-1,"mem_storage":-1,"disk_storage":-1,"streams":-1,"consumer":-1}`))
-	renew := func() {
-		user := newKey(t, nkeys.PrefixByteUser)
-		v.write("user.creds", "-----BEGIN NATS USER JWT-----\n"+
-			sign(account, user, tokenLifetime, `"type":"user",`+unlimited)+
-			"\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n"+user.seed+"\n------END USER NKEY SEED------\n")
-	}
+	operator := natstest.NewOperator(t)
+	renew := func() { v.write("user.creds", operator.Credentials(t, natstest.NewUserKey(t), tokenLifetime)) }
 	renew()
-	r, server, _ := natsWith(t, v, s, config, map[string]string{"credentials": v.path("user.creds")})
+	r, server, _ := natsWith(t, v, s, operator.Config, map[string]string{"credentials": v.path("user.creds")})
 	usePublisher(t, &r, nats.OpenPublisher, nats.Config{
 		URL: server.Address(), Options: []natsgo.Option{natsgo.UserCredentials(v.path("user.creds"))}, Manifest: r.manifest,
 	})
@@ -446,10 +408,7 @@ func kafkaToken(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	r, _, cfg := kafkaWith(t, s, nil, kafkatest.SASL)
 	r.lifetime, r.renew = tokenLifetime, func() {
-		encode, now := base64.RawURLEncoding.EncodeToString, time.Now()
-		claims := fmt.Appendf(nil, `{"sub":%q,"iat":%d,"exp":%d}`,
-			kafkatest.SuperUser, now.Unix()-1, now.Add(tokenLifetime).Unix())
-		v.write("token", encode([]byte(`{"alg":"none"}`))+"."+encode(claims)+".\n")
+		v.write("token", kafkatest.Token(kafkatest.SuperUser, tokenLifetime)+"\n")
 	}
 	r.renew()
 	r.env = append(r.env, "REDELIVER_KAFKA_SASL_MECHANISM="+kafkaapi.OAuthBearer,

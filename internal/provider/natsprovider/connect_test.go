@@ -26,12 +26,13 @@ func TestCredentials(t *testing.T) {
 	cert, key, certFile, keyFile := pair.Cert, pair.Key, pair.CertFile, pair.KeyFile
 	tls := fmt.Sprintf("cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60", certFile, keyFile)
 	client := fmt.Sprintf("ca_cert = %q, client_cert = %q, client_key = %q", certFile, cert, key)
+	nkeyUsers := fmt.Sprintf("authorization { timeout: 60, users: [{nkey: %s}] }", user.Public)
 	operator := natstest.NewOperator(t)
 	creds := operator.Credentials(t, user, 0)
 	for name, c := range map[string]struct{ server, attributes, secret string }{
 		"password":  {fmt.Sprintf("authorization { timeout: 60, user: me, password: %q }", secret), fmt.Sprintf(`username = "me", password = %q`, secret), secret},
 		"token":     {fmt.Sprintf("authorization { timeout: 60, token: %q }", secret), fmt.Sprintf("token = %q", secret), secret},
-		"nkey":      {fmt.Sprintf("authorization { timeout: 60, users: [{nkey: %s}] }", user.Public), fmt.Sprintf("nkey_seed = %q", user.Seed), user.Seed},
+		"nkey":      {nkeyUsers, fmt.Sprintf("nkey_seed = %q", user.Seed), user.Seed},
 		"creds":     {operator.Config, fmt.Sprintf("credentials = %q", files.Write("user.creds", creds)), user.Seed},
 		"creds raw": {operator.Config, fmt.Sprintf("credentials = %q", creds), user.Seed},
 		"tls":       {"tls {" + tls + "}", client, strings.Fields(key)[3]},
