@@ -97,7 +97,7 @@ func readStatus(
 		case errors.Is(err, rmqadmin.ErrNotFound):
 			q.Missing = true
 			continue
-		case errors.Is(err, rmqadmin.ErrUnauthorized), errors.Is(err, rmqadmin.ErrVHostUnreadable):
+		case errors.Is(err, rmqadmin.ErrPermission), errors.Is(err, rmqadmin.ErrVHostUnreadable):
 			q.UncheckedReason = err.Error()
 			continue
 		case err != nil:
