@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,14 +134,24 @@ func (l *logins) observe(r response, current func() *credentials) (mayBeRotation
 		}
 	case r.outcome != "" || r.status != http.StatusUnauthorized && r.status != http.StatusForbidden:
 	case time.Since(current().changedAt) < rotationTime:
+		l.refusedSince = cmp.Or(l.refusedSince, time.Now())
 		return true
 	case r.status == http.StatusUnauthorized && l.accepted != nil:
-		if l.refusedSince.IsZero() {
-			l.refusedSince = time.Now()
-		}
+		l.refusedSince = cmp.Or(l.refusedSince, time.Now())
 		return time.Since(l.refusedSince) < rotationTime
 	}
 	return false
+}
+
+// degrade reports messages that wait for a rotation, unless it is quick.
+func (l *logins) degrade(h *redeliver.Health) {
+	const quickRotation = 3 * time.Second
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if wait := time.Since(l.refusedSince); wait > quickRotation && wait < rotationTime && h.Status != redeliver.HealthDown {
+		h.Status = redeliver.HealthDegraded
+		h.Reasons = append(h.Reasons, "the application refuses the sidecar's secrets; give both the same ones")
+	}
 }
 
 // acceptedSince returns the credentials of a successful request that was sent after a time, or nil.

@@ -388,6 +388,7 @@ func (s *Sidecar) Health() redeliver.Health {
 		h.Reasons = []string{"the consumer is not connected to the broker"}
 	default:
 		h = s.consumer.Health()
+		s.app.logins.degrade(&h)
 	}
 	return h
 }

@@ -79,7 +79,7 @@ type Credentials struct {
 	User string
 	// Password is the password or the token.
 	Password string
-	// Expires is when the token expires; zero is never.
+	// Expires is when the token expires. Zero means the expiry of a JWT, or else never.
 	Expires time.Time
 }
 

@@ -272,9 +272,11 @@ func TestSecretsForTheApplicationRotate(t *testing.T) {
 				}
 				steps[0]()
 				f.until("requests are refused", func() bool { return refusals.Load() > least })
+				f.untilMetric("health_ratio", 1)
 				steps[1]()
 			}
 			flow()
+			f.untilMetric("health_ratio", 0)
 			// A message that is refused among others that succeed has failed.
 			f.publish("poison")
 			f.untilDead("poison")
