@@ -290,7 +290,7 @@ func (p *partition) state(isFinal bool) progress.State {
 		s.Append(r)
 	}
 	s.Mark = max(p.next, p.priorState.Mark)
-	// Earlier releases cannot decode a loss, so it stays out of the long-lived cursor of a dead-letter queue.
+	// A dead-letter queue deletes records only if its owner has set a limit, so status does not fail over that.
 	if p.loss.Recent(time.Now()) > 0 && p.member.s.b.isWorkQueue {
 		s.Loss = p.loss
 	}

@@ -18,9 +18,7 @@ const MaxMetadata = 4096
 //
 //	offset             the committed offset
 //	mark - offset
-//	open               0 or 1, plus 2 if the next two fields are present
-//	lost offsets
-//	time of the loss   in seconds after 1970
+//	open               0 or 1
 //	for each run:
 //	  gap              from the end of the previous run, or from the offset
 //	  retries, flags   the flags are the low three bits, and say which of the following are present
@@ -28,6 +26,8 @@ const MaxMetadata = 4096
 //	  crashes
 //	  due              in ticks after the previous due time, or after 1970; signed
 //	checksum           CRC-32 of the above, four bytes
+//
+// A [Loss] follows as line breaks: see appendLoss.
 const prefix = "redeliver1:"
 
 const (
@@ -35,11 +35,6 @@ const (
 	hasCrashes
 	hasDue
 	flagBits = iota
-)
-
-const (
-	isOpen = 1 << iota
-	hasLoss
 )
 
 const (
@@ -57,14 +52,10 @@ func (s State) Encode(limit int) (metadata string, loweredBy int64) {
 	offset := s.Offset()
 	header := func(mark int64) []byte {
 		b := appendNumber(appendNumber(nil, offset), mark-offset)
-		var flags byte
 		if s.Open {
-			flags = isOpen
+			return append(b, 1)
 		}
-		if s.Loss.Offsets == 0 {
-			return append(b, flags)
-		}
-		return appendNumber(appendNumber(append(b, flags|hasLoss), s.Loss.Offsets), s.Loss.At.Unix())
+		return append(b, 0)
 	}
 	space := base64Encoding.DecodedLen(max(0, limit-len(prefix))) - len(header(s.Mark)) - crc32.Size
 	if space < 0 {
@@ -82,7 +73,8 @@ func (s State) Encode(limit int) (metadata string, loweredBy int64) {
 		end = r.To
 	}
 	b := append(header(mark), runs...)
-	return prefix + base64Encoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))), s.Mark - mark
+	metadata = prefix + base64Encoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+	return appendLoss(metadata, s.Loss, limit), s.Mark - mark
 }
 
 func appendNumber(b []byte, n int64) []byte {
@@ -122,11 +114,7 @@ func Decode(offset int64, metadata string) (s State, ok bool) {
 		return fallback, false
 	}
 	s.Mark = offset + in.number(math.MaxInt64-offset)
-	stateFlags := in.number(isOpen | hasLoss)
-	s.Open = stateFlags&isOpen != 0
-	if stateFlags&hasLoss != 0 {
-		s.Loss.Add(in.number(math.MaxInt64), time.Unix(in.number(maxTicks), 0))
-	}
+	s.Open = in.number(1) == 1
 	for end, due := offset, int64(0); len(in.rest) > 0 && !in.hasFailed; {
 		r := Run{From: end + in.number(s.Mark-end-1)}
 		flags := in.number(math.MaxInt32<<flagBits | (1<<flagBits - 1))
@@ -149,6 +137,7 @@ func Decode(offset int64, metadata string) (s State, ok bool) {
 	if in.hasFailed || s.Offset() != offset {
 		return fallback, false
 	}
+	s.Loss = decodeLoss(metadata)
 	return s, true
 }
 

@@ -1,10 +1,13 @@
 package progress
 
 import (
+	"bytes"
+	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -37,6 +40,21 @@ func TestLossIsStoredUntilItsWindowEnds(t *testing.T) {
 	got, _ := Decode(100, metadata)
 	if !reflect.DeepEqual(got, s) || got.Loss.Recent(at) != 50 || got.Loss.Recent(at.Add(LossWindow)) != 0 {
 		t.Errorf("Decode = %+v", got)
+	}
+}
+
+// Earlier releases share a group with this one during a deploy. If they could not decode a commit, they would repeat
+// its settled records and forget its retry counts.
+func TestEarlierReleasesReadACommitWithALoss(t *testing.T) {
+	s := sample
+	s.Loss.Add(50, time.Unix(1_800_000_000, 0))
+	want, _ := base64.RawStdEncoding.Strict().DecodeString(golden[len(prefix):])
+	for _, limit := range []int{len(golden), MaxMetadata} {
+		metadata, lowered := s.Encode(limit)
+		got, err := base64.RawStdEncoding.Strict().DecodeString(strings.TrimPrefix(metadata, prefix))
+		if err != nil || !bytes.Equal(got, want) || lowered != 0 || len(metadata) > limit {
+			t.Errorf("limit %d: they read %q as %x, want %x; error: %v", limit, metadata, got, want, err)
+		}
 	}
 }
 
