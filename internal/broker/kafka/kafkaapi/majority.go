@@ -25,8 +25,14 @@ var errNoMajority = errors.New("most brokers do not answer; check the brokers, a
 
 // DialMajority is [Dial] for a client that must not read stale topics and offsets. A broker that is cut from its
 // cluster keeps answering from its last metadata, as the leader of its old partitions. The other brokers no longer list
-// it, so the client starts from the brokers that two witnesses list.
+// it, so the client starts from the brokers that two witnesses list. It also reads no metadata from a broker that is
+// listed, but knows less than a witness did.
 func DialMajority(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.Client, error) {
+	fresh := &freshness{offsets: map[string]int64{}}
+	extraOpts, err := fresh.options(cfg, extraOpts)
+	if err != nil {
+		return nil, err
+	}
 	client, members, err := dial(ctx, cfg, extraOpts)
 	if err != nil || len(members) < 2 {
 		return client, err
@@ -41,7 +47,8 @@ func DialMajority(ctx context.Context, cfg Config, extraOpts ...kgo.Opt) (*kgo.C
 	}
 	defer witnesses.Close()
 	members, _ = commonMembers(ctx, witnesses.SeedBrokers()) // the view of a single witness will do
-	seeds := seedsAmong(members, cfg.Seeds())
+	fresh.requireNewest()
+	seeds := seedsAmong(slices.DeleteFunc(members, fresh.isBehind), cfg.Seeds())
 	if slices.Equal(seeds, cfg.Seeds()) {
 		return client, nil
 	}

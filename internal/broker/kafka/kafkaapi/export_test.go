@@ -1,0 +1,10 @@
+package kafkaapi
+
+import "github.com/twmb/franz-go/pkg/kgo"
+
+// HandshakeOffsets returns options for a client, and the metadata offsets that its handshakes will record.
+func HandshakeOffsets(cfg Config) ([]kgo.Opt, map[string]int64, error) {
+	f := &freshness{offsets: map[string]int64{}}
+	opts, err := f.options(cfg, nil)
+	return opts, f.offsets, err
+}
