@@ -173,8 +173,9 @@ func (r *clusterRun) resumedAfter() (consuming, publishing time.Duration) {
 		if m.isOwn && m.confirmedAt.Sub(m.offeredAt) > stallAfter {
 			publishing = max(publishing, m.confirmedAt.Sub(r.leftAt))
 		}
-		if !m.isOwn && m.firstCallAt.Sub(m.offeredAt) > stallAfter {
-			consuming = max(consuming, m.firstCallAt.Sub(r.leftAt))
+		// A message can be handled long before its confirm. Nothing follows it until then, so that is a stall too.
+		if wait := max(m.firstCallAt.Sub(m.offeredAt), m.confirmedAt.Sub(m.offeredAt)); !m.isOwn && wait > stallAfter {
+			consuming = max(consuming, m.offeredAt.Add(wait).Sub(r.leftAt))
 		}
 	}
 	return consuming, publishing

@@ -3,6 +3,7 @@ package tcpproxy
 import (
 	"context"
 	"net"
+	"slices"
 )
 
 // Balance makes the proxy a load balancer that checks only ports: each new connection goes to the next target that
@@ -19,7 +20,7 @@ func (p *Proxy) nextTargets() []string {
 	if len(targets) == 0 {
 		return []string{p.target}
 	}
-	p.pool = append(targets[1:len(targets):len(targets)], targets[0])
+	p.pool = slices.Concat(targets[1:], targets[:1])
 	return targets
 }
 

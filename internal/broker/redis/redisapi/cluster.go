@@ -133,7 +133,7 @@ func (v *slotVote) vote(
 
 // ask asks one node, and forgets it if go-redis has closed its client.
 func (v *slotVote) ask(ctx context.Context, node *redis.Client) ([]redis.ClusterSlot, error) {
-	slots, err := node.ClusterSlots(ctx).Result()
+	slots, err := node.ClusterSlots(ctx).Result() //nolint:staticcheck // go-redis takes slots in this form
 	if errors.Is(err, redis.ErrClosed) {
 		v.mu.Lock()
 		defer v.mu.Unlock()
