@@ -148,7 +148,8 @@ func (l *logins) degrade(h *redeliver.Health) {
 	const quickRotation = 3 * time.Second
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if wait := time.Since(l.refusedSince); wait > quickRotation && wait < rotationTime && h.Status != redeliver.HealthDown {
+	wait := time.Since(l.refusedSince)
+	if wait > quickRotation && wait < rotationTime && h.Status != redeliver.HealthDown {
 		h.Status = redeliver.HealthDegraded
 		h.Reasons = append(h.Reasons, "the application refuses the sidecar's secrets; give both the same ones")
 	}
