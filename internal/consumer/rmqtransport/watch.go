@@ -122,7 +122,7 @@ func (s *session) check(c *channel, isNodeHeard *atomic.Bool) (isStalled bool) {
 	// consumer has a low priority, so it gets a message only if the session's own consumer cannot.
 	err := c.ch.Qos(1, 0, false)
 	isNodeHeard.Store(true)
-	args := amqp091.Table{"x-priority": int32(-1), rmqtopology.ArgReleases: s.watchesMigration}
+	args := amqp091.Table{rmqtopology.ArgConsumerPriority: int32(-1), rmqtopology.ArgReleases: s.watchesMigration}
 	if err == nil && s.newest.Probe(s.queue, args) == nil && c.extraConn == nil {
 		servedAt.Store(time.Now().UnixNano())
 	}
