@@ -28,6 +28,9 @@ type Message struct {
 	// hold queues, replays and migrations.
 	OriginalExchange, OriginalRoutingKey string
 
+	// MessageGroup is the message group on Amazon SQS, and [Outgoing].MessageGroup on other brokers.
+	MessageGroup string
+
 	// The message's properties. Each is the zero value if the publisher did not set it.
 	ID              string // the message id, or else the header x-message-id
 	Type            string // the application's name for the type of message

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -44,6 +45,9 @@ func PublisherHealth(p Publisher) HealthReporter {
 }
 
 // Outgoing is a message to publish. Publish does not modify it.
+//
+// Fields that the broker lacks travel in the header x-redeliver-fields, and reach the same fields of [Message]. If the
+// broker refuses the message with that header, it is published without, and a warning names the fields.
 type Outgoing struct {
 	// Body is the payload. Amazon SQS accepts only text that is not empty.
 	Body []byte
@@ -64,8 +68,8 @@ type Outgoing struct {
 	OrderingKey string
 
 	// MessageGroup names the tenant of a message on a standard queue of Amazon SQS, so that one tenant's backlog does
-	// not delay the others (fair queues). It keeps no order, and arrives as [Message].RoutingKey. On a FIFO queue it
-	// must be empty or equal to OrderingKey. Other brokers ignore it.
+	// not delay the others (fair queues). It keeps no order, and also arrives as [Message].RoutingKey. On a FIFO queue
+	// it must be empty or equal to OrderingKey. Other brokers only pass it on.
 	MessageGroup string
 
 	// Delay is the shortest time before a handler gets the message. On RabbitMQ it is rounded up to the next delay of
@@ -78,12 +82,12 @@ type Outgoing struct {
 	// RoutingKey must match one of the topic's bindings. The message is published to that binding's exchange, so other
 	// queues that are bound there receive it too, unless it is delayed. Exchange chooses among bindings that match the same
 	// key. A topic without bindings ignores both. On NATS, RoutingKey is the subject, and Exchange must be empty.
-	// Redis ignores both. On Kafka, RoutingKey is the record's key, unless the topic is sequenced.
+	// Amazon SQS and Redis only pass both on. On Kafka, RoutingKey is the record's key, unless the topic is sequenced.
 	//
 	// RoutingKey defaults to the key of the topic's only binding, and Exchange to that of the first binding that matches.
 	RoutingKey, Exchange string
 
-	// These are AMQP properties: see [Message]. Amazon SQS, NATS and Redis ignore them.
+	// These are the properties of [Message]. Only RabbitMQ delivers by Priority.
 	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
 	Priority                                                   uint8
 }
@@ -108,6 +112,11 @@ type PublisherConfig struct {
 	//
 	// Defaults to none.
 	Telemetry PublishTelemetry
+
+	// Logger receives a warning, at most once a minute, if a message is published without some of its fields.
+	//
+	// Defaults to slog.Default().
+	Logger *slog.Logger
 }
 
 // PublishTelemetry traces the messages of publishers. It must be safe for concurrent use.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/sidecarbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -69,8 +70,13 @@ func (a *app) publishCommand() *cobra.Command {
 	f.StringVar(&template.RoutingKey, "routing-key", "",
 		"routing `key` on RabbitMQ, subject on NATS, or record key on Kafka")
 	f.StringVar(&template.Exchange, "exchange", "", "RabbitMQ exchange, if several bindings match the routing key")
-	f.StringVar(&template.ContentType, "content-type", "", "media `type` on RabbitMQ (default: JSON is recognized)")
-	f.StringVar(&template.Type, "type", "", "message type on RabbitMQ")
+	f.StringVar(&template.ContentType, "content-type", "", "media `type` (default: RabbitMQ marks JSON)")
+	f.StringVar(&template.Type, "type", "", "message type")
+	f.StringVar(&template.ContentEncoding, "content-encoding", "", "`encoding` that the body already has, such as gzip")
+	f.StringVar(&template.CorrelationID, "correlation-id", "", "correlation `id`")
+	f.StringVar(&template.ReplyTo, "reply-to", "", "`address` for an answer")
+	f.Uint8Var(&template.Priority, "priority", 0, "priority; only RabbitMQ delivers by it")
+	f.StringVar(&template.MessageGroup, "message-group", "", "`tenant` of the messages, for fair queues on SQS")
 	f.Var((*durationFlag)(&template.Delay), "delay", "shortest time before a handler gets the message")
 	return a.addConnectionFlags(cmd)
 }
@@ -93,6 +99,10 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	if err != nil {
 		return err
 	}
+	broker, err := brokers.All.Find(m.Broker)
+	if err != nil {
+		return err
+	}
 	openers, err := sidecarbrokers.Openers(ctx, a.brokers, []redeliver.Manifest{manifest})
 	if err != nil {
 		return err
@@ -106,7 +116,7 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 	for i, body := range bodies {
 		items[i] = publishItem{ID: cmp.Or(template.ID, rand.Text()), Line: body.line}
 		messages[i].ID, messages[i].Body = items[i].ID, body.data
-		if json.Valid(body.data) {
+		if broker.HasProperties && json.Valid(body.data) { // elsewhere, the guess would cost a header
 			messages[i].ContentType = cmp.Or(template.ContentType, "application/json")
 		}
 	}
@@ -126,7 +136,8 @@ func (a *app) publish(ctx context.Context, m topology.Manifest, template redeliv
 
 // fieldsToFlags replaces field names in the library's errors with flag names.
 var fieldsToFlags = strings.NewReplacer(" OrderingKey", " --ordering-key", " RoutingKey", " --routing-key",
-	" Exchange ", " --exchange ", "use a key that", "use a --routing-key that")
+	" Exchange ", " --exchange ", " MessageGroup", " --message-group",
+	"use a key that", "use a --routing-key that")
 
 func (a *app) printPublished(v publishView) (err error) {
 	if a.json() {

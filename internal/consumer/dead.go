@@ -52,8 +52,9 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 	}
 	d.Reason, d.LastError, d.Cause, d.FailedAt = f.Reason, f.Error, f.Cause, f.At
 	d.OriginalQueue = brokers.All.QueueOf(manifest, f.Origin)
-	d.OriginalExchange, d.OriginalRoutingKey = f.Exchange, f.RoutingKey
-	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = d.OriginalExchange, d.OriginalRoutingKey
+	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = f.Exchange, f.RoutingKey
+	d.Message = *restored(&d.Message)
+	d.OriginalExchange, d.OriginalRoutingKey = d.Message.OriginalExchange, d.Message.OriginalRoutingKey
 	d.Attempts = attemptsOf(m.Headers, h)
 	if d.Attempts > 0 {
 		d.RetryCount = d.Attempts - 1

@@ -190,7 +190,7 @@ func (c *Consumer) admit(t *task) {
 		return
 	}
 	if c.lanes != nil {
-		key, err := c.lanes.keyOf(&t.Message)
+		key, err := c.lanes.keyOf(restored(&t.Message))
 		if err != nil {
 			c.log.Error("cannot determine the key of a sequenced message: it is dead-lettered", messageAttrs(t, "error", err)...)
 			c.begin(t, c.policy().finalAction(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), noLimit)

@@ -77,9 +77,7 @@ func (c *Consumer) emitFor(t *task, e redeliver.Event) {
 	if c.cfg.OnEvent == nil {
 		return
 	}
-	msg := t.Message
-	msg.RetryCount = t.retries()
-	e.Message = &msg
+	e.Message = t.handlerMessage()
 	c.emit(e)
 }
 

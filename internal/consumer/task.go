@@ -41,7 +41,7 @@ type task struct {
 // handlerMessage returns a copy of the message for the next handler call. The handler may change and keep it.
 func (t *task) handlerMessage() *redeliver.Message {
 	msg := new(redeliver.Message)
-	*msg = t.Message
+	*msg = *restored(&t.Message)
 	msg.RetryCount = t.retries()
 	return msg
 }

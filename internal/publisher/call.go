@@ -35,6 +35,7 @@ type entry struct {
 	msg     *redeliver.Message // nil before the first attempt and after the last
 	route   topology.Destination
 	endSpan func(error) // nil without telemetry
+	shed    *shedFields // nil unless the message is sent without its carried fields
 
 	inFlight, isFinished bool
 	isUnconfirmed        bool  // an attempt may have reached the broker
@@ -147,6 +148,13 @@ func (c *call) record(r result) (isTemporary bool) {
 	if isTemporary {
 		c.retryQueue = append(c.retryQueue, e)
 		return true
+	}
+	if e.shedFields() {
+		c.sendQueue = append(c.sendQueue, e)
+		return false
+	}
+	if r.err == nil && e.shed != nil {
+		c.p.warnOfShed(e)
 	}
 	e.finish(r.err)
 	if r.err == nil && e.next != nil {

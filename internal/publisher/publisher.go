@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,12 +45,14 @@ type Publisher struct {
 	digest    string
 	cfg       redeliver.PublisherConfig
 	transport Transport
-	route     func(*topology.Manifest, topology.Publishing) (topology.Destination, error)
+	broker    topology.Broker
 	now       func() time.Time
 	// historyHeaders lists the headers that a new message must not inherit from a received message.
 	historyHeaders []string
 	// failure is nil unless the last attempt failed.
 	failure atomic.Pointer[failure]
+	// shedWarnedAt is the time of the last [Publisher.warnOfShed], in seconds since 1970.
+	shedWarnedAt atomic.Int64
 
 	mu     sync.Mutex
 	closed bool
@@ -65,13 +68,15 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 		panic(err) // validation refuses unknown brokers
 	}
 	cfg.RetryTimeout = cmp.Or(cfg.RetryTimeout, defaultRetryTimeout)
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	h := m.Headers.OfDeadLetter()
 	return &Publisher{
-		manifest: m, digest: m.PolicyDigest(), cfg: cfg, transport: transport, route: broker.Route, now: now,
+		manifest: m, digest: m.PolicyDigest(), cfg: cfg, transport: transport, broker: broker, now: now,
 		historyHeaders: append(h.ResetOnReplay(),
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
 			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays, topology.HeaderEdited,
+			topology.HeaderFields,
 		),
 	}
 }
@@ -146,9 +151,10 @@ func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 	case isSequenced && delay > 0:
 		return fmt.Errorf("%w of %s: it is sequenced, and later messages would overtake this one; leave Delay at 0", redeliver.ErrUnsupportedDelay, delay)
 	}
-	e.route, err = p.route(&p.manifest, topology.Publishing{
+	e.route, err = p.broker.Route(&p.manifest, topology.Publishing{
 		ID: e.id, Generated: out.ID == "", Exchange: out.Exchange, RoutingKey: out.RoutingKey, OrderingKey: out.OrderingKey,
 		MessageGroup: out.MessageGroup, Delay: delay, Due: dueAt, Body: e.msg.Body, Headers: e.msg.Headers,
 	})
+	p.carriedFields(e).Record(e.msg.Headers)
 	return err
 }

@@ -16,6 +16,9 @@ type Broker struct {
 	QueueObject string
 	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
+	// HasProperties says that messages have AMQP's properties and route, and HasMessageGroups that they have a group.
+	// Otherwise those fields travel in [HeaderFields].
+	HasProperties, HasMessageGroups bool
 	// OwnConventions are naming conventions that no other broker has.
 	OwnConventions []Convention
 	// Names validates a topic's names and computes those of its queues. It is nil if the provider computes them.

@@ -24,7 +24,7 @@ func (q *sqs) accept(m redeliver.Message) (*message, error) {
 	if len(m.Headers) > maxAttributes {
 		return nil, fmt.Errorf("a message of SQS has at most %d attributes, and this one has %d headers", maxAttributes, len(m.Headers))
 	}
-	msg := redeliver.Message{ID: m.ID, Body: bytes.Clone(m.Body), RoutingKey: m.RoutingKey}
+	msg := redeliver.Message{ID: m.ID, Body: bytes.Clone(m.Body), RoutingKey: m.RoutingKey, MessageGroup: m.RoutingKey}
 	if msg.ID == "" {
 		msg.ID = fmt.Sprintf("00000000-0000-4000-8000-%012x", q.broker.arrivals+1)
 	}

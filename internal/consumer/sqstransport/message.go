@@ -52,6 +52,7 @@ func MessageOf(from *types.Message) redeliver.Message {
 		RoutingKey:  from.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)],
 		Redelivered: receiveCount(from) > 1,
 	}
+	m.MessageGroup = m.RoutingKey
 	if ms, err := strconv.ParseInt(from.Attributes[string(types.MessageSystemAttributeNameSentTimestamp)], 10, 64); err == nil && ms > 0 {
 		m.Timestamp = time.UnixMilli(ms)
 	}

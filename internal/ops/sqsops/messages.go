@@ -45,13 +45,13 @@ func newTopic(r *Region, m topology.Manifest) *topic {
 // as the routing key.
 func messageOf(m topology.Manifest, stored *types.Message) ops.Message {
 	msg := ops.NewMessage(m, consumer.ParseDead(sqstransport.MessageOf(stored), m.Headers))
-	msg.Group, msg.Record = msg.RoutingKey, func() jsonl.Record { return recordOf(stored) }
+	msg.Group, msg.Record = msg.MessageGroup, func() jsonl.Record { return recordOf(stored) }
 	return msg
 }
 
 // forDisplay removes the fields that only repeat a message's group or the time when it was sent.
 func forDisplay(msg ops.Message) ops.Message {
-	if msg.Group != "" {
+	if msg.Group == msg.OriginalRoutingKey {
 		msg.OriginalRoutingKey = ""
 	}
 	_, sentWithError := topology.FrameworkFailure(msg.Headers)

@@ -43,7 +43,7 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 // route sends a new message to the work stream.
 func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
 	q := m.WorkQueue.Redis
-	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: q.Stream}
+	to := topology.Destination{Queue: m.WorkQueue.Name}
 	if p.Delay > 0 {
 		return to, fmt.Errorf("%w of %s: a topic on Redis cannot delay a new message; publish it at once, and let the handler return DeferFor",
 			topology.ErrUnsupportedDelay, p.Delay)

@@ -1,0 +1,27 @@
+package consumer
+
+import (
+	"cmp"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// restored returns a message as applications and operators see it: the fields that travelled in a header are back in
+// their places. It does not modify stored, from which copies are made, and returns it if no field travelled that way.
+func restored(stored *redeliver.Message) *redeliver.Message {
+	header, ok := stored.Headers[topology.HeaderFields]
+	if !ok {
+		return stored
+	}
+	m := new(*stored)
+	f := topology.CarriedFieldsOf(topology.CarriedValues(header))
+	m.Type, m.Priority = cmp.Or(m.Type, f.Type), cmp.Or(f.Priority, m.Priority)
+	m.ContentType, m.ContentEncoding = cmp.Or(m.ContentType, f.ContentType), cmp.Or(m.ContentEncoding, f.ContentEncoding)
+	m.CorrelationID, m.ReplyTo = cmp.Or(m.CorrelationID, f.CorrelationID), cmp.Or(m.ReplyTo, f.ReplyTo)
+	m.MessageGroup = cmp.Or(m.MessageGroup, f.MessageGroup)
+	m.Exchange, m.OriginalExchange = cmp.Or(m.Exchange, f.Exchange), cmp.Or(f.Exchange, m.OriginalExchange)
+	// A routing key of the broker stays, because it orders the message.
+	m.RoutingKey, m.OriginalRoutingKey = cmp.Or(m.RoutingKey, f.RoutingKey), cmp.Or(f.RoutingKey, m.OriginalRoutingKey)
+	return m
+}

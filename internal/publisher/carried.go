@@ -1,0 +1,60 @@
+package publisher
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// carriedFields returns the fields of a routed message that the broker has no place for.
+func (p *Publisher) carriedFields(e *entry) (f topology.CarriedFields) {
+	out := e.outgoing
+	if !p.broker.HasProperties {
+		f = topology.CarriedFields{
+			Type: out.Type, ContentType: out.ContentType, ContentEncoding: out.ContentEncoding,
+			CorrelationID: out.CorrelationID, ReplyTo: out.ReplyTo, Priority: out.Priority, Exchange: out.Exchange,
+		}
+		if e.route.RoutingKey != out.RoutingKey {
+			f.RoutingKey = out.RoutingKey
+		}
+	}
+	if !p.broker.HasMessageGroups {
+		f.MessageGroup = out.MessageGroup
+	}
+	return f
+}
+
+// shedFields removes the carried fields of a message that the broker has refused, and reports whether it had any. They
+// may have taken it over a limit on its size or its headers, which must not stop an application from publishing.
+func (e *entry) shedFields() bool {
+	header, ok := e.msg.Headers[topology.HeaderFields]
+	if !ok || !errors.Is(e.err, redeliver.ErrInvalidMessage) {
+		return false
+	}
+	e.shed = &shedFields{slices.Sorted(maps.Keys(topology.CarriedValues(header))), e.err}
+	msg := *e.msg
+	msg.Headers = maps.Clone(msg.Headers)
+	delete(msg.Headers, topology.HeaderFields)
+	e.msg = &msg
+	return true
+}
+
+// shedFields names the fields that a message is sent without. reason is the refusal of the message that had them.
+type shedFields struct {
+	names  []string
+	reason error
+}
+
+// warnOfShed logs that a message was published without its carried fields, at most once a minute.
+func (p *Publisher) warnOfShed(e *entry) {
+	const interval = 60
+	now, last := p.now().Unix(), p.shedWarnedAt.Load()
+	if now-last >= interval && p.shedWarnedAt.CompareAndSwap(last, now) {
+		p.cfg.Logger.Warn("a message was published without some fields, because their header "+topology.HeaderFields+
+			" does not fit; make the message smaller, or remove a header",
+			"topic", p.manifest.Topic, "message_id", e.id, "fields", e.shed.names, "error", e.shed.reason)
+	}
+}
