@@ -356,7 +356,8 @@ func (c *Consumer) Run(ctx context.Context) error {
 		return err
 	}
 	c.health.setPhase("")
-	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(c.batches.With(context.WithoutCancel(ctx)))
+	values := c.health.dependency.With(c.batches.With(context.WithoutCancel(ctx)))
+	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(values)
 	c.current.deriveHandlerContext(c.handlerCtx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

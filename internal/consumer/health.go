@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -41,6 +42,8 @@ type healthState struct {
 	staleReason string
 	// fullLoggedAt is when the max_held warning was last logged.
 	fullLoggedAt time.Time
+	// dependency has the failures that middleware reports. They have real times, also under a test's clock.
+	dependency dependency.Status
 }
 
 type copyFailures struct {
@@ -196,6 +199,9 @@ func (c *Consumer) Health() redeliver.Health {
 		if now.Sub(failures.lastAt) < degradedFor {
 			reportDegraded("messages could not be published to queue %q (%d so far): %v", target, failures.count, failures.err)
 		}
+	}
+	if failure := v.dependency.Failure(); failure != nil && time.Since(failure.At) < degradedFor {
+		reportDegraded("%v", failure.Err)
 	}
 	if c.isUnbatched.Load() {
 		reportDegraded(unbatchedWarning)

@@ -3,6 +3,7 @@ package dedupe_test
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -113,6 +114,25 @@ func TestShutdownInAnOutageKeepsTheMessage(t *testing.T) {
 		b.Finish()
 		if calls.Load() != 1 {
 			t.Errorf("got %d calls, want 1", calls.Load())
+		}
+	})
+}
+
+func TestHealthNamesAStoreThatIsDown(t *testing.T) {
+	onEachBroker(t, 3, func(t *testing.T, b *redelivertest.Broker) {
+		store := new(flakyStore)
+		store.down.Store(true)
+		cfg := redeliver.Config{HandlerTimeout: 20 * time.Millisecond} // Health waits until no handler runs
+		c := b.Consume(cfg, newGuard(t, store, "billing")(redeliver.HandlerFunc(
+			func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() })))
+		b.Publish(order)
+		if h := c.Health(); h.Status != redeliver.HealthDegraded || !strings.Contains(h.Reasons[0], errDown.Error()) {
+			t.Errorf("while the store is down, health is %+v", h)
+		}
+		store.down.Store(false)
+		b.Finish()
+		if h := c.Health(); h.Status != redeliver.HealthOK {
+			t.Errorf("after the store has returned, health is %+v", h)
 		}
 	})
 }

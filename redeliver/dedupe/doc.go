@@ -7,8 +7,9 @@
 //   - A duplicate of a success is acked without a call of the handler.
 //   - A concurrent duplicate waits for the outcome of the first message.
 //   - The claim is renewed until the handler returns. After a crash, it expires within Config.Lease.
-//   - While the store is down, messages wait and none is acked. If a claim cannot be renewed in time, the handler's
-//     context is cancelled with [ErrClaimLost]. A failure of that call does not count, and the message waits again.
+//   - While the store is down, messages wait, none is acked, and the consumer's health is degraded.
+//   - If a claim cannot be renewed in time, the handler's context is cancelled with [ErrClaimLost]. A failure of that
+//     call does not count, and the message waits again.
 //
 // # Waiting
 //

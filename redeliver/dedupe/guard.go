@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -131,6 +132,7 @@ func (c *call) claim(ctx context.Context) (_ State, expiresAt time.Time, _ error
 	defer cancel()
 	expiresAt = time.Now().Add(c.cfg.Lease)
 	state, err := c.cfg.Store.Claim(ctx, c.key, c.owner, c.cfg.Lease)
+	report(ctx, err)
 	return state, expiresAt, err
 }
 
@@ -140,6 +142,7 @@ func (c *call) complete(ctx context.Context) bool {
 		requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.cfg.Lease/renewalsPerLease)
 		err := c.cfg.Store.Complete(requestCtx, c.key, c.cfg.Remember)
 		cancel()
+		report(ctx, err)
 		if err == nil {
 			return true
 		}
@@ -172,6 +175,16 @@ func (c *call) warn(ctx context.Context, text string, err error) {
 	if !c.hasWarned && !errors.Is(err, context.Canceled) {
 		c.hasWarned = true
 		c.cfg.Logger.WarnContext(ctx, text, "key", c.key, "error", err)
+	}
+}
+
+// report passes the result of a request to the consumer's health.
+func report(ctx context.Context, err error) {
+	if err != nil {
+		err = fmt.Errorf("the duplicate guard's store fails, so messages wait; check the store: %w", err)
+	}
+	if !errors.Is(err, context.Canceled) {
+		dependency.Report(ctx, err)
 	}
 }
 
