@@ -84,7 +84,9 @@ func (e *SizeError) Error() string {
 	return fmt.Sprintf("the body has %d bytes and max_message_size is %d; raise Config.MaxMessageSize to read such messages", e.Size, e.Max)
 }
 
-// DelayError reports that a handler requested a delay that is too long. Consumers do not return it: see [RetryAfter].
+// DelayError reports that a handler requested a delay that is too long.
+//
+// Deprecated: Consumers do not return it. They shorten such a delay: see [RetryAfter].
 type DelayError struct {
 	// Asked is the delay that [RetryAfter] or [DeferFor] asked for.
 	Asked time.Duration

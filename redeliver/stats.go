@@ -27,7 +27,9 @@ type Stats struct {
 	Exhausted uint64
 	// TooOld counts those that were as old as give_up_after, or whose wait did not fit into the queue's retention.
 	TooOld uint64
-	// DelayTooLong is always 0: a long delay does not dead-letter a message.
+	// DelayTooLong is always 0.
+	//
+	// Deprecated: A long delay does not dead-letter a message.
 	DelayTooLong uint64
 
 	// Undecodable counts the bodies that did not decode, and Oversized those over MaxMessageSize.
