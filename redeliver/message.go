@@ -52,6 +52,10 @@ type Message struct {
 	// retries in this process on a FIFO queue. On NATS it is the number of earlier deliveries. On Redis it is the same,
 	// without deferrals and shutdowns. On Kafka it counts only retries, and survives a restart.
 	RetryCount int
+	// LastAttempt reports whether [Retry] would dead-letter the message, because it has used max_retries or is as old
+	// as give_up_after. It does not foresee a crash, or a delay that would outlast the queue's retention. To act on
+	// every dead letter, use HandleDead.
+	LastAttempt bool
 	// Redelivered reports whether the broker has delivered this message before. On RabbitMQ 4 it stays set through
 	// dead-lettering, so it cannot identify the first delivery from a queue.
 	Redelivered bool

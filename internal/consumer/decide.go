@@ -23,6 +23,9 @@ type Facts struct {
 	// Age is the message's age. It is valid only if AgeKnown is true.
 	Age      time.Duration
 	AgeKnown bool
+	// HandlerTime is how long the attempt took. It does not count towards give_up_after, because the handler was told
+	// beforehand whether the attempt is the last.
+	HandlerTime time.Duration
 	// Retention is the queue's live retention, which replaces the manifest's; 0 if the session knows of none.
 	Retention time.Duration
 	// Random, in [0, 1), selects the jitter for a tier's delay. A tier is one step of the retry schedule.
@@ -190,12 +193,21 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		return p.finalAction(CausePermanent, err)
 	case f.RetryCount >= p.MaxRetries:
 		return p.finalAction(CauseExhausted, err)
-	case topology.GivesUp(f.Age, f.AgeKnown, p.GiveUpAfter):
+	case topology.GivesUp(f.Age-f.HandlerTime, f.AgeKnown, p.GiveUpAfter):
 		return p.finalAction(CauseTooOld, err)
 	default:
 		retry := Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}
 		return p.withinRetention(f, p.wait(f, o, retry, f.RetryCount))
 	}
+}
+
+// isLastAttempt reports whether [Policy.Decide] will refuse to retry an attempt that starts at the given time.
+func (p *Policy) isLastAttempt(m *redeliver.Message, start time.Time) bool {
+	if m.RetryCount >= p.MaxRetries || p.GiveUpAfter == 0 {
+		return m.RetryCount >= p.MaxRetries
+	}
+	age, known := m.Age(start)
+	return topology.GivesUp(age, known, p.GiveUpAfter)
 }
 
 // withinRetention returns a, or a final action if the broker would delete the message during the wait. The Terraform

@@ -40,6 +40,9 @@ func (c *Consumer) facts(t *task) Facts {
 	now := c.clock.Now()
 	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, UnackedFor: now.Sub(t.Received), Random: c.random()}
 	f.Count = t.Count
+	if !t.startedAt.IsZero() {
+		f.HandlerTime = now.Sub(t.startedAt)
+	}
 	f.Age, f.AgeKnown = t.Message.Age(now)
 	if s, ok := t.session.Session.(RetentionReporter); ok {
 		f.Retention = s.Retention(&t.Delivery)

@@ -145,6 +145,7 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 		return redeliver.Park(&redeliver.SizeError{Size: size, Max: c.cfg.MaxMessageSize})
 	}
 	msg := t.handlerMessage()
+	msg.LastAttempt = c.policy().isLastAttempt(msg, t.startedAt)
 	c.counters.handled.Add(1)
 	ctx := t.session.handlerCtx
 	if leaser := t.session.leaser; leaser != nil {

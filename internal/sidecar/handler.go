@@ -49,7 +49,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 	if firstResult == resultDecided || firstResult == resultUnsent {
 		return outcome
 	}
-	if m.RetryCount >= s.policy.Load().MaxRetries {
+	if m.LastAttempt {
 		s.lastAttempts.Add(1)
 		defer s.lastAttempts.Add(-1)
 	}
@@ -80,7 +80,7 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 func (s *Sidecar) awaitTurn(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) bool {
 	switch {
 	case !s.policy.Load().Polls():
-	case m.RetryCount >= s.policy.Load().MaxRetries:
+	case m.LastAttempt:
 		closing = nil
 	case isClosed(closing):
 		timeoutCtx, cancel := context.WithTimeout(ctx, s.app.limiter.maxQueueWait)

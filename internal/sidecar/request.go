@@ -63,6 +63,7 @@ func (s *Sidecar) header(m *redeliver.Message, c *credentials, deadline time.Tim
 	h.set("Redeliver-Topic", percentEncode(m.Topic))
 	h.set("Redeliver-Attempt", strconv.Itoa(m.Attempt()))
 	h.set("Redeliver-Max-Attempts", strconv.Itoa(s.policy.Load().MaxRetries+1))
+	h.set("Redeliver-Last-Attempt", strconv.FormatBool(m.LastAttempt))
 	h.set("Redeliver-Deadline", deadline.UTC().Format(timeFormat))
 	if !m.FirstSeen.IsZero() {
 		h.set("Redeliver-First-Seen", m.FirstSeen.UTC().Format(timeFormat))

@@ -69,6 +69,9 @@ func TestOutcomes(t *testing.T) {
 			if isSQS && id != "" { // it assigns ids of its own
 				id = h.Get("Redeliver-Header-X-Message-Id")
 			}
+			if isLast := h.Get("Redeliver-Attempt") == "3"; isLast != (h.Get("Redeliver-Last-Attempt") == "true") {
+				t.Errorf("the last attempt is not marked exactly: %v", h)
+			}
 			if h.Get("Redeliver-Max-Attempts") != "3" || id != r.body || h.Get("Redeliver-Topic") != f.manifest.Topic() {
 				t.Errorf("the headers of %q are %v", r.body, h)
 			}
