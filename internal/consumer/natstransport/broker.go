@@ -65,6 +65,7 @@ type liveState struct {
 	createdAt                   time.Time
 	stream                      jetstream.StreamState
 	ackWait, maxAge, maxExpires time.Duration
+	allowsTTL                   bool
 	maxBatch                    int
 	maxBytes                    int64
 	healthWarnings              []string
@@ -96,6 +97,7 @@ func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, 
 		maxAge:     natstopology.DurationOf(stream.Settings(), natstopology.MaxAge),
 		maxExpires: natstopology.DurationOf(settings, natstopology.MaxExpires), maxBatch: durable.Config.MaxBatch(),
 		maxBytes: natstopology.LimitOf(settings, natstopology.MaxBytes), stream: stream.State,
+		allowsTTL: stream.Settings()[natstopology.AllowMessageTTL] == "true",
 	}
 	if pauseWarning := durable.DescribePause(); pauseWarning != "" {
 		l.healthWarnings = append(l.healthWarnings, pauseWarning)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 
@@ -97,8 +98,9 @@ func (p Publisher) publishCopy(c consumer.Copy) error {
 	if err != nil {
 		return err
 	}
-	dropOrder := slices.DeleteFunc(slices.Collect(maps.Keys(c.Set)), func(name string) bool {
-		return slices.Contains(essentialHeaders, name)
+	dropOrder := slices.DeleteFunc(slices.Collect(maps.Keys(header)), func(name string) bool {
+		isAdded := c.Set[name] != nil || strings.HasPrefix(name, natstopology.PrefixCarried) && m.Headers[name] == nil
+		return !isAdded || slices.Contains(essentialHeaders, name)
 	})
 	slices.SortFunc(dropOrder, func(a, b string) int {
 		return len(nats.Header(header).Get(b)) - len(nats.Header(header).Get(a))

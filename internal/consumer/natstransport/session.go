@@ -11,6 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
 // session is one subscription. It survives a lost connection while its leases (unsettled deliveries) are within
@@ -115,7 +117,17 @@ func (s *session) maintain() {
 func (s *session) ackWait() time.Duration { return s.b.state.Load().ackWait }
 
 // Retention implements consumer.RetentionReporter.
-func (s *session) Retention(*consumer.Delivery) time.Duration { return s.b.state.Load().maxAge }
+func (s *session) Retention(d *consumer.Delivery) time.Duration {
+	stream := s.b.state.Load()
+	if !stream.allowsTTL {
+		return stream.maxAge
+	}
+	ttl := d.Message.Headers[natstopology.HeaderTTL]
+	if repeated, ok := ttl.([]any); ok {
+		ttl = repeated[0]
+	}
+	return natstopology.Lifetime(topology.HeaderText(ttl), stream.maxAge)
+}
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {

@@ -37,6 +37,22 @@ func IsServerHeader(name string) bool {
 	return len(name) > len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }
 
+// PrefixCarried starts the names that [CopyName] gives to the server's headers.
+const PrefixCarried = "x-redeliver-nats-"
+
+// CopyName returns a header's name on a republished message. A header of the server is renamed, so that the server does
+// not act on it again. The name is "" if the header concerns only one attempt to publish.
+func CopyName(name string) string {
+	if !IsServerHeader(name) {
+		return name
+	}
+	name = strings.ToLower(name[len("Nats-"):])
+	if name == "msg-id" || strings.HasPrefix(name, "expected-") || strings.HasPrefix(name, "batch-") {
+		return ""
+	}
+	return PrefixCarried + name
+}
+
 // Headers returns the headers in which a convention keeps a message's history on NATS.
 func Headers(c topology.Convention) topology.Headers {
 	if c == topology.Shove {
@@ -75,13 +91,15 @@ func DecodeHeaders(wire map[string][]string) (id string, headers map[string]any)
 	return cmp.Or(topology.HeaderText(headers[topology.HeaderMessageID]), id), headers
 }
 
-// EncodeHeaders converts headers to text. If id is not empty, it becomes the Nats-Msg-Id. It leaves out the server's
-// headers.
+// EncodeHeaders converts headers to text. If id is not empty, it becomes the Nats-Msg-Id. The server's headers get
+// their [CopyName].
 func EncodeHeaders(id string, headers map[string]any) (map[string][]string, error) {
 	wire := make(map[string][]string, len(headers)+1)
 	for name, value := range headers {
 		if IsServerHeader(name) {
-			continue
+			if name = CopyName(name); name == "" || sanitiseName(name) != name || headers[name] != nil {
+				continue
+			}
 		}
 		if name == "" || sanitiseName(name) != name {
 			return nil, fmt.Errorf("header %q: NATS does not allow this name; use ASCII letters, digits and any of %s", name, namePunctuation)

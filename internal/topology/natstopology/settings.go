@@ -108,7 +108,7 @@ var Stream = Object{
 	DenyDelete:          {kindFlag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
 	"deny_purge":        {kindFlag, true, "The stream cannot be purged."},
 	"allow_rollup_hdrs": {kindFlag, false, "One message with a rollup header deletes all earlier messages."},
-	"allow_msg_ttl":     {kindFlag, true, "A message with a TTL header expires, also while it waits for a retry."},
+	AllowMessageTTL:     {kindFlag, true, "A message with a TTL header expires, also while it waits for a retry."},
 	SubjectTransform:    {kindDocument, false, "Messages are stored under other subjects than they were published to."},
 	"mirror":            {kindDocument, true, "A mirror takes no published messages."},
 	RenamingTo: {

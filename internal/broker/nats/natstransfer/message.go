@@ -41,12 +41,12 @@ func (m *Message) copyID() string {
 	return fmt.Sprintf("redeliver-move:%s:%d:%d", m.Stream, m.Sequence, m.Time.UnixNano())
 }
 
-// copyHeader returns the headers with which the message is republished. It omits excludedNames, and the headers that
-// the server acts on.
+// copyHeader returns the headers with which the message is republished. It omits excludedNames, and renames the
+// headers that the server acts on.
 func (m *Message) copyHeader(excludedNames []string) nats.Header {
 	header := make(nats.Header, len(m.Header)+2)
 	for name, values := range m.Header {
-		if !natstopology.IsServerHeader(name) && !slices.Contains(excludedNames, name) {
+		if name = natstopology.CopyName(name); name != "" && !slices.Contains(excludedNames, name) {
 			header[name] = values
 		}
 	}
