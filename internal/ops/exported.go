@@ -53,6 +53,10 @@ func fingerprint(r jsonl.Record) (sum [sha256.Size]byte) {
 	delete(r.Headers, topology.HeaderAcquiredCount)
 	delete(r.Properties, "ApproximateReceiveCount")
 	delete(r.Properties, "ApproximateFirstReceiveTimestamp")
+	// Earlier releases did not export empty properties.
+	maps.DeleteFunc(r.Properties, func(name, value string) bool {
+		return value == "" || name == "priority" && value == "0"
+	})
 	hash := sha256.New()
 	_ = json.NewEncoder(hash).Encode(r) //nolint:errchkjson // a record has only JSON values
 	hash.Write(r.Body)

@@ -17,6 +17,9 @@ func fillDelivery(d *consumer.Delivery, delivery *amqp091.Delivery, now time.Tim
 	d.Received = now
 	d.Count = rmqtopology.DeliveryCount(delivery.Headers, delivery.Redelivered, quorum43)
 	d.Message = MessageOf(delivery)
+	if empty := amqp.EmptyOf(delivery); empty != 0 {
+		d.Entry = empty
+	}
 }
 
 // MessageOf is the message of a delivery. Body and headers are not copied.
@@ -44,7 +47,7 @@ func MessageOf(delivery *amqp091.Delivery) redeliver.Message {
 // copyOf builds the AMQP publishing that republishes a consumed message to a hold, dead-letter or parked queue.
 func copyOf(c consumer.Copy) amqp091.Publishing {
 	m := c.Message
-	publishing := amqp.Copy(&amqp091.Delivery{
+	original := amqp091.Delivery{
 		Headers:         m.Headers,
 		ContentType:     m.ContentType,
 		ContentEncoding: m.ContentEncoding,
@@ -58,7 +61,10 @@ func copyOf(c consumer.Copy) amqp091.Publishing {
 		UserId:          m.UserID,
 		AppId:           m.AppID,
 		Body:            m.Body,
-	}, c.Set, c.Unset)
+	}
+	empty, _ := c.Entry.(amqp.Empty)
+	empty.Record(&original)
+	publishing := amqp.Copy(&original, c.Set, c.Unset)
 	if c.Priority != nil {
 		publishing.Priority = *c.Priority
 	}

@@ -35,10 +35,16 @@ func OpenSender(ctx context.Context, b *Broker) (*Sender, error) {
 
 // Send implements publisher.Transport.
 func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done func(error)) {
-	s.out.Publish(route.Exchange, route.RoutingKey, amqp091.Publishing{
+	publishing := amqp091.Publishing{
 		Headers: amqp.Table(msg.Headers), Body: msg.Body, MessageId: msg.ID, Timestamp: msg.Timestamp, Type: msg.Type, ContentType: msg.ContentType,
 		ContentEncoding: msg.ContentEncoding, CorrelationId: msg.CorrelationID, ReplyTo: msg.ReplyTo, Priority: msg.Priority,
-	}, func(err error) { done(sendError(route, err)) })
+	}
+	// Send a priority of 0 too, because RabbitMQ 4.3 would rank the message at 4. On a sequenced topic all messages need
+	// the same rank, also those of publishers that send no priority.
+	if msg.Headers[topology.HeaderOrderingKey] == nil {
+		amqp.EmptyPriority.Send(&publishing)
+	}
+	s.out.Publish(route.Exchange, route.RoutingKey, publishing, func(err error) { done(sendError(route, err)) })
 }
 
 // sendError translates the result of an attempt.

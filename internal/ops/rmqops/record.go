@@ -9,6 +9,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -26,17 +27,24 @@ func properties(d *amqp091.Delivery) (texts map[string]*string, octets map[strin
 	return texts, map[string]*uint8{"delivery_mode": &d.DeliveryMode, "priority": &d.Priority}
 }
 
+// emptyProperties are exported even if they are empty or 0, unless the message lacks them.
+var emptyProperties = map[string]amqp.Empty{
+	"message_id": amqp.EmptyMessageID, "correlation_id": amqp.EmptyCorrelationID, "type": amqp.EmptyType,
+	"content_type": amqp.EmptyContentType, "content_encoding": amqp.EmptyContentEncoding, "reply_to": amqp.EmptyReplyTo,
+	"app_id": amqp.EmptyAppID, "priority": amqp.EmptyPriority,
+}
+
 // recordOf converts a delivery to the export format.
 func recordOf(d *amqp091.Delivery) jsonl.Record {
 	r := jsonl.Record{Broker: string(rmqtopology.Name), Properties: map[string]string{}, Headers: encodeTable(d.Headers), Body: d.Body}
 	texts, octets := properties(d)
 	for name, text := range texts {
-		if *text != "" {
+		if *text != "" || amqp.EmptyOf(d)&emptyProperties[name] != 0 {
 			r.Properties[name] = jsonl.Escape(*text)
 		}
 	}
 	for name, n := range octets {
-		if *n != 0 {
+		if *n != 0 || amqp.EmptyOf(d)&emptyProperties[name] != 0 {
 			r.Properties[name] = strconv.Itoa(int(*n))
 		}
 	}
@@ -68,6 +76,9 @@ func deliveryOf(r *jsonl.Record) (*amqp091.Delivery, error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("property %.60q: %w", name, err)
+		}
+		if texts[name] != nil && *texts[name] == "" || octets[name] != nil && *octets[name] == 0 {
+			(amqp.EmptyOf(d) | emptyProperties[name]).Record(d)
 		}
 	}
 	d.Headers, err = decodeTable(r.Headers, 0)

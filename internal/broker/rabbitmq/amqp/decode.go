@@ -77,6 +77,7 @@ func (d *decoder) contentHeader(into *amqp091.Delivery) (bodySize uint64) {
 	into.Type = readString(hasType)
 	into.UserId = readString(hasUserID)
 	into.AppId = readString(hasAppID)
+	emptyAmong(flags, into).Record(into)
 	return bodySize
 }
 

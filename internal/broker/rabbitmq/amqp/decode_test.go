@@ -106,6 +106,7 @@ func FuzzDecoder(f *testing.F) {
 			t.Fatalf("we say %v; the library has read it: %t", err, ok)
 		}
 		ours[0].Acknowledger, theirs.Acknowledger = nil, nil
+		Empty(0).Record(ours[0]) // the library does not tell them from absent properties
 		if got, want := fmt.Sprintf("%#v%s", *ours[0], types(ours[0].Headers)), fmt.Sprintf("%#v%s", theirs, types(theirs.Headers)); got != want {
 			t.Errorf("we read\n%s\nand the library\n%s", got, want)
 		}

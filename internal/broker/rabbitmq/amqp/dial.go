@@ -217,7 +217,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 			}
 			result.writer = newBufferedConn(conn)
 			handshake.Conn = result.writer
-			result.reader = newWire(handshake)
+			result.reader = newWire(newEmptyWriter(handshake))
 			return result.reader, nil
 		},
 	}

@@ -21,7 +21,7 @@ func copyHeaders(headers map[string]any, expiration, userID string, set map[stri
 // unset names, and those that topology.CopyHeaders drops. The parameter set holds headers to add; that map is reused as
 // the result's header table.
 func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publishing {
-	return amqp091.Publishing{
+	msg := amqp091.Publishing{
 		Headers:         copyHeaders(d.Headers, d.Expiration, d.UserId, set, unset),
 		ContentType:     d.ContentType,
 		ContentEncoding: d.ContentEncoding,
@@ -35,6 +35,8 @@ func Copy(d *amqp091.Delivery, set map[string]any, unset []string) amqp091.Publi
 		AppId:           d.AppId,
 		Body:            d.Body,
 	}
+	EmptyOf(d).Send(&msg)
+	return msg
 }
 
 // Table is the reverse of PlainHeaders. It copies the headers only if a value may have to be converted.

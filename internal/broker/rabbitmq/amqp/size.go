@@ -18,7 +18,7 @@ const (
 // headerSize is how many bytes the frame with a message's properties and headers takes. It refuses values that
 // amqp091-go would fail to encode, because amqp091-go fails in the middle of a frame, which ends the connection.
 func headerSize(exchange, key string, msg *amqp091.Publishing) (int, error) {
-	size := frameOverhead + fixedHeaderSize
+	size := frameOverhead + fixedHeaderSize + sizeChange(msg)
 	for _, p := range [...]struct{ name, value string }{
 		{"content type", msg.ContentType},
 		{"content encoding", msg.ContentEncoding},
