@@ -3,7 +3,6 @@ package redeliverotel
 import (
 	"fmt"
 	"log/slog"
-	"sync"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
@@ -66,16 +65,12 @@ type Telemetry struct {
 
 var _ redeliver.Telemetry = (*Telemetry)(nil)
 
-var warnOfNoProviders = sync.OnceFunc(func() {
-	slog.Warn("redeliverotel records nothing, because its Config has no MeterProvider and no TracerProvider; " +
-		"set them, for example to otel.GetMeterProvider() and otel.GetTracerProvider()")
-})
-
 // New creates the instruments. It fails if the MeterProvider rejects one. Without any provider, it logs a warning to
-// slog.Default(), once in a process.
+// slog.Default().
 func New(cfg Config) (*Telemetry, error) {
 	if cfg.MeterProvider == nil && cfg.TracerProvider == nil {
-		warnOfNoProviders()
+		slog.Warn("redeliverotel records nothing, because its Config has no MeterProvider and no TracerProvider; " +
+			"set them, for example to otel.GetMeterProvider() and otel.GetTracerProvider()")
 	}
 	if cfg.Propagator == nil {
 		cfg.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})
