@@ -26,6 +26,9 @@ A production manifest works on one node or an emulator. Up also creates the obje
 only refers to: the vhost, bound exchanges, and streams and Kafka topics that are managed elsewhere.
 Pass all manifests at once, because their settings are guessed from the topics that use them.
 
+For a test, --write-to saves and creates other manifests: with --prefix in their names, and with
+delays up to --max-delay. The test then loads DIR/TOPIC.json.
+
 The broker's address must be localhost or a loopback IP address. Any other host needs
 --allow-remote, also a service name in Compose. Amazon SQS always needs an endpoint.
 
@@ -33,24 +36,33 @@ The exit code is 0 if the broker now matches the manifests, and 1 if an existing
 
 func (a *app) devCommand() *cobra.Command {
 	allowRemote, wait := false, time.Minute
+	var test sandbox
 	up := &cobra.Command{
 		Use: "up MANIFEST...", Short: "Create the manifests' missing queues on a local broker",
 		Long: devUpLong, Args: manifestArgs(1, 0),
 		Example: `  redeliver dev up orders.json --nats-url nats://localhost:4222
-  redeliver dev up manifests/*.json --kafka-brokers kafka:9092 --allow-remote`,
+  redeliver dev up manifests/*.json --kafka-brokers kafka:9092 --allow-remote
+  redeliver dev up orders.json --prefix test1 --max-delay 100ms --write-to test1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			manifests, err := a.manifests(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+			paths, err := test.derive(manifests, args)
 			if err != nil {
 				return err
 			}
 			if err := a.checkLocal(cmd.Context(), manifests, allowRemote); err != nil {
 				return err
 			}
-			return a.devUp(cmd.Context(), manifests, wait)
+			return a.devUp(cmd.Context(), manifests, paths, wait)
 		},
 	}
 	up.Flags().BoolVar(&allowRemote, "allow-remote", false, "allow a broker that is not on loopback")
 	up.Flags().Var((*durationFlag)(&wait), "wait-for-broker", "how long to wait for a broker that is still starting")
+	up.Flags().StringVar(&test.dir, "write-to", "", "save manifests for a test in this `directory`, and create those")
+	up.Flags().StringVar(&test.Prefix, "prefix", "", "separate the test's queues from others by this vhost or prefix")
+	up.Flags().Var((*durationFlag)(&test.MaxDelay), "max-delay", "shorten the test's retry delays to at most this")
 	dev := &cobra.Command{
 		Use: "dev", Short: "Develop against a local broker, without Terraform", Example: "  redeliver dev up orders.json",
 		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -89,10 +101,20 @@ func isLocal(address string) bool {
 type devUpView struct {
 	Created []ops.CreatedObject `json:"created"`
 	Topics  []ops.VerifyView    `json:"topics"`
+	// Manifests are the files that --write-to saved.
+	Manifests []string `json:"manifests,omitempty"`
 }
 
-func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, wait time.Duration) error {
-	view := devUpView{Created: []ops.CreatedObject{}}
+func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, paths []string, wait time.Duration) error {
+	view := devUpView{Created: []ops.CreatedObject{}, Manifests: paths}
+	for i, path := range paths {
+		if err := writeManifest(path, manifests[i]); err != nil {
+			return err
+		}
+		if !a.json() {
+			a.printf("wrote %s\n", sanitize(path))
+		}
+	}
 	report := func(c ops.CreatedObject) {
 		view.Created = append(view.Created, c)
 		if !a.json() {

@@ -37,6 +37,8 @@ type Broker struct {
 	OwnRoles []AccessRole
 	// Route says how a new message is sent to a topic. Its error matches ErrUnroutable, ErrUnsupportedDelay or ErrInvalidMessage.
 	Route func(*Manifest, Publishing) (Destination, error)
+	// Sandbox applies a test's prefix to a manifest whose delays are already shortened.
+	Sandbox func(*Manifest, Sandbox)
 	// QueueOf, if set, names the work queue that a dead letter failed in. It is called if the message records only a
 	// stream or Kafka topic (Origin.Stream), which several groups may read.
 	QueueOf func(Manifest, Origin) string

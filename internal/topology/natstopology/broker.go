@@ -11,7 +11,7 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "NATS JetStream", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
-	QueueObject: "jetstream", Names: queueNames,
+	QueueObject: "jetstream", Names: queueNames, Sandbox: sandbox,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {
 		q := m.WorkQueue.JetStream

@@ -12,6 +12,7 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	HasProperties: true,
+	Sandbox:       sandbox,
 	Limits: func(m topology.Manifest) topology.Limits {
 		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
 		limits := topology.Limits{Redeliveries: limit, Limited: limited}

@@ -10,7 +10,8 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	HasMessageGroups: true,
-	Schedule: WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},
+	Schedule:         WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},
+	Sandbox: sandbox,
 	Limits: func(m topology.Manifest) topology.Limits {
 		receives := int64(MaxReceiveCount(m))
 		return topology.Limits{Redeliveries: receives - 1, Limited: receives > 0, Lease: Attributes(m.WorkQueue.Attributes).VisibilityTimeout()}
