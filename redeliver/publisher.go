@@ -52,9 +52,13 @@ type Outgoing struct {
 	// Body is the payload. Amazon SQS accepts only text that is not empty.
 	Body []byte
 
-	// Headers takes the types of [Message].Headers, and int. Headers that record earlier deliveries, such as x-death and the
-	// retry count, are dropped, and so are CC, BCC and the headers that the publisher sets. Amazon SQS allows ten, including
-	// the id and the trace context. NATS sends every value as one line of text, and names that start with "Nats-" are dropped.
+	// Headers takes the types of [Message].Headers, any integer, and slices, maps with string keys, pointers and named
+	// types of those. An encoding.TextMarshaler is sent as its text. Only RabbitMQ has lists and tables: NATS, Redis and
+	// Kafka repeat the header for each item of a list, and any other list or table is sent as JSON text.
+	//
+	// Headers that record earlier deliveries, such as x-death and the retry count, are dropped, and so are CC, BCC and
+	// the headers that the publisher sets. Amazon SQS allows ten, including the id and the trace context. NATS sends
+	// every value as one line of text, and renames the server's headers: "Nats-TTL" becomes "x-redeliver-nats-ttl".
 	Headers map[string]any
 
 	// ID identifies the message. Amazon SQS assigns its own [Message].ID, so there it arrives in [MessageIDHeader]. A FIFO
@@ -89,7 +93,9 @@ type Outgoing struct {
 
 	// These are the properties of [Message]. Only RabbitMQ delivers by Priority.
 	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
-	Priority                                                   uint8
+	// A Priority of 0 is the lowest. A quorum queue of RabbitMQ 4.3 ranks other clients' messages without a priority at
+	// 4, so set 4 to keep level with them.
+	Priority uint8
 }
 
 // Headers that a [Publisher] sets.

@@ -76,7 +76,7 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
 			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays, topology.HeaderEdited,
-			topology.HeaderFields,
+			topology.HeaderFields, topology.HeaderTimestamp,
 		),
 	}
 }
@@ -135,9 +135,8 @@ func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 		CorrelationID: out.CorrelationID, ReplyTo: out.ReplyTo, Priority: out.Priority,
 	}
 	for name, value := range e.msg.Headers {
-		// Send every int as an int64, so that the received type does not depend on the value.
-		if n, ok := value.(int); ok {
-			e.msg.Headers[name] = int64(n)
+		if e.msg.Headers[name], err = p.headerValue(value); err != nil {
+			return fmt.Errorf("%w: header %q: %w", redeliver.ErrInvalidMessage, name, err)
 		}
 	}
 	if p.cfg.Telemetry != nil {

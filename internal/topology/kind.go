@@ -19,6 +19,8 @@ type Broker struct {
 	// HasProperties says that messages have AMQP's properties and route, and HasMessageGroups that they have a group.
 	// Otherwise those fields travel in [HeaderFields].
 	HasProperties, HasMessageGroups bool
+	// HasUniqueHeaders says that a header's name cannot repeat, so that a list cannot be sent as several headers.
+	HasUniqueHeaders bool
 	// OwnConventions are naming conventions that no other broker has.
 	OwnConventions []Convention
 	// Names validates a topic's names and computes those of its queues. It is nil if the provider computes them.

@@ -42,6 +42,6 @@
 // # Dead letters
 //
 // A dead letter is a copy that the dead-letter stream confirms before the original is acked. If the stream refuses it, the
-// message waits in this process and is published again. The copy has no "Nats-" headers of the original. If it is too
-// large, it loses the headers that describe the failure.
+// message waits in this process and is published again. The original's "Nats-" headers are renamed in the copy. If it
+// is too large, it loses the headers that describe the failure.
 package nats

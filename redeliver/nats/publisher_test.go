@@ -73,7 +73,7 @@ func TestPublisherFailures(t *testing.T) {
 	fails(p, redeliver.Outgoing{RoutingKey: "other"}, redeliver.ErrUnroutable, "RoutingKey")
 	fails(p, redeliver.Outgoing{Body: make([]byte, 1<<20)}, redeliver.ErrInvalidMessage, "payload")
 	fails(p, redeliver.Outgoing{Headers: map[string]any{"a b": "c"}}, redeliver.ErrInvalidMessage, `"a b"`)
-	fails(p, redeliver.Outgoing{Headers: map[string]any{"table": map[string]any{}}}, redeliver.ErrInvalidMessage, `"table"`)
+	fails(p, redeliver.Outgoing{Headers: map[string]any{"struct": struct{}{}}}, redeliver.ErrInvalidMessage, `"struct"`)
 	fails(p, redeliver.Outgoing{ID: "a\n"}, redeliver.ErrInvalidMessage, "line breaks")
 	testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{}))
 	fails(p, redeliver.Outgoing{}, redeliver.ErrRefused, "maximum messages")

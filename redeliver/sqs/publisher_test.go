@@ -175,7 +175,7 @@ func TestPublisherRefusesInvalidMessages(t *testing.T) {
 			{Body: body, Headers: map[string]any{"aws.a": 1}},
 			{Body: body, Headers: map[string]any{"a": ""}},
 			{Body: body, Headers: map[string]any{"a": "\x1b"}},
-			{Body: body, Headers: map[string]any{"a": []any{}}},
+			{Body: body, Headers: map[string]any{"a": struct{}{}}},
 			{Body: body},
 		}
 		failed, ok := errors.AsType[*redeliver.PublishError](w.publisher().Publish(w.t.Context(), msgs...))
