@@ -103,6 +103,8 @@ type Report struct {
 	ByName int
 	// HasLeftover is true if the temporary queue is empty and unbound, but stays because one of its members is away.
 	HasLeftover bool
+	// HasAMQP10 is true if a moved message is known to come from AMQP 1.0.
+	HasAMQP10 bool
 }
 
 // Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
@@ -114,6 +116,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	for errors.As(err, new(*LockLostError)) && sleep.For(ctx, lockRetryInterval) == nil {
 		err = m.runLocked(ctx)
 	}
+	m.report.HasAMQP10 = m.movedAMQP10.Load()
 	var undoneErr *UndoneError
 	if err != nil && !errors.As(err, &undoneErr) {
 		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.oldName(), o.VHost, err)
@@ -145,6 +148,7 @@ type run struct {
 	// sentByNameCount counts the moved messages that were sent by name. It restarts when the old queue is detached and
 	// empty.
 	sentByNameCount atomic.Int64
+	movedAMQP10     atomic.Bool
 	// attemptStart is when the attempt began to move messages. stallTimeout is how long it waits while no message is
 	// settled.
 	attemptStart time.Time

@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 const (
@@ -138,6 +139,9 @@ func (m *run) transferOptions(queue string) rmqtransfer.Options {
 		Edit: func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 			if isSentByName(original) {
 				m.sentByNameCount.Add(1)
+			}
+			if rmqtopology.IsFromAMQP10(original.Type, original.Headers) {
+				m.movedAMQP10.Store(true)
 			}
 			m.preserveMetadata(original, publishing)
 		},

@@ -17,6 +17,13 @@ func (g *guard) completeReport(m *mover, err error) error {
 		m.warn("%s were not checked, so a TTL or length limit may drop messages unnoticed. The redeliver command checks "+
 			"them if it can use the management API.", g.uncheckedSettings)
 	}
+	switch {
+	case r.Moved == 0 || !m.opts.hasTarget() || !rmqtopology.AtLeast(g.version, "4"):
+	case g.hasAMQP10Message:
+		m.warn("some messages were published over AMQP 1.0. %s.", rmqtopology.AMQP10Loss)
+	case g.hasAMQP10Clients:
+		m.warn("the vhost has clients of AMQP 1.0. %s.", rmqtopology.AMQP10Loss)
+	}
 	if r.Unacked != nil && *r.Unacked > 0 && !m.opts.hasTarget() && m.opts.Filter != nil {
 		m.warn("%s unacked by another client and not scanned.", formatMessageCount(int(*r.Unacked), "was", "were"))
 	}

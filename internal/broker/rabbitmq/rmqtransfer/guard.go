@@ -32,6 +32,9 @@ type guard struct {
 	countedQueues []countedQueue
 	// uncheckedSettings describes the target's settings that could drop messages, but cannot be checked over AMQP.
 	uncheckedSettings string
+	// hasAMQP10Clients is true if the vhost has a client of AMQP 1.0, and hasAMQP10Message if a selected message is
+	// known to come from such a client.
+	hasAMQP10Clients, hasAMQP10Message bool
 }
 
 // check prepares a run, or refuses it with an error that lists every risk. A risk is an error that describes how
@@ -52,6 +55,11 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	g.sourceSettings, g.hasLiveSettings, settingsErr = f.queueSettings(ctx, g.source)
 	if m.opts.DryRun && !m.opts.hasTarget() && g.isQuorumSource() && r.Found <= maxFullScanDepth {
 		m.opts.Limit = 0
+	}
+	if f.api != nil && m.opts.hasTarget() {
+		listCtx, cancel := context.WithTimeout(ctx, optionalTimeout)
+		g.hasAMQP10Clients = f.api.HasAMQP10Clients(listCtx, f.vhost)
+		cancel()
 	}
 	var risks []error
 	if isScan && settingsErr != nil {

@@ -26,6 +26,8 @@ type Management interface {
 	IsMigrating(ctx context.Context, vhost, queue string) (bool, error)
 	// Unacked counts a queue's unacked messages. It returns nil if the count is unknown.
 	Unacked(ctx context.Context, vhost, queue string) *int64
+	// HasAMQP10Clients reports whether a vhost is known to have a client of AMQP 1.0.
+	HasAMQP10Clients(ctx context.Context, vhost string) bool
 }
 
 // Config says how a queue is reached.

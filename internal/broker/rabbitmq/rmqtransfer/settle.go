@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // pendingAck is a delivery that can be acked. The field isMoved is false if the message was republished to the back of
@@ -49,6 +50,9 @@ func (m *mover) handleSelected(ctx context.Context, d *amqp091.Delivery) error {
 		return nil
 	}
 	m.selectedCount++
+	if m.guard != nil && rmqtopology.IsFromAMQP10(d.Type, d.Headers) {
+		m.guard.hasAMQP10Message = true
+	}
 	refusal = m.targetErr
 	if refusal == nil && m.opts.Check != nil {
 		refusal = m.opts.Check(d)

@@ -138,6 +138,7 @@ func (rt *Runtime) checkSteps(
 			rt.WarnUnchecked(diags, err)
 		case err == nil:
 			rt.warnOfDefaultExchange(ctx, c.VHost, s, diags)
+			rt.warnOfAMQP10(ctx, c.VHost, s, diags)
 		default:
 			detail := tfutil.Sentence(fmt.Errorf("%w%s", err, overrideHint(err)))
 			if migration.NeedsIdle(err) {

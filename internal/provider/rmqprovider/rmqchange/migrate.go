@@ -125,6 +125,15 @@ func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.D
 	}
 }
 
+// warnOfAMQP10 warns before a migration copies messages that clients of AMQP 1.0 may have published.
+func (rt *Runtime) warnOfAMQP10(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+	if !s.Options.Discard && rt.RabbitMQ.Client.View().HasAMQP10Clients(ctx, vhost) {
+		diags.AddWarning(fmt.Sprintf("Queue %q may have messages of AMQP 1.0", s.From),
+			fmt.Sprintf("Vhost %q has clients of AMQP 1.0, and the migration copies the queue's messages. %s. If consumers "+
+				"need those, stop the publishers and let the queue drain before you apply.", vhost, rmqtopology.AMQP10Loss))
+	}
+}
+
 // describeReport says how many messages a migration moved, and how many may be duplicated.
 func describeReport(vhost, queue string, report migration.Report) string {
 	text := fmt.Sprintf("In vhost %q %d %s moved out of queue %q", vhost, report.MovedOut,
@@ -141,6 +150,9 @@ func describeReport(vhost, queue string, report migration.Report) string {
 	}
 	if report.Unconfirmed > 0 {
 		text += fmt.Sprintf(". %d of them may be duplicated, because a connection was lost", report.Unconfirmed)
+	}
+	if report.HasAMQP10 {
+		text += ". Some were published over AMQP 1.0. " + rmqtopology.AMQP10Loss
 	}
 	return text
 }
