@@ -39,9 +39,9 @@ type Message struct {
 	CorrelationID   string
 	ReplyTo         string
 	AppID           string
-	UserID          string // the publisher's broker user, checked by the broker
-	Expiration      string // per-message time to live in milliseconds, as text
-	Timestamp       time.Time
+	UserID          string    // the publisher's broker user, checked by the broker
+	Expiration      string    // per-message time to live in milliseconds, as text
+	Timestamp       time.Time // of the first publish, also after a hold queue or a replay
 	Priority        uint8
 
 	// RetryCount is how many times the message was retried, from 0 to max_retries.

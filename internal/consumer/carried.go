@@ -11,10 +11,14 @@ import (
 // their places. It does not modify stored, from which copies are made, and returns it if no field travelled that way.
 func restored(stored *redeliver.Message) *redeliver.Message {
 	header, ok := stored.Headers[topology.HeaderFields]
-	if !ok {
+	timestamp, hasTimestamp := topology.RecordedTimestamp(stored.Headers)
+	if !ok && !hasTimestamp {
 		return stored
 	}
 	m := new(*stored)
+	if hasTimestamp {
+		m.Timestamp = timestamp
+	}
 	f := topology.CarriedFieldsOf(topology.CarriedValues(header))
 	m.Type, m.Priority = cmp.Or(m.Type, f.Type), cmp.Or(f.Priority, m.Priority)
 	m.ContentType, m.ContentEncoding = cmp.Or(m.ContentType, f.ContentType), cmp.Or(m.ContentEncoding, f.ContentEncoding)

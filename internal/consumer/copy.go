@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -31,6 +32,9 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	}
 	if c.policy().HasRoutingKeys {
 		topology.Route{Exchange: t.Message.OriginalExchange, RoutingKey: t.Message.OriginalRoutingKey}.Record(msgCopy.Set)
+	}
+	if broker, _ := brokers.All.Find(c.manifest.Broker); !broker.HasProperties { // it stamps the copy afresh
+		msgCopy.recordTimestamp()
 	}
 	if !a.Fate.waits() {
 		h = h.OfDeadLetter()
@@ -61,6 +65,14 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 		c.probe.Copy(t.context(), a.Target.Name, msgCopy.Set)
 	}
 	return msgCopy
+}
+
+// recordTimestamp saves the message's timestamp in a header, unless an earlier copy has done so.
+func (c *Copy) recordTimestamp() {
+	text := topology.TimestampText(c.Message.Timestamp)
+	if text != "" && c.Message.Headers[topology.HeaderTimestamp] == nil {
+		c.Set[topology.HeaderTimestamp] = text
+	}
 }
 
 // raisePriority gives a copy the top priority of a priority queue, and saves the original priority in a header.

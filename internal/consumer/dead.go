@@ -36,7 +36,6 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 	for _, death := range rmqtopology.Deaths(m.Headers) {
 		d.Deaths = append(d.Deaths, redeliver.Death(death))
 	}
-	d.FirstSeen = firstSeen(&m, h.FirstSeen)
 	for _, death := range d.Deaths {
 		d.DeathCount += min(death.Count, math.MaxInt64-d.DeathCount)
 	}
@@ -54,6 +53,10 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 	d.OriginalQueue = brokers.All.QueueOf(manifest, f.Origin)
 	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = f.Exchange, f.RoutingKey
 	d.Message = *restored(&d.Message)
+	d.FirstSeen = firstSeen(&d.Message, h.FirstSeen)
+	if d.FailedAt.IsZero() && !d.Timestamp.Equal(m.Timestamp) {
+		d.FailedAt = publishedAt(&m) // the message has failed since this copy was made
+	}
 	d.OriginalExchange, d.OriginalRoutingKey = d.Message.OriginalExchange, d.Message.OriginalRoutingKey
 	d.Attempts = attemptsOf(m.Headers, h)
 	if d.Attempts > 0 {

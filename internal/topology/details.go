@@ -33,7 +33,8 @@ const HeaderMessageID = "x-message-id"
 // IsDetail reports whether a header is a detail header.
 func IsDetail(name string) bool {
 	switch name {
-	case HeaderCause, HeaderAttempts, HeaderFailedAt, HeaderOriginalExchange, HeaderOriginalRoutingKey, HeaderReplays:
+	case HeaderCause, HeaderAttempts, HeaderFailedAt, HeaderOriginalExchange, HeaderOriginalRoutingKey, HeaderReplays,
+		HeaderTimestamp:
 		return true
 	default:
 		return false

@@ -135,7 +135,8 @@ func TestReplayCount(t *testing.T) {
 	begun := w.drained("orders", "m")[0]
 	delete(begun.Headers, topology.HeaderDeliveryCount)
 	seen, _ := begun.Headers["x-redeliver-first-seen"].(int64)
-	if len(begun.Headers) != 4 || begun.Headers["x-redeliver-error"] != "boom" || begun.Headers["mine"] != "kept" ||
+	if len(begun.Headers) != 5 || begun.Headers["x-redeliver-error"] != "boom" || begun.Headers["mine"] != "kept" ||
+		begun.Headers[topology.HeaderTimestamp] != any(old) ||
 		time.Since(time.UnixMilli(seen)) > time.Minute || time.Since(begun.Timestamp) > time.Minute {
 		t.Errorf("begun again: %+v", begun)
 	}

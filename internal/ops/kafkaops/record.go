@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
@@ -27,6 +28,9 @@ func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 	// convention if the message has that convention's header for the original queue.
 	if shove := kafkatopology.Headers(topology.Shove); m.Discovery != nil && msg.Headers[shove.OriginalQueue] != nil {
 		m.Headers = shove
+	}
+	if msg.Headers[topology.HeaderTimestamp] == nil {
+		msg.Timestamp = record.FirstTimestamp(r)
 	}
 	dead := consumer.ParseDeadOf(m, msg)
 	if dead.FailedAt.IsZero() {
@@ -52,7 +56,7 @@ func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 	return out
 }
 
-// The properties of an exported record. An import ignores the first four, which say where the record was stored.
+// The properties of an exported record. An import ignores the first three, which say where the record was stored.
 const (
 	propertyTopic     = "topic"
 	propertyPartition = "partition"
@@ -115,6 +119,7 @@ func importRecord(r *jsonl.Record) (*kgo.Record, error) {
 		return nil, err
 	}
 	out := &kgo.Record{Value: r.Body}
+	out.Timestamp, _ = time.Parse(time.RFC3339Nano, r.Properties[propertyTimestamp]) // it is optional
 	switch tombstone, isSet := r.Properties[propertyTombstone]; {
 	case isSet && (tombstone != "true" || len(r.Body) > 0):
 		return nil, fmt.Errorf(`property %q must be "true", with an empty body: remove it to import the body`,

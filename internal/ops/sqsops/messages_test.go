@@ -438,6 +438,7 @@ func TestMoveKeepsOrigin(t *testing.T) {
 					for _, m := range a.receive("orders") {
 						delete(m.MessageAttributes, topology.HeaderFailedIn)
 						delete(m.MessageAttributes, topology.HeaderReplays)
+						delete(m.MessageAttributes, topology.HeaderTimestamp)
 						same := func(a, b types.MessageAttributeValue) bool { return reflect.DeepEqual(a, b) }
 						if !maps.EqualFunc(m.MessageAttributes, want, same) {
 							t.Errorf("the attributes changed: %+v", m.MessageAttributes)

@@ -336,6 +336,7 @@ func (s *observations) normalize(m redeliver.Message) redeliver.Message {
 	for _, name := range []string{h.FirstSeen, h.FirstFailedAt, h.LastFailedAt, topology.HeaderFailedAt, topology.HeaderNotBefore} {
 		delete(headers, name)
 	}
+	delete(headers, topology.HeaderTimestamp)
 	for _, name := range kafkatopology.OriginHeaders() { // the model of Kafka has no offsets
 		delete(headers, name)
 	}

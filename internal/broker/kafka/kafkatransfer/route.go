@@ -66,7 +66,7 @@ func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
 		// Fill a batch up to the size limit. Send a larger record alone, because Kafka would refuse the whole batch
 		// with it.
 		for size := 0; len(copies) < len(records); {
-			next := r.copyOf(records[len(copies)])
+			next := r.copyOf(records[len(copies)], true)
 			size += sizeOf(next)
 			if size > min(r.maxBytes, maxBatchBytes) && len(copies) > 0 {
 				break
@@ -74,6 +74,9 @@ func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
 			copies = append(copies, next)
 		}
 		results := r.produce(ctx, copies)
+		if len(copies) == 1 && errors.Is(results[0], kerr.MessageTooLarge) { // it may fit without that header
+			results = r.produce(ctx, []*kgo.Record{r.copyOf(records[0], false)})
+		}
 		errs, records = append(errs, results...), records[len(copies):]
 		if slices.ContainsFunc(results, func(err error) bool { return err != nil && !isRecordError(err) }) {
 			break
@@ -96,8 +99,12 @@ func (r *Route) produce(ctx context.Context, copies []*kgo.Record) []error {
 }
 
 // copyOf returns the copy of a record. The copy has no timestamp, so the producer sets the current time. With the
-// original timestamp, retention could delete the copy at once.
-func (r *Route) copyOf(original *kgo.Record) *kgo.Record {
+// original timestamp, retention could delete the copy at once, so that travels in a header.
+func (r *Route) copyOf(original *kgo.Record, keepsTimestamp bool) *kgo.Record {
+	if keepsTimestamp {
+		original = new(*original)
+		original.Headers = record.WithTimestamp(original)
+	}
 	if !r.Replay {
 		return &kgo.Record{Topic: r.Topic, Key: original.Key, Value: original.Value, Headers: original.Headers}
 	}

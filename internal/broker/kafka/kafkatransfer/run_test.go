@@ -59,8 +59,10 @@ func TestCopies(t *testing.T) {
 		&kgo.Record{Topic: f.dlq.Topic, Value: []byte{}, Headers: all, Timestamp: old})
 	f.expect(replay, Selection{Limit: 1}, "2 found, 1 moved, 1 left")
 	f.expect(transfer.Target{Queue: f.target}, Selection{}, "1 found, 1 moved, 0 left")
+	stamp := header(topology.HeaderTimestamp, topology.TimestampText(old.Truncate(time.Millisecond)))
 	for i, want := range []kgo.Record{
-		{Key: []byte{}, Headers: append(kept, header(topology.HeaderReplays, "2"))}, {Value: []byte{}, Headers: all},
+		{Key: []byte{}, Headers: append(kept, stamp, header(topology.HeaderReplays, "2"))},
+		{Value: []byte{}, Headers: append(all, stamp)},
 	} {
 		r := f.copies()[i]
 		if got := (kgo.Record{Key: r.Key, Value: r.Value, Headers: r.Headers}); !reflect.DeepEqual(got, want) ||

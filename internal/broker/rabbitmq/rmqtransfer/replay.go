@@ -104,6 +104,9 @@ func resetRetries(m topology.Manifest, publishing *amqp091.Publishing, now time.
 		}
 	}
 	if m.Retry.GiveUpAfter > 0 {
+		if !publishing.Timestamp.IsZero() && publishing.Headers[topology.HeaderTimestamp] == nil {
+			publishing.Headers[topology.HeaderTimestamp] = publishing.Timestamp
+		}
 		publishing.Timestamp = now
 	}
 }

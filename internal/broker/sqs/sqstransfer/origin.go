@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -61,6 +62,16 @@ type Copier struct {
 // Rewrite gives a message the attributes of its copy. A replay removes the retry history; a move records the origin.
 // The result note is a sentence for the report, or "".
 func (c Copier) Rewrite(m *types.Message) (note string, err error) {
+	note, err = c.rewriteHistory(m)
+	ms, _ := strconv.ParseInt(m.Attributes[string(types.MessageSystemAttributeNameSentTimestamp)], 10, 64)
+	if _, has := m.MessageAttributes[topology.HeaderTimestamp]; !has && ms > 0 {
+		text := topology.TimestampText(time.UnixMilli(ms))
+		c.addDetail(m, topology.HeaderTimestamp, types.MessageAttributeValue{DataType: new("String"), StringValue: &text})
+	}
+	return note, err
+}
+
+func (c Copier) rewriteHistory(m *types.Message) (note string, err error) {
 	attributes := map[string]types.MessageAttributeValue{}
 	// Change a copy of the map, because the caller's filter may still refer to the original.
 	maps.Copy(attributes, m.MessageAttributes)
@@ -76,7 +87,9 @@ func (c Copier) Rewrite(m *types.Message) (note string, err error) {
 		if sqstopology.MayUseShove(c.Manifest) {
 			delete(attributes, topology.Shove.Headers().RetryCount)
 		}
-		c.countReplay(m)
+		n := topology.Replays(aws.ToString(attributes[topology.HeaderReplays].StringValue)) + 1
+		c.addDetail(m, topology.HeaderReplays,
+			types.MessageAttributeValue{DataType: new("Number"), StringValue: new(strconv.Itoa(int(n)))})
 		return "", nil
 	}
 	name := topology.HeaderFailedIn
@@ -123,21 +136,19 @@ func hasSymfonyStamp(m *types.Message) bool {
 	return topology.HasSymfonyStamp([]byte(aws.ToString(m.Body)))
 }
 
-// countReplay increments the replay count in an attribute, if that fits. It leaves space for the error and the origin,
-// which a consumer adds if the message fails again.
-func (c Copier) countReplay(m *types.Message) {
+// addDetail sets an attribute, if that fits. It leaves space for the error and the origin, which a consumer adds if the
+// message fails again.
+func (c Copier) addDetail(m *types.Message, detail string, value types.MessageAttributeValue) {
 	candidate := types.Message{Body: m.Body, MessageAttributes: maps.Clone(m.MessageAttributes)}
-	n := topology.Replays(aws.ToString(m.MessageAttributes[topology.HeaderReplays].StringValue)) + 1
-	candidate.MessageAttributes[topology.HeaderReplays] = types.MessageAttributeValue{
-		DataType: new("Number"), StringValue: new(strconv.Itoa(int(n))),
-	}
+	_, replaces := m.MessageAttributes[detail]
+	candidate.MessageAttributes[detail] = value
 	attributeCount, h := len(candidate.MessageAttributes), c.Manifest.Headers.OfDeadLetter()
 	for _, name := range []string{h.Error, cmp.Or(h.OriginalQueue, topology.HeaderFailedIn)} {
 		if _, has := candidate.MessageAttributes[name]; !has {
 			attributeCount++
 		}
 	}
-	if (n > 1 || attributeCount <= sqsapi.AttributesMax) && Size(&candidate) <= c.MaxSize {
+	if (replaces || attributeCount <= sqsapi.AttributesMax) && Size(&candidate) <= c.MaxSize {
 		m.MessageAttributes = candidate.MessageAttributes
 	}
 }
