@@ -5,10 +5,12 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func importLine(text string) (got *kgo.Record, err error) {
@@ -66,6 +68,25 @@ func TestImportOfEditedLines(t *testing.T) {
 	} {
 		if _, err := importLine(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestFirstSeenIsTheOriginalTimestamp(t *testing.T) {
+	t.Parallel()
+	published, failed := time.UnixMilli(1<<40), time.UnixMilli(1<<41)
+	for _, header := range []kgo.RecordHeader{
+		{Key: topology.HeaderTimestamp, Value: []byte(topology.TimestampText(published))},
+		{Key: "kafka_dlt-original-timestamp", Value: []byte{0, 0, 1, 0, 0, 0, 0, 0}},
+	} {
+		exported := exportRecord(&kgo.Record{Timestamp: failed, Headers: []kgo.RecordHeader{header}})
+		r, err := importRecord(&exported)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := messageOf(topology.Manifest{}, r)
+		if !m.Timestamp.Equal(published) || !m.FirstSeen.Equal(published) || !m.FailedAt.Equal(failed) {
+			t.Errorf("%s: published %v, first seen %v, failed %v", header.Key, m.Timestamp, m.FirstSeen, m.FailedAt)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package rmqops
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -62,4 +63,17 @@ func FuzzRecord(f *testing.F) {
 			t.Errorf("%s\nbecomes\n%s, %v", first, second, err)
 		}
 	})
+}
+
+func TestExportTellsEmptyPropertiesFromAbsentOnes(t *testing.T) {
+	t.Parallel()
+	for _, properties := range []map[string]string{{}, {"priority": "0", "reply_to": "", "type": "order"}} {
+		d, err := deliveryOf(&jsonl.Record{Broker: "rabbitmq", Properties: properties})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := recordOf(d).Properties; !maps.Equal(got, properties) {
+			t.Errorf("%v is exported as %v", properties, got)
+		}
+	}
 }

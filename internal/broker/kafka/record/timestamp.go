@@ -21,7 +21,7 @@ func WithTimestamp(r *kgo.Record) []kgo.RecordHeader {
 
 // FirstTimestamp returns the timestamp that Spring has recorded in a failed record, or else the record's own.
 func FirstTimestamp(r *kgo.Record) time.Time {
-	for _, name := range [...]string{HeaderSpringFirstSeen, springOriginal + "timestamp", springDLTOriginal + "timestamp"} {
+	for _, name := range []string{HeaderSpringFirstSeen, springOriginal + "timestamp", springDLTOriginal + "timestamp"} {
 		if ms, ok := decodeNumber(lastHeader(r, name), 0); ok && ms > 0 {
 			return time.UnixMilli(ms)
 		}

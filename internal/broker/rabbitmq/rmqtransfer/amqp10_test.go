@@ -2,12 +2,9 @@ package rmqtransfer
 
 import (
 	"context"
-	"encoding/binary"
-	"net"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -67,24 +64,7 @@ func TestClientOfAMQP10IsReported(t *testing.T) {
 		t.Error("there is a warning without such a client")
 	}
 
-	conn, err := net.Dial("tcp", y.b.Address())
-	testkit.Must(t, err)
-	defer conn.Close()
-	const symbol, data, text, saslInit, open = "\xa3", "\xa0", "\xa1", "\x41", "\x10"
-	sized := func(kind, value string) string { return kind + string([]byte{byte(len(value))}) + value }
-	frame := func(kind, performative, first, second string) string {
-		rest := "\x02" + kind + "\x00\x00\x00\x53" + performative + sized("\xc0", "\x02"+first+second)
-		return string(binary.BigEndian.AppendUint32(nil, uint32(4+len(rest)))) + rest
-	}
-	_, err = conn.Write([]byte("AMQP\x03\x01\x00\x00" +
-		frame("\x01", saslInit, sized(symbol, "PLAIN"), sized(data, "\x00"+y.b.Username()+"\x00"+y.b.Password())) +
-		"AMQP\x00\x01\x00\x00" + frame("\x00", open, sized(text, "test"), sized(text, "vhost:"+y.vhost))))
-	testkit.Must(t, err)
-	for start := time.Now(); !client.FreshView().HasAMQP10Clients(t.Context(), y.vhost); time.Sleep(time.Second / 4) {
-		if time.Since(start) > time.Minute {
-			t.Fatal("the connection is not listed")
-		}
-	}
+	rmqtest.ConnectAMQP10(t, y.b, y.vhost)
 	if y.fill("from", 1); !warnsOfAMQP10(t, q) {
 		t.Error("there is no warning")
 	}
