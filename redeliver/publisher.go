@@ -91,7 +91,7 @@ type Outgoing struct {
 	// RoutingKey defaults to the key of the topic's only binding, and Exchange to that of the first binding that matches.
 	RoutingKey, Exchange string
 
-	// These are the properties of [Message]. Only RabbitMQ delivers by Priority.
+	// These are the properties of [Message]. Only RabbitMQ delivers by Priority, and not on a sequenced topic.
 	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
 	// A Priority of 0 is the lowest. A quorum queue of RabbitMQ 4.3 ranks other clients' messages without a priority at
 	// 4, so set 4 to keep level with them.
@@ -100,7 +100,7 @@ type Outgoing struct {
 
 // Headers that a [Publisher] sets.
 const (
-	// OrderingKeyHeader has [Outgoing].OrderingKey on RabbitMQ. Set [Sequence].Key to KeyFromHeader(OrderingKeyHeader).
+	// OrderingKeyHeader has [Outgoing].OrderingKey on RabbitMQ. It is the default [Sequence].Key.
 	OrderingKeyHeader = topology.HeaderOrderingKey
 	// MessageIDHeader has [Outgoing].ID on Amazon SQS and under the shove convention.
 	MessageIDHeader = topology.HeaderMessageID

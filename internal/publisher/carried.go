@@ -21,6 +21,9 @@ func (p *Publisher) carriedFields(e *entry) (f topology.CarriedFields) {
 			f.RoutingKey = out.RoutingKey
 		}
 	}
+	if out.OrderingKey != "" {
+		f.Priority = out.Priority // as a property, it would let the message overtake others of its key
+	}
 	if !p.broker.HasMessageGroups {
 		f.MessageGroup = out.MessageGroup
 	}

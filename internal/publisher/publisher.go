@@ -155,5 +155,8 @@ func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 		MessageGroup: out.MessageGroup, Delay: delay, Due: dueAt, Body: e.msg.Body, Headers: e.msg.Headers,
 	})
 	p.carriedFields(e).Record(e.msg.Headers)
+	if isSequenced {
+		e.msg.Priority = 0 // it is among the carried fields
+	}
 	return err
 }
