@@ -56,6 +56,9 @@ func (s *session) wantedPrefetch() int {
 		return max(1, min(w.Capacity, w.Capacity+waiting-earlierCount-currentCount)+w.Slack)
 	case capacity >= w.Capacity && min(capacity, prefetch) <= 2*(w.Capacity+w.Slack):
 		return 0
+	case capacity >= w.Capacity && waiting == 0:
+		// The window shrinks, and its deliveries stay. Ask only for what they leave, or shrinking would bring more.
+		return max(1, w.Capacity-earlierCount-currentCount)
 	case waiting == 0:
 		return w.Capacity
 	default:
