@@ -80,7 +80,7 @@ type Config struct {
 	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
 	// wait, and the prefetch grows with them, so that failing messages do not block others. Except on Kafka, the
 	// default is 64 for a dead-letter queue, and for an unsequenced queue with a single active consumer. A sequenced
-	// topic of RabbitMQ prefetches 512 messages by default.
+	// topic of RabbitMQ prefetches 72 messages of any size, or Workers + 32 if that is more.
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being
@@ -95,9 +95,14 @@ type Config struct {
 	// process.
 	//
 	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: while calls take under a
-	// second, the consumer prefetches about a quarter of a second of work, up to 8 MiB and 64 messages beyond Workers (20
-	// on Amazon SQS). On RabbitMQ, the prefetch grows by up to 128 once a message has waited here for a retry. If
-	// handlers turn slow, the consumer requeues that surplus, unless the broker would count it as a retry.
+	// second, the consumer prefetches about a quarter of a second of work, up to 64 messages beyond Workers (20 on Amazon
+	// SQS). On RabbitMQ, the prefetch grows by up to 128 once a message has waited here for a retry, and a prefetch
+	// that grows can briefly overlap the previous one. If handlers turn slow, the consumer requeues that surplus,
+	// unless the broker would count it as a retry.
+	//
+	// Brokers limit the prefetch by count, not by size. The default aims at 8 MiB, from the size of recent messages. If
+	// large messages follow small ones, they fill the whole count once before it shrinks: 72 messages of 1 MiB take
+	// 72 MiB. For a strict bound, set Prefetch or NoPrefetch.
 	Prefetch int
 
 	// NoPrefetch receives a message only when a worker is free. If slow jobs follow quick jobs, they are then spread
@@ -160,10 +165,10 @@ type Config struct {
 	// Defaults to false.
 	AckEach bool
 
-	// Sequence configures the ordering key of a sequenced topic. The manifest says whether the topic is sequenced.
+	// Sequence configures the ordering key of a sequenced topic, and is an error for other topics. The manifest says
+	// whether the topic is sequenced. On Amazon SQS and Kafka the broker has the key, so only OnFailure may be set.
 	//
-	// Required for a sequenced topic on RabbitMQ, and an error for a topic that is not sequenced. On Amazon SQS the
-	// message group is the key, so only OnFailure may be set.
+	// Defaults to the order of the publisher's OrderingKey, or else of the routing key.
 	Sequence *Sequence
 
 	// OtherTopics makes HandleDead also handle messages of other topics that share the dead-letter queue. Otherwise

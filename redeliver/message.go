@@ -51,6 +51,8 @@ type Message struct {
 	// With hold queues, a header carries the count. On Amazon SQS it is the number of earlier receives, plus the
 	// retries in this process on a FIFO queue. On NATS it is the number of earlier deliveries. On Redis it is the same,
 	// without deferrals and shutdowns. On Kafka it counts only retries, and survives a restart.
+	// On a sequenced quorum queue, a handover to another consumer can raise it, but not to max_retries unless the
+	// delivery limit is near.
 	RetryCount int
 	// LastAttempt reports whether [Retry] would dead-letter the message, because it has used max_retries or is as old
 	// as give_up_after. It does not foresee a crash, or a delay that would outlast the queue's retention. To act on

@@ -5,10 +5,10 @@ import "strconv"
 // Sequence configures ordering in a sequenced topic. Messages with the same key are handled one at a time, in arrival
 // order. Messages with different keys are handled concurrently.
 type Sequence struct {
-	// Key returns a message's key, such as [KeyFromHeader]("customer") or [KeyFromRoutingKey]. It must depend only on
-	// the message. The empty string is a key like any other.
+	// Key returns a message's key, such as [KeyFromHeader]("customer"). It must depend only on the message. The empty
+	// string is a key like any other. On Amazon SQS and Kafka the broker has the key; leave Key nil.
 	//
-	// Required for a sequenced topic on RabbitMQ. On Amazon SQS the key is always the message group; leave Key nil.
+	// Defaults to the publisher's [Outgoing].OrderingKey, or else to the message's OriginalRoutingKey.
 	Key func(*Message) string
 
 	// OnFailure decides what happens to later messages of a key after one fails permanently.
@@ -36,8 +36,8 @@ func KeyFromHeader(name string) func(*Message) string {
 	return func(m *Message) string { return headerText(m.Headers[name]) }
 }
 
-// KeyFromRoutingKey uses the message's routing key as the key. A message that is replayed to a work queue has the
-// queue's name as its routing key, so prefer a header if you replay dead letters.
+// KeyFromRoutingKey uses the message's routing key as the key. Messages with one OrderingKey and different routing
+// keys then run in any order, and a replayed message has the queue's name as its key. Prefer the default key.
 func KeyFromRoutingKey(m *Message) string { return m.RoutingKey }
 
 // headerText formats a header's value. A number gives the same text whichever integer width the publisher used.

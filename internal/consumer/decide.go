@@ -16,6 +16,8 @@ type Facts struct {
 	RetryCount int
 	// Count is how often the broker says the message was delivered before. See [Delivery].Count.
 	Count int64
+	// Handovers is how far earlier sessions of a sequenced topic have advanced the schedule beyond RetryCount.
+	Handovers int
 	// MessageID selects the shard of a hold queue.
 	MessageID string
 	// UnackedFor is how long ago the message was delivered, time in the client's buffer included.
@@ -197,7 +199,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		return p.finalAction(CauseTooOld, err)
 	default:
 		retry := Action{Fate: FateRetried, RetryCount: f.RetryCount + 1, Reason: err}
-		return p.withinRetention(f, p.wait(f, o, retry, f.RetryCount))
+		return p.withinRetention(f, p.wait(f, o, retry, f.RetryCount+f.Handovers))
 	}
 }
 

@@ -90,6 +90,8 @@ type Consumer struct {
 	scheduler *scheduler
 	lanes     *lanes // nil if the topic is not sequenced
 
+	orderWatch orderWatch
+
 	batches *batching.Host
 	// isUnbatched is true once a batch handler has run without Config.Batch.
 	isUnbatched atomic.Bool
@@ -197,6 +199,7 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 		suspects:  suspects{singleDelivery: resizable},
 		rateLimit: pacer{rate: c.cfg.RateLimit},
 	}}
+	q.hasDefaultWindow = isDefault
 	q.setPolicy(p, o.Manifest.Retry.MaxRetries)
 	if o.Clock == nil || o.TakesTurns {
 		q.onReview = c.review
@@ -204,11 +207,6 @@ func (c *Consumer) newScheduler(o Options) *scheduler {
 	q.workAvailable.L, q.takesTurns = &q.mu, o.TakesTurns
 	return q
 }
-
-// sequencedPrefetch is the default prefetch of a sequenced topic on RabbitMQ. It must not vary between sessions: a
-// quorum queue puts requeued messages behind those that were requeued earlier. A session that receives only a part of
-// its predecessor's messages would therefore reorder them when it ends.
-const sequencedPrefetch = 512
 
 // effectiveConfig fills in the defaults. If the broker delays retries, the prefetch is small: waiting messages need no
 // extra capacity, and a lost connection delays every prefetched message.
@@ -227,7 +225,7 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 		cfg.MaxHeld = redeliver.DefaultMaxWaiting
 	}
 	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld)
+		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld/2)
 	}
 	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		// Prefetch extra messages, because many workers become idle at once when a batch ends.
@@ -238,39 +236,6 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 		cfg.Prefetch, cfg.MaxHeld, cfg.NoPrefetch = cfg.Workers, cfg.Workers, true
 	}
 	return cfg
-}
-
-// checkSequence refuses a sequenced topic that has no source of ordering keys. It also refuses a Config.Sequence that
-// is invalid or would have no effect.
-func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
-	switch {
-	case p.Sequenced && p.NativeOrderKey && s != nil && s.Key != nil:
-		return fmt.Errorf("topic %q: its messages are ordered by RoutingKey (the message group on Amazon SQS); "+
-			"remove Config.Sequence.Key", topic)
-	case p.Sequenced && !p.NativeOrderKey && (s == nil || s.Key == nil):
-		return fmt.Errorf("topic %q is sequenced: set Config.Sequence to choose the ordering key, "+
-			"such as &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}", topic)
-	case p.Sequenced && s != nil && s.OnFailure != "" && s.OnFailure != redeliver.SkipFailed && s.OnFailure != redeliver.FailAll:
-		return fmt.Errorf("topic %q: Config.Sequence.OnFailure is %q; use redeliver.SkipFailed or redeliver.FailAll", topic, s.OnFailure)
-	case !p.Sequenced && s != nil && !p.NeverGivesUp:
-		return fmt.Errorf("topic %q is not sequenced, so Config.Sequence cannot keep its messages in order; "+
-			"set sequenced on the topic resource, or remove Config.Sequence", topic)
-	default:
-		return nil
-	}
-}
-
-// sequenceOf returns the ordering configuration. If the broker has its own ordering key, the message group, it uses
-// that key.
-func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
-	if !p.NativeOrderKey {
-		return s
-	}
-	sequence := redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
-	if s != nil {
-		sequence.OnFailure = s.OnFailure
-	}
-	return &sequence
 }
 
 // Bind checks the manifest's publish targets, and subscribes to the work queue. The broker may then deliver up to

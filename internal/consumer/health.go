@@ -275,14 +275,15 @@ func (c *Consumer) intakeHealth(now time.Time, reportDegraded func(format string
 	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) {
 		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
 	}
-	if t := in.suspects.running; in.suspects.isolates(t) {
+	if t := in.suspects.running; in.suspects.isolates(t) && !in.policy.countsHandovers() {
 		reportDegraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
 			t.Message.ID, t.startedAt.Format(time.RFC3339))
 	}
-	if !in.isAdaptive && c.waitingInLanes() > c.cfg.Prefetch/2 {
-		reportDegraded("%d of %d prefetched messages wait behind others with the same key, "+
-			"which blocks delivery for other keys; raise Prefetch, or check why the first ones fail",
-			c.waitingInLanes(), c.cfg.Prefetch)
+	if !in.isAdaptive && in.lanes != nil {
+		if n := in.blockedInLanes(now.Add(-stuckLimit)); n > c.cfg.Prefetch/2 {
+			reportDegraded("%d of %d prefetched messages wait behind others with the same key, which blocks delivery "+
+				"for other keys; check why the first ones fail or hang, or raise Prefetch on all replicas", n, c.cfg.Prefetch)
+		}
 	}
 	waiting, deferred := in.held.len()+in.postponed.len(), in.held.deferred
 	isAtLimit := !in.isAdaptive && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)

@@ -16,6 +16,7 @@ import (
 //	intake_window.go    how many deliveries the consumer wants
 //	intake_outage.go    slowing down retries while nothing succeeds
 //	intake_suspects.go  isolating messages that may have crashed a process
+//	intake_handover.go  finishing the messages of a sequenced topic that are near the delivery limit
 //	intake_history.go   what this process knows about messages that it has requeued or lost
 type intake struct {
 	policy *Policy
@@ -24,6 +25,8 @@ type intake struct {
 	// isResizable is true if the transport applies changes of the prefetch window. isAdaptive is true if the
 	// configuration does not fix the window's size.
 	isResizable, isAdaptive bool
+	// hasDefaultWindow is true if the configuration sets neither Prefetch nor MaxHeld.
+	hasDefaultWindow bool
 	// countsHandBack is true if a message spends a retry when it is requeued unhandled.
 	countsHandBack bool
 	// requeuesFreely is true if an unhandled requeue costs nothing, and lets another instance take the message.
@@ -247,7 +250,7 @@ func (in *intake) runsInShutdown(t *task, now time.Time) bool {
 	if t.wasDeclined {
 		return false
 	}
-	if t.retries() >= in.lastRetryCount {
+	if t.retries() >= in.lastRetryCount || in.runsBeforeHandover(t, now) {
 		return true
 	}
 	expectedTime := max(0, in.handlerTime-in.batchWait)
@@ -268,7 +271,11 @@ func (in *intake) popForShutdown(now time.Time) *task {
 	if !in.ready.promote(func(t *task) bool { return in.runsInShutdown(t, now) }) {
 		return nil
 	}
-	return in.ready.pop()
+	t := in.ready.pop()
+	if in.policy.isLastChance(t) {
+		t.setRetries(in.policy.MaxRetries)
+	}
+	return t
 }
 
 // expediteRetries makes postponed retries ready if they were received before the given time. The consumer timeout would

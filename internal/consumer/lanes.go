@@ -3,6 +3,7 @@ package consumer
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,8 +31,8 @@ type lanes struct {
 
 // savedRetry has a message's retry count, and the id and size that identify its redelivery.
 type savedRetry struct {
-	id          string
-	size, count int
+	id                     string
+	size, count, handovers int
 }
 
 // lane is the queue of one key. lanes.mu guards its fields.
@@ -61,7 +62,7 @@ func (l *lanes) keyOf(m *redeliver.Message) (key string, err error) {
 
 // enter puts a task in its key's lane. It returns true when the task may go on
 // at once, and false when it waits for [lanes.leave].
-func (l *lanes) enter(t *task, key string) bool {
+func (l *lanes) enter(t *task, key string, p *Policy) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	keyLane := l.lanes[key]
@@ -70,12 +71,18 @@ func (l *lanes) enter(t *task, key string) bool {
 		l.lanes[key] = keyLane
 	}
 	t.lane = keyLane
+	// A handler of an ended session may still have the head.
+	if isFirst := keyLane.head == nil || keyLane.head.session != t.session && len(keyLane.waiting) == 0; isFirst &&
+		t.Message.Redelivered && p.countsHandovers() {
+		t.handovers, t.maxShown = int(clamp(t.Count, math.MaxInt32/2)), p.MaxRetries-1
+	}
 	if saved, ok := l.savedRetries[key]; ok {
 		// Only the key's first delivery in the new session can be the saved message. Compare them, because another
 		// consumer may have settled that message meanwhile.
 		delete(l.savedRetries, key)
 		if t.Message.Redelivered && saved.id == t.Message.ID && saved.size == len(t.Message.Body) {
 			t.setRetries(max(t.retries(), saved.count))
+			t.handovers = saved.handovers
 		}
 	}
 	if keyLane.head != nil {
@@ -145,7 +152,9 @@ func (l *lanes) saveRetries() {
 	l.savedRetries = make(map[string]savedRetry)
 	for key, keyLane := range l.lanes {
 		if t := keyLane.head; t != nil && t.retries() > 0 {
-			l.savedRetries[key] = savedRetry{id: t.Message.ID, size: len(t.Message.Body), count: t.retries()}
+			l.savedRetries[key] = savedRetry{
+				id: t.Message.ID, size: len(t.Message.Body), count: t.retries(), handovers: t.handovers,
+			}
 		}
 	}
 }
@@ -205,6 +214,18 @@ func (l *lanes) hasOlder(before time.Time) bool {
 
 // waiting counts the tasks that wait behind others of their keys.
 func (l *lanes) waiting() int { return int(l.count.Load()) }
+
+// behind counts the tasks that wait behind the given ones.
+func (l *lanes) behind(heads []*task) (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, t := range heads {
+		if t.lane != nil {
+			n += len(t.lane.waiting)
+		}
+	}
+	return n
+}
 
 // activeKeys counts the keys that have a message or have failed.
 func (l *lanes) activeKeys() int {

@@ -32,6 +32,8 @@ type scheduler struct {
 	started bool
 	// closed is true once no further task can come.
 	closed bool
+	// copying counts the tasks of a sequenced topic whose copy awaits its confirm. Workers stay for their successors.
+	copying int
 
 	// The settling slice has each worker's last message, from the end of its handler until the worker asks for the next
 	// task. A shutdown that times out names these messages.
@@ -208,7 +210,7 @@ func (q *scheduler) next(worker int) *task {
 		case t != nil && q.isSteady():
 			q.wakeAndUnlock(now)
 			return t
-		case t != nil || q.closed:
+		case t != nil || q.closed && q.copying == 0:
 			q.unlock(now)
 			return t
 		}
@@ -272,6 +274,8 @@ const (
 func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 	q.change(func(now time.Time) {
 		switch {
+		case q.closed && q.endsWait(t, a, now):
+			q.ready.push(t)
 		case q.closed:
 			result = holdClosed
 		case t.session.hasEnded.Load():
@@ -293,10 +297,28 @@ func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
 	return result
 }
 
+// countCopy adds to the copies that are awaited, if the topic is sequenced.
+func (q *scheduler) countCopy(delta int) {
+	if q.lanes == nil {
+		return
+	}
+	isDone := false
+	q.read(func() {
+		q.copying += delta
+		isDone = q.closed && q.copying == 0
+	})
+	if isDone {
+		q.workAvailable.Broadcast()
+	}
+}
+
 // close stops the timer of the held tasks, and lets the workers return once they have nothing to finish. It waits for a
 // running call of onDue or onReview.
 func (q *scheduler) close() {
-	q.change(func(time.Time) { q.closed = true })
+	q.change(func(now time.Time) {
+		q.closed = true
+		q.endWaits(now)
+	})
 	q.workAvailable.Broadcast()
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()

@@ -175,7 +175,7 @@ func (c *Consumer) admit(t *task) {
 	if t.Message.Redelivered && c.policy().reliesOnBroker() {
 		waitLeft = max(waitLeft, c.checkRedelivery(t))
 	}
-	if isIsolated {
+	if isIsolated && !c.policy().countsHandovers() {
 		c.log.Warn("the message may have crashed a consumer, so it is isolated", messageAttrs(t, "deliveries", t.Count+1)...)
 	}
 	if waitLeft > c.policy().MaxUnacked && c.policy().limitsRequeues(t.session.Session) {
@@ -196,11 +196,16 @@ func (c *Consumer) admit(t *task) {
 			c.begin(t, c.policy().finalAction(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), noLimit)
 			return
 		}
-		if !c.lanes.enter(t, key) {
+		c.watchOrder(t, key)
+		if !c.lanes.enter(t, key, c.policy()) {
 			// The task now waits in its lane, behind an earlier message with the same key. An empty change makes the
 			// scheduler recompute the prefetch window, which grows for that task.
 			c.scheduler.change(func(time.Time) {})
 			return
+		}
+		if isIsolated && c.policy().countsHandovers() {
+			c.log.Warn("handovers or lost connections have brought the message near the delivery limit, so it runs alone; "+
+				"check why it does not finish", messageAttrs(t, "deliveries", t.Count+1, "key", key)...)
 		}
 	}
 	c.enqueue(t)

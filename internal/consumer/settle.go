@@ -39,7 +39,7 @@ const noLimit = math.MaxInt
 func (c *Consumer) facts(t *task) Facts {
 	now := c.clock.Now()
 	f := Facts{RetryCount: t.retries(), MessageID: t.Message.ID, UnackedFor: now.Sub(t.Received), Random: c.random()}
-	f.Count = t.Count
+	f.Count, f.Handovers = t.Count, t.shownRetries()-f.RetryCount
 	if !t.startedAt.IsZero() {
 		f.HandlerTime = now.Sub(t.startedAt)
 	}
@@ -61,6 +61,10 @@ func (c *Consumer) begin(t *task, a Action, limit int) {
 
 // hold performs an action after its wait.
 func (c *Consumer) hold(t *task, a Action, limit int) {
+	if a.Verb == VerbRenew && a.Target == nil && c.policy().isLastChance(t) {
+		// Another renewal would bring the message's successors to the delivery limit.
+		a.Verb, a.Hold, a.RetryCount = VerbAgain, 0, c.policy().MaxRetries
+	}
 	if a.Hold <= 0 {
 		c.perform(t, a)
 		return
@@ -225,9 +229,11 @@ func (c *Consumer) publish(t *task, a Action) {
 		return
 	}
 	c.pendingCopies.Add(1)
+	c.scheduler.countCopy(1)
 	c.unconfirmedCopies.add(t, now)
 	c.publisher.Publish(c.copyOf(t, a, now), func(err error) {
 		defer c.pendingCopies.Done()
+		defer c.scheduler.countCopy(-1)
 		c.unconfirmedCopies.remove(t)
 		switch {
 		case errors.Is(err, redeliver.ErrLeaseLost):

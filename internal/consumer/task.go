@@ -34,6 +34,9 @@ type task struct {
 	// lane queues the tasks that share this task's ordering key. It is nil unless the topic is sequenced (ordered by
 	// key).
 	lane *lane
+	// handovers is the delivery count of a message that came back as the first of its key, and so may have failed in
+	// each earlier session. maxShown is the highest retry count that this raises it to.
+	handovers, maxShown int
 	// ctx is the handler's context as telemetry returned it. It is nil without telemetry.
 	ctx context.Context //nolint:containedctx // it belongs to this one message, and goes with it
 }
@@ -42,9 +45,13 @@ type task struct {
 func (t *task) handlerMessage() *redeliver.Message {
 	msg := new(redeliver.Message)
 	*msg = *restored(&t.Message)
-	msg.RetryCount = t.retries()
+	msg.RetryCount = t.shownRetries()
 	return msg
 }
+
+// shownRetries is the retry count for the handler and the schedule. It continues over handovers. Those do not prove a
+// failure, so they never make an attempt the last.
+func (t *task) shownRetries() int { return max(t.retries(), min(t.retries()+t.handovers, t.maxShown)) }
 
 // key identifies the task's message across deliveries and processes. Messages need not have ids.
 func (t *task) key() uint64 {

@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-const sequencedPrefetch = 512
+const sequencedPrefetch = 72
 
 func sequenced(s *rmqtopology.Spec) {
 	s.Sequenced = true
@@ -121,9 +121,12 @@ func TestFailingKeyKeepsItsOrderOverDeploys(t *testing.T) {
 			}
 			return redeliver.Ack()
 		})
-		if deploy == 0 || deploy == 3 { // first the other key, and at last the one that failed
-			c.await(redeliver.EventAcked, each)
-		} else {
+		switch deploy {
+		case 0: // the other key runs until the failing one fills the window
+			c.await(redeliver.EventAcked, sequencedPrefetch-1)
+		case 3:
+			c.await(redeliver.EventAcked, 2*each-(sequencedPrefetch-1))
+		default:
 			c.await(redeliver.EventRetried, 1)
 		}
 		c.mustStop()

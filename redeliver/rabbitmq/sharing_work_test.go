@@ -63,11 +63,17 @@ func TestSlowJobsAreShared(t *testing.T) {
 
 func TestFailingKeyDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
-	w, failing := newWorld(t, sequenced), ids(200)
+	t.Run("default", func(t *testing.T) { t.Parallel(); passFailingKey(t, sequencedPrefetch-1, 0) })
+	t.Run("a raised prefetch", func(t *testing.T) { t.Parallel(); passFailingKey(t, 200, 512) })
+}
+
+func passFailingKey(t *testing.T, n, prefetch int) {
+	t.Helper()
+	w, failing := newWorld(t, sequenced), ids(n)
 	w.publish(failing...)
 	w.publish("other")
 	key := func(m *redeliver.Message) string { return m.ID[:1] }
-	l := w.consume(redeliver.Config{Sequence: &redeliver.Sequence{Key: key}},
+	l := w.consume(redeliver.Config{Prefetch: prefetch, Sequence: &redeliver.Sequence{Key: key}},
 		func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 			if m.ID == failing[0] {
 				return waitLong

@@ -49,7 +49,6 @@ func said(t *testing.T, test func(t testing.TB)) string {
 // TestMisuse: a test that is wrong fails with words that help.
 func TestMisuse(t *testing.T) {
 	t.Parallel()
-	ack := redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() })
 	broker := func(t testing.TB, topic Topic, opts ...Option) *Broker {
 		t.Helper()
 		return New(t, Manifest(t, topic), opts...)
@@ -71,7 +70,6 @@ func TestMisuse(t *testing.T) {
 		"no dead-letter queue": {func(t testing.TB) { broker(t, Topic{NoDeadLetterQueue: true}).Dead() }, "permanently failed messages are discarded"},
 		"no parked queue":      {func(t testing.TB) { broker(t, Topic{}).Parked() }, "unreadable messages are dead-lettered"},
 		"no handler":           {func(t testing.TB) { broker(t, Topic{}).Consume(redeliver.Config{}, nil) }, "there is no handler"},
-		"no sequence":          {func(t testing.TB) { broker(t, Topic{Sequenced: true}).Consume(redeliver.Config{}, ack) }, "set Config.Sequence"},
 		"a header that AMQP cannot carry": {func(t testing.TB) {
 			broker(t, Topic{}).Publish(redeliver.Message{ID: "1", Headers: map[string]any{"n": struct{}{}}})
 		}, `publishing message "1" to queue "orders": header "n": AMQP cannot carry a struct {}`},

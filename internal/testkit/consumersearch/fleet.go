@@ -134,9 +134,6 @@ func (r *run) supervise(index int) {
 		ctx, stop := context.WithCancel(r.ctx)
 		p := &process{run: r, stop: stop, exited: make(chan struct{})}
 		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: r.onEvent}
-		if r.Topic.Sequenced && r.Version != "" {
-			cfg.Sequence = &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
-		}
 		instance, err := r.broker.Open(ctx, cfg, p)
 		if err == nil {
 			r.mu.Lock()

@@ -140,7 +140,7 @@ func (r *run) judgeBounds(messages, active, bytes int) {
 	if slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Size < largest }) {
 		extra += maxPrefetched // large messages can fill a prefetch that was sized for smaller ones
 	}
-	if bytes > maxWaitingBytes+extra*largest && !r.hasFixedWindow() {
+	if bytes > maxWaitingBytes+extra*largest {
 		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d KiB", bytes>>10)
 	}
 	if messages > maxWaiting+redeliver.DefaultWorkers {
@@ -178,6 +178,9 @@ func (r *run) judgeDeadLetter(e *entry) {
 	if e.isRejected || e.crashesOrHangs {
 		return
 	}
+	if r.Topic.Sequenced && e.calls == 0 && r.hasOnlyCleanExits() && !r.mayOutlastShutdowns() {
+		r.recordViolation("C8", "handovers dead-lettered a message that no handler saw", "%s", e.id)
+	}
 	if r.mustSurviveOutage() {
 		r.recordViolation("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
 	}
@@ -205,6 +208,8 @@ func (r *run) judgeDeadLetter(e *entry) {
 		neighbourCost += (e.faultsAtDeadLetter.timeouts - e.faultsAtPublish.timeouts) * counts.Losses
 	}
 	switch limit := r.maxRetries(); {
+	case r.hasFixedWindow() && e.failures > 0 && shutdowns >= r.deliveryLimit()-spareHandovers:
+		// This is allowed: the next handovers would dead-letter the message and its successors.
 	case e.failures+faultCost+neighbourCost <= limit:
 		r.recordViolation("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
 	case e.failures > 0:
@@ -214,6 +219,33 @@ func (r *run) judgeDeadLetter(e *entry) {
 		// isolate a message is to handle it alone, which shows whether it causes the crashes.
 	case faultCost < limit+topology.DeliveryHeadroom-deliveriesBeforeIsolation:
 		r.recordViolation("C2", "a message that never failed was dead-lettered", "%s after %d calls", e.id, e.calls)
+	}
+}
+
+// spareHandovers is how many deliveries may be left when a sequenced topic gives up on a failing message.
+const spareHandovers = 5
+
+func (r *run) deliveryLimit() int {
+	return cmp.Or(int(r.DeliveryLimit), topology.DefaultDeliveryLimit(r.maxRetries()))
+}
+
+// mayOutlastShutdowns reports whether a shutdown can be too short to handle the messages on their last delivery.
+func (r *run) mayOutlastShutdowns() bool {
+	return slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.HandlerTime >= 2*time.Second })
+}
+
+// judgeOrder checks a starting call against the later messages of its key (M2). A message whose end may not have
+// reached the broker can come again. r.mu is held.
+func (r *run) judgeOrder(e *entry) {
+	mayHaveEnded := e.isAcked || e.isRejected || e.isExhausted || e.calls > 1 && !r.hasOnlyCleanExits()
+	if !r.Topic.Sequenced || e.Key == "" || mayHaveEnded {
+		return
+	}
+	for _, later := range r.entries[e.index+1:] {
+		if later.Key == e.Key && later.calls > 0 {
+			r.recordViolation("M2", "a message ran after a later one of its key", "%s after %s", e.id, later.id)
+			return
+		}
 	}
 }
 
@@ -238,7 +270,7 @@ func (r *run) judgeFlow() {
 	waiting, waitingBytes := 0, 0
 	for _, b := range r.Bursts {
 		longestCall = max(longestCall, b.HandlerTime)
-		if b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) {
+		if b.Kind != Invalid && (b.Kind != Healthy || r.outageEnd > 0) || r.Topic.Sequenced && b.Key != "" {
 			waiting, waitingBytes = waiting+b.N, waitingBytes+b.N*b.Size
 		}
 	}
@@ -251,7 +283,7 @@ func (r *run) judgeFlow() {
 		interrupted := slices.ContainsFunc(r.sessionEnds, func(at time.Duration) bool {
 			return at >= e.publishedAt-r.slack/10 && at <= e.firstCallStart
 		})
-		if e.Kind != Healthy || !lastOfBurst || interrupted {
+		if e.Kind != Healthy || e.Key != "" || !lastOfBurst || interrupted {
 			continue
 		}
 		// Add up the time of the first calls and of the retries while the message waited. Retries extend the limit only if
@@ -287,4 +319,4 @@ func (r *run) judgeFlow() {
 // hasFixedWindow reports whether the topic is sequenced on RabbitMQ, where a consumer prefetches fixedWindow messages.
 func (r *run) hasFixedWindow() bool { return r.Topic.Sequenced && r.Version != "" }
 
-const fixedWindow = 512
+const fixedWindow = 72

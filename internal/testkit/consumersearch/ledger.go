@@ -38,8 +38,8 @@ type entry struct {
 	dueAt time.Duration
 	// faultsAtPublish and faultsAtDeadLetter are the run's fault counts when the message was published, and when it was
 	// found in the dead-letter queue.
-	faultsAtPublish, faultsAtDeadLetter faultCounts
-	isAcked, isRejected, crashesOrHangs bool
+	faultsAtPublish, faultsAtDeadLetter              faultCounts
+	isAcked, isRejected, isExhausted, crashesOrHangs bool
 }
 
 const never = time.Duration(math.MaxInt64)
@@ -131,7 +131,7 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	} else if outcome.Kind() == redeliver.OutcomeRetry {
 		// Require no delay after the last failure: SQS may deliver the message to another instance before
 		// dead-lettering it.
-		e.minWait = 0
+		e.minWait, e.isExhausted = 0, true
 	}
 	r.calls = append(r.calls, call{start: start, end: r.now(), isFirst: start == e.firstCallStart, isAcked: e.isAcked})
 	switch outcome.Kind() {
@@ -177,6 +177,7 @@ func (p *process) beginCall(m *redeliver.Message) (*entry, time.Duration) {
 	}
 	p.lastActivity, e.dueAt = now, never
 	r.recordIfEarly(e, now)
+	r.judgeOrder(e)
 	return e, now
 }
 

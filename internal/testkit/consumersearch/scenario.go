@@ -176,6 +176,18 @@ func (s *Scenario) drawOrdinaryDay(t *rapid.T, scale Scale) {
 	for i := range s.Faults {
 		s.Faults[i].Kind = pick(t, Deploy, Deploy, Edit)
 	}
+	if s.Topic.Sequenced && pick(t, true, false) {
+		s.drawKeys(t)
+	}
+}
+
+// drawKeys lets the messages of short bursts share two keys. A long burst would outlast the run on one key.
+func (s *Scenario) drawKeys(t *rapid.T) {
+	for i, b := range s.Bursts {
+		if b.N <= 30 && b.HandlerTime < time.Minute {
+			s.Bursts[i].Key = pick(t, "a", "b")
+		}
+	}
 }
 
 // pick draws each value about equally often. rapid's own choice prefers the first values.

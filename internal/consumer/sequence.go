@@ -1,0 +1,126 @@
+package consumer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// sequencedPrefetch is the default prefetch of a sequenced topic on RabbitMQ. It must not vary between sessions: a
+// quorum queue puts requeued messages behind those that were requeued earlier. A session that receives only a part of
+// its predecessor's messages would therefore reorder them when it ends. So it cannot follow the size of messages, and
+// is as large as [MaxWaitingBytes] allows for bodies of 1 MiB.
+const sequencedPrefetch = redeliver.DefaultWorkers + MaxWaitingBytes>>20
+
+// checkSequence refuses a Config.Sequence that is invalid or would have no effect.
+func checkSequence(topic string, p Policy, s *redeliver.Sequence) error {
+	switch {
+	case s == nil:
+		return nil
+	case p.Sequenced && p.NativeOrderKey && s.Key != nil:
+		return fmt.Errorf("topic %q: its messages are ordered by RoutingKey (the message group on Amazon SQS); "+
+			"remove Config.Sequence.Key", topic)
+	case p.Sequenced && s.OnFailure != "" && s.OnFailure != redeliver.SkipFailed && s.OnFailure != redeliver.FailAll:
+		return fmt.Errorf("topic %q: Config.Sequence.OnFailure is %q; use redeliver.SkipFailed or redeliver.FailAll",
+			topic, s.OnFailure)
+	case !p.Sequenced && !p.NeverGivesUp:
+		return fmt.Errorf("topic %q is not sequenced, so Config.Sequence cannot keep its messages in order; "+
+			"set sequenced on the topic resource, or remove Config.Sequence", topic)
+	default:
+		return nil
+	}
+}
+
+// sequenceOf fills in the default key. If the broker has its own ordering key, such as the message group, it uses that.
+func sequenceOf(p Policy, s *redeliver.Sequence) *redeliver.Sequence {
+	var sequence redeliver.Sequence
+	if s != nil {
+		sequence = *s
+	}
+	if p.NativeOrderKey {
+		sequence.Key = redeliver.KeyFromRoutingKey
+	} else if sequence.Key == nil {
+		sequence.Key = defaultKey
+	}
+	return &sequence
+}
+
+var publishedKey = redeliver.KeyFromHeader(redeliver.OrderingKeyHeader)
+
+// defaultKey is the publisher's ordering key, or else the routing key, which a replay does not change.
+func defaultKey(m *redeliver.Message) string {
+	if key := publishedKey(m); key != "" {
+		return key
+	}
+	return m.OriginalRoutingKey
+}
+
+// maxSeenKeys bounds the keys that an [orderWatch] remembers.
+const maxSeenKeys = 4096
+
+// orderWatch notices deliveries of a sequenced topic that the consumer cannot keep in order, or within its memory
+// bound. Each warning is logged once. The scheduler's lock guards it.
+type orderWatch struct {
+	// laneOf has the lane of each recent OrderingKey, and priorityOf the broker's priority of each recent lane's last
+	// message, unless that was 0.
+	laneOf     map[string]string
+	priorityOf map[string]uint8
+
+	warnedOfSplit, warnedOfPriority, warnedOfSize bool
+}
+
+// watchOrder warns of a delivery to a RabbitMQ queue. On the other brokers, the broker has the key and no priorities.
+func (c *Consumer) watchOrder(t *task, key string) {
+	if c.policy().NativeOrderKey {
+		return
+	}
+	w, m, published := &c.orderWatch, &t.Message, publishedKey(&t.Message)
+	var isSplit, hasOvertaken, isLarge bool
+	var otherKey string
+	var size int
+	c.scheduler.read(func() {
+		if w.laneOf == nil || len(w.laneOf)+len(w.priorityOf) >= maxSeenKeys {
+			w.laneOf, w.priorityOf = map[string]string{}, map[string]uint8{}
+		}
+		if published != "" && c.cfg.Sequence != nil && !w.warnedOfSplit {
+			otherKey, isSplit = w.laneOf[published]
+			isSplit = isSplit && otherKey != key
+			w.laneOf[published], w.warnedOfSplit = key, isSplit
+		}
+		hasOvertaken = w.priorityOf[key] > m.Priority && !w.warnedOfPriority && c.policy().countsHandovers()
+		if m.Priority > 0 {
+			w.priorityOf[key] = m.Priority
+		}
+		size = c.scheduler.bodySize
+		isLarge = size > 2*MaxWaitingBytes/max(1, c.cfg.MaxHeld) && c.scheduler.hasDefaultWindow && !w.warnedOfSize
+		w.warnedOfPriority, w.warnedOfSize = w.warnedOfPriority || hasOvertaken, w.warnedOfSize || isLarge
+	})
+	if isSplit {
+		c.log.Warn("messages with one OrderingKey have different keys, so they can run out of order; "+
+			"remove Config.Sequence.Key, or --ordering-header",
+			messageAttrs(t, "ordering_key", published, "key", key, "earlier_key", otherKey)...)
+	}
+	if hasOvertaken {
+		c.log.Warn("messages with one key have different priorities, so RabbitMQ 4 delivers them out of order; "+
+			"publish them without the priority property", messageAttrs(t, "key", key)...)
+	}
+	if isLarge {
+		c.log.Warn("a backlog of messages of this size would exceed the consumer's memory bound; "+
+			"set a lower Prefetch on all replicas",
+			"body_bytes", size, "prefetch", c.cfg.Prefetch, "suggested_prefetch", c.cfg.Workers+MaxWaitingBytes/size)
+	}
+}
+
+// blockedInLanes counts the tasks that wait behind a task that has failed, or that started before stuckSince. The
+// other lanes move at the handler's speed.
+func (in *intake) blockedInLanes(stuckSince time.Time) int {
+	heads := in.held.tasks()
+	for _, t := range slices.Concat(in.queued(), in.running) {
+		if t != nil && (t.wasAttempted || !t.startedAt.IsZero() && t.startedAt.Before(stuckSince)) {
+			heads = append(heads, t)
+		}
+	}
+	return in.lanes.behind(heads)
+}
