@@ -16,7 +16,7 @@ func TestMigrationWarnsOfAMQP10(t *testing.T) {
 	if !rmqtest.HasVersion(b.broker, "4") {
 		t.Skip("AMQP 1.0 is built in from RabbitMQ 4.0")
 	}
-	const edit = lengthLimit + "\n" + `on_argument_change = "migrate"`
+	const edit = lengthLimit + "\non_argument_change = \"migrate\"\nallow_default_exchange_loss = true"
 	c := b.commandLine(b.provider + pair(""))
 	c.Apply()
 	c.Configure(b.provider + pair(edit))
