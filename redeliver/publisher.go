@@ -58,7 +58,7 @@ type Outgoing struct {
 	//
 	// Headers that record earlier deliveries, such as x-death and the retry count, are dropped, and so are CC, BCC and
 	// the headers that the publisher sets. Amazon SQS allows ten, including the id and the trace context. NATS sends
-	// every value as one line of text, and renames the server's headers: "Nats-TTL" becomes "x-redeliver-nats-ttl".
+	// every value as text, and renames the server's headers: "Nats-TTL" becomes "x-redeliver-nats-ttl".
 	Headers map[string]any
 
 	// ID identifies the message. Amazon SQS assigns its own [Message].ID, so there it arrives in [MessageIDHeader]. A FIFO

@@ -11,12 +11,12 @@ import (
 // their places. It does not modify stored, from which copies are made, and returns it if no field travelled that way.
 func restored(stored *redeliver.Message) *redeliver.Message {
 	header, ok := stored.Headers[topology.HeaderFields]
-	timestamp, hasTimestamp := topology.RecordedTimestamp(stored.Headers)
-	if !ok && !hasTimestamp {
+	if !ok && stored.Headers[topology.HeaderTimestamp] == nil {
 		return stored
 	}
 	m := new(*stored)
-	if hasTimestamp {
+	m.Headers = topology.WithCarriedHeaders(m.Headers)
+	if timestamp, ok := topology.RecordedTimestamp(m.Headers); ok {
 		m.Timestamp = timestamp
 	}
 	f := topology.CarriedFieldsOf(topology.CarriedValues(header))
@@ -29,3 +29,6 @@ func restored(stored *redeliver.Message) *redeliver.Message {
 	m.RoutingKey, m.OriginalRoutingKey = cmp.Or(m.RoutingKey, f.RoutingKey), cmp.Or(f.RoutingKey, m.OriginalRoutingKey)
 	return m
 }
+
+// Restored returns a stored message with the fields that travelled in a header.
+func Restored(stored redeliver.Message) redeliver.Message { return *restored(&stored) }

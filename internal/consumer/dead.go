@@ -30,7 +30,7 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 // ParseDeadOf is [ParseDead] for a topic's queue. If the headers name only a stream and a consumer group as the
 // message's origin, it uses the manifest to find the queue's name.
 func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.DeadMessage {
-	m.ID = idOf(&m)
+	m.ID, m.Headers = idOf(&m), topology.WithCarriedHeaders(m.Headers)
 	h := manifest.Headers.OfDeadLetter()
 	d := redeliver.DeadMessage{Message: m}
 	for _, death := range rmqtopology.Deaths(m.Headers) {

@@ -50,9 +50,22 @@ func TestFieldsNeverStopAMessage(t *testing.T) {
 			}
 			testkit.Must(t, err)
 			stored := b.Messages(m.Contract().WorkQueue.Name)
-			if len(stored) != 2 || (stored[0].Headers[topology.HeaderFields] != nil) != c.isCarried {
+			if len(stored) != 2 || (stored[0].Headers[topology.HeaderFields] != nil) != c.isCarried ||
+				(stored[0].Type == "paid") != c.isCarried {
 				t.Errorf("the queue has %+v", stored)
 			}
 		})
+	}
+}
+
+func TestTestBrokerKeepsProperties(t *testing.T) {
+	t.Parallel()
+	for _, broker := range []string{"rabbitmq", "sqs", "nats", "redis", "kafka"} {
+		m := redelivertest.Manifest(t, redelivertest.Topic{Broker: broker})
+		b := redelivertest.New(t, m)
+		b.Publish(redeliver.Message{Body: []byte("x"), Type: "paid"})
+		if got := b.Messages(m.Contract().WorkQueue.Name); len(got) != 1 || got[0].Type != "paid" {
+			t.Errorf("%s has %+v", broker, got)
+		}
 	}
 }

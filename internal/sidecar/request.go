@@ -52,7 +52,7 @@ func (s *Sidecar) request(ctx context.Context, m *redeliver.Message, c *credenti
 }
 
 func (s *Sidecar) header(m *redeliver.Message, c *credentials, deadline time.Time) http.Header {
-	const usualCount = 14
+	const usualCount = 15
 	h := headerBuilder{bytesLeft: maxHeaderBytes, linesLeft: maxHeaderLines, header: make(http.Header, usualCount)}
 	h.values = make([]string, 0, usualCount)
 	maps.Copy(h.header, c.header)
@@ -86,6 +86,9 @@ func (s *Sidecar) header(m *redeliver.Message, c *credentials, deadline time.Tim
 	}
 	var underscoreNames []string
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
+		if name == topology.HeaderFields { // its fields have their own headers
+			continue
+		}
 		values, ok := headerValues(m.Headers[name])
 		if !ok || !headerName.MatchString(name) {
 			h.omittedCount++
@@ -104,6 +107,7 @@ func (s *Sidecar) header(m *redeliver.Message, c *credentials, deadline time.Tim
 			h.add(dashName, h.header[name]...)
 		}
 	}
+	h.addRareFields(m)
 	if h.omittedCount > 0 {
 		h.set("Redeliver-Headers-Omitted", strconv.Itoa(h.omittedCount))
 	}
@@ -121,6 +125,21 @@ type headerBuilder struct {
 	bytesLeft, linesLeft, omittedCount int
 	// values is the backing array for the values that set stores, to save allocations.
 	values []string
+}
+
+// addRareFields adds the fields that few applications read. They come last, so they never displace a message's headers.
+func (h *headerBuilder) addRareFields(m *redeliver.Message) {
+	h.addEncoded("Redeliver-Exchange", m.OriginalExchange)
+	h.addEncoded("Redeliver-Message-Group", m.MessageGroup)
+	h.addEncoded("Redeliver-App-Id", m.AppID)
+	h.addEncoded("Redeliver-User-Id", m.UserID)
+	h.addEncoded("Redeliver-Expiration", m.Expiration)
+	if m.Priority > 0 {
+		h.set("Redeliver-Priority", strconv.Itoa(int(m.Priority)))
+	}
+	if !m.Timestamp.IsZero() {
+		h.set("Redeliver-Timestamp", m.Timestamp.UTC().Format(time.RFC3339Nano))
+	}
 }
 
 // set sets a header, whose name and value must be legal.

@@ -1,8 +1,10 @@
 package topology
 
 import (
+	"maps"
 	"net/url"
 	"strconv"
+	"strings"
 )
 
 // HeaderFields carries the fields of a message that its broker lacks, under every convention. Its value has the form of
@@ -16,7 +18,11 @@ type CarriedFields struct {
 	Priority                                                   uint8
 }
 
-const carriedPriority = "priority"
+const (
+	carriedPriority = "priority"
+	// carriedHeader starts the name of a header whose text the broker would refuse or change, or has no space for.
+	carriedHeader = "header."
+)
 
 type carriedText struct {
 	name  string
@@ -41,7 +47,7 @@ func (f CarriedFields) Record(headers map[string]any) {
 	if f == (CarriedFields{}) {
 		return
 	}
-	values := url.Values{}
+	values := CarriedValues(headers[HeaderFields])
 	for _, text := range f.texts() {
 		if *text.value != "" {
 			values.Set(text.name, *text.value)
@@ -68,4 +74,34 @@ func CarriedFieldsOf(values url.Values) (f CarriedFields) {
 		f.Priority = uint8(n)
 	}
 	return f
+}
+
+// CarryHeader returns a value of [HeaderFields] that has a header's texts, besides the content of fields.
+func CarryHeader(fields any, name string, texts ...string) string {
+	values := CarriedValues(fields)
+	values[carriedHeader+name] = texts
+	return values.Encode()
+}
+
+// WithCarriedHeaders returns a message's headers with those in [HeaderFields]. It does not modify headers.
+func WithCarriedHeaders(headers map[string]any) map[string]any {
+	fields := LastHeaderText(headers[HeaderFields])
+	if !strings.Contains(fields, carriedHeader) {
+		return headers
+	}
+	headers = maps.Clone(headers)
+	for key, texts := range CarriedValues(fields) {
+		name, ok := strings.CutPrefix(key, carriedHeader)
+		if !ok || name == HeaderFields {
+			continue
+		}
+		list := make([]any, len(texts))
+		for i, text := range texts {
+			list[i] = text
+		}
+		if headers[name] = list; len(list) == 1 {
+			headers[name] = list[0]
+		}
+	}
+	return headers
 }

@@ -57,10 +57,14 @@ func DropDetails[V any](headers map[string]V) bool {
 	return len(headers) < before
 }
 
-// DetailsLast lists the names of headers in alphabetical order, with the detail headers at the end.
+// DetailsLast lists the names of headers in alphabetical order, with the detail headers at the end. The very last
+// is [HeaderFailedAt], because the time at which the broker received the copy can stand in for it.
 func DetailsLast(headers map[string]any) []string {
 	names := slices.Sorted(maps.Keys(headers))
 	details := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !IsDetail(name) })
+	if i := slices.Index(details, HeaderFailedAt); i >= 0 {
+		details = append(slices.Delete(details, i, i+1), HeaderFailedAt)
+	}
 	return append(slices.DeleteFunc(names, IsDetail), details...)
 }
 

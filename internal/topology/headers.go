@@ -36,6 +36,9 @@ const (
 	HeaderOriginalUserID     = "x-redeliver-user-id"
 )
 
+// DeathExpiration is the key of an x-death entry that has the message's expiration.
+const DeathExpiration = "original-expiration"
+
 // HeaderMovedDeath holds the x-death of a message that an operator moved. If the history stayed in x-death, the
 // broker would see a dead-letter cycle, and could drop the message.
 const HeaderMovedDeath = "x-redeliver-death"

@@ -95,8 +95,8 @@ func (s *sharedState) addTopic(manifest redeliver.Manifest) *Broker {
 // body, headers, properties, Exchange and RoutingKey. Without Exchange and RoutingKey, the message appears to come from
 // the default exchange. As in AMQP, times have whole seconds, and an int header has 32 bits.
 //
-// On Amazon SQS the headers are the message attributes, and RoutingKey is the message group. Other properties are
-// dropped, except ID, which stands in for the id that SQS would assign.
+// On Amazon SQS the headers are the message attributes, and RoutingKey is the message group. The ID stands in for
+// the id that SQS would assign. Properties that the broker lacks travel in a header, as they do from a publisher.
 func (b *Broker) Publish(msgs ...redeliver.Message) {
 	b.t.Helper()
 	queues := b.doc.WorkQueues()
@@ -125,7 +125,14 @@ func (b *Broker) PublishTo(queue string, msgs ...redeliver.Message) {
 func (b *Broker) Messages(queue string) []redeliver.Message {
 	b.t.Helper()
 	b.Wait()
-	return b.must(b.memory.Messages(queue))
+	return restored(b.must(b.memory.Messages(queue)))
+}
+
+func restored(list []redeliver.Message) []redeliver.Message {
+	for i, m := range list {
+		list[i] = consumer.Restored(m)
+	}
+	return list
 }
 
 // Dead returns the messages in the topic's dead-letter queue, with the failure details from their headers.
@@ -149,7 +156,8 @@ func (b *Broker) Parked() []redeliver.DeadMessage {
 func (b *Broker) deadMessages(queue string) []redeliver.DeadMessage {
 	b.t.Helper()
 	var list []redeliver.DeadMessage
-	for _, m := range b.Messages(queue) {
+	b.Wait()
+	for _, m := range b.must(b.memory.Messages(queue)) {
 		m.Topic = b.doc.Topic
 		list = append(list, consumer.ParseDead(m, b.doc.Headers))
 	}
@@ -162,7 +170,7 @@ func (b *Broker) deadMessages(queue string) []redeliver.DeadMessage {
 func (b *Broker) Held() []redeliver.Message {
 	b.t.Helper()
 	b.Wait()
-	return b.heldMessages(b.doc)
+	return restored(b.heldMessages(b.doc))
 }
 
 func (s *sharedState) heldMessages(doc topology.Manifest) []redeliver.Message {

@@ -15,7 +15,7 @@ import (
 //
 // The publisher never creates the stream. It adds nothing to a stream that has lost the topic's group, and fails with
 // redeliver.ErrUnroutable instead. A confirmation means that the master has the entry, and so have cfg.WaitForReplicas
-// replicas. Redis drops no duplicates. Delay and OrderingKey are refused, and Exchange and RoutingKey are ignored.
+// replicas. Redis drops no duplicates. Delay and OrderingKey are refused; Exchange and RoutingKey route nothing.
 //
 // It does not use cfg.Handler or cfg.Consumer. The user needs the permissions of the role publisher.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {

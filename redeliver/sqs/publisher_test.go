@@ -173,8 +173,6 @@ func TestPublisherRefusesInvalidMessages(t *testing.T) {
 			{Body: body, Headers: ten},
 			{Body: body, Headers: map[string]any{"a b": 1}},
 			{Body: body, Headers: map[string]any{"aws.a": 1}},
-			{Body: body, Headers: map[string]any{"a": ""}},
-			{Body: body, Headers: map[string]any{"a": "\x1b"}},
 			{Body: body, Headers: map[string]any{"a": struct{}{}}},
 			{Body: body},
 		}

@@ -173,7 +173,10 @@ func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 	}
 	messages := make([]*message, len(msgs))
 	for i, m := range msgs {
-		if messages[i], err = q.accept(m); err != nil {
+		if messages[i], err = q.accept(q.withCarriedFields(m)); err == nil {
+			continue
+		}
+		if messages[i], err = q.accept(m); err != nil { // a publisher, too, leaves out the fields if they do not fit
 			return fmt.Errorf("publishing message %q to queue %q: %w", m.ID, queue, err)
 		}
 	}
@@ -181,6 +184,24 @@ func (b *Broker) Publish(queue string, msgs ...redeliver.Message) error {
 		b.enqueue(q, m)
 	}
 	return nil
+}
+
+// withCarriedFields puts the properties that the queue's broker lacks into a header.
+func (q *queue) withCarriedFields(m redeliver.Message) redeliver.Message {
+	f := topology.CarriedFields{
+		Type: m.Type, ContentType: m.ContentType, ContentEncoding: m.ContentEncoding,
+		CorrelationID: m.CorrelationID, ReplyTo: m.ReplyTo, Priority: m.Priority, MessageGroup: m.MessageGroup,
+	}
+	if _, hasProperties := q.model.(*rabbitMQ); hasProperties {
+		f = topology.CarriedFields{MessageGroup: m.MessageGroup}
+	}
+	if f != (topology.CarriedFields{}) {
+		headers := make(map[string]any, len(m.Headers)+1)
+		maps.Copy(headers, m.Headers)
+		f.Record(headers)
+		m.Headers = headers
+	}
+	return m
 }
 
 // Send puts a publisher's new message into its route's queue.

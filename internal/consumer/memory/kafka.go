@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -83,20 +84,28 @@ func (q *kafka) accept(m redeliver.Message) (*message, error) {
 	return stored, nil
 }
 
-// kafkaHeader turns a value into text, or a list of values into a list of texts.
+// kafkaHeader turns a value into text, or a list of values into a list of texts. Text that is not UTF-8 is bytes.
 func kafkaHeader(value any) (any, bool) {
 	list, isList := value.([]any)
 	if !isList {
-		return topology.ScalarText(value)
+		return kafkaText(value)
 	}
 	texts := make([]any, len(list))
 	for i, item := range list {
 		var ok bool
-		if texts[i], ok = topology.ScalarText(item); !ok {
+		if texts[i], ok = kafkaText(item); !ok {
 			return nil, false
 		}
 	}
 	return texts, true
+}
+
+func kafkaText(value any) (any, bool) {
+	text, ok := topology.ScalarText(value)
+	if !utf8.ValidString(text) {
+		return []byte(text), true
+	}
+	return text, ok || value == nil
 }
 
 func (q *kafka) buildCopy(c consumer.Copy) redeliver.Message {

@@ -46,8 +46,10 @@ func attribute(value any) (attrValue any, ok bool) {
 	switch v := value.(type) {
 	case string:
 		return v, v != ""
-	case bool:
-		return strconv.FormatBool(v), true
+	case bool, time.Time:
+		return topology.ScalarText(v)
+	case float32:
+		return attribute(float64(v))
 	case []byte:
 		return bytes.Clone(v), len(v) > 0
 	case int, int8, int16, int32, int64, uint8, uint16, uint32:
@@ -85,8 +87,13 @@ func attributesOf(c consumer.Copy) map[string]any {
 	for _, headers := range []map[string]any{original, c.Set} {
 		for _, name := range topology.DetailsLast(headers) {
 			_, replaces := attributes[name]
-			if _, ok := attribute(headers[name]); ok && (replaces || len(attributes) < maxAttributes) {
+			switch _, ok := attribute(headers[name]); {
+			case !ok:
+			case replaces || len(attributes) < maxAttributes:
 				attributes[name] = headers[name]
+			case attributes[topology.HeaderFields] != nil && !topology.IsDetail(name):
+				text, _ := topology.ScalarText(headers[name])
+				attributes[topology.HeaderFields] = topology.CarryHeader(attributes[topology.HeaderFields], name, text)
 			}
 		}
 	}

@@ -235,7 +235,7 @@ func TestSQSAttributes(t *testing.T) {
 		{"", nil},
 		{nil, nil},
 		{[]any{1}, nil},
-		{time.Now(), nil},
+		{time.Unix(0, 0).UTC(), "1970-01-01T00:00:00Z"},
 	} {
 		if got, ok := attribute(c.sent); ok != (c.want != nil) || ok && got != c.want {
 			t.Errorf("%#v becomes %#v, %v", c.sent, got, ok)

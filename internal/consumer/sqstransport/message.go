@@ -3,6 +3,7 @@ package sqstransport
 import (
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -112,8 +114,11 @@ func attributeOf(value any) (attribute types.MessageAttributeValue, ok bool) {
 		return text(typeString, sanitizeText(v))
 	case []byte:
 		return types.MessageAttributeValue{DataType: aws.String(typeBinary), BinaryValue: v}, len(v) > 0
-	case bool:
-		return text(typeString, strconv.FormatBool(v))
+	case bool, time.Time:
+		formatted, _ := topology.ScalarText(v)
+		return text(typeString, formatted)
+	case float32:
+		return attributeOf(float64(v))
 	case int, int8, int16, int32, int64, uint8, uint16, uint32:
 		n, _ := topology.HeaderInteger(v)
 		return text(typeNumber, strconv.FormatInt(n, 10))
@@ -169,6 +174,24 @@ func attributesOf(c consumer.Copy) (attributes map[string]types.MessageAttribute
 		}
 	}
 	return attributes, omitted
+}
+
+// carryOmitted puts omitted attributes into the attribute of carried fields, which may have taken their place. It
+// returns the names that are still omitted.
+func carryOmitted(c consumer.Copy, attributes map[string]types.MessageAttributeValue, omitted []string) []string {
+	return slices.DeleteFunc(omitted, func(name string) bool {
+		before, hasFields := attributes[topology.HeaderFields]
+		text, isScalar := topology.ScalarText(c.Set[name])
+		if !hasFields || !isScalar {
+			return false
+		}
+		attributes[topology.HeaderFields], _ = attributeOf(topology.CarryHeader(aws.ToString(before.StringValue), name, text))
+		fits := messageSize(string(c.Message.Body), attributes) <= sqsapi.BytesMax
+		if !fits {
+			attributes[topology.HeaderFields] = before
+		}
+		return fits
+	})
 }
 
 // messageSize returns a message's size in bytes, as SQS counts it.

@@ -105,7 +105,7 @@ func (p *Publisher) pack(c consumer.Copy) (*pendingCopy, error) {
 			}
 		}
 	}
-	if len(omitted) > 0 {
+	if omitted = carryOmitted(c, attributes, omitted); len(omitted) > 0 {
 		slices.Sort(omitted)
 		p.b.cfg.Log.Warn("some attributes do not fit into a copy",
 			"message_id", c.Message.ID, "target", c.Target.Name, "attributes", omitted)

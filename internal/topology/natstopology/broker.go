@@ -2,6 +2,7 @@ package natstopology
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,7 +60,30 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 	case ValidateSubject(p.RoutingKey) != nil || !IsLiteral(p.RoutingKey) || len(subjects) > 0 && !OverlapsAny(subjects, p.RoutingKey):
 		return to, fmt.Errorf("%w: RoutingKey is %q; set it to a subject without wildcards that matches %s", topology.ErrUnroutable, p.RoutingKey, subjectsText(m.WorkQueue.JetStream))
 	}
+	carryChangedTexts(p.Headers)
 	return to, nil
+}
+
+// carryChangedTexts repeats in [topology.HeaderFields] the headers that lose line breaks or spaces on NATS.
+func carryChangedTexts(headers map[string]any) {
+	for name, value := range headers {
+		values, isList := value.([]any)
+		if !isList {
+			values = []any{value}
+		}
+		isChanged := slices.ContainsFunc(values, func(value any) bool {
+			text := topology.HeaderText(value)
+			return text != oneLine(text)
+		})
+		if !isChanged || IsServerHeader(name) {
+			continue
+		}
+		texts := make([]string, len(values))
+		for i, value := range values {
+			texts[i], _ = topology.ScalarText(value)
+		}
+		headers[topology.HeaderFields] = topology.CarryHeader(headers[topology.HeaderFields], name, texts...)
+	}
 }
 
 func subjectsText(q *topology.JetStreamQueue) string {

@@ -91,7 +91,7 @@ func RecordReject(set, headers map[string]any, queue, expiration string, route t
 		deathCount: Rejections(headers, queue) + 1, deathTime: now,
 	}
 	if expiration != "" {
-		entry["original-expiration"] = expiration
+		entry[topology.DeathExpiration] = expiration
 	}
 	history, _ := headers[topology.HeaderDeath].([]any)
 	set[topology.HeaderDeath] = append([]any{entry}, slices.DeleteFunc(slices.Clone(history), func(old any) bool {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -50,8 +51,22 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 	if p.Delay > attributes.Delay() { // a message's delay replaces the queue's, and must not shorten it
 		r.Delay = topology.RoundUp(p.Delay, time.Second)
 	}
+	carryRefusedTexts(p.Headers)
 	p.Headers[topology.HeaderMessageID] = p.ID
 	return r, nil
+}
+
+// carryRefusedTexts moves the headers that are empty or have control characters to [topology.HeaderFields].
+func carryRefusedTexts(headers map[string]any) {
+	for name, value := range headers {
+		text, isText := value.(string)
+		data, isBytes := value.([]byte)
+		if isBytes && len(data) == 0 ||
+			isText && (text == "" || !utf8.ValidString(text) || strings.ContainsFunc(text, forbiddenInBody)) {
+			headers[topology.HeaderFields] = topology.CarryHeader(headers[topology.HeaderFields], name, text)
+			delete(headers, name)
+		}
+	}
 }
 
 func forbiddenInBody(r rune) bool {

@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -10,6 +11,13 @@ import (
 
 // copyHeaders returns the result of topology.CopyHeaders, with maps converted to amqp091.Table recursively.
 func copyHeaders(headers map[string]any, expiration, userID string, set map[string]any, unset []string) amqp091.Table {
+	// The broker moves a dead letter's expiration to x-death, which a copy drops.
+	history, _ := headers[topology.HeaderDeath].([]any)
+	for _, entry := range history {
+		if death, _ := toPlainValue(entry).(map[string]any); headers[topology.HeaderOriginalExpiration] == nil {
+			expiration = cmp.Or(expiration, topology.HeaderText(death[topology.DeathExpiration]))
+		}
+	}
 	result := topology.CopyHeaders(headers, expiration, userID, set, unset)
 	for name, value := range result {
 		result[name] = toAMQPValue(value)
