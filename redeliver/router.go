@@ -23,6 +23,7 @@ type Router struct {
 	// Unknown handles the types that Handlers lacks.
 	//
 	// Defaults to parking them with [ErrUnknownType], so that they can be replayed once they have a handler.
+	// If the topic does not publish to a parked queue, they are dead-lettered: see [Park].
 	Unknown Handler
 }
 
