@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"reflect"
+	"reflect" //nolint:depguard // a switch cannot list the applications' own types
 	"time"
 )
 

@@ -181,9 +181,9 @@ func (j *journey) run() {
 	handler := &failer{calls: map[string][]*redeliver.Message{}}
 	consumer, err := j.consume(handler)
 	testkit.Must(j.t, err)
-	stopped := make(chan error)
-	go func() { stopped <- consumer.Run(j.t.Context()) }()
-	j.t.Cleanup(func() { <-stopped })
+	var running sync.WaitGroup
+	running.Go(func() { _ = consumer.Run(j.t.Context()) })
+	j.t.Cleanup(running.Wait)
 
 	call := 0
 	delivered := func(path string) byBody {
