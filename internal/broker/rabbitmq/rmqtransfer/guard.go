@@ -28,6 +28,7 @@ type guard struct {
 	version         string
 	sourceSettings  rmqtopology.Deliveries
 	hasLiveSettings bool
+	priorities
 	// countedQueues are target queues that may drop messages before a run can stop. They are counted again afterwards.
 	countedQueues []countedQueue
 	// uncheckedSettings describes the target's settings that could drop messages, but cannot be checked over AMQP.
@@ -53,6 +54,7 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	var settingsErr error
 	g.version, _ = m.source.conn.Properties["version"].(string)
 	g.sourceSettings, g.hasLiveSettings, settingsErr = f.queueSettings(ctx, g.source)
+	g.priorities = prioritiesOf(g.sourceSettings, g.version)
 	if m.opts.DryRun && !m.opts.hasTarget() && g.isQuorumSource() && r.Found <= maxFullScanDepth {
 		m.opts.Limit = 0
 	}

@@ -3,9 +3,12 @@ package rmqtransfer
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -13,24 +16,76 @@ import (
 // as late. A run reads as many messages as the queue had, so it gets a late message only if that message has a
 // priority, or if another client takes older messages.
 type lateArrivals struct {
-	// priorityDeliveries counts the deliveries that may have overtaken others.
-	priorityDeliveries int
+	// count counts the deliveries, and lowestCount those with the lowest rank.
+	count, lowestCount int
+	lowestRank         uint8
 	// pendingDeletes are the selected messages of a purge that may be late. They stay unacked, and count as skipped, until
 	// the queue's count shows that nothing has arrived.
 	pendingDeletes []*amqp091.Delivery
 }
 
-// mayOvertake reports whether the source may have delivered a message ahead of older ones.
-func (m *mover) mayOvertake(d *amqp091.Delivery) bool {
-	g := m.guard
-	return g != nil && d.Priority > 0 &&
-		(!g.hasLiveSettings || g.sourceSettings.Setting(rmqtopology.ArgMaxPriority) != nil ||
-			g.isQuorumSource() && rmqtopology.AtLeast(g.version, "4"))
+// isMixed reports whether the deliveries differ in rank, which is the evidence that the queue reorders them.
+func (l *lateArrivals) isMixed() bool { return l.lowestCount < l.count }
+
+func (l *lateArrivals) record(rank uint8) {
+	if l.count == 0 || rank < l.lowestRank {
+		l.lowestRank, l.lowestCount = rank, 0
+	}
+	if l.count++; rank == l.lowestRank {
+		l.lowestCount++
+	}
+}
+
+// rank is the level at which the source holds a message. Messages of one level keep their order.
+func (g *guard) rank(d *amqp091.Delivery) uint8 {
+	const normal, highest = 4, 31 // on a quorum queue
+	switch {
+	case g == nil:
+		return 0
+	case g.sourceSettings.Queue.Type == "":
+		return d.Priority
+	case !g.isQuorumSource():
+		return min(d.Priority, g.maxPriority)
+	case g.hasQuorumLevels && !hasPriority(d):
+		return normal
+	case g.hasQuorumLevels:
+		return min(d.Priority, highest)
+	case g.hasQuorumHigh && d.Priority > normal:
+		return 1
+	default:
+		return 0
+	}
+}
+
+// priorities says how a source ranks messages.
+type priorities struct {
+	// maxPriority is that of a classic queue.
+	maxPriority uint8
+	// A quorum queue has a level for high priorities from RabbitMQ 4.0, and one for each priority from 4.3.
+	hasQuorumHigh, hasQuorumLevels bool
+}
+
+func prioritiesOf(source rmqtopology.Deliveries, version string) priorities {
+	n, _ := topology.HeaderInteger(source.Setting(rmqtopology.ArgMaxPriority))
+	return priorities{
+		maxPriority:   uint8(max(0, min(n, math.MaxUint8))), //nolint:gosec // clamped
+		hasQuorumHigh: rmqtopology.AtLeast(version, "4"), hasQuorumLevels: rmqtopology.AtLeast(version, "4.3"),
+	}
+}
+
+func hasPriority(d *amqp091.Delivery) bool {
+	return d.Priority > 0 || amqp.EmptyOf(d)&amqp.EmptyPriority != 0
+}
+
+// mayBeLate reports whether the source may have delivered a message ahead of older ones. A deletion cannot be undone,
+// so a raised priority counts even before the run has seen a lower one.
+func (m *mover) mayBeLate(d *amqp091.Delivery) bool {
+	return m.lateArrivals.isMixed() || d.Priority > 0 && m.guard.rank(d) > 0
 }
 
 // discard deletes a selected message, or postpones that if it may be late.
 func (m *mover) discard(d *amqp091.Delivery) {
-	if m.guard == nil || m.guard.acceptLoss || m.opts.Counted || m.report.Consumers == 0 && !m.mayOvertake(d) {
+	if m.guard == nil || m.guard.acceptLoss || m.opts.Counted || m.report.Consumers == 0 && !m.mayBeLate(d) {
 		m.ack(ackForMove(d))
 		return
 	}
@@ -46,8 +101,7 @@ func (m *mover) discard(d *amqp091.Delivery) {
 // overtaken.
 func (m *mover) checkArrivals(ctx context.Context) error {
 	pendingCount := len(m.lateArrivals.pendingDeletes)
-	if pendingCount == 0 &&
-		(m.lateArrivals.priorityDeliveries == 0 || m.opts.Limit > 0 && m.selectedCount >= m.opts.Limit) {
+	if pendingCount == 0 && (!m.lateArrivals.isMixed() || m.opts.Limit > 0 && m.selectedCount >= m.opts.Limit) {
 		return nil
 	}
 	if err := m.settleDownTo(ctx, 0); err != nil {
@@ -62,7 +116,7 @@ func (m *mover) checkArrivals(ctx context.Context) error {
 			"consumer hides which ones are new: run the command again, confirm the purge at its prompt (without --yes), "+
 			"or pass --accept-loss", formatMessageCount(pendingCount, "was", "were"))
 	case arrivalCount > 0:
-		m.report.Missed = min(arrivalCount, m.lateArrivals.priorityDeliveries)
+		m.report.Missed = min(arrivalCount, m.lateArrivals.count-m.lateArrivals.lowestCount)
 		m.report.Advice = fmt.Sprintf("up to %s not scanned, because messages with a higher priority may have arrived "+
 			"and been taken instead; run again", formatMessageCount(m.report.Missed, "was", "were"))
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 var priorityKinds = map[string]amqp091.Table{
@@ -26,6 +27,11 @@ func onFirst(do func()) func(*amqp091.Delivery) bool {
 
 func (y *yard) arrive(id string, priority uint8) {
 	rmqtest.Publish(y.t, y.b, y.vhost, "", "dlq", amqp091.Publishing{MessageId: id, Priority: priority})
+}
+
+// openUnknown opens the queue "dlq" without knowing its type.
+func (y *yard) openUnknown() Queue {
+	return Open(Config{Dial: y.options("dlq", "").Dial}, topology.Manifest{}, topology.ManifestQueue{Name: "dlq"})
 }
 
 // rest takes all messages out of the queue "dlq".
@@ -46,7 +52,7 @@ func TestPurgeSparesLateArrival(t *testing.T) {
 				y.declare("dlq", args)
 				y.fill("dlq", 10)
 				s := Selection{Discard: true, Own: onFirst(func() { y.arrive("late", priority) })}
-				r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{}, s)
+				r, err := y.openUnknown().Run(t.Context(), transfer.Target{}, s)
 				left := y.rest()
 				if !slices.Contains(left, "late") || len(left) != 11-r.Moved || (err == nil) != (r.Moved == 10) ||
 					priority == 0 && err != nil {
@@ -69,7 +75,7 @@ func TestPurgeDeletesPrioritiesIfNothingArrives(t *testing.T) {
 			rmqtest.Publish(t, y.b, y.vhost, "", "dlq", msgs...)
 			rmqtest.WaitDepth(t, y.b, y.vhost, "dlq", 600)
 			s := Selection{Discard: true, Own: func(d *amqp091.Delivery) bool { return d.MessageId == "" }}
-			r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{}, s)
+			r, err := y.openUnknown().Run(t.Context(), transfer.Target{}, s)
 			if err != nil || r.Moved != 599 || r.Skipped != 1 || r.Missed != 0 {
 				t.Errorf("%+v, %v", r, err)
 			}
@@ -100,7 +106,7 @@ func TestPurgeBesideAnotherConsumer(t *testing.T) {
 		y.arrive("late", 0)
 		y.arrive("later", 0)
 	})}
-	r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{}, s)
+	r, err := y.openUnknown().Run(t.Context(), transfer.Target{}, s)
 	if left := y.rest(); len(left) != 10 || r.Moved != 0 || !strings.Contains(fmt.Sprint(err), "arrived") {
 		t.Errorf("left %q: %+v, %v", left, r, err)
 	}
@@ -113,7 +119,7 @@ func TestOvertakenMessagesAreReported(t *testing.T) {
 	y.declare("to", queueKinds["classic"])
 	ids := y.fill("dlq", 10)
 	s := Selection{Own: onFirst(func() { y.arrive("late", 9) })}
-	r, err := y.open("dlq", nil, nil).Run(t.Context(), transfer.Target{Queue: "to"}, s)
+	r, err := y.openUnknown().Run(t.Context(), transfer.Target{Queue: "to"}, s)
 	if err != nil || r.Missed != 1 || !strings.Contains(r.Advice, "priority") {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -124,7 +130,8 @@ func TestOvertakenMessagesAreReported(t *testing.T) {
 func TestPurgeKeepsSuspectsAtTheLimit(t *testing.T) {
 	t.Parallel()
 	y, ids := lowLimitYard(t)
-	q := y.open("from", limitOf4, nil)
+	source := topology.ManifestQueue{Name: "from", Arguments: limitOf4} // without a type, it may have priorities
+	q := Open(Config{Dial: y.options("from", "").Dial}, topology.Manifest{}, source)
 	s := Selection{Discard: true, Filter: func(d *amqp091.Delivery) bool { return d.Priority > 0 }}
 	s.Own = onFirst(func() { rmqtest.Publish(t, y.b, y.vhost, "", "from", amqp091.Publishing{MessageId: "z"}) })
 	r, err := q.Run(t.Context(), transfer.Target{}, s)

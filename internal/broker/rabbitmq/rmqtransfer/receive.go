@@ -119,9 +119,7 @@ func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool
 	if !m.recordDelivery(d) {
 		return nil
 	}
-	if m.mayOvertake(d) {
-		m.lateArrivals.priorityDeliveries++
-	}
+	m.lateArrivals.record(m.guard.rank(d))
 	m.currentDelivery = d
 	// A dry run keeps every message, and republishes a message to the back of the source if it is near its delivery
 	// limit. Start that before calling the filter. The filter can block, and if the process is killed meanwhile, the
