@@ -55,8 +55,8 @@ type Message struct {
 	// delivery limit is near.
 	RetryCount int
 	// LastAttempt reports whether [Retry] would dead-letter the message, because it has used max_retries or is as old
-	// as give_up_after. It does not foresee a crash, or a delay that would outlast the queue's retention. To act on
-	// every dead letter, use HandleDead.
+	// as give_up_after. It does not foresee a crash, a delay that would outlast the queue's retention, or a Lambda
+	// invocation that has no time left for a FIFO message's retry. To act on every dead letter, use HandleDead.
 	LastAttempt bool
 	// Redelivered reports whether the broker has delivered this message before. On RabbitMQ 4 it stays set through
 	// dead-lettering, so it cannot identify the first delivery from a queue.

@@ -179,7 +179,8 @@ var errIgnoresContext = errors.New("the handler ignored its context and has not 
 
 // attempt calls the handler on its own goroutine, which is left behind if it hangs.
 func (l *batchLane) attempt(t *task) (o redeliver.Outcome, panicked bool) {
-	taskCopy := &task{Delivery: t.Delivery, session: t.session}
+	t.startedAt = l.clock.Now()
+	taskCopy := &task{Delivery: t.Delivery, session: t.session, startedAt: t.startedAt}
 	taskCopy.setRetries(t.retries())
 	result := make(chan redeliver.Outcome, 1)
 	l.handlers.Go(func() {

@@ -521,3 +521,20 @@ func TestOpenWithoutSQSEndsWithinLambdasInitPhase(t *testing.T) {
 		w.expect(w.work())
 	})
 }
+
+func TestLastAttemptFollowsGiveUpAfter(t *testing.T) {
+	inFake(t, func(t *testing.T, w *world) {
+		w.publish("a")
+		var marks []bool
+		w.open(sqslambda.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			marks = append(marks, m.LastAttempt)
+			time.Sleep(4 * time.Second) // the message becomes too old during its first attempt
+			return redeliver.Retry(errBoom)
+		})
+		w.drain()
+		w.expect(w.dead(), "a")
+		if !slices.Equal(marks, []bool{false, true}) {
+			t.Errorf("the marks are %v", marks)
+		}
+	}, func(s *sqstopology.Spec) { s.Retry.GiveUpAfter = 3 * time.Second })
+}
