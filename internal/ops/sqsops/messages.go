@@ -3,6 +3,7 @@ package sqsops
 import (
 	"context"
 	"maps"
+	"strconv"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -58,7 +59,8 @@ func forDisplay(msg ops.Message) ops.Message {
 	sentWithError = sentWithError && msg.Headers[consumer.HeaderDeadLetterSource] == nil
 	// SQS does not record when it dead-lettered a message, so hide a failure time that is just the send time. Keep it
 	// if a framework sent the message to this queue itself, because it did so when the message failed.
-	if msg.FailedAt.Equal(msg.Timestamp) && !sentWithError {
+	sentAt := msg.Record().Properties[string(types.MessageSystemAttributeNameSentTimestamp)]
+	if strconv.FormatInt(msg.FailedAt.UnixMilli(), 10) == sentAt && !sentWithError {
 		msg.FailedAt, msg.FirstSeen = time.Time{}, time.Time{}
 	}
 	return msg

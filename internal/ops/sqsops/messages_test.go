@@ -470,3 +470,18 @@ func TestMoveWithoutSpaceForOrigin(t *testing.T) {
 		a.has("small", slices.Concat(first, rest)...)
 	})
 }
+
+func TestDisplayHidesTheTimeOfAReplay(t *testing.T) {
+	t.Parallel()
+	first := time.UnixMilli(1_700_000_000_000)
+	stored := &types.Message{
+		Attributes: map[string]string{"SentTimestamp": "1700003600000", "DeadLetterQueueSourceArn": fake.QueueARN("orders")},
+		MessageAttributes: attributes{
+			topology.HeaderTimestamp: {DataType: new("String"), StringValue: new(topology.TimestampText(first))},
+		},
+	}
+	msg := forDisplay(messageOf(topology.Manifest{}, stored))
+	if !msg.FailedAt.IsZero() || !msg.Timestamp.Equal(first) {
+		t.Errorf("failed at %v, timestamp %v", msg.FailedAt, msg.Timestamp)
+	}
+}
