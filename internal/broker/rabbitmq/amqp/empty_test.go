@@ -96,3 +96,14 @@ func TestEmptyPropertiesCountTowardTheFrame(t *testing.T) {
 		t.Errorf("they add %d bytes", got)
 	}
 }
+
+func TestMarkHasItsSet(t *testing.T) {
+	t.Parallel()
+	for _, want := range []Empty{0, EmptyPriority, EmptyAppID, EmptyPriority | EmptyType} {
+		var msg amqp091.Publishing
+		want.Send(&msg)
+		if got := emptyOfMark(msg.UserId); got != want {
+			t.Errorf("got %#x, want %#x", got, want)
+		}
+	}
+}
