@@ -22,6 +22,8 @@ type FailedMessages[M any] struct {
 	WithBody func(q topology.ManifestQueue, stored M, body []byte, mark string) M
 	// ForDisplay, if set, changes a message that a peek returns. Filters see it unchanged.
 	ForDisplay func(Message) Message
+	// Retries is empty if the broker does not show waiting retries.
+	Retries StoredRetries[M]
 }
 
 // openQueue is a [FailedMessages] with its dead-letter or parked queue opened.
@@ -40,6 +42,9 @@ func (f FailedMessages[M]) open(ctx context.Context, role topology.Role) (openQu
 		return msg
 	}
 	var err error
+	if role == RoleWaiting {
+		return q, Invalidf("waiting retries cannot be purged: dead-letter them first")
+	}
 	if q.source, err = FailedQueue(f.Manifest, role); err == nil {
 		q.Queue, err = f.Open(ctx, q.source)
 	}
@@ -56,6 +61,9 @@ func (q openQueue[M]) topicFilter(otherTopics bool) func(M) bool {
 
 // Peek implements [Topic].
 func (f FailedMessages[M]) Peek(ctx context.Context, role topology.Role, o PeekOptions) (PeekResult, error) {
+	if role == RoleWaiting {
+		return f.peekRetries(ctx, o)
+	}
 	q, err := f.open(ctx, role)
 	if err != nil {
 		return PeekResult{}, err
@@ -114,6 +122,9 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 
 // Move implements [Topic].
 func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
+	if role == RoleWaiting {
+		return f.moveRetries(ctx, o)
+	}
 	to := transfer.Target{
 		Queue: o.Queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Replay: o.Replay, KeepCount: o.KeepCount,
 		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss,

@@ -31,6 +31,11 @@ func (msg *Message) Key() string {
 	return hex.EncodeToString(hash.Sum(nil)[:keyLength/2])
 }
 
+// contentKey is a fingerprint that stays the same from one retry to the next.
+func (msg *Message) contentKey() string {
+	return fmt.Sprintf("%s %x", msg.ID, sha256.Sum256(msg.Body))
+}
+
 // withoutTimeZones copies a header value, and replaces each time in it, so that a key is the same on every machine.
 func withoutTimeZones(value any) any {
 	switch v := value.(type) {

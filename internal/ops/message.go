@@ -18,7 +18,7 @@ import (
 // BodyPreviewBytes is how many bytes of a body are shown unless the user asks for the full body.
 const BodyPreviewBytes = 2048
 
-// Message is a message of a dead-letter queue or a parked queue.
+// Message is a message of a dead-letter queue or a parked queue, or a waiting retry.
 type Message struct {
 	redeliver.DeadMessage
 	// Group is its message group, on a broker that has groups.
@@ -29,6 +29,8 @@ type Message struct {
 	BodyField string
 	// Record returns the message as it is exported.
 	Record func() jsonl.Record
+	// Wait is set only for a waiting retry.
+	Wait *Wait
 
 	schemas []Schema
 }
@@ -77,6 +79,7 @@ type MessageView struct {
 	CorrelationID      string         `json:"correlation_id,omitempty"`
 	AppID              string         `json:"app_id,omitempty"`
 	Tombstone          bool           `json:"tombstone,omitempty"`
+	Wait               *Wait          `json:"waiting,omitempty"`
 	Headers            map[string]any `json:"headers"`
 	BodyView
 	// Decoded is the content of a compressed or binary body. BodyView always describes the body as it is stored.
@@ -119,6 +122,7 @@ func NewMessageView(msg *Message, full bool) MessageView {
 		FailedAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
 		Headers: readableHeaders(msg.Headers), BodyView: newBodyView(msg.Body, full), Tombstone: msg.Tombstone,
+		Wait: msg.Wait,
 	}
 	if msg.LastError != msg.Reason {
 		v.Error = msg.LastError

@@ -68,6 +68,14 @@ func (t discoveredTopic) Purge(ctx context.Context, role topology.Role, o PurgeO
 
 func (t discoveredTopic) Move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	d := t.m.Discovery
+	if role == RoleWaiting {
+		if o.DeadLetter {
+			if err := t.checkChangeAllowed(topology.RoleDeadLetter); err != nil {
+				return NotMoved(), err
+			}
+		}
+		return t.Topic.Move(ctx, role, o)
+	}
 	switch replay := d.WholeQueue && o.Replay; {
 	case replay && o.Queue == "" && o.Exchange == "":
 		return t.replay(ctx, role, o)

@@ -24,6 +24,8 @@ type Summary struct {
 	// Ungrouped is how many matching messages are in no listed group, because there were too many groups.
 	Ungrouped int      `json:"ungrouped,omitempty"`
 	Notes     []string `json:"notes"`
+	// Unanswered is as in [PeekResult].
+	Unanswered []string `json:"unanswered,omitempty"`
 }
 
 // Summarize scans a queue and groups its messages by fields such as [ByError]. The default is by cause, error, queue
@@ -52,7 +54,7 @@ func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, 
 	}
 	peek, err := t.Peek(ctx, role, o)
 	s.Found, s.Scanned, s.Missed, s.Notes = peek.Found, peek.Scanned, peek.Missed, append([]string{}, peek.Notes...)
-	s.Lost = peek.Lost
+	s.Lost, s.Unanswered = peek.Lost, peek.Unanswered
 	if s.Ungrouped > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("only the first %s groups are counted, which leaves out %s; "+
 			"group by fewer fields, or add a filter.", FormatCount(maxGroups), MessageCount(s.Ungrouped)))

@@ -35,6 +35,8 @@ func RoleName(r topology.Role) string {
 		return "dead-letter queue"
 	case topology.RoleParked:
 		return "parked queue"
+	case RoleWaiting:
+		return "waiting retries"
 	}
 	return ""
 }

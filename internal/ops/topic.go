@@ -12,7 +12,7 @@ import (
 )
 
 // Topic is the topic of a manifest on its broker. It is safe for concurrent use. A role parameter selects the
-// dead-letter queue or the parked queue.
+// dead-letter queue, the parked queue, or the waiting retries (see [RoleWaiting]).
 type Topic interface {
 	// Verify compares the broker with the manifest.
 	Verify(ctx context.Context) (verify.Report, error)
@@ -36,8 +36,12 @@ func (e *InvalidError) Unwrap() error { return e.error }
 // Invalidf makes an [InvalidError].
 func Invalidf(format string, args ...any) error { return &InvalidError{fmt.Errorf(format, args...)} }
 
-// FailedQueue is the queue of a topic that has this role: its dead-letter queue or its parked queue.
+// FailedQueue is the queue of a topic that has this role: its dead-letter queue or its parked queue. For
+// [RoleWaiting] it is the work queue, which gives the retries their name.
 func FailedQueue(m topology.Manifest, role topology.Role) (topology.ManifestQueue, error) {
+	if role == RoleWaiting {
+		return m.WorkQueue, nil
+	}
 	target := m.DeadLetter
 	if role == topology.RoleParked {
 		target = m.Parked
@@ -60,6 +64,8 @@ type PeekOptions struct {
 	Each func(*Message) error
 	// Progress, if set, is called a few times a second. The report counts matching messages as Moved.
 	Progress func(transfer.Report)
+	// Replicas are asked only for [RoleWaiting].
+	Replicas Replicas
 
 	isCounted bool              // see [PurgeOptions].Counted
 	observer  transfer.Observer // set only for a scan that deletes
@@ -81,6 +87,8 @@ type PeekResult struct {
 	// Unacked is how many messages other consumers held unacked before the scan, or nil if that is unknown.
 	Unacked  *int64
 	Messages []Message
+	// Unanswered lists the replicas whose retries are missing from the result. Notes say why.
+	Unanswered []string
 	// Notes are caveats about the result on this broker, a sentence each.
 	Notes []string
 }
@@ -90,6 +98,9 @@ type MoveOptions struct {
 	// Replay makes the topic's work queue the default target, and resets the messages' retry counts. With KeepCount, a
 	// replay keeps the retry counts.
 	Replay, KeepCount bool
+	// DeadLetter and Replicas are only for [RoleWaiting]. DeadLetter makes the dead-letter queue the target.
+	DeadLetter bool
+	Replicas   Replicas
 	// Queue, or Exchange with RoutingKey, is the target. Some brokers take a RoutingKey without an Exchange.
 	Queue, Exchange, RoutingKey string
 	Limit                       int
@@ -116,7 +127,9 @@ type MoveResult struct {
 	// MissedAdvice describes the messages that the move should have read and did not, and says what to do. It is "" if
 	// there are none.
 	MissedAdvice string
-	Notes        []string
+	// Unanswered is as in [PeekResult].
+	Unanswered []string
+	Notes      []string
 }
 
 // NotMoved returns the result of a move that was refused before it began. Its Left is -1, which means unknown.

@@ -16,6 +16,8 @@ type PeekView struct {
 	Unacked  *int64        `json:"handed_out,omitempty"`
 	Messages []MessageView `json:"messages"`
 	Notes    []string      `json:"notes"`
+	// Unanswered is as in [PeekResult].
+	Unanswered []string `json:"unanswered,omitempty"`
 	EvalErrorsView
 }
 
@@ -24,6 +26,7 @@ func NewPeekView(m topology.Manifest, queue string, p PeekResult, evalErrors Eva
 	v := PeekView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, Found: p.Found, Scanned: p.Scanned, Lost: p.Lost, Unacked: p.Unacked,
 		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), EvalErrorsView: evalErrors,
+		Unanswered: p.Unanswered,
 	}
 	for i := range p.Messages {
 		v.Messages[i] = NewMessageView(&p.Messages[i], full)
@@ -51,6 +54,8 @@ type MoveView struct {
 	Notes    []string      `json:"notes"`
 	Error    string        `json:"error,omitempty"`
 	Patch    *PatchView    `json:"patch,omitempty"`
+	// Unanswered is as in [PeekResult].
+	Unanswered []string `json:"unanswered,omitempty"`
 	EvalErrorsView
 }
 
@@ -61,8 +66,8 @@ func NewMoveView(
 	v := MoveView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, DryRun: o.DryRun,
 		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Unconfirmed: r.Doubtful, Unacked: r.Unacked,
-		Failures: []failureView{},
-		Missed:   r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), EvalErrorsView: evalErrors,
+		Failures: []failureView{}, Unanswered: r.Unanswered,
+		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), EvalErrorsView: evalErrors,
 	}
 	if r.Left >= 0 {
 		v.Left = &r.Left

@@ -38,7 +38,12 @@ func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOpt
 		return t.Topic.Move(ctx, role, o)
 	}
 	line := Line{Action: "move", Request: t.req, Target: o.Queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey}
-	if o.Replay {
+	switch {
+	case o.DeadLetter:
+		line.Action = "dead-letter"
+	case role == ops.RoleWaiting:
+		line.Action = "retry"
+	case o.Replay:
 		line.Action = "replay"
 	}
 	if o.Patch != nil {
@@ -50,7 +55,7 @@ func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOpt
 	}
 	o.Observer = r.observe
 	result, err := t.Topic.Move(ctx, role, o)
-	r.counts.Missed, r.counts.Lost = result.Missed, result.Lost
+	r.counts.Missed, r.counts.Lost, r.isPartial = result.Missed, result.Lost, len(result.Unanswered) > 0
 	return result, r.end(err)
 }
 
@@ -93,6 +98,7 @@ type run struct {
 	counts        transfer.Report
 	file          *os.File
 	isRegularFile bool
+	isPartial     bool // a replica did not answer
 	stop          context.CancelCauseFunc
 	err           error
 }
@@ -155,7 +161,7 @@ func (r *run) end(err error) error {
 	line.Result, line.Counts = "done", new(countsOf(r.counts))
 	if stopErr := cmp.Or(err, r.err); stopErr != nil {
 		line.Result, line.Error = "stopped", ops.Redact(stopErr.Error())
-	} else if *line.Counts != (Counts{Done: line.Counts.Done}) {
+	} else if r.isPartial || *line.Counts != (Counts{Done: line.Counts.Done}) {
 		line.Result = "partial"
 	}
 	r.write(eventEnd, line)
