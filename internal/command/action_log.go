@@ -28,8 +28,8 @@ func openActionLog(cmd *cobra.Command) (log *actionlog.Log, err error) {
 // loggedFlags are the flags that the action log records. The list leaves out the connection's flags and the patch,
 // which can contain secrets.
 var loggedFlags = []string{
-	"group", "key", "filter", "reason", "older-than", "newer-than", "where", "search", "correlation-id", "exported",
-	"limit", "rate", "other-topics", "accept-loss", "keep-count", "replay", "from-line",
+	"id", "group", "key", "filter", "reason", "older-than", "newer-than", "where", "search", "correlation-id",
+	"exported", "limit", "rate", "other-topics", "accept-loss", "keep-count", "replay", "from-line",
 }
 
 // requestOf describes a command line for the action log.

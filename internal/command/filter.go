@@ -9,6 +9,7 @@ import (
 
 const filterHelp = `A message must match every filter that you set:
 
+    --id ID              selects the messages with this message id.
     --group ID           selects a group that summary prints.
     --key KEY            selects a message by the key that inspect --output json prints.
                          For a Kafka key, use --where 'routing_key == "KEY"'.
@@ -21,7 +22,9 @@ const filterHelp = `A message must match every filter that you set:
                          or the error that a consumer recorded.
     --older-than AGE,    compare the time since it was dead-lettered or parked, or since it was
     --newer-than AGE     sent if SQS moved it. If that time is unknown, neither matches.
-                         AGE can also be a time with its zone, such as 2026-03-01T14:00+01:00.
+                         AGE can also be a Unix time, or a time with its zone, as a log or date
+                         prints it: '2026-03-01 14:00 +0100'. The zone can also be UTC, a name
+                         such as Europe/Berlin, or local.
     --where EXPRESSION   evaluates an expression (https://expr-lang.org).
 
 An expression can use these variables:
@@ -46,6 +49,7 @@ body.amount > 100 fails if the body is text or has no amount. Write this instead
     type(body) == "map" && (body.amount ?? 0) > 100`
 
 func addFilterFlags(cmd *cobra.Command, f *ops.Filters) {
+	cmd.Flags().StringArrayVar(&f.IDs, "id", nil, "only messages with this message `ID`; repeat it for several messages")
 	cmd.Flags().StringArrayVar(&f.Groups, "group", nil, "only messages in the group with this id; repeat it for several groups")
 	cmd.Flags().StringArrayVar(&f.Keys, "key", nil, "only messages with this key; repeat it for several messages")
 	cmd.Flags().StringArrayVar(&f.Headers, "filter", nil, "only messages with this header, as NAME=VALUE; repeatable")
@@ -66,9 +70,13 @@ func addFilterFlags(cmd *cobra.Command, f *ops.Filters) {
 	}
 }
 
-// warnUnmatched warns of a --group or --key that selected nothing.
+// warnUnmatched warns of an --id, --group or --key that selected nothing.
 func (a *app) warnUnmatched(f *ops.Filters) {
-	if f.MatchedNoID() && !a.json() {
+	switch unseen := f.UnseenIDs(); {
+	case a.json():
+	case len(unseen) > 0:
+		a.logf("no scanned message matches --id %q: use --search to find an id in bodies and headers", unseen)
+	case f.MatchedNoID():
 		a.logf("no message matches --group or --key: run summary to see the current groups")
 	}
 }

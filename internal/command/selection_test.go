@@ -23,8 +23,12 @@ func TestSelectionsChangeOnlyTheirMessages(t *testing.T) {
 	b.run("dlq", "inspect", "orders.json", "--avro-schema", "o.avsc").exits(0).says(`"id": 7`, "decoded from avro")
 	b.run("dlq", "summary", "orders.json", "--avro-schema", "o.avsc", "--by", "body.id").exits(0).says("body.id = 7")
 	b.run("dlq", "replay", "orders.json", "--avro-schema", "o.avsc", "--where", "body.id == 7").exits(0).says("1 replayed")
+	b.send("orders-dlq", amqp091.Publishing{MessageId: "a,b"}, amqp091.Publishing{MessageId: "a"})
+	b.waitDepth("orders-dlq", 6)
+	b.run("dlq", "replay", "orders.json", "--id", "a", "--id", "b").exits(0).says("1 replayed", `matches --id ["b"]`)
+	b.run("dlq", "export", "orders.json", "-", "--id", "a").exits(1).says("0 exported")
 	for flag, value := range map[string]string{
-		"--where": "body.id == 1234567890123456700", "--search": "köln-1", "--correlation-id": "c2",
+		"--where": "body.id == 1234567890123456700", "--search": "köln-1", "--correlation-id": "c2", "--id": "a,b",
 	} {
 		b.run("dlq", "purge", "orders.json", flag, "", "--yes").exits(2).says(flag + " is empty")
 		b.run("dlq", "purge", "orders.json", flag, value, "--yes").exits(0).says("1 message deleted")

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/vm"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Filter reports whether a message is selected.
@@ -26,15 +25,17 @@ type Filters struct {
 	Search, CorrelationID string
 	// OlderThan and NewerThan are durations since a message failed, or times.
 	OlderThan, NewerThan string
-	// Groups are ids from a [Summary], and Keys are message fingerprints from [Message.Key]. A message matches a list
-	// if it matches any entry.
-	Groups, Keys []string
+	// IDs are message ids, Groups are ids from a [Summary], and Keys are message fingerprints from [Message.Key]. A
+	// message matches a list if it matches any entry.
+	IDs, Groups, Keys []string
 
 	// evalErrorCount counts the messages on which the expression failed, and firstEvalErr is the first such error.
 	evalErrorCount int
 	firstEvalErr   error
 	// hasMatchedID records that a message has matched Groups or Keys.
 	hasMatchedID bool
+	// seenIDs has every entry of IDs, and says whether a scanned message had it.
+	seenIDs map[string]bool
 }
 
 // evaluationTimeout is how long an expression may take on one message. An evaluation cannot be interrupted, so after a
@@ -82,7 +83,7 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 		if limit.text == "" {
 			continue
 		}
-		cutoff, err := parseTimeOrAge(limit.text, now)
+		cutoff, err := ParseTimeOrAge(limit.text, now, nil)
 		if err != nil {
 			return nil, Invalidf("%s: %w", limit.flag, err)
 		}
@@ -111,24 +112,24 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 	}, nil
 }
 
-// parseTimeOrAge reads a time, or a duration before now. A time needs its zone, because server logs and the user's
-// machine often use different zones.
-func parseTimeOrAge(text string, now time.Time) (time.Time, error) {
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
-		if at, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
-			return at, nil
-		}
-	}
-	d, err := topology.ParseDuration(text)
-	if err != nil && (strings.Contains(text, ":") || strings.Count(text, "-") > 1) {
-		err = fmt.Errorf("%.60q is not valid: write an age such as 1h30m, or a time with its date and zone, such as %s",
-			text, now.Format(time.RFC3339))
-	}
-	return now.Add(-d), err
-}
-
-// idFilters returns the filters for Groups and Keys.
+// idFilters returns the filters for IDs, Groups and Keys.
 func (f *Filters) idFilters() (filters []Filter, err error) {
+	f.seenIDs = map[string]bool{}
+	for _, id := range f.IDs {
+		if id == "" {
+			return nil, Invalidf("--id is empty: give it a message id, or remove it")
+		}
+		f.seenIDs[id] = false
+	}
+	if len(f.IDs) > 0 {
+		filters = append(filters, func(msg *Message) bool {
+			_, isWanted := f.seenIDs[msg.ID]
+			if isWanted {
+				f.seenIDs[msg.ID] = true
+			}
+			return isWanted
+		})
+	}
 	add := func(filter Filter) {
 		filters = append(filters, func(msg *Message) bool {
 			matches := filter(msg)
@@ -241,5 +242,12 @@ func (f *Filters) EvalErrors() EvalErrorsView {
 	return EvalErrorsView{f.evalErrorCount, reason}
 }
 
-// MatchedNoID reports whether Groups or Keys were given and matched no message so far. An id may be mistyped.
-func (f *Filters) MatchedNoID() bool { return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID }
+// MatchedNoID reports whether IDs, Groups or Keys were given and matched no message so far. An id may be mistyped.
+func (f *Filters) MatchedNoID() bool {
+	return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID || len(f.IDs) > 0 && len(f.UnseenIDs()) == len(f.IDs)
+}
+
+// UnseenIDs returns the entries of IDs that no message has had so far.
+func (f *Filters) UnseenIDs() []string {
+	return slices.DeleteFunc(slices.Clone(f.IDs), func(id string) bool { return f.seenIDs[id] })
+}
