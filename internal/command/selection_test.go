@@ -23,7 +23,7 @@ func TestSelectionsChangeOnlyTheirMessages(t *testing.T) {
 	b.run("dlq", "inspect", "orders.json", "--avro-schema", "o.avsc").exits(0).says(`"id": 7`, "decoded from avro")
 	b.run("dlq", "summary", "orders.json", "--avro-schema", "o.avsc", "--by", "body.id").exits(0).says("body.id = 7")
 	b.run("dlq", "replay", "orders.json", "--avro-schema", "o.avsc", "--where", "body.id == 7").exits(0).says("1 replayed")
-	b.send("orders-dlq", amqp091.Publishing{MessageId: "a,b"}, amqp091.Publishing{MessageId: "a"})
+	b.send("orders-dlq", amqp091.Publishing{MessageId: "a,b", Body: []byte("{}")}, amqp091.Publishing{MessageId: "a"})
 	b.waitDepth("orders-dlq", 6)
 	b.run("dlq", "replay", "orders.json", "--id", "a", "--id", "b").exits(0).says("1 replayed", `matches --id ["b"]`)
 	b.run("dlq", "export", "orders.json", "-", "--id", "a").exits(1).says("0 exported")
