@@ -40,7 +40,7 @@ Symfony Messenger, Lambda and EventBridge.
 --by chooses other fields to group by:
 
     cause        the consumer's rule or the broker's reason; reason means the same
-    error        the first line of the error
+    error        the root cause of the error
     queue        the queue that the message failed in
     key          the routing key
     type         the message's type property

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 const (
@@ -36,8 +38,8 @@ type Group struct {
 	ID string `json:"id"`
 	// Cause is the consumer's rule that gave up on the message, or the broker's dead-letter reason.
 	Cause string `json:"cause"`
-	// Error is the first line of the error, with # in place of names, ids and numbers.
-	// Example is that line of the first message.
+	// Error is the root cause of the error, with # in place of names, ids and numbers.
+	// Example is the root cause of the first message. Both lack their middle if they are long.
 	Error   string `json:"error"`
 	Example string `json:"example,omitempty"`
 	// Source is the queue in which the messages failed.
@@ -113,17 +115,22 @@ func isHex(text string, length int) bool {
 func (by grouping) groupOf(msg *Message) Group {
 	var g Group
 	var extraValues []string // values that are hashed without truncation
+	shorten := func(text string) string {
+		if len(text) > maxGroupTextBytes {
+			extraValues = append(extraValues, text)
+		}
+		return truncate(topology.Shorten(text, maxGroupTextBytes), maxGroupTextBytes)
+	}
 	for _, field := range by.fields {
 		switch field {
 		case ByCause:
-			g.Cause = truncate(msg.Cause, maxGroupTextBytes)
+			g.Cause = shorten(msg.Cause)
 			if g.Cause == "" && msg.Reason != msg.LastError {
-				g.Cause = truncate(msg.Reason, maxGroupTextBytes)
+				g.Cause = shorten(msg.Reason)
 			}
 		case ByError:
-			line, _, _ := strings.Cut(strings.TrimSpace(msg.LastError), "\n")
-			line = strings.TrimSpace(truncate(line, 4*maxGroupTextBytes))
-			g.Error, g.Example = truncate(maskError(line), maxGroupTextBytes), truncate(line, maxGroupTextBytes)
+			line := rootCause(msg)
+			g.Error, g.Example = shorten(maskError(line)), strings.Clone(topology.Shorten(line, maxGroupTextBytes))
 		case ByQueue:
 			g.Source = truncate(msg.OriginalQueue, maxGroupTextBytes)
 		case ByKey:
@@ -152,6 +159,15 @@ func (by grouping) groupOf(msg *Message) Group {
 	}
 	g.ID = g.hash(extraValues...) + by.suffix
 	return g
+}
+
+// rootCause returns the root cause of a message's error. It keeps the rule that a consumer puts before its error.
+func rootCause(msg *Message) string {
+	text := strings.ToValidUTF8(msg.LastError, "\ufffd")
+	if rest, hasRule := strings.CutPrefix(text, msg.Cause+": "); hasRule {
+		return strings.TrimSpace(msg.Cause + ": " + topology.RootCause(rest))
+	}
+	return topology.RootCause(text)
 }
 
 func routingKeyOf(msg *Message) string {

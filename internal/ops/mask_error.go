@@ -49,8 +49,8 @@ var (
 		`\b(?-i:ORA-|PLS-)$`)
 	beforeOtherCode = regexp.MustCompile(`(?i)(zip|post|postal|bar|coupon|promo|discount|voucher|tracking|area|` +
 		`verification|` + entityNoun + `)[ _-]?code\W*$`)
-	beforeStatus = regexp.MustCompile(`(?i)(^|[:,>] |[(\[]|\b(https?(/[\d.]+)?|smtp|returned|returns|answered|responded|` +
-		`replied|response|said|got|received|with|failed|was|api|upstream|server)[ =_-]+(an? )?)$`)
+	beforeStatus = regexp.MustCompile(`(?i)(^|[:,;>] |[(\[]|\b(https?(/[\d.]+)?|smtp|returned|returns|answered|` +
+		`responded|replied|response|said|got|received|with|failed|was|api|upstream|server)[ =_-]+(an? )?)$`)
 	beforeValue = regexp.MustCompile(`(?i)(\b` + entityNoun + `|_id|amount|total|size|count|line|found|exist)\W*$`)
 	// afterQuantity matches the text that follows a quantity: a unit, a plural, or the rest of a longer number.
 	afterQuantity = regexp.MustCompile(`^([-.,:/]\d| ([a-z]*[^\Wsiua]s|[KM]i?B|EUR|USD|GBP)\b)`)
@@ -101,10 +101,10 @@ func isCode(before, word, after string) bool {
 		return false
 	}
 	status, _ := strconv.Atoi(word)
-	phrase := http.StatusText(status)
+	phrase, endsLine := http.StatusText(status), after == "" || strings.HasPrefix(after, "; ")
 	// The word is a 3xx, 4xx or 5xx number. It is a status if its reason phrase follows, as in "404 Not Found".
 	// Otherwise it must be a known status at the end of the line or follow a word such as "returned", and it must not
 	// follow a word such as "order".
 	return phrase != "" && strings.HasPrefix(strings.TrimLeft(after, " (:"), phrase) ||
-		(phrase != "" && after == "" || beforeStatus.MatchString(before)) && !beforeValue.MatchString(before)
+		(phrase != "" && endsLine || beforeStatus.MatchString(before)) && !beforeValue.MatchString(before)
 }

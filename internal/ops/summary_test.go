@@ -23,7 +23,7 @@ func TestErrorsAreNormalised(t *testing.T) {
 	for text, want := range map[string]string{
 		"order 17 timed out after 1.5s":                      "order # timed out after #",
 		"user abcdefab-ABCD-abcd-abcd-abcdefabcdef is gone":  "user # is gone",
-		"dial tcp 10.0.0.7:5432: refused\nsecond line":       "dial tcp #: refused",
+		"dial tcp 10.0.0.7:5432: refused\nsecond line":       "dial tcp #: refused; second line",
 		"cus_Nff123 at 2026-01-02T03:04:05.6+01:00":          "cus_# at #",
 		"balance -5 of order-7 for a.b@example.com deadbeef": "balance # of order-# for # #",
 		"card declined": "card declined",

@@ -78,12 +78,13 @@ var frameworks = []framework{
 		queue:         field{header: "NServiceBus.FailedQ"},
 		errorType:     field{header: "NServiceBus.ExceptionInfo.ExceptionType"},
 		message:       field{header: "NServiceBus.ExceptionInfo.Message"},
+		trace:         field{header: "NServiceBus.ExceptionInfo.StackTrace"},
 		failedAt:      field{"NServiceBus.TimeOfFailure", nServiceBusTime},
 	},
 	{ // Rebus
 		markerHeaders: []string{"rbs2-source-queue"},
 		queue:         field{header: "rbs2-source-queue"},
-		message:       field{header: "rbs2-error-details"},
+		message:       field{"rbs2-error-details", lastRebusAttempt},
 	},
 	{ // Spring AMQP's RepublishMessageRecoverer
 		markerHeaders: []string{"x-exception-message", "x-exception-stacktrace", HeaderSpringRoutingKey},
@@ -97,6 +98,7 @@ var frameworks = []framework{
 		bundleHeader:  "X-Symfony-Messenger",
 		errorType:     field{symfonyStamp + "ErrorDetailsStamp", lastStamp("exceptionClass")},
 		message:       field{symfonyStamp + "ErrorDetailsStamp", lastStamp("exceptionMessage")},
+		trace:         field{symfonyStamp + "ErrorDetailsStamp", symfonyTrace},
 		failedAt:      field{symfonyStamp + "RedeliveryStamp", lastStamp("redeliveredAt")},
 	},
 	{ // AWS Lambda
@@ -217,11 +219,14 @@ func (f *framework) read(headers map[string]any) Failure {
 }
 
 func (f *framework) errorOf(headers map[string]any) string {
-	text := cmp.Or(f.message.valueIn(headers), f.trace.valueIn(headers))
-	for _, frame := range []string{"\n\tat ", "\n   at "} { // the stack traces of Java and .NET
-		text, _, _ = strings.Cut(text, frame)
+	text, trace := f.message.valueIn(headers), f.trace.valueIn(headers)
+	if text == "" {
+		text, trace = trace, ""
 	}
-	return typedError(cmp.Or(f.innerType.valueIn(headers), f.errorType.valueIn(headers)), strings.TrimSuffix(text, "\r"))
+	if strings.Contains(text, "\n\tat ") || strings.Contains(text, "\n   at ") { // the stack traces of Java and .NET
+		text = strings.Join(exceptions(text), causedBy)
+	}
+	return withCauses(typedError(cmp.Or(f.innerType.valueIn(headers), f.errorType.valueIn(headers)), text), trace)
 }
 
 func typedError(errorType, text string) string {
@@ -259,6 +264,34 @@ func nServiceBusTime(text string) string {
 		seconds, fraction = clock[:at], clock[at+1:]
 	}
 	return date + "T" + seconds + "." + fraction + "Z"
+}
+
+// rebusAttempt matches the local time that starts the error of each attempt.
+var rebusAttempt = regexp.MustCompile(`(?m)^(\d[^\n]{8,30}? [+-]\d\d:\d\d: )+`)
+
+func lastRebusAttempt(text string) string {
+	attempts := rebusAttempt.Split(text, -1)
+	return attempts[len(attempts)-1]
+}
+
+// flatException is Symfony's record of an exception and its cause.
+type flatException struct {
+	Class    string         `json:"class"`
+	Message  string         `json:"message"`
+	Previous *flatException `json:"previous"`
+}
+
+// symfonyTrace returns the chain of exceptions in the newest ErrorDetailsStamp of a JSON list.
+func symfonyTrace(text string) string {
+	var stamps []struct{ FlattenException *flatException }
+	if json.Unmarshal([]byte(text), &stamps) != nil || len(stamps) == 0 {
+		return ""
+	}
+	var chain []string
+	for e := stamps[len(stamps)-1].FlattenException; e != nil; e = e.Previous {
+		chain = append(chain, typedError(e.Class, e.Message))
+	}
+	return strings.Join(chain, causedBy)
 }
 
 // lastStamp returns a function that reads a property of the newest stamp (Symfony's message metadata) in a JSON

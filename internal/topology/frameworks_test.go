@@ -98,7 +98,7 @@ func FuzzFrameworkFailure(f *testing.F) {
 			} {
 				headers[h.header] = text
 			}
-			RetryError(headers)
+			RootCause(RetryError(headers) + text)
 			if got, found := FrameworkFailure(headers); found == (got == Failure{}) {
 				t.Errorf("found is %v for %+v", found, got)
 			}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,16 +33,17 @@ func WithBodyStamps(headers map[string]any, body []byte) map[string]any {
 	}
 	envelope, merged := phpUnescape.Replace(string(body)), map[string]any{}
 	maps.Copy(merged, headers)
-	addStamp := func(name string, properties map[string]string) {
-		text, _ := json.Marshal([]map[string]string{properties}) // text always encodes
+	addStamp := func(name string, properties map[string]any) {
+		text, _ := json.Marshal([]map[string]any{properties}) // text always encodes
 		merged[symfonyStamp+name] = string(text)
 	}
-	addStamp("ErrorDetailsStamp", map[string]string{
+	addStamp("ErrorDetailsStamp", map[string]any{
 		"exceptionClass":   phpString(lastProperty(envelope, "ErrorDetailsStamp", "exceptionClass")),
 		"exceptionMessage": phpString(lastProperty(envelope, "ErrorDetailsStamp", "exceptionMessage")),
+		"flattenException": phpException(lastProperty(envelope, "ErrorDetailsStamp", "flattenException")),
 	})
 	if at, ok := phpTime(lastProperty(envelope, "RedeliveryStamp", "redeliveredAt")); ok {
-		addStamp("RedeliveryStamp", map[string]string{"redeliveredAt": at.Format(time.RFC3339Nano)})
+		addStamp("RedeliveryStamp", map[string]any{"redeliveredAt": at.Format(time.RFC3339Nano)})
 	}
 	if lastProperty(envelope, "SentToFailureTransportStamp", "originalReceiverName") != "" {
 		addStamp("SentToFailureTransportStamp", nil)
@@ -81,6 +83,16 @@ func phpString(text string) string {
 		return ""
 	}
 	return rest[:n]
+}
+
+// phpException reads the messages of the FlattenException that a text starts with, and of its causes.
+func phpException(text string) (outermost *flatException) {
+	const maxCauses = 100
+	parts := strings.SplitN(text, "\\FlattenException\x00message\";", maxCauses)
+	for _, part := range slices.Backward(parts[1:]) {
+		outermost = &flatException{Message: phpString(part), Previous: outermost}
+	}
+	return outermost
 }
 
 // phpTime reads the DateTime object that a text starts with. Its zone is a name or an offset.
