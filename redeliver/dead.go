@@ -19,8 +19,9 @@ type DeadMessage struct {
 	// it if the broker dead-letters it later. It is empty if there is no such header.
 	LastError string
 	// Cause is why a consumer decided to publish the message here: "rejected", "permanent error", "retries exhausted",
-	// "older than give_up_after", "delay too long", "unreadable", "delivery limit reached" or "would outlive the
-	// queue's retention". It is empty if the broker dead-lettered the message: see the topic's dead_letter_via.
+	// "older than give_up_after", "delay too long", "unreadable", "delivery limit reached", "would outlive the queue's
+	// retention" or "dead-lettered by an operator". It is empty if the broker dead-lettered the message: see the
+	// topic's dead_letter_via.
 	Cause string
 	// FailedAt is when the message was dead-lettered or parked, in whole seconds. It is zero if unknown.
 	FailedAt time.Time

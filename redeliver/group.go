@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 )
 
 // Runner is a consumer or a [Group] of consumers. It runs until it is stopped.
@@ -20,8 +22,16 @@ type Runner interface {
 
 // Group runs several consumers with one shutdown. If one fails, the others stop too. It implements [Runner].
 type Group struct {
-	runners []Runner
+	retries
+	runners runnerList
 }
+
+// retries lets [HealthHandler] serve the failing messages.
+type retries = retrying.Link
+
+type runnerList []Runner
+
+func (l runnerList) RetrySources() []retrying.Source { return retrying.SourcesOf(l...) }
 
 var _ Runner = (*Group)(nil)
 
@@ -30,7 +40,8 @@ var errEmptyGroup = errors.New("running a group: it has no consumer; open consum
 
 // NewGroup returns a group of consumers that are open and not yet running.
 func NewGroup(runners ...Runner) *Group {
-	return &Group{runners: append([]Runner(nil), runners...)}
+	list := append(runnerList(nil), runners...)
+	return &Group{retrying.LinkTo(list), list}
 }
 
 // Run runs all consumers until ctx is done, [Group.Close] is called, or one of them fails. It then shuts them down

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"path"
 	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 )
 
 // HealthHandler answers readiness and liveness probes for consumers, groups and publishers (see [PublisherHealth]).
@@ -12,8 +14,11 @@ import (
 //
 //   - /readyz returns 503 if any part is down, and otherwise 200. The body is the combined [Health] as JSON.
 //   - /livez always returns 200, because a restart would not bring the broker back.
+//   - /retries lists the messages that have failed and have retries left, for "redeliver retries". It changes a
+//     message only if [Config].ActionToken is set, and the request has that token.
 //
-// The reasons name queues, addresses and users, and quote errors of handlers. Do not serve them to the public.
+// The answers name queues, addresses, users, message ids and routing keys, and quote errors of handlers. They have no
+// bodies. Do not serve them to the public.
 func HealthHandler(parts ...HealthReporter) http.Handler {
 	parts = slices.Clone(parts)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -28,6 +33,8 @@ func HealthHandler(parts ...HealthReporter) http.Handler {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
 			_ = json.NewEncoder(w).Encode(health) // it fails only if the client has gone
+		case retrying.Path:
+			retrying.Serve(w, r, retrying.SourcesOf(parts...))
 		default:
 			http.Error(w, "no such probe; use /readyz or /livez", http.StatusNotFound)
 		}

@@ -38,6 +38,7 @@ func TestBuilds(t *testing.T) {
 		module + "internal/topology/rmqtopology/routes": true, module + "internal/broker/shared": true,
 		module + "internal/consumer/batching": true, module + "internal/follow": true, module + "internal/connerr": true,
 		module + "internal/broker/secret": true, module + "internal/dependency": true,
+		module + "internal/retrying": true,
 
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 	}

@@ -45,7 +45,7 @@ func (a *app) consumeCommand() *cobra.Command {
 		Timeout: 30 * time.Second, ReleaseAfter: 30 * time.Second,
 		Consumer: redeliver.Config{DrainTimeout: redeliver.DefaultDrainTimeout, WaitForBroker: time.Minute},
 	}
-	var listen, secretFile string
+	var listen, secretFile, tokenFile string
 	var follow bool
 	var headers headerFlags
 	cmd := &cobra.Command{
@@ -67,6 +67,9 @@ func (a *app) consumeCommand() *cobra.Command {
 			cfg.AdaptsConcurrency = !cmd.Flags().Changed("workers")
 			var err error
 			if cfg.Headers, err = headers.read(); err != nil {
+				return err
+			}
+			if cfg.Consumer.ActionToken, err = sidecarToken(cmd, tokenFile, listen); err != nil {
 				return err
 			}
 			return a.consume(cmd.Context(), args, cfg, listen, follow)
@@ -108,9 +111,29 @@ func (a *app) consumeCommand() *cobra.Command {
 		"leave messages to other replicas once the application has been down this long; 0s keeps them")
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
 	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
-	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez and /metrics, such as :9090")
+	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries and /metrics, such as :9090")
+	f.StringVar(&tokenFile, "action-token-file", "",
+		"`file` with the token that lets operators retry or dead-letter now (or set REDELIVER_ACTION_TOKEN)")
 	_ = cmd.MarkFlagRequired("url") // the flag is defined above
 	return a.addConnectionFlags(cmd)
+}
+
+// sidecarToken returns the source of the action token, or nil if there is none.
+func sidecarToken(cmd *cobra.Command, file, listen string) (secret.Source, error) {
+	if !cmd.Flags().Changed("action-token-file") {
+		if token := os.Getenv("REDELIVER_ACTION_TOKEN"); token != "" {
+			return secret.Fixed(token), nil
+		}
+		return nil, nil
+	}
+	if listen == "" {
+		return nil, usagef("--action-token-file has no effect without --listen: add it, such as --listen :9090")
+	}
+	token := secret.File(file)
+	if _, err := token(); err != nil {
+		return nil, fmt.Errorf("--action-token-file: %w", err)
+	}
+	return token, nil
 }
 
 func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, follow bool) error {

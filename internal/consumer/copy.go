@@ -165,6 +165,9 @@ func errorType(a Action) string {
 	if a.Reason == nil {
 		return string(a.Cause)
 	}
+	if recorded, ok := errors.AsType[recordedError](a.Reason); ok {
+		return recorded.errorType
+	}
 	return truncateText(redeliver.ErrorType(a.Reason), maxReasonLength)
 }
 

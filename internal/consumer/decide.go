@@ -117,6 +117,8 @@ const (
 	CauseRetention Cause = "would outlive the queue's retention"
 	// CauseDeliveryLimit: the message was delivered too often without an outcome.
 	CauseDeliveryLimit Cause = "delivery limit reached"
+	// CauseOperator: an operator ended the message's retries.
+	CauseOperator Cause = "dead-lettered by an operator"
 )
 
 // Decide returns the action for a message whose handler returned o.

@@ -87,6 +87,7 @@ type Consumer struct {
 
 	counters  counters
 	health    *healthState
+	failures  *failureLog
 	scheduler *scheduler
 	lanes     *lanes // nil if the topic is not sequenced
 
@@ -160,7 +161,7 @@ func New(o Options) (*Consumer, error) {
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
 		poller: o.poller, paused: o.paused,
 		clock: o.Clock, random: o.Random, activity: o.OnActivity,
-		health:  newHealthState(),
+		health: newHealthState(), failures: newFailureLog(),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
 	c.currentPolicy.Store(&policy)

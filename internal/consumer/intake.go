@@ -230,8 +230,11 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 
 // runsInOutage reports whether a task may run during an outage: it is a first attempt, and not the last. A redelivery
 // with a retry count of 1 that this process has not tried also qualifies, because its first delivery may have been lost
-// before any handler saw it.
+// before any handler saw it. So does a retry that an operator has asked for.
 func (in *intake) runsInOutage(t *task) bool {
+	if t.failure != nil && t.failure.isExpedited {
+		return true
+	}
 	retries, maxRetries := t.retries(), in.policy.MaxRetries
 	return retries == 0 && maxRetries > 0 || retries == 1 && maxRetries > 2 && t.Message.Redelivered && !t.wasAttempted
 }

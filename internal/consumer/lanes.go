@@ -227,6 +227,13 @@ func (l *lanes) behind(heads []*task) (n int) {
 	return n
 }
 
+// length counts the tasks that wait in a lane.
+func (l *lanes) length(keyLane *lane) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(keyLane.waiting)
+}
+
 // activeKeys counts the keys that have a message or have failed.
 func (l *lanes) activeKeys() int {
 	l.mu.Lock()

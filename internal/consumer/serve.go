@@ -163,6 +163,7 @@ func (c *Consumer) admit(t *task) {
 		isIsolated = c.scheduler.suspects.isolates(t)
 	})
 	t.setRetries(max(t.retries(), min(saved.retries, c.policy().MaxRetries)))
+	c.recallFailure(t)
 	if a, ok := c.policy().CrashLoop(t.Count + 1); ok {
 		c.perform(t, a)
 		return

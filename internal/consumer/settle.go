@@ -54,6 +54,7 @@ func (c *Consumer) facts(t *task) Facts {
 // limit tasks are already held, the task blocks a worker.
 func (c *Consumer) begin(t *task, a Action, limit int) {
 	if a.Fate.waits() {
+		c.noteFailure(t, a)
 		c.noteWait(t, a)
 	}
 	c.hold(t, a, limit)
@@ -96,6 +97,9 @@ func (c *Consumer) hold(t *task, a Action, limit int) {
 
 // perform performs an action whose wait is over. It blocks no longer than a write to the connection.
 func (c *Consumer) perform(t *task, a Action) {
+	if a.Fate.waits() && a.Verb != VerbAgain {
+		c.noteDeparture(t, a)
+	}
 	switch a.Verb {
 	case VerbAgain:
 		t.setRetries(a.RetryCount)
@@ -203,6 +207,7 @@ func (c *Consumer) requeue(t *task, reason error, waitLeft time.Duration) {
 	} else if waitLeft > 0 {
 		waitLeft = topology.RoundUp(waitLeft, c.policy().DelayStep)
 	}
+	c.noteDeparture(t, Action{Delay: waitLeft})
 	if err := t.session.settle(t, VerbHandBack, waitLeft); err != nil {
 		c.drop(t, err)
 		return
@@ -248,6 +253,7 @@ func (c *Consumer) publish(t *task, a Action) {
 
 // handleCopyFailure continues with a task whose copy could not be published.
 func (c *Consumer) handleCopyFailure(t *task, a Action, err error) {
+	c.cancelDeparture(t)
 	next := c.policyOf(t).DecideUnpublished(c.facts(t), a, err)
 	c.noteUnpublished(t, a, next, err)
 	c.hold(t, next, noLimit)

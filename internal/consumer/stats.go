@@ -151,6 +151,7 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 	case FateDeadLettered:
 		c.noteCause(a)
 		c.counters.deadLettered.Add(1)
+		t.failure.reportDeadLetter(true)
 		c.log.Warn("message dead-lettered",
 			messageAttrs(t, "dead_letter_queue", c.policy().DeadLetter.Name, "cause", string(a.Cause), "error", a.Reason)...)
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventDeadLettered, Err: failureError(a)})
@@ -226,6 +227,9 @@ func (c *Consumer) noteUnsent(s *session) int {
 // errSessionEnded, because its details are useless once the session has ended.
 func (c *Consumer) drop(t *task, reason error) {
 	c.counters.dropped.Add(1)
+	t.failure.reportDeadLetter(false)
+	c.cancelDeparture(t)
+	c.noteDeparture(t, Action{}) // it returns at once
 	if errors.Is(reason, redeliver.ErrLeaseLost) {
 		reason = redeliver.ErrLeaseLost
 		c.log.Warn("outcome dropped: the message's lease was lost, and it will be redelivered", messageAttrs(t)...)

@@ -31,6 +31,8 @@ type task struct {
 	hangTimeout                      time.Duration
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	wasDeclined bool
+	// failure is nil unless the message has failed before.
+	failure *failure
 	// lane queues the tasks that share this task's ordering key. It is nil unless the topic is sequenced (ordered by
 	// key).
 	lane *lane

@@ -16,11 +16,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Monitor serves /readyz, /livez and /metrics.
+// Monitor serves /readyz, /livez, /retries and /metrics.
 func (g Group) Monitor() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /readyz", redeliver.HealthHandler(g))
 	mux.Handle("GET /livez", redeliver.HealthHandler())
+	mux.Handle("/retries", redeliver.HealthHandler(g))
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", promtext.ContentType)
 		g.writeMetrics(w)

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/kafkatransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -100,8 +101,12 @@ func (cfg Config) transportConfig() (kafkatransport.Config, error) {
 
 // Consumer consumes one topic as a member of its group. Its methods may be called from several goroutines.
 type Consumer struct {
+	retries
 	follower *consumer.Follower
 }
+
+// retries lets redeliver.HealthHandler serve the failing messages.
+type retries = retrying.Link
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
@@ -156,7 +161,7 @@ func (cfg Config) open(ctx context.Context, transportCfg kafkatransport.Config, 
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{follower}, nil
+	return &Consumer{retrying.LinkTo(follower), follower}, nil
 }
 
 // Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:

@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/natstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -77,8 +78,12 @@ func (cfg Config) transportConfig(role topology.AccessRole) (natstransport.Confi
 
 // Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
 type Consumer struct {
+	retries
 	follower *consumer.Follower
 }
+
+// retries lets redeliver.HealthHandler serve the failing messages.
+type retries = retrying.Link
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
@@ -138,7 +143,7 @@ func (cfg Config) open(ctx context.Context, transportCfg natstransport.Config, o
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{follower}, nil
+	return &Consumer{retrying.LinkTo(follower), follower}, nil
 }
 
 // Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:

@@ -10,6 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/rmqtransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -86,8 +87,12 @@ type Credentials struct {
 // Consumer consumes one topic's work queue, or the shards of one. Its methods
 // may be called from several goroutines.
 type Consumer struct {
+	retries
 	follower *consumer.Follower
 }
+
+// retries lets redeliver.HealthHandler serve the failing messages.
+type retries = retrying.Link
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
@@ -145,7 +150,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{follower}, nil
+	return &Consumer{retrying.LinkTo(follower), follower}, nil
 }
 
 func (cfg Config) connect(m topology.Manifest, queue topology.ManifestQueue, targets []*topology.ManifestTarget) (consumer.Transport, consumer.Publisher, error) {

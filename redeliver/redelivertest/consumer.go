@@ -5,12 +5,14 @@ import (
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // Consumer is a consumer that runs until the test ends, or until it is closed.
 type Consumer struct {
+	retries
 	b      *Broker
 	queue  string
 	shards *consumer.Shards
@@ -20,6 +22,9 @@ type Consumer struct {
 	mu             sync.Mutex
 	isClosedByTest bool // the test has called Close, and so has seen runErr
 }
+
+// retries lets redeliver.HealthHandler serve the failing messages.
+type retries = retrying.Link
 
 // Consume consumes the topic's work queue, or its shards, until the test ends. It uses the production engine and
 // defaults. Workers defaults to 8, so messages are handled concurrently and in any order; set it to 1 to test order.
@@ -53,6 +58,7 @@ func (b *Broker) consume(o consumer.Options, queues ...topology.ManifestQueue) *
 		b.t.Fatalf("consuming queue %q: %v", queues[0].Name, err)
 	}
 	c := &Consumer{b: b, queue: queues[0].Name, shards: shards, runDone: make(chan struct{})}
+	c.retries = retrying.LinkTo(shards)
 	go func() {
 		defer close(c.runDone)
 		defer client.Leave()

@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/shared"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/redistransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -126,8 +127,12 @@ func (cfg Config) transportConfig() (redistransport.Config, error) {
 
 // Consumer consumes one topic's work queue. Its methods may be called from several goroutines.
 type Consumer struct {
+	retries
 	follower *consumer.Follower
 }
+
+// retries lets redeliver.HealthHandler serve the failing messages.
+type retries = retrying.Link
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
@@ -184,7 +189,7 @@ func (cfg Config) open(ctx context.Context, transportCfg redistransport.Config, 
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{follower}, nil
+	return &Consumer{retrying.LinkTo(follower), follower}, nil
 }
 
 // Run handles messages until ctx is done or [Consumer.Close] is called. It then shuts down within Config.DrainTimeout:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -64,8 +65,12 @@ type Config struct {
 // Consumer consumes one topic's work queue. Its methods may be called from
 // several goroutines.
 type Consumer struct {
+	retries
 	follower *consumer.Follower
 }
+
+// retries lets redeliver.HealthHandler serve the failing messages.
+type retries = retrying.Link
 
 var _ redeliver.Runner = (*Consumer)(nil)
 
@@ -144,7 +149,7 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 	if err != nil {
 		return nil, err
 	}
-	return &Consumer{follower}, nil
+	return &Consumer{retrying.LinkTo(follower), follower}, nil
 }
 
 // client returns the configured client, or else creates a client.

@@ -1,0 +1,241 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// Why an operator's action is not performed.
+const (
+	refusalInBroker     = "the broker delays the message, and gives it to no consumer before it is due"
+	refusalInHoldQueue  = "the message waits in a hold queue, where a consumer cannot reach it before it is due"
+	refusalInHoldTopic  = "the message waits in a Kafka hold topic, which is read in order, so it cannot leave early"
+	refusalNoDeadLetter = "the topic has no dead-letter queue, so the message would be lost"
+	refusalRunning      = "the message's handler is running; try again when it has returned"
+	refusalStopping     = "the consumer is shutting down; list the retries again"
+	refusalUnconfirmed  = "the broker has not confirmed the dead letter; see the consumer's log"
+)
+
+// confirmTimeout is how long an operator waits for dead letters. The consumer keeps trying after that.
+const confirmTimeout = 10 * time.Second
+
+// Failing implements [retrying.Source].
+func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
+	messages := c.failingInProcess()
+	departures, unrecorded := c.failures.waiting(c.clock.Now())
+	for i := range departures {
+		messages = append(messages, c.describeDeparture(&departures[i]))
+	}
+	// A message that has left between the two steps is in both lists.
+	isListed := make(map[string]bool, len(messages))
+	messages = slices.DeleteFunc(messages, func(m retrying.Message) bool {
+		wasListed := isListed[m.Handle]
+		isListed[m.Handle] = true
+		return wasListed
+	})
+	total := len(messages) + unrecorded
+	messages = messages[:min(len(messages), retrying.MaxMessages)]
+	slices.SortFunc(messages, func(a, b retrying.Message) int {
+		return cmp.Or(a.DueAt.Compare(b.DueAt), cmp.Compare(a.Handle, b.Handle))
+	})
+	return retrying.Queue{
+		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
+		Total: total, Unlisted: total - len(messages), AcceptsActions: c.cfg.ActionToken != nil,
+	}, messages
+}
+
+// failingInProcess describes the failing tasks of the scheduler.
+func (c *Consumer) failingInProcess() (messages []retrying.Message) {
+	var keyLanes []*lane
+	add := func(t *task, place retrying.Place, dueAt time.Time) {
+		// A retry count without an error proves no failure, because a lost connection raises it too.
+		if t != nil && t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "") {
+			messages, keyLanes = append(messages, c.describe(t.failure, place, dueAt)), append(keyLanes, t.lane)
+		}
+	}
+	q := c.scheduler
+	q.read(func() {
+		for _, x := range q.held.heap {
+			if x.next.Fate.waits() {
+				add(x.task, retrying.InConsumer, x.next.dueAfter(x.due))
+			}
+		}
+		for _, x := range q.postponed.heap {
+			add(x.task, retrying.Postponed, x.due)
+		}
+		for _, t := range slices.Concat(q.ready.tasks[q.ready.head:], q.suspects.waiting, q.running) {
+			if t != nil {
+				add(t, retrying.Due, t.queuedAt)
+			}
+		}
+	})
+	for i, keyLane := range keyLanes {
+		if keyLane != nil {
+			messages[i].Behind, messages[i].FailsBehind = c.lanes.length(keyLane), c.lanes.failAll
+		}
+	}
+	return messages
+}
+
+func (c *Consumer) describe(f *failure, place retrying.Place, dueAt time.Time) retrying.Message {
+	m := retrying.Message{
+		Handle: f.handle, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
+		ID: f.id, Type: f.messageType, RoutingKey: f.routingKey,
+		Error: f.lastError.text, ErrorType: f.lastError.errorType,
+		Attempts: f.attempts, MaxAttempts: c.policy().MaxRetries + 1,
+		FirstFailedAt: f.firstAt, LastFailedAt: f.lastAt, DueAt: dueAt, Place: place,
+	}
+	if c.policy().DeadLetter == nil {
+		m.CannotDeadLetter = refusalNoDeadLetter
+	}
+	return m
+}
+
+func (c *Consumer) describeDeparture(d *departure) retrying.Message {
+	place, refusal := retrying.InHoldQueue, refusalInHoldQueue
+	if d.holdQueue == "" {
+		place, refusal = retrying.InBroker, refusalInBroker
+	} else if c.policy().StoresRetryState {
+		refusal = refusalInHoldTopic
+	}
+	m := c.describe(&d.failure, place, d.dueAt)
+	m.HoldQueue, m.CannotRetry, m.CannotDeadLetter = d.holdQueue, refusal, cmp.Or(m.CannotDeadLetter, refusal)
+	return m
+}
+
+// ActionToken implements [retrying.Source].
+func (c *Consumer) ActionToken() (string, error) {
+	if c.cfg.ActionToken == nil {
+		return "", nil
+	}
+	token, err := c.cfg.ActionToken()
+	if err != nil {
+		c.log.Error("an operator's request is refused: the action token cannot be read", "error", err)
+	}
+	return token, err
+}
+
+// Act implements [retrying.Source].
+func (c *Consumer) Act(
+	ctx context.Context, action retrying.Action, handles map[string]bool, client string,
+) (results []retrying.Result) {
+	isTaken := map[string]bool{}
+	addResult := func(handle, id, refusal string) {
+		result := retrying.Result{Handle: handle, Status: retrying.Done}
+		attrs := []any{"action", string(action), "message_id", id, "client", client}
+		if refusal == "" {
+			c.log.Info("an operator's action is done", attrs...)
+		} else {
+			result.Status, result.Reason = retrying.Left, refusal
+			c.log.Info("an operator's action is not done", append(attrs, "reason", refusal)...)
+		}
+		results, isTaken[handle] = append(results, result), true
+	}
+	started, isStopping := c.startAction(action, handles)
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	for _, f := range started {
+		if f.deadLettered == nil || awaitTrue(ctx, f.deadLettered) {
+			addResult(f.handle, f.id, "")
+		} else {
+			addResult(f.handle, f.id, refusalUnconfirmed)
+		}
+	}
+	_, others := c.Failing()
+	for _, m := range others {
+		switch {
+		case !handles[m.Handle] || isTaken[m.Handle]:
+		case isStopping:
+			addResult(m.Handle, m.ID, refusalStopping)
+		case action == retrying.DeadLetter:
+			addResult(m.Handle, m.ID, cmp.Or(m.CannotDeadLetter, refusalRunning))
+		default: // if it is in this process, it was already running
+			addResult(m.Handle, m.ID, m.CannotRetry)
+		}
+	}
+	return results
+}
+
+// awaitTrue receives a value. It returns false if ctx ends before there is one.
+func awaitTrue(ctx context.Context, values <-chan bool) bool {
+	select {
+	case value := <-values:
+		return value
+	case <-ctx.Done():
+		return len(values) > 0 && <-values
+	}
+}
+
+// startAction starts an action on the selected tasks that no worker has, and returns copies of their failures. Like the
+// end of a wait, it does not overlap a shutdown.
+func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) (started []failure, isStopping bool) {
+	if action == retrying.DeadLetter && c.policy().DeadLetter == nil {
+		return nil, false
+	}
+	q := c.scheduler
+	q.callbackMu.Lock()
+	defer q.callbackMu.Unlock()
+	isSelected := func(t *task) bool { return t.failure != nil && handles[t.failure.handle] }
+	var taken []*heldTask
+	q.change(func(time.Time) {
+		if isStopping = q.stopping || q.closed; isStopping {
+			return
+		}
+		for _, t := range q.take(isSelected) {
+			taken = append(taken, &heldTask{task: t, next: Action{Verb: VerbAgain, RetryCount: t.retries()}})
+		}
+		for _, x := range q.held.take(isSelected) {
+			if x.next.Fate.waits() {
+				taken = append(taken, x)
+			} else {
+				q.held.add(x) // it has failed permanently since it was listed
+			}
+		}
+	})
+	for _, x := range taken {
+		f, next := x.failure, c.policyOf(x.task).withoutWait(x.next)
+		if f.isExpedited = action == retrying.Retry; !f.isExpedited {
+			f.deadLettered = make(chan bool, 1)
+			next = c.policy().finalAction(CauseOperator, cmp.Or(x.next.Reason, f.reason()))
+		}
+		started = append(started, *f)
+		c.perform(x.task, next)
+	}
+	return started, isStopping
+}
+
+// reason returns the last error, or nil if it is unknown.
+func (f *failure) reason() error {
+	if f.lastError.text == "" {
+		return nil
+	}
+	return f.lastError
+}
+
+// withoutWait returns the action that starts the next attempt at once, in place of an action that waits. The broker
+// still counts the retry, unless it would also delay it.
+func (p *Policy) withoutWait(a Action) Action {
+	verb := p.inPlaceVerb(a.Fate)
+	if p.Strategy == topology.BrokerDelayed {
+		verb = VerbAgain
+	}
+	return Action{Fate: a.Fate, Verb: verb, RetryCount: a.RetryCount, Reason: a.Reason}
+}
+
+// RetrySources implements [retrying.Provider].
+func (s *Shards) RetrySources() (sources []retrying.Source) {
+	for _, engine := range s.engines {
+		if !engine.policy().NeverGivesUp { // it consumes dead letters
+			sources = append(sources, engine)
+		}
+	}
+	return sources
+}
+
+// RetrySources implements [retrying.Provider].
+func (f *Follower) RetrySources() []retrying.Source { return f.shards().RetrySources() }

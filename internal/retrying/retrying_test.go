@@ -1,0 +1,68 @@
+package retrying_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
+)
+
+func TestMerge(t *testing.T) {
+	t.Parallel()
+	message := func(handle, id string, attempts int, place retrying.Place) retrying.Message {
+		return retrying.Message{Handle: handle, Queue: "orders", ID: id, Attempts: attempts, Place: place}
+	}
+	a := message("a", "1", 1, retrying.InHoldQueue)
+	for name, c := range map[string]struct {
+		other retrying.Message
+		want  string
+	}{
+		"the same process":       {a, "a"},
+		"moved, and failed anew": {message("b", "1", 2, retrying.InHoldQueue), "b"},
+		"moved, and postponed":   {message("b", "1", 1, retrying.Postponed), "b"},
+		"published twice":        {message("b", "1", 1, retrying.InHoldQueue), "ab"},
+		"another message":        {message("b", "2", 2, retrying.InHoldQueue), "ab"},
+	} {
+		var reports []*retrying.Report
+		for _, m := range []retrying.Message{a, c.other} {
+			queues := []retrying.Queue{{Queue: "orders", Total: 1}}
+			reports = append(reports, &retrying.Report{Queues: queues, Messages: []retrying.Message{m}})
+		}
+		retrying.Merge(reports...)
+		got, total := "", 0
+		for _, r := range reports {
+			total += r.Queues[0].Total
+			for _, m := range r.Messages {
+				got += m.Handle
+			}
+		}
+		if got != c.want || total != len(c.want) {
+			t.Errorf("%s: %q of %d, want %q", name, got, total, c.want)
+		}
+	}
+}
+
+func TestAnotherServerIsNoReplica(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[int]string{200: "does not serve", 404: "does not serve", 302: "302", 500: "500"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Location", "/login")
+			w.WriteHeader(status)
+			_, _ = io.WriteString(w, "{}")
+		}))
+		t.Cleanup(server.Close)
+		client, err := retrying.NewClient(server.Listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, listErr := client.List(t.Context())
+		_, actErr := client.Act(t.Context(), "token", retrying.Retry, []string{"a"})
+		if !strings.Contains(fmt.Sprint(listErr), want) || !strings.Contains(fmt.Sprint(actErr), want) {
+			t.Errorf("status %d: %v; %v", status, listErr, actErr)
+		}
+	}
+}
