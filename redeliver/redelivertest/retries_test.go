@@ -317,9 +317,8 @@ func TestActionsNeedTheToken(t *testing.T) {
 	t.Parallel()
 	on := newOnCall(t, redelivertest.Topic{}, redeliver.Config{})
 	b := redelivertest.New(t, redelivertest.Manifest(t, redelivertest.Topic{Name: "refunds"}))
-	off := b.Consume(redeliver.Config{}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-		return redeliver.Retry(errors.New("closed"))
-	}))
+	fail := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(errors.New("closed")) }
+	off := b.Consume(redeliver.Config{}, redeliver.HandlerFunc(fail))
 	on.publish("a")
 	b.Publish(redeliver.Message{Body: []byte("private"), Headers: map[string]any{"card": "private"}})
 	on.Wait()

@@ -58,6 +58,11 @@ var rules = []rule{
 		deny: []string{"github.com/", "golang.org/", otel},
 	},
 	{
+		why:  "the public API links the protocol of waiting retries, so that links only the standard library",
+		dirs: []string{"internal/retrying"},
+		deny: []string{"github.com/", "golang.org/", otel},
+	},
+	{
 		why:  "rmqtest is what the others are tested with",
 		dirs: []string{"internal/testkit/rmqtest", "internal/testkit/testproc", "internal/testkit/testnet"},
 		deny: []string{terraform, rabbitHole, aws, module},
@@ -258,7 +263,7 @@ func TestRedeliverIsALeaf(t *testing.T) {
 		}
 		for _, dep := range pkg.Deps {
 			if strings.HasPrefix(dep, module) && !isBelow(dep, module+"internal/topology") &&
-				dep != batching {
+				dep != batching && dep != module+"internal/retrying" {
 				t.Errorf("%s links %s: it has types alone, which the engine imports", pkg.ImportPath, dep)
 			}
 		}
