@@ -10,8 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // These limits bound the input of "publish", which validates the whole input before it sends a message.
@@ -55,10 +57,31 @@ func (a *app) bodies(cmd *cobra.Command) ([]inputBody, error) {
 	if err == nil && flag == "jsonl" {
 		bodies, err = jsonLines(raw)
 	}
+	if errors.Is(err, errExportFile) {
+		err = fmt.Errorf("%w: to send its messages to the topic, run redeliver dlq import %s %s --replay", err,
+			ops.ShellQuote(cmd.Flags().Arg(0)), ops.ShellQuote(value))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", fileName(value), err)
 	}
 	return bodies, nil
+}
+
+var errExportFile = errors.New("is an exported message, whose envelope would be sent as the body")
+
+// isExportedMessage reports whether a line can be imported, and says where a known broker stored the message.
+func isExportedMessage(line []byte) (isExported bool) {
+	if !bytes.Contains(line, []byte(`"broker"`)) {
+		return false
+	}
+	err := jsonl.Read(bytes.NewReader(line), func(_ int, r *jsonl.Record) error {
+		isExported = r.Broker != "" && slices.ContainsFunc(
+			[]string{"exchange", "routing_key", "MessageId", "stream", "offset"},
+			func(name string) bool { return r.Properties[name] != "" })
+		_, err := brokers.All.Find(r.Broker)
+		return err
+	})
+	return err == nil && isExported
 }
 
 // jsonLines returns the lines as they were written, without the space around them.
@@ -81,6 +104,9 @@ func jsonLines(raw []byte) (bodies []inputBody, _ error) {
 		if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
 			return nil, fmt.Errorf("line %d is not JSON (%w): put each body on one line, as `jq -c '.[]'` does "+
 				"for an array, or send the file as one message with --body-file", lineNumber, err)
+		}
+		if isExportedMessage(line) {
+			return nil, fmt.Errorf("line %d %w", lineNumber, errExportFile)
 		}
 		bodies = append(bodies, inputBody{line, lineNumber})
 		if len(bodies) > maxPublishLines {
