@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,25 +45,38 @@ func topicAndFileArgs(stream string) cobra.PositionalArgs {
 
 func (a *app) exportCommand(kind failedQueueKind) *cobra.Command {
 	var f scanFlags
+	var format string
 	cmd := &cobra.Command{
-		Use: "export NAME|MANIFEST FILE", Short: "Save the messages in the " + kind.noun + " as JSON Lines",
+		Use: "export NAME|MANIFEST FILE", Short: "Save the messages in the " + kind.noun + " as JSON Lines or CSV",
 		Long: `Export writes one line of JSON per message, and leaves the messages in the queue. It keeps bodies,
 properties and header types exactly. A text body is a JSON string that you can edit before an
 import.
 
 FILE must not exist. It gets mode 0600, and appears only when the export is complete. Until then,
 its name ends in .partial. If FILE is -, messages go to stdout and the result to stderr. An
-incomplete export ends with a line that import rejects. The exit code is also 1 if --group or --key
-matches nothing.
+incomplete export ends with a line that import rejects. The exit code is also 1 if --id, --group or
+--key matches nothing.
+
+With --format csv, or if FILE ends in .csv, export writes a table for a spreadsheet. A cell that
+could become a formula or lose digits starts with an apostrophe. Bodies are decoded as in inspect,
+and cells end after 32,000 bytes. CSV is no backup: import and purge --exported reject it.
 
 ` + scanHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s export orders backup.jsonl\n"+
 			"  redeliver %[1]s purge orders --exported backup.jsonl\n"+
+			"  redeliver %[1]s export orders failed.csv --newer-than 1d\n"+
 			"  redeliver %[1]s export orders - --group 3f9a1c07be52 | jq -r .body", kind.use),
 		Args: topicAndFileArgs("output"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.o.Limit < 0 {
 				return usagef("--limit %d is negative: use a positive number, or 0 for all messages", f.o.Limit)
+			}
+			if !cmd.Flags().Changed("format") && strings.EqualFold(filepath.Ext(args[1]), ".csv") {
+				format = ops.FormatCSV
+			}
+			export, err := ops.ExportAs(format)
+			if err != nil {
+				return err
 			}
 			m, q, topic, err := a.open(cmd.Context(), kind, args[0])
 			if err != nil {
@@ -70,7 +85,7 @@ matches nothing.
 			var result ops.PeekResult
 			write := func(to io.Writer) error {
 				return a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
-					result, err = ops.Export(ctx, topic, kind.role, o, to)
+					result, err = export(ctx, topic, kind.role, o, to)
 					return err
 				})
 			}
@@ -89,7 +104,7 @@ matches nothing.
 				Exported: result.Matched, Missed: result.Missed, Lost: result.Lost,
 				Notes: append([]string{}, result.Notes...), Error: errorText(err), EvalErrorsView: f.filters.EvalErrors(),
 			}, err)
-			// Fail if --group or --key matched nothing, so that a script does not go on to purge after an empty backup.
+			// Fail if the ids matched nothing, so that a script does not go on to purge after an empty backup.
 			if err == nil && f.filters.MatchedNoID() {
 				return errFindings
 			}
@@ -97,6 +112,7 @@ matches nothing.
 		},
 	}
 	f.add(cmd)
+	cmd.Flags().StringVar(&format, "format", ops.FormatJSONL, "`FORMAT` of the file: jsonl or csv")
 	return a.addConnectionFlags(cmd)
 }
 

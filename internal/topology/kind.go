@@ -16,6 +16,8 @@ type Broker struct {
 	QueueObject string
 	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
+	// GroupTitle is the broker's term for the value that orders messages, if it is not "Message group".
+	GroupTitle string
 	// HasProperties says that messages have AMQP's properties and route, and HasMessageGroups that they have a group.
 	// Otherwise those fields travel in [HeaderFields].
 	HasProperties, HasMessageGroups bool

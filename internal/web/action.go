@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,42 +10,25 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // previewTTL is how long a preview can be confirmed.
 const previewTTL = 10 * time.Minute
 
-// jobRequest asks for a scan, or for the preview of an action. Without Groups, Keys and Search it selects all messages.
-// Groups names groups of a summary. Keys has message fingerprints: see [ops.Message.Key].
-type jobRequest struct {
-	Topic  string        `json:"topic"`
-	Role   topology.Role `json:"role"`
-	Action action        `json:"action"`
-	Groups []string      `json:"groups"`
-	Keys   []string      `json:"keys"`
-	// Whole selects from the whole queue, including the messages of other topics that share it. It is allowed only for
-	// a topic that was discovered on the broker, and not for a topic from a manifest file.
-	Whole bool `json:"whole"`
-	// Search selects the messages that contain this text.
-	Search string `json:"search"`
-	// By has the fields that a summary groups by: see [ops.Summarize].
-	By []string `json:"by"`
-	// After is the id of an earlier job that listed messages. The new list continues that job's list.
-	After string `json:"after"`
-	// To is the queue that a replay sends to, instead of the topic's work queue.
-	To string `json:"to"`
-}
-
 // confirmation is the optional body of a confirmation. It cannot change the preview's selection or target.
 type confirmation struct {
 	// Rate is the most messages that a replay sends in a second; 0 is no limit.
 	Rate float64 `json:"rate"`
+	// Format is the format of an export, by default JSON Lines.
+	Format string `json:"format"`
 }
 
 func decodeBody[T any](r *http.Request) (body T, err error) {
@@ -73,8 +57,9 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	if req.Action.writes() && !s.cfg.AllowWrites {
 		return jobView{}, readOnlyError(req.Action)
 	}
-	if req.Role != topology.RoleDeadLetter && req.Role != topology.RoleParked {
-		return badRequest(fmt.Errorf("role %q: use dead_letter or parked", req.Role))
+	filter, err := req.parse(s.ctx)
+	if err != nil {
+		return badRequest(err)
 	}
 	snap := s.poller.current().Value
 	topic, apiErr := snap.find(req.Topic)
@@ -85,20 +70,12 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	if err != nil {
 		return badRequest(err)
 	}
-	// Pass nil as the function that aborts the scan. Only a filter with a Where expression calls it, and the page does
-	// not offer Where.
-	filter, err := (&ops.Filters{Groups: req.Groups, Keys: req.Keys, Search: req.Search}).Filter(s.ctx, nil)
-	switch {
-	case err != nil:
-		return badRequest(err)
-	case req.To != "" && req.Action != actionReplay:
-		return badRequest(fmt.Errorf("action %q has no target queue: remove it", req.Action))
-	case req.To == t.name:
+	if req.To == t.name {
 		return badRequest(fmt.Errorf("the target %q is the source queue: choose another queue", req.To))
 	}
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
-	view := jobView{Action: req.Action, To: req.To, request: req}
+	view := jobView{Action: req.Action, To: req.To, NewerThan: req.NewerThan, OlderThan: req.OlderThan, request: req}
 	var run jobFunc
 	switch req.Action {
 	case actionSummary:
@@ -109,10 +86,8 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 			return jobView{}, apiErr
 		}
 		run = s.listMessages(t, filter, listedKeys)
-	case actionReplay, actionExport, actionPurge:
-		run, view.Preview = s.preview(t, req, filter), true
 	default:
-		return badRequest(fmt.Errorf("action %q: use summary, messages, replay, export or purge", req.Action))
+		run, view.Preview = s.preview(t, req, filter), true
 	}
 	return s.start(t, view, run)
 }
@@ -129,10 +104,12 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 			}
 			return isMatch
 		}, progress)
-		switch req.Action {
-		case actionReplay:
-			r, err = replay(ctx, topic, t.role, o, ops.MoveOptions{Queue: req.To, DryRun: true})
-		case actionPurge:
+		switch {
+		case req.Action.moves():
+			dryRun := req.moveOptions()
+			dryRun.DryRun = true
+			r, err = move(ctx, topic, t.role, o, dryRun)
+		case req.Action == actionPurge:
 			r, err = previewPurge(ctx, topic, t.role, o)
 		default:
 			o.Each = func(*ops.Message) error { return nil }
@@ -177,7 +154,9 @@ func (s *Server) confirm(r *http.Request) (jobView, *apiError) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return badRequest(err)
 	}
-	if err := transfer.ValidatePace(0, c.Rate); err != nil {
+	c.Format = cmp.Or(c.Format, ops.FormatJSONL)
+	_, err = ops.ExportAs(c.Format)
+	if err := cmp.Or(err, transfer.ValidatePace(0, c.Rate)); err != nil {
 		return badRequest(err)
 	}
 	return s.withJob(r, func(j *job) (jobView, *apiError) {
@@ -185,7 +164,7 @@ func (s *Server) confirm(r *http.Request) (jobView, *apiError) {
 			const text = "this preview is incomplete, expired or already used: preview the action again"
 			return jobView{}, &apiError{http.StatusConflict, text}
 		}
-		return s.startAction(j, s.user(r), j.view.Action, c.Rate)
+		return s.startAction(j, s.user(r), j.view.Action, c)
 	})
 }
 
@@ -196,15 +175,16 @@ func (s *Server) purgeExported(r *http.Request) (jobView, *apiError) {
 	}
 	return s.withJob(r, func(j *job) (jobView, *apiError) {
 		if v := j.view; !v.isConfirmed || v.selectedKeys == nil || v.file != nil {
-			return jobView{}, &apiError{http.StatusConflict, "this export was not saved or has expired: export again"}
+			const text = "this export is CSV, was not saved or has expired: export again as JSON Lines"
+			return jobView{}, &apiError{http.StatusConflict, text}
 		}
-		return s.startAction(j, s.user(r), actionPurge, 0)
+		return s.startAction(j, s.user(r), actionPurge, confirmation{})
 	})
 }
 
 // startAction starts an action on the selection of a job, and clears that selection, so that it is used only once. The
 // caller holds s.jobs.mu.
-func (s *Server) startAction(j *job, user string, a action, rate float64) (jobView, *apiError) {
+func (s *Server) startAction(j *job, user string, a action, c confirmation) (jobView, *apiError) {
 	selectedKeys, to := j.view.selectedKeys, j.view.To
 	// total becomes the action's limit. It includes the messages that failed in the dry run, because failed messages
 	// use up the limit too.
@@ -215,17 +195,19 @@ func (s *Server) startAction(j *job, user string, a action, rate float64) (jobVi
 			o := s.peekOptions(maps.Clone(selectedKeys).Take, progress)
 			o.Limit = total
 			topic = s.cfg.Actions.Topic(topic, s.actionLogRequest(j.target, next))
-			switch a {
-			case actionReplay:
-				return replay(ctx, topic, j.role, o, ops.MoveOptions{Queue: to, Rate: rate})
-			case actionPurge:
+			switch {
+			case a.moves():
+				options := next.request.moveOptions()
+				options.Rate = c.Rate
+				return move(ctx, topic, j.role, o, options)
+			case a == actionPurge:
 				report, err := topic.Purge(ctx, j.role, ops.PurgeOptions{
 					Filter: o.Filter, Counted: true, AcceptLoss: o.AcceptLoss, Progress: progress,
 				})
 				return purgeResult(report), err
 			default:
-				r, err := export(ctx, topic, j.role, o)
-				if err == nil {
+				r, err := export(ctx, topic, j.role, o, c.Format)
+				if err == nil && c.Format == ops.FormatJSONL { // only a backup allows a purge
 					r.selectedKeys = selectedKeys
 				}
 				return r, err
@@ -237,18 +219,23 @@ func (s *Server) startAction(j *job, user string, a action, rate float64) (jobVi
 	return view, apiErr
 }
 
-// replay replays the messages that o selects. The parameter move holds the target, the rate and whether it is a dry
-// run.
-func replay(
-	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, move ops.MoveOptions,
+// move moves the messages that o selects. The parameter how holds the target, the patch, the rate and whether it is a
+// dry run.
+func move(
+	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, how ops.MoveOptions,
 ) (result, error) {
-	move.Replay, move.Filter, move.Limit = true, o.Filter, o.Limit
-	move.AcceptLoss, move.Progress = o.AcceptLoss, o.Progress
-	report, err := topic.Move(ctx, role, move)
+	how.Filter, how.Limit, how.Replicas = o.Filter, o.Limit, o.Replicas
+	how.AcceptLoss, how.Progress = o.AcceptLoss, o.Progress
+	var patch *ops.PatchView
+	if how.Patch != nil && how.DryRun {
+		patch = &ops.PatchView{}
+		how.Patched = func(id string, changes []mergepatch.Change) { patch.Add(id, shortened(changes)) }
+	}
+	report, err := topic.Move(ctx, role, how)
 	r := result{
 		Found: report.Found, Scanned: report.Scanned(), Count: report.Moved, Failed: report.Failed,
-		Unconfirmed: report.Doubtful,
-		Missed:      report.Report.Missed, Lost: report.Lost, Notes: report.Notes,
+		Unconfirmed: report.Doubtful, Patch: patch, Unanswered: len(report.Unanswered),
+		Missed: report.Report.Missed, Lost: report.Lost, Notes: report.Notes,
 	}
 	if report.Unacked != nil {
 		r.Found += int(*report.Unacked)
@@ -270,9 +257,23 @@ func replay(
 	return r, err
 }
 
+// shortened truncates the long values of changes.
+func shortened(changes []mergepatch.Change) []mergepatch.Change {
+	changes = slices.Clone(changes)
+	for i := range changes {
+		for _, value := range []*string{&changes[i].Old, &changes[i].New} {
+			if text, isTruncated := ops.TruncateText(*value, false); isTruncated {
+				*value = text + "..."
+			}
+		}
+	}
+	return changes
+}
+
 // spool is a temporary file. It is unlinked at once if the system allows that, so that even a crash leaves nothing behind.
 type spool struct {
 	*os.File
+	format      string
 	size        int64
 	needsRemove bool
 }
@@ -285,13 +286,19 @@ func (f *spool) discard() {
 }
 
 // export writes to a spool, and keeps it only if it has all previewed messages.
-func export(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
+func export(
+	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, format string,
+) (result, error) {
+	write, err := ops.ExportAs(format)
+	if err != nil {
+		return result{}, err
+	}
 	temp, err := os.CreateTemp("", "redeliver-export-")
 	if err != nil {
 		return result{}, fmt.Errorf("%w: set TMPDIR to a writable directory", err)
 	}
-	file := &spool{File: temp, needsRemove: os.Remove(temp.Name()) != nil}
-	report, err := ops.Export(ctx, topic, role, o, file)
+	file := &spool{File: temp, format: format, needsRemove: os.Remove(temp.Name()) != nil}
+	report, err := write(ctx, topic, role, o, file)
 	if err == nil && report.Matched < o.Limit {
 		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.FormatCount(report.Matched),
 			ops.MessageCount(o.Limit))
@@ -320,6 +327,9 @@ func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/jsonl")
+	if job.file.format == ops.FormatCSV {
+		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	}
 	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(job.file, 0, job.file.size))
 }
 

@@ -16,6 +16,7 @@ var rewordings = []struct {
 	{regexp.MustCompile(`such as --to `), "such as the target queue "},
 	{regexp.MustCompile(`\b(use|pass) --to($|[^-\w])`), `fill in "Target queue"$2`},
 	{regexp.MustCompile(` --to($|[^-\w])`), ` the field "Target queue"$1`},
+	{regexp.MustCompile(`pass (--replica|--[\w-]*token[\w-]*)`), "restart redeliver ui with $1"},
 	{regexp.MustCompile(`run the command again`), "try again"},
 }
 

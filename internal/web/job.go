@@ -30,9 +30,13 @@ const (
 	actionReplay   action = "replay"
 	actionExport   action = "export"
 	actionPurge    action = "purge"
+	// These two are for waiting retries.
+	actionRetry      action = "retry"
+	actionDeadLetter action = "dead-letter"
 )
 
-func (a action) writes() bool { return a == actionReplay || a == actionPurge }
+func (a action) moves() bool  { return a == actionReplay || a == actionRetry || a == actionDeadLetter }
+func (a action) writes() bool { return a.moves() || a == actionPurge }
 
 // jobState says whether a job is running, or how it ended.
 type jobState string
@@ -50,7 +54,7 @@ type queueID struct {
 	name  string
 }
 
-// target is a topic's dead-letter or parked queue.
+// target is a topic's dead-letter or parked queue, or its waiting retries.
 type target struct {
 	queueID
 	manifest     topology.Manifest
@@ -70,6 +74,9 @@ type jobView struct {
 	Ended   time.Time `json:"ended,omitzero"`
 	// To is the target queue of a replay, or empty for the topic's work queue.
 	To string `json:"to,omitempty"`
+	// NewerThan and OlderThan are the instants that the request's times stand for.
+	NewerThan string `json:"newer_than,omitempty"`
+	OlderThan string `json:"older_than,omitempty"`
 	// MarksDone is true if the broker cannot delete single messages, so that a purge only marks them as done.
 	MarksDone bool `json:"marks_done,omitempty"`
 	// Done and Total give the progress. They count scanned messages or, for a confirmed action, the messages of its
@@ -95,6 +102,10 @@ type result struct {
 	Notes       []string      `json:"notes"`
 	Groups      []ops.Group   `json:"groups,omitempty"`
 	Messages    []messageView `json:"messages,omitempty"`
+	// Patch has the changes of a replay's patch.
+	Patch *ops.PatchView `json:"patch,omitempty"`
+	// Unanswered is how many replicas did not answer, so that their retries are missing.
+	Unanswered int `json:"unanswered,omitempty"`
 	// More says that further messages match. A request with After set to this job's id lists them.
 	More bool `json:"more,omitempty"`
 	// Missed is how many messages the job should have read and did not. Lost is how many it made the broker drop.
@@ -260,7 +271,7 @@ func (s *Server) cancelJob(r *http.Request) (jobView, *apiError) {
 	})
 }
 
-// latest returns a queue's running job, or else its last replay or purge.
+// latest returns a queue's running job, or else its last action that changed messages.
 func (js *jobs) latest(queue queueID) (jobView, bool) {
 	js.mu.Lock()
 	defer js.mu.Unlock()

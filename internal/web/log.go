@@ -8,10 +8,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 )
 
-// actionLogRequest describes an action that the user has confirmed, for the action log, which records replays and
-// purges.
+// actionLogRequest describes an action that the user has confirmed, for the action log.
 func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
-	options := map[string][]string{"group": v.request.Groups, "key": v.request.Keys, "search": {v.request.Search}}
+	req := v.request
+	options := map[string][]string{
+		"id": req.IDs, "group": req.Groups, "key": req.Keys, "search": {req.Search},
+		"newer-than": {req.NewerThan}, "older-than": {req.OlderThan},
+	}
 	maps.DeleteFunc(options, func(_ string, values []string) bool { return len(values) == 0 || values[0] == "" })
 	if s.cfg.AcceptLoss {
 		options["accept-loss"] = []string{"true"}

@@ -83,13 +83,13 @@ func indentJSON(text string) string {
 }
 
 func (s *Server) peekOptions(filter ops.Filter, progress func(transfer.Report)) ops.PeekOptions {
-	return ops.PeekOptions{Filter: filter, AcceptLoss: s.cfg.AcceptLoss, Progress: progress}
+	return ops.PeekOptions{Filter: filter, AcceptLoss: s.cfg.AcceptLoss, Progress: progress, Replicas: s.cfg.Replicas}
 }
 
 func peekResult(p ops.PeekResult) result {
 	return result{
 		Found: p.Scanned + p.Missed, Scanned: p.Scanned, Count: p.Matched, Missed: p.Missed, Lost: p.Lost,
-		Notes: p.Notes,
+		Notes: p.Notes, Unanswered: len(p.Unanswered),
 	}
 }
 
@@ -103,7 +103,7 @@ func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFun
 		}
 		return result{
 			Found: report.Scanned + report.Missed, Scanned: report.Scanned, Count: report.Matched, Missed: report.Missed,
-			Lost: report.Lost, Groups: report.Groups, Notes: report.Notes,
+			Lost: report.Lost, Groups: report.Groups, Notes: report.Notes, Unanswered: len(report.Unanswered),
 		}, err
 	}
 }

@@ -45,8 +45,10 @@ type Config struct {
 	Topics func(context.Context) (Topics, error)
 	// Interval is the shortest pause between two polls of the broker.
 	Interval time.Duration
-	// AllowWrites enables replay and purge. AcceptLoss has the same meaning as in [ops.PeekOptions].
+	// AllowWrites enables every action that changes messages. AcceptLoss has the same meaning as in [ops.PeekOptions].
 	AllowWrites, AcceptLoss bool
+	// Replicas are asked about waiting retries. A request cannot name others, and no response has their token.
+	Replicas ops.Replicas
 	// Hostname is a name to answer to, besides localhost and loopback addresses. Remote adds all other IP addresses.
 	Hostname string
 	Remote   bool
@@ -57,7 +59,7 @@ type Config struct {
 	// A request with ProxySecret, if set, in [SecretHeader] needs no token, and has its user's name in UserHeader.
 	UserHeader  string
 	ProxySecret func() string
-	// Actions, if set, records replays and purges.
+	// Actions, if set, records the actions that change messages.
 	Actions *actionlog.Log
 	// Log receives one line for each finished replay, export and purge.
 	Log func(line string)

@@ -8,6 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // maxShownRetries is how many retries the schedule shows. topic.js has the same number.
@@ -31,11 +32,21 @@ type topicDetail struct {
 	Schedule   []ops.Retry                `json:"schedule,omitempty"`
 	Drift      loadResult[ops.VerifyView] `json:"drift"`
 	Audit      loadResult[ops.Audit]      `json:"audit"`
+	// GroupTitle labels a message's group, which is a record's key on Kafka.
+	GroupTitle string `json:"group_title,omitempty"`
+	// Retries is nil if there is no topic that could have waiting retries.
+	Retries *retriesView `json:"retries,omitempty"`
 	// Whole is true for a queue whose jobs (scans, replays, exports and purges) always cover all of its messages, and
 	// not only this topic's.
 	Whole map[topology.Role]bool `json:"whole"`
 	// Jobs has each queue's running job, or else its last replay or purge, so that a reloaded page can show it.
 	Jobs map[topology.Role]jobView `json:"jobs"`
+}
+
+// retriesView names a topic's waiting retries by its work queue, and counts the replicas that a scan asks.
+type retriesView struct {
+	Name     string `json:"name"`
+	Replicas int    `json:"replicas"`
 }
 
 func (s *Server) topic(r *http.Request) (topicView, *apiError) {
@@ -56,6 +67,15 @@ func (s *Server) topic(r *http.Request) (topicView, *apiError) {
 		m := t.manifest
 		m.Retry.MaxRetries = min(m.Retry.MaxRetries, maxShownRetries)
 		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(m, 0), s.verify(t)
+	}
+	if broker, err := brokers.All.Find(t.manifest.Broker); err == nil {
+		v.Topic.GroupTitle = broker.GroupTitle
+	}
+	if name := t.manifest.WorkQueue.Name; name != "" && !coversWholeQueue(t.manifest, name) {
+		v.Topic.Retries = &retriesView{name, len(s.cfg.Replicas.Addresses)}
+		if job, found := s.jobs.latest(queueID{ops.PlaceOf(t.manifest), name}); found {
+			v.Topic.Jobs[ops.RoleWaiting] = job
+		}
 	}
 	for _, q := range t.status.Queues {
 		v.Topic.Whole[q.Role] = coversWholeQueue(t.manifest, q.Name)

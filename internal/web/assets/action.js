@@ -1,14 +1,18 @@
-// The dialog for replay, export and purge: preview, confirmation, progress and result.
+// The dialog for an action: preview, confirmation, progress and result.
 
 import { cancelJob, post, request, runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { clock, count, gaps, loading, name, notes, notice, number, sentence } from './parts.js';
 
-const verbs = {
+export const verbs = {
   replay: { doing: 'Replaying', done: 'Replayed' },
   export: { doing: 'Exporting', done: 'Exported' },
-  purge: { doing: 'Purging', done: 'Purged' },
+  purge: { doing: 'Purging', done: 'Purged', danger: true },
+  retry: { doing: 'Retrying', done: 'Retried' },
+  'dead-letter': { doing: 'Dead-lettering', done: 'Dead-lettered', danger: true },
 };
+
+const isForRetries = (action) => action === 'retry' || action === 'dead-letter';
 
 let current = null; // the open dialog
 
@@ -22,14 +26,16 @@ const report = (d) => (job) => {
 };
 
 export function preview(options) {
-  current = { ...options, action: options.request.action, opener: document.activeElement, to: '', rate: '' };
+  current = { ...options, action: options.request.action, opener: document.activeElement, to: '', rate: '', patch: '', format: 'jsonl' };
   return runPreview(current);
 }
 
-// A preview also checks the target, so another target needs another preview.
+// A preview also checks the target and the patch, so a change to either needs another preview.
+const previewable = (d) => ({ to: d.to.trim(), patch: d.patch.trim() });
+
 async function runPreview(d) {
-  Object.assign(d, { previewedTo: d.to.trim(), preview: null, refusal: null });
-  d.preview = await runJob('jobs', { ...d.request, to: d.previewedTo }, report(d));
+  Object.assign(d, { previewed: JSON.stringify(previewable(d)), preview: null, refusal: null });
+  d.preview = await runJob('jobs', { ...d.request, ...previewable(d) }, report(d));
   redraw();
 }
 
@@ -39,11 +45,11 @@ const rateOf = ({ rate }) => (rate.trim() === '' ? 0 : /^\s*\d*\.?\d+\s*$/.test(
 async function confirm(d) {
   Object.assign(d, { confirmed: true, refusal: null });
   const path = d.exported ? `jobs/${d.exported.id}/purge` : `jobs/${d.preview.id}/confirm`;
-  const job = await runJob(path, { rate: rateOf(d) }, report(d));
+  const job = await runJob(path, { rate: rateOf(d), format: d.format }, report(d));
   if (job.state === 'refused') {
     Object.assign(d, { confirmed: false, refusal: job.error, job: d.preview });
   } else if (d.action !== 'export') {
-    d.changed();
+    d.changed(job, d.preview);
   } else if (job.state === 'done') {
     await save(d);
   }
@@ -58,7 +64,7 @@ async function save(d) {
   try {
     const href = URL.createObjectURL(await (await request('GET', `jobs/${job.id}/file`)).blob());
     const partial = d.preview.scanned < d.preview.found ? '-partial' : '';
-    const file = `${d.queue.replace(/[^\w.-]/g, '_')}-${job.ended.slice(0, 19).replace(/[-:]/g, '')}${partial}.jsonl`;
+    const file = `${d.queue.replace(/[^\w.-]/g, '_')}-${job.ended.slice(0, 19).replace(/[-:]/g, '')}${partial}.${d.format}`;
     h('a', { href, download: file }).click();
     setTimeout(() => URL.revokeObjectURL(href), 600_000);
     await post(`jobs/${job.id}/saved`).catch(() => {}); // without it, the server refuses a purge
@@ -89,20 +95,21 @@ export function progress(job) {
     h('button', { 'data-key': 'cancel', onclick: () => job.id && cancelJob(job) }, 'Cancel'));
 }
 
-// outcome reports a replay, export or purge that has ended, however far it got.
+// outcome reports an action that has ended, however far it got.
 export function outcome(job) {
   const error = job.error && !job.error.endsWith('cancelled') && h('p', sentence(job.error));
   if (job.state === 'unknown') return notice('bad', 'The result is unknown, and the job may still be running: check the terminal', error);
   if (job.action === 'export' && job.state !== 'done') return notice('bad', `The export ${job.state === 'failed' ? 'failed' : 'was cancelled'}: no file was saved`, error, gaps(job), notes(job.notes));
   const rest = job.total - job.count - job.failed - job.unconfirmed;
+  const waiting = isForRetries(job.action);
   const complete = job.state === 'done' && job.count === job.total;
   return notice(job.state === 'failed' || job.lost > 0 ? 'bad' : complete ? 'good' : 'warn',
     [{ cancelled: 'Cancelled. ', failed: 'Failed. ' }[job.state], `${verbs[job.action].done} ${complete ? '' : number(job.count) + ' of '}${count(job.total)} at ${clock(job.ended)}`],
     job.to && h('p', 'The target was queue ', name(job.to), '.'),
     gaps(job),
     job.failed > 0 && h('p', `${count(job.failed)} failed and stayed in the queue.`),
-    job.unconfirmed > 0 && h('p', `${count(job.unconfirmed)} may be in both queues: the broker did not confirm the copy.`),
-    rest > 0 && h('p', job.state === 'done' ? `${count(rest)} had left the queue or could not be reached.` : 'Scan again to see what remains in the queue.'),
+    job.unconfirmed > 0 && h('p', count(job.unconfirmed), waiting ? ' may still be waiting: no confirmation came.' : ' may be in both queues: the broker did not confirm the copy.'),
+    rest > 0 && h('p', job.state === 'done' ? `${count(rest)} ${waiting ? 'had run again' : 'had left the queue'} or could not be reached.` : 'Scan again to see what remains in the queue.'),
     error, notes(job.notes));
 }
 
@@ -112,42 +119,62 @@ function question(d) {
   const messages = h('strong', count(n));
   const origin = whole ? 'their source queues' : ['topic ', name(d.topic.topic)];
   const destination = to ? ['to queue ', name(to)] : ['back to ', origin];
-  const { search } = d.request;
   const more = d.labels.length - 5;
   return [
     h('p.lead', n === 0 ? `There are no messages to ${action}.` : {
       replay: [messages, ' will go ', destination, ' with a new retry count.'],
-      export: [messages, ' will be saved as JSON Lines, and stay in the queue.'],
+      export: [messages, ` will be saved as ${d.format === 'csv' ? 'CSV' : 'JSON Lines'}, and stay in the queue.`],
+      retry: [messages, ' will run now. Another failure uses up a retry, as usual.'],
+      'dead-letter': [messages, ' will get no more retries, and go to the dead-letter queue.'],
       purge: [messages, d.job.marks_done ? ' will be marked as done. ' : ' will be permanently deleted. ', d.exported
         ? ['First check that your browser saved ', name(d.file), '.']
         : 'To keep a copy, export them and purge from the saved export.'],
     }[action]),
     h('ul.selection',
-      d.labels.length === 0 && !search && h('li', whole ? 'All messages in this queue, from any topic' : 'All messages of this topic'),
-      search && h('li', 'Only messages that contain ', name(search)),
+      d.labels.length === 0 && d.only.length === 0 && h('li', whole ? 'All messages in this queue, from any topic' : `All ${isForRetries(action) ? 'waiting retries' : 'messages'} of this topic`),
+      d.only.map((text) => h('li', text)),
       d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`)),
-    d.refusal && notice('warn', `The ${action} did not start`, h('p', sentence(d.refusal))),
-    failed > 0 && notice('warn', `${count(failed)} cannot be replayed to this target`),
+    d.refusal && notice('warn', 'The action did not start', h('p', sentence(d.refusal))),
+    failed > 0 && notice('warn', `${count(failed)} cannot be ${verbs[action].done.toLowerCase()}`),
+    d.job.patch && patchPreview(d.job.patch),
     gaps(d.job),
     scanned < found && !missed && notice('warn', `The preview reached only ${number(scanned)} of ${count(found)}`),
     notes([`Scanned ${number(scanned)} of ${count(found)}. Messages that arrive later are not included.`, ...d.job.notes]),
   ];
 }
 
-// replayFields chooses the target and the rate of a replay.
+function patchPreview({ changed, unchanged, examples = [] }) {
+  const line = (tone, sign, path, value) => value && h(`pre.${tone}`, `${sign} ${path.join('.')}: ${value}`);
+  return [
+    h('p', `The patch changes ${count(changed)}${changed > examples.length ? ` (${examples.length} shown)` : ''}, and leaves ${number(unchanged)} unchanged.`,
+      changed > 0 && ' The originals are not kept.'),
+    changed > 0 && h('ul.selection.changes', { tabindex: 0, 'aria-label': 'Changes' }, examples.map(({ id, changes }) => h('li', name(id || '(no ID)'),
+      changes.map((c) => [line('bad', '−', c.path, c.old), line('good', '+', c.path, c.new)])))),
+  ];
+}
+
+const setter = (d, key) => (event) => {
+  d[key] = event.target.value;
+  redraw();
+};
+
+const formats = { jsonl: 'JSON Lines: a backup that can be imported', csv: 'CSV: for a spreadsheet, not a backup' };
+
+const formatField = (d) => h('div.fields', { 'data-key': 'format' }, h('label.all', 'Format',
+  h('select', { id: 'format', onchange: setter(d, 'format') },
+    Object.entries(formats).map(([value, text]) => h('option', { value, selected: value === d.format }, text)))));
+
+// replayFields chooses the target, the rate and the patch of a replay.
 function replayFields(d) {
-  const field = (id, label, attributes) => h('label', label, h('input', {
-    id, type: 'text', value: d[id], autocomplete: 'off', spellcheck: 'false', ...attributes,
-    oninput: (event) => {
-      d[id] = event.target.value;
-      redraw();
-    },
+  const field = (id, label, attributes) => h('label', { class: id === 'patch' && 'all' }, label, h('input', {
+    id, type: 'text', value: d[id], autocomplete: 'off', spellcheck: 'false', oninput: setter(d, id), ...attributes,
   }));
   const invalid = Number.isNaN(rateOf(d));
   return h('div.fields', { 'data-key': 'fields' },
     field('to', 'Target queue', { placeholder: 'Their source queue' }),
     field('rate', 'Messages per second', { placeholder: 'No limit', inputmode: 'decimal', 'aria-invalid': invalid && 'true' }),
-    invalid && h('small.invalid', { role: 'alert' }, 'Enter a rate above 0, such as 50, or leave it empty.'));
+    invalid && h('small.invalid', { role: 'alert' }, 'Enter a rate above 0, such as 50, or leave it empty.'),
+    field('patch', 'JSON merge patch', { placeholder: 'No changes. Example: {"currency": "EUR"}' }));
 }
 
 export function dialog() {
@@ -159,7 +186,7 @@ export function dialog() {
   const running = job.state === 'running' || saving;
   const asking = !d.confirmed && d.preview?.state === 'done';
   const editable = action === 'replay' && !d.confirmed && job.state !== 'unknown';
-  const outdated = editable && (!asking || d.to.trim() !== d.previewedTo);
+  const outdated = editable && (!asking || JSON.stringify(previewable(d)) !== d.previewed);
   const result = () => {
     if (d.unsaved) return notice('bad', 'The file was not saved', h('p', sentence(d.unsaved)));
     if (d.confirmed) return [outcome(job), d.file && h('p', 'Saved as ', name(d.file))];
@@ -173,16 +200,16 @@ export function dialog() {
     if (running) event.preventDefault();
   };
   return h('dialog', { 'aria-labelledby': 'dialog-title', oncancel, onclose: running ? redraw : close },
-    h('h2', { id: 'dialog-title' }, sentence(action), ' from ', name(d.queue)),
+    h('h2', { id: 'dialog-title' }, sentence(action), isForRetries(action) ? ' now: ' : ' from ', name(d.queue)),
     h('small.muted.block', job.whole ? 'Whole queue' : ['Topic ', name(d.topic.topic)], ' ', d.topic.location),
-    saving ? loading('Saving…') : running ? progress(job) : [result(), editable && replayFields(d), h('div.actions', { 'data-key': 'end ' + action },
+    saving ? loading('Saving…') : running ? progress(job) : [result(), editable && replayFields(d), asking && action === 'export' && formatField(d), h('div.actions', { 'data-key': 'end ' + action },
       d.unsaved && h('button', { onclick: () => save(d) }, 'Save again'),
       h('span.grow'),
       h('button', { id: 'close', onclick: close }, asking ? 'Cancel' : 'Close'),
       outdated && h('button.primary', { id: 'preview', 'data-key': 'preview', onclick: () => runPreview(d) }, 'Preview again'),
       asking && !outdated && job.count > 0 && h('button.primary', {
-        id: 'confirm', class: action === 'purge' && 'danger', disabled: Number.isNaN(rateOf(d)), onclick: () => confirm(d),
+        id: 'confirm', class: verbs[action].danger && 'danger', disabled: Number.isNaN(rateOf(d)), onclick: () => confirm(d),
       }, `${sentence(action)} ${count(job.count)}`)),
-    exported && d.file && d.writable && h('p', h('button.danger', { id: 'purge-exported', onclick: () => askToPurge(d) },
+    exported && d.file && d.writable && d.format === 'jsonl' && h('p', h('button.danger', { id: 'purge-exported', onclick: () => askToPurge(d) },
       job.count === 1 ? 'Purge this message…' : `Purge these ${number(job.count)}…`))]);
 }

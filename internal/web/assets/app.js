@@ -32,10 +32,10 @@ async function poll() {
 
 function navigate() {
   takeToken();
-  const [, id, role] = location.hash.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked))?$/) ?? [];
+  const [, id, role, query] = location.hash.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked|waiting)(\?.*)?)?$/) ?? [];
   const isLog = location.hash === '#/actions';
   if (id !== route.id || isLog !== route.log) data = failure = null;
-  route = { id, role, log: isLog };
+  route = { id, role, log: isLog, link: query && Object.fromEntries(new URLSearchParams(query)) };
   draw();
   document.querySelector('main').focus({ preventScroll: true });
   scrollTo(0, 0);
@@ -53,8 +53,8 @@ function content() {
   const banner = error && notice('bad', failure ? 'Disconnected' : 'Cannot read from the broker', h('p', failure ? error : sentence(error)),
     h('p.muted', data?.at && `The numbers below are from ${clock(data.at)}. `, 'This page keeps trying.'));
   if (!data?.at) return banner || loading(route.log ? 'Reading the action log…' : 'Reading from the broker…');
-  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route.role, data) : topic(data.topic)] : route.log ? log(data) : overview(data);
-  return [banner, h('div.view', { 'data-key': location.hash, class: isStale() && 'stale' }, view)];
+  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route, data) : topic(data.topic)] : route.log ? log(data) : overview(data);
+  return [banner, h('div.view', { 'data-key': location.hash.split('?')[0], class: isStale() && 'stale' }, view)];
 }
 
 function heading(t) {
@@ -63,7 +63,8 @@ function heading(t) {
     h('div.title', h('h1', name(t.topic)), h('span.muted', t.location)),
     h('nav.tabs', { 'aria-label': 'Topic' }, tab(undefined, 'Status'),
       t.queues.filter((q) => q.role === 'dead_letter' || q.role === 'parked')
-        .map((q) => tab(q.role, roles[q.role], h('span.badge', { class: q.messages > 0 && 'bad' }, number(q.messages))))),
+        .map((q) => tab(q.role, roles[q.role], h('span.badge', { class: q.messages > 0 && 'bad' }, number(q.messages)))),
+      t.retries && tab('waiting', roles.waiting)),
   ];
 }
 

@@ -1,7 +1,7 @@
 // The groups of a scan, and the choice of what they are grouped by.
 
 import { h, redraw } from './dom.js';
-import { ago, name, number } from './parts.js';
+import { ago, due, name, number } from './parts.js';
 import { listing } from './table.js';
 
 const replays = 'x-redeliver-replays';
@@ -54,18 +54,22 @@ export const timeOf = (text) => (text ? Date.parse(text) : null);
 export function groupTable(s, checkbox, peek) {
   const { field, groups, count: matched, view } = s.summary;
   const main = columnOf(field || 'error');
-  const others = field ? [] : [columnOf('cause'), ['Source', (g) => g.source]];
-  const columns = [
-    [''], ['>Count', (g) => g.count], main, ...others, ['>First', (g) => timeOf(g.first)], ['>Last', (g) => timeOf(g.last)], [''],
-  ];
+  const others = field ? [] : [...(s.waiting ? [] : [columnOf('cause')]), ['Source', (g) => g.source]];
+  const times = s.waiting
+    ? [['>Attempts', (g) => g.waiting.max_attempts], ['>Next due', (g) => timeOf(g.waiting.next_due)], ['>Last due', (g) => timeOf(g.waiting.last_due)]]
+    : [['>First', (g) => timeOf(g.first)], ['>Last', (g) => timeOf(g.last)]];
+  const columns = [[''], ['>Count', (g) => g.count], main, ...others, ...times, ['']];
+  const timeCells = ({ waiting: w, first, last }) => (s.waiting
+    ? [[...new Set([w.min_attempts, w.max_attempts])].join('–'), due(w.next_due), due(w.last_due)]
+    : [ago(first), ago(last)]);
   return listing('groups', view, columns, groups, (g) => h('tr', { 'data-key': g.id, class: g.id === s.list?.group?.id && 'current' },
     checkbox(g),
     h('td.num', h('strong', number(g.count)), h('progress', { value: g.count, max: matched, 'aria-hidden': 'true' })),
     h('td.wide', main[1](g) ? h('bdi', { title: g.example }, main[1](g)) : h('span.muted', field ? 'None' : 'No error recorded')),
     !field && [
-      h('td', h('bdi', g.cause || '–')),
+      !s.waiting && h('td', h('bdi', g.cause || '–')),
       h('td', name(g.source || '–'), !['', g.source].includes(g.routing_key) && h('small.muted.block', 'key ', name(g.routing_key))),
     ],
-    h('td.num', ago(g.first)), h('td.num', ago(g.last)),
+    timeCells(g).map((cell) => h('td.num', cell)),
     peek(g)));
 }

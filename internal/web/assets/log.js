@@ -14,11 +14,20 @@ export function log({ actions, skipped, problem }) {
       h('p', 'Such a line is damaged, is not UTF-8, or comes from a newer redeliver.')),
     problem ? notice('bad', sentence(problem)) : h('section.panel', actions?.length
       ? listing('log', view, columns, actions, row)
-      : empty('No actions yet', h('p', 'Replays, moves, imports and purges appear here.'))),
+      : empty('No actions yet', h('p', 'Every action that changes messages appears here.'))),
   ];
 }
 
 const small = (...content) => h('small.muted.block', content);
+
+// A group is shown by its error, if the log has that.
+function option({ groups }, flag, values) {
+  if (flag !== 'group' || !groups) return small(flag, ': ', values.length > 3 ? count(values.length, 'value') : values.join(', '));
+  return [
+    values.slice(0, 3).map((id) => h('small.block', groups[id] && [h('bdi', groups[id]), ' '], h('span.muted', 'group ', id))),
+    values.length > 3 && small(`and ${count(values.length - 3, 'more group')}`),
+  ];
+}
 
 function row(a) {
   const target = a.target ?? a.exchange ?? a.routing_key;
@@ -28,7 +37,7 @@ function row(a) {
     h('td', ago(a.time)),
     h('td', a.user ? name(a.user) : 'Unknown', small(a.via)),
     h('td', sentence(a.action), target && [' to ', name(target)], a.patch && small('patch ', a.patch),
-      Object.entries(a.options ?? {}).map(([flag, values]) => small(flag, ': ', values?.length > 3 ? count(values.length, 'value') : values?.join(', ')))),
+      Object.entries(a.options ?? {}).map(([flag, values]) => option(a, flag, values ?? []))),
     h('td', name(a.queue), small(a.scope)),
     h('td', h('span.dot', { class: { done: 'good', stopped: 'bad' }[a.result] ?? 'warn' }, sentence(a.result ?? 'running or killed')),
       small(counts.join(', ')), small(a.error)),

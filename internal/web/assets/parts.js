@@ -5,6 +5,7 @@ import { h } from './dom.js';
 export const roles = {
   work: 'Work queue',
   hold: 'Hold queues',
+  waiting: 'Retrying',
   dead_letter: 'Dead letters',
   parked: 'Parked',
 };
@@ -23,6 +24,11 @@ export function duration(seconds) {
 
 export const ago = (time) => (time ? h('time', { title: time }, duration((Date.now() - new Date(time)) / 1000), ' ago') : '–');
 
+export function due(time) {
+  const seconds = (new Date(time) - Date.now()) / 1000;
+  return time ? h('time', { title: time }, seconds >= 1 ? 'in ' + duration(seconds) : 'now') : '–';
+}
+
 // splitProblem splits "problem: fix" at the first colon outside quotes.
 export function splitProblem(text) {
   const [, problem, fix] = text.match(/^((?:"(?:\\.|[^"\\])*"|[^"])*?): (.*)$/s) ?? [null, text, ''];
@@ -37,7 +43,8 @@ export const loading = (text) => h('p.loading', { role: 'status' }, text);
 export const panel = (title, aside, ...content) => h('section.panel', h('header', h('h2', title), h('span.muted', aside)), content);
 
 // gaps reports the messages that a job lost or could not read.
-export const gaps = ({ lost, missed }) => [
+export const gaps = ({ lost, missed, unanswered }) => [
   lost > 0 && notice('bad', `${count(lost)} ${lost === 1 ? 'was' : 'were'} lost`),
   missed > 0 && notice('warn', `${count(missed)} could not be read`),
+  unanswered > 0 && notice('warn', `${count(unanswered, 'replica')} did not answer, so some retries may be missing`),
 ];

@@ -1,24 +1,27 @@
-// A dead-letter or parked queue: its groups, its messages and the selection. Only a button or Enter starts a scan.
+// A dead-letter or parked queue, or a topic's waiting retries: the groups, the messages and the selection. Only a button
+// or Enter starts a scan.
 
-import { outcome, preview, progress, track } from './action.js';
+import { outcome, preview, progress, track, verbs } from './action.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
+import { asRequest, describe, field, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
 import { fieldOf, groupingFields, groupTable, label, timeOf } from './groups.js';
 import { message } from './message.js';
-import { ago, clock, count, empty, gaps, name, notes, notice, number, panel, sentence } from './parts.js';
+import { ago, clock, count, due, empty, gaps, name, notes, notice, number, panel, sentence } from './parts.js';
 import { listing, pageOf } from './table.js';
 
 // What was scanned stays in memory, so that navigation never needs another scan. The groups, the list and every action
-// cover only the messages that match search.
+// cover only the messages that match filter.
 const states = new Map();
-const blank = () => ({ scan: null, search: '', summary: null, list: null, groups: new Set(), keys: new Set() });
+const blank = () => ({ scan: null, filter: {}, summary: null, list: null, groups: new Set(), keys: new Set() });
 
-export function queue(t, role, { writable, accept_loss: acceptLoss }) {
-  const q = t.queues.find((other) => other.role === role);
+export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) {
+  const waiting = role === 'waiting';
+  const q = waiting ? t.retries : t.queues.find((other) => other.role === role);
   if (!q) return empty('This topic has no such queue');
   const key = `${t.id}/${role}`;
   if (!states.has(key)) {
-    states.set(key, { ...blank(), own: new Set(), target: { topic: t.id, role }, typed: '', by: '', header: '' });
+    states.set(key, { ...blank(), own: new Set(), target: { topic: t.id, role }, waiting, typed: untyped(), by: '', header: '' });
   }
   const s = states.get(key);
   // The server reports jobs of other tabs, and those from before a reload.
@@ -28,21 +31,35 @@ export function queue(t, role, { writable, accept_loss: acceptLoss }) {
   const scanned = s.summary || s.list;
   const found = s.summary?.groups || s.list?.messages.length > 0;
   return [
-    h('div.actions', h('span', name(q.name), ' ', h('span.muted', q.missing ? 'is missing' : q.messages != null && `has ${count(q.messages)}`)),
-      scope(t, role, s, running), h('span.grow'), found && actions(t, q, s, writable, running)),
+    h('div.actions', h('span', name(q.name), ' ', h('span.muted', extentOf(q))),
+      !waiting && scope(t, role, s, running), h('span.grow'), found && actions(t, q, s, writable, running)),
     tools(s, running),
-    s.search && h('p.muted', 'Only messages that contain ', name(s.search), ' · ',
-      h('button.link', { id: 'clear', disabled: Boolean(running), onclick: () => clearSearch(s) }, 'Clear the search')),
+    isSet(s.filter) && h('p.muted', describe(s.filter).map((text) => [text, ' · ']),
+      h('button.link', { id: 'clear', disabled: Boolean(running), onclick: () => clearFilter(s) }, 'Clear the filter')),
+    (link?.id || link?.key) && h('div.notice', h('div.actions',
+      h('span.grow', 'This link leads to ', link.id ? ['message ', name(link.id)] : 'one message', '. Finding it scans the queue.'),
+      h('button.primary', { id: 'linked', disabled: Boolean(running), onclick: () => openLink(s, link) }, 'Show the message'))),
     running && h('div.notice', progress(running)),
     job && job.state !== 'running' && !scanned && outcome(job),
     s.scan && scanProblems(s.scan, acceptLoss),
     s.summary && groups(s, running),
-    s.list && messages(s, running),
-    !scanned && h('section.panel', empty(q.messages === 0 ? 'The queue is empty' : 'This queue has not been scanned',
-      h('p', 'Click Scan to group its messages, or search them. Both read the messages and leave them in the queue. ',
-        'On some queues that counts as a delivery.'))),
+    s.list && messages(t, s, running),
+    !scanned && h('section.panel', waiting ? unscannedRetries(q) : unscanned(q)),
   ];
 }
+
+function extentOf({ replicas, missing, messages: depth }) {
+  if (replicas != null) return `is the work queue · ${count(replicas, 'replica')} to ask`;
+  return missing ? 'is missing' : depth != null && `has ${count(depth)}`;
+}
+
+const unscanned = (q) => empty(q.messages === 0 ? 'The queue is empty' : 'This queue has not been scanned',
+  h('p', 'Click Scan to group its messages, or search them. Both read the messages and leave them in the queue. ',
+    'On some queues that counts as a delivery.'));
+
+const unscannedRetries = (q) => empty('See what is failing now',
+  h('p', 'Click Scan to group the messages that have failed and wait for a retry.'),
+  q.replicas === 0 && h('p', 'To include the retries that only consumers know, restart ', h('code', 'redeliver ui'), ' with ', h('code', '--replica'), '.'));
 
 function scanProblems(job, acceptLoss) {
   const error = job.error && h('p', sentence(job.error));
@@ -68,34 +85,31 @@ function scope(t, role, s, running) {
 }
 
 function tools(s, running) {
-  const search = () => running || list(s, s.typed.trim());
+  const search = () => running || list(s, typedFilter(s));
   const unnamed = fieldOf(s) === 'header:';
   const group = () => running || unnamed || summarize(s);
   const onEnter = (run) => (event) => {
     if (event.key === 'Enter' && !event.isComposing) run();
   };
-  const oninput = (event) => {
-    s.typed = event.target.value;
-    redraw();
-  };
-  const hint = 'Search bodies and headers';
+  const hint = s.waiting ? 'Search IDs and errors' : 'Search bodies and headers';
   return h('div.tools', { 'data-key': 'tools' },
     h('div',
-      h('input', { id: 'text', type: 'search', value: s.typed, oninput, onkeydown: onEnter(search), placeholder: hint, 'aria-label': hint, spellcheck: 'false' }),
-      h('button', { id: 'search', onclick: search, 'aria-disabled': running && 'true' }, s.typed.trim() ? 'Search' : 'List all')),
+      field(s, 'search', onEnter(search), { id: 'text', type: 'search', placeholder: hint, 'aria-label': hint }),
+      h('button', { id: 'search', onclick: search, 'aria-disabled': running && 'true' }, isSet(typedFilter(s)) ? 'Search' : 'List all')),
+    timeFields(s, onEnter(group)),
     h('div', groupingFields(s, onEnter(group)),
       h('button', { id: 'scan', class: !s.summary && 'primary', onclick: group, 'aria-disabled': (running || unnamed) && 'true' },
         s.summary ? 'Scan again' : 'Scan')));
 }
 
-function clearSearch(s) {
-  document.getElementById('text').value = '';
-  Object.assign(s, blank(), { typed: '' });
+function clearFilter(s) {
+  for (const input of document.querySelectorAll('#text, .times input')) input.value = '';
+  Object.assign(s, blank(), { typed: untyped() });
   redraw();
 }
 
-async function scan(s, request) {
-  const job = await runJob('jobs', { ...s.target, ...request }, (state) => {
+async function scan(s, filter, request) {
+  const job = await runJob('jobs', { ...s.target, ...asRequest(filter), ...request }, (state) => {
     s.scan = state;
     track(s.own, state);
     redraw();
@@ -104,28 +118,55 @@ async function scan(s, request) {
 }
 
 async function summarize(s) {
-  const [search, field] = [s.typed.trim(), fieldOf(s)];
-  const job = await scan(s, { action: 'summary', search, by: field ? [field] : [] });
-  if (job) Object.assign(s, blank(), { scan: job, search, summary: { ...job, field, view: { start: 0 } } });
+  const [filter, by] = [typedFilter(s), fieldOf(s)];
+  const job = await scan(s, filter, { action: 'summary', by: by ? [by] : [] });
+  if (job) Object.assign(s, blank(), { scan: job, filter: resolved(filter, job), summary: { ...job, field: by, view: { start: 0 } } });
   redraw();
 }
 
-const listRequest = (search, group) => ({ action: 'messages', search, groups: group ? [group.id] : [] });
+const listRequest = (group) => ({ action: 'messages', groups: group ? [group.id] : [] });
 
-async function list(s, search, group) {
-  const job = await scan(s, listRequest(search, group));
+async function list(s, given, group) {
+  const job = await scan(s, given, listRequest(group));
   if (!job) return;
-  if (search !== s.search) Object.assign(s, blank(), { scan: job, search });
+  const filter = resolved(given, job);
+  if (JSON.stringify(filter) !== JSON.stringify(s.filter)) Object.assign(s, blank(), { scan: job, filter });
   Object.assign(s, { list: { ...job, messages: job.messages ?? [], group, view: { start: 0 } }, keys: new Set() });
   redraw();
   if (group) document.querySelector('.messages [data-row]')?.focus();
 }
 
+// openLink lists the messages with a link's ID, and opens the one with its key.
+async function openLink(s, { id, key }) {
+  await list(s, id ? { ids: [id] } : { keys: [key] });
+  if (s.scan.state !== 'done') return;
+  s.list.opened = s.list.messages.find((m) => m.key === key);
+  location.replace(location.hash.split('?')[0]);
+}
+
 async function loadMore(s) {
   const old = s.list;
-  const job = await scan(s, { ...listRequest(s.search, old.group), after: old.id });
+  const job = await scan(s, s.filter, { ...listRequest(old.group), after: old.id });
   if (job) Object.assign(old, { id: job.id, more: job.more, notes: job.notes, messages: old.messages.concat(job.messages ?? []) });
   redraw();
+}
+
+// forget takes the messages of an action out of the scan, and keeps the rest. Groups that it cannot correct are marked.
+function forget(s, job, previewed) {
+  const { summary, list: listed, groups: ids, keys } = s;
+  const complete = job.state === 'done' && job.count === job.total && !job.lost && !previewed.missed && !previewed.unanswered;
+  if (complete && ids.size + keys.size === 0) {
+    Object.assign(s, blank());
+    return;
+  }
+  const kept = complete && listed && (keys.size > 0 || (listed.group && !ids.has(listed.group.id)));
+  Object.assign(s, { list: kept ? listed : null, groups: new Set(), keys: new Set() });
+  if (kept) listed.messages = listed.messages.filter((m) => !keys.has(m.key));
+  if (kept && listed.group && keys.size > 0) listed.group.count -= job.count;
+  if (!summary?.groups) return;
+  summary.groups = summary.groups.filter((g) => g.count > 0 && !(complete && ids.has(g.id)));
+  summary.handled = (summary.handled ?? 0) + (job.count ?? 0);
+  summary.outdated ||= !complete || (keys.size > 0 && !listed.group);
 }
 
 function actions(t, q, s, writable, running) {
@@ -135,46 +176,46 @@ function actions(t, q, s, writable, running) {
     : (s.summary?.groups ?? []).filter((g) => s.groups.has(g.id)).map((g) => label(s.summary.field, g)));
   const button = (action) => h('button', {
     id: action,
-    class: action === 'purge' && 'danger',
+    class: verbs[action].danger && 'danger',
     disabled: Boolean(running) || (!writable && action !== 'export'),
     onclick: () => preview({
-      request: { ...s.target, action, search: s.search, groups: [...s.groups], keys: [...s.keys] },
-      topic: t, queue: q.name, labels: labels(), writable, own: s.own,
-      changed: () => Object.assign(s, blank()),
+      request: { ...s.target, ...s.filter, action, groups: [...s.groups], ...(s.keys.size > 0 && { keys: [...s.keys] }) },
+      topic: t, queue: q.name, labels: labels(), only: describe(s.filter), writable, own: s.own,
+      changed: (job, previewed) => forget(s, job, previewed),
     }),
-  }, sentence(action), chosen ? '…' : s.search ? ' matches…' : ' all…');
+  }, sentence(action), chosen ? '' : isSet(s.filter) ? ' matches' : ' all', s.waiting && ' now', '…');
   return [
-    !writable && h('small.muted', 'Replay and purge need ', h('code', '--allow-writes')),
+    !writable && h('small.muted', s.waiting ? 'These actions need ' : 'Replay and purge need ', h('code', '--allow-writes')),
     chosen && h('strong', chosen, ' selected'),
-    ['replay', 'export', 'purge'].map(button),
+    (s.waiting ? ['retry', 'dead-letter'] : ['replay', 'export', 'purge']).map(button),
   ];
 }
 
 // A selection is either groups or single messages.
-function checkbox(set, other, id, text) {
+function checkbox(set, other, id, text, running) {
   const onchange = () => {
     other.clear();
     if (!set.delete(id)) set.add(id);
     redraw();
   };
-  return h('td.check', h('input', { type: 'checkbox', checked: set.has(id), onchange, 'aria-label': 'Select ' + text }));
+  return h('td.check', h('input', { type: 'checkbox', checked: set.has(id), disabled: Boolean(running), onchange, 'aria-label': 'Select ' + text }));
 }
 
 function groups(s, running) {
-  const { groups: all, field, found, scanned, ended } = s.summary;
-  const select = (g) => checkbox(s.groups, s.keys, g.id, label(field, g));
+  const { groups: all, field: by, found, scanned, ended, handled, outdated } = s.summary;
+  const select = (g) => checkbox(s.groups, s.keys, g.id, label(by, g), running);
   const peek = (g) => h('td.num',
-    h('button', { 'data-row': true, 'aria-disabled': running && 'true', onclick: () => running || list(s, s.search, g) }, 'Peek'));
-  return panel('Groups', `Scanned ${number(scanned)} of ${count(found)} at ${clock(ended)}`,
-    all ? groupTable(s, select, peek) : empty('No messages found'), notes(s.summary.notes));
+    h('button', { 'data-row': true, 'aria-disabled': running && 'true', onclick: () => running || list(s, s.filter, g) }, 'Peek'));
+  return panel('Groups', `Scanned ${number(scanned)} of ${count(found)} at ${clock(ended)}${handled ? `; ${number(handled)} handled since` : ''}`,
+    outdated && notice('warn', 'These counts are from before the last action: scan again to update them'),
+    all?.length > 0 ? groupTable(s, select, peek) : empty(all ? 'No groups are left from this scan' : 'No messages found'), notes(s.summary.notes));
 }
 
-const messageColumns = [
-  [''], ['Message ID', (m) => m.id], ['>Attempts', (m) => m.attempts], ['>Replays', (m) => m.replays],
-  ['>Failed', (m) => timeOf(m.set_aside_at)],
-];
-
-function messages(s, running) {
+function messages(t, s, running) {
+  const messageColumns = [
+    [''], ['Message ID', (m) => m.id], ['>Attempts', (m) => m.attempts],
+    s.waiting ? ['>Due', (m) => timeOf(m.waiting.due_at)] : ['>Replays', (m) => m.replays], ['>Failed', (m) => timeOf(m.set_aside_at)],
+  ];
   const { messages: all, group, more, view } = s.list;
   const shown = pageOf(view, messageColumns, all);
   const opened = shown.includes(s.list.opened) ? s.list.opened : shown[0];
@@ -183,17 +224,19 @@ function messages(s, running) {
     redraw();
   };
   const row = (m) => h('tr', { class: m === opened && 'current' },
-    checkbox(s.keys, s.groups, m.key, m.id || 'message'),
+    checkbox(s.keys, s.groups, m.key, m.id || 'message', running),
     h('td.wide', h('button.link', { 'data-row': true, onclick: open(m), 'aria-current': m === opened && 'true' }, name(m.id || '(no ID)')),
       !group && h('small.muted.block', h('bdi', (m.error || m.reason).slice(0, 100)))),
-    h('td.num', m.attempts ?? '–'), h('td.num', { class: !m.replays && 'muted' }, number(m.replays)), h('td.num', ago(m.set_aside_at)));
+    h('td.num', m.attempts ?? '–'),
+    s.waiting ? h('td.num', due(m.waiting.due_at)) : h('td.num', { class: !m.replays && 'muted' }, number(m.replays)),
+    h('td.num', ago(m.set_aside_at)));
   const extent = group
     ? [`${number(all.length)} of ${number(Math.max(all.length, group.count))}: `, h('bdi', label(s.summary.field, group))]
     : (more ? 'The first ' : '') + count(all.length);
   return panel('Messages', extent,
     all.length === 0
-      ? empty(group ? 'These messages are no longer in the queue' : 'No messages found')
-      : h('div.split', listing('messages', view, messageColumns, all, row), message(opened)),
+      ? empty(group || s.filter.ids || s.filter.keys ? 'These messages are no longer here' : 'No messages found')
+      : h('div.split', listing('messages', view, messageColumns, all, row), message(opened, t.group_title)),
     more && h('p.actions.pager',
       h('button', { id: 'more', 'aria-disabled': running && 'true', onclick: () => running || loadMore(s) }, 'Load more'),
       h('span.muted', 'More messages match. Loading them scans the queue again.')),

@@ -9,7 +9,7 @@ import { table } from './table.js';
 export function topic(t) {
   return [
     t.needs_a_human.length > 0 && h('ul.problems', t.needs_a_human.map((text) => problem(t, text))),
-    panel('Queues', sentence(t.policy ?? ''), ladder(t), notes([...t.unseen.map((text) => 'Not available: ' + text), ...t.notes])),
+    panel('Queues', sentence((t.policy ?? '').replaceAll('_', ' ')), ladder(t), notes([...t.unseen.map((text) => 'Not available: ' + text), ...t.notes])),
     history(t.history),
     h('div.columns', schedule(t), h('div', drift(t), audit(t))),
   ];

@@ -87,6 +87,9 @@ func parse(raw []byte) (*Record, error) {
 	if err != nil || len(text) == 0 {
 		return nil, err
 	}
+	if bytes.HasPrefix(text, []byte(`"id",`)) || bytes.HasPrefix(text, []byte("id,")) {
+		return nil, errors.New("the file is CSV, which does not keep messages exactly: export them as JSON Lines")
+	}
 	var l line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()

@@ -1,0 +1,107 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// jobRequest asks for a scan, or for the preview of an action. Without a filter it selects all messages.
+// Groups names groups of a summary. Keys has message fingerprints: see [ops.Message.Key].
+type jobRequest struct {
+	Topic  string        `json:"topic"`
+	Role   topology.Role `json:"role"`
+	Action action        `json:"action"`
+	IDs    []string      `json:"ids"`
+	Groups []string      `json:"groups"`
+	Keys   []string      `json:"keys"`
+	// Whole selects from the whole queue, including the messages of other topics that share it. It is allowed only for
+	// a topic that was discovered on the broker, and not for a topic from a manifest file.
+	Whole bool `json:"whole"`
+	// Search selects the messages that contain this text.
+	Search string `json:"search"`
+	// NewerThan and OlderThan are ages or times of failure. Zone is the browser's zone, for a time that names none.
+	NewerThan string `json:"newer_than"`
+	OlderThan string `json:"older_than"`
+	Zone      string `json:"zone"`
+	// By has the fields that a summary groups by: see [ops.Summarize].
+	By []string `json:"by"`
+	// After is the id of an earlier job that listed messages. The new list continues that job's list.
+	After string `json:"after"`
+	// To is the queue that a replay sends to, instead of the topic's work queue.
+	To string `json:"to"`
+	// Patch is a JSON merge patch that a replay applies.
+	Patch string `json:"patch"`
+
+	patch *mergepatch.Patch
+}
+
+// actionsByRole lists the jobs that each source of messages allows.
+var actionsByRole = map[topology.Role][]action{
+	topology.RoleDeadLetter: {actionSummary, actionMessages, actionReplay, actionExport, actionPurge},
+	topology.RoleParked:     {actionSummary, actionMessages, actionReplay, actionExport, actionPurge},
+	ops.RoleWaiting:         {actionSummary, actionMessages, actionRetry, actionDeadLetter},
+}
+
+// parse validates the request, and returns its filter. It replaces ages and times with their instants.
+func (req *jobRequest) parse(ctx context.Context) (_ ops.Filter, err error) {
+	switch allowed := actionsByRole[req.Role]; {
+	case allowed == nil:
+		return nil, fmt.Errorf("role %q: use dead_letter, parked or waiting", req.Role)
+	case !slices.Contains(allowed, req.Action):
+		return nil, fmt.Errorf("action %q: use one of %s", req.Action, allowed)
+	case req.To+req.Patch != "" && req.Action != actionReplay:
+		return nil, fmt.Errorf("action %q has no target queue and no patch: remove them", req.Action)
+	case req.Whole && req.Role == ops.RoleWaiting:
+		return nil, errors.New("waiting retries belong to one topic: remove whole")
+	case req.Patch != "":
+		if req.patch, err = mergepatch.Parse([]byte(req.Patch)); err != nil {
+			return nil, err
+		}
+	}
+	if err := req.resolveTimes(); err != nil {
+		return nil, err
+	}
+	filters := ops.Filters{
+		IDs: req.IDs, Groups: req.Groups, Keys: req.Keys, Search: req.Search,
+		NewerThan: req.NewerThan, OlderThan: req.OlderThan,
+	}
+	// Pass nil as the function that aborts the scan. Only a filter with a Where expression calls it, and the page does
+	// not offer Where.
+	return filters.Filter(ctx, nil)
+}
+
+func (req *jobRequest) resolveTimes() error {
+	now := time.Now()
+	var zone *time.Location
+	if known, err := time.LoadLocation(req.Zone); err == nil && req.Zone != "" {
+		now, zone = now.In(known), known
+	}
+	var instants []time.Time
+	for _, text := range []*string{&req.NewerThan, &req.OlderThan} {
+		if *text == "" {
+			continue
+		}
+		at, err := ops.ParseTimeOrAge(*text, now, zone)
+		if err != nil {
+			return fmt.Errorf("the time %w", err)
+		}
+		*text, instants = at.UTC().Format(time.RFC3339Nano), append(instants, at)
+	}
+	if len(instants) == 2 && !instants[0].Before(instants[1]) {
+		return errors.New(`"Failed from" is not before "until", so no message can match: change one of them`)
+	}
+	return nil
+}
+
+// moveOptions describes the request's replay, retry or dead-lettering.
+func (req *jobRequest) moveOptions() ops.MoveOptions {
+	isDeadLetter := req.Action == actionDeadLetter
+	return ops.MoveOptions{Replay: !isDeadLetter, DeadLetter: isDeadLetter, Queue: req.To, Patch: req.patch}
+}
