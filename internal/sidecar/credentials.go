@@ -61,7 +61,7 @@ func watchCredentials(cfg Config) (func() *credentials, error) {
 	}
 	isFirst := true
 	current := secret.Parse(func(texts []string) (c *credentials, err error) {
-		c = &credentials{header: http.Header{"User-Agent": {userAgent}}}
+		c = &credentials{header: http.Header{"User-Agent": {userAgent}, "Accept": {accept}}}
 		for i, h := range cfg.Headers {
 			if err := c.add(h, texts[i]); err != nil {
 				return nil, err

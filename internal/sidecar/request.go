@@ -27,6 +27,9 @@ const DefaultContentType = "application/octet-stream"
 
 const (
 	userAgent = "redeliver"
+	// accept makes frameworks report an exception as text. Without the wildcard, some would refuse a route that answers
+	// with another type.
+	accept = "text/plain, application/json, */*;q=0.1"
 	// Headers whose values come from a message's publisher get at most this many bytes and lines. Common servers refuse
 	// more than 8 KiB or 100 lines.
 	maxHeaderBytes = 6 << 10

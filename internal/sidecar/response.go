@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -55,13 +54,11 @@ func (e *StatusError) Error() string { return e.text }
 
 // statusError describes a response on one line. Error pages often quote the request, so its secrets are removed.
 func (s *Sidecar) statusError(r response) error {
-	body := s.redact(r.body, r.sent)
-	body = strings.ToValidUTF8(body[:min(len(body), maxErrorText)], "?")
-	words := strings.FieldsFunc(body, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
-	if len(words) == 0 {
+	text := errorText(r.body, func(text string) string { return s.redact(text, r.sent) })
+	if text == "" {
 		return &StatusError{statusText(r.status)}
 	}
-	return &StatusError{statusText(r.status) + ": " + strings.Join(words, " ")}
+	return &StatusError{statusText(r.status) + ": " + text}
 }
 
 // outcome maps a response's status and headers to the outcome of its message.

@@ -108,7 +108,7 @@ func TestOutcome(t *testing.T) {
 		{status: 599, retryAfter: "99999999999999999999"}:          "retry after 24h0m0s: HTTP 599",
 		{status: 599, retryAfter: "Fri, 31 Dec 9999 23:59:59 GMT"}: "retry after 24h0m0s: HTTP 599",
 		{status: 599, retryAfter: "Sun, 06 Nov 1994 08:49:37 GMT"}: "retry: HTTP 599",
-		{status: 599, body: "\x1b[0m a\r\n\xff /?key=hunter2"}:     "retry: HTTP 599: [0m a ? /?...",
+		{status: 599, body: "\x1b[0m a\r\n\xff /?key=hunter2"}:     "retry: HTTP 599: [0m a; ? /?...",
 	} {
 		if got := s.outcome(r).String(); got != want {
 			t.Errorf("%+v: got %q, want %q", r, got, want)
@@ -162,7 +162,8 @@ func FuzzHeader(f *testing.F) {
 	f.Add("many", "", 500)
 	f.Add("large", strings.Repeat("\n", 3000), 2)
 	f.Add("huge", strings.Repeat("\n", 7000), 1)
-	s, standard := valid(f), []string{"User-Agent", "Content-Length", "Content-Type", "Traceparent", "Tracestate"}
+	s := valid(f)
+	standard := []string{"User-Agent", "Accept", "Content-Length", "Content-Type", "Traceparent", "Tracestate"}
 	f.Fuzz(func(t *testing.T, name, value string, count int) {
 		m := &redeliver.Message{
 			ID: value, ContentType: value, ContentEncoding: value, OriginalRoutingKey: value,
