@@ -19,20 +19,20 @@ func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) err
 	descriptors := f.String("proto-descriptors", "", "decode Protobuf bodies with the descriptor set in this `FILE`")
 	protoType := f.String("proto-type", "", "the `NAME` of the bodies' Protobuf type, such as shop.Order")
 	avro := f.StringArray("avro-schema", nil, "decode Avro bodies with the schema in this `FILE`; repeatable")
-	return func(cmd *cobra.Command, _ []string) error {
+	read := func() ([]ops.Schema, error) {
 		var schemas []ops.Schema
 		var files []bodyschema.File
 		for _, path := range *avro {
 			content, err := readSchema(path)
 			if err != nil {
-				return fmt.Errorf("--avro-schema %q: %w", path, err)
+				return nil, fmt.Errorf("--avro-schema %q: %w", path, err)
 			}
 			files = append(files, bodyschema.File{Name: path, Content: content})
 		}
 		if len(files) > 0 {
 			schema, err := bodyschema.Avro(files...)
 			if err != nil {
-				return fmt.Errorf("--avro-schema %w", err)
+				return nil, fmt.Errorf("--avro-schema %w", err)
 			}
 			schemas = append(schemas, schema)
 		}
@@ -43,14 +43,18 @@ func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) err
 				schema, err = bodyschema.Protobuf(content, *protoType)
 			}
 			if err != nil {
-				return fmt.Errorf("--proto-descriptors %q: %w", *descriptors, err)
+				return nil, fmt.Errorf("--proto-descriptors %q: %w", *descriptors, err)
 			}
 			schemas = append(schemas, schema)
 		} else if *protoType != "" {
-			return usagef("--proto-type needs the type's definition: add --proto-descriptors")
+			return nil, usagef("--proto-type needs the type's definition: add --proto-descriptors")
 		}
+		return schemas, nil
+	}
+	return func(cmd *cobra.Command, _ []string) error {
+		schemas, err := ops.Await(cmd.Context(), read) // a signal must also end a slow file or parser
 		cmd.SetContext(ops.WithSchemas(cmd.Context(), schemas))
-		return nil
+		return err
 	}
 }
 

@@ -32,11 +32,16 @@ func exactNumber(scalar any) any {
 	if !isNumber {
 		return scalar
 	}
-	if f, _ := n.Float64(); -1<<53 < f && f < 1<<53 || strings.ContainsAny(n.String(), ".eE") {
+	f, _ := n.Float64()
+	if -1<<53 < f && f < 1<<53 {
 		return f
 	}
-	if i, err := strconv.Atoi(n.String()); err == nil {
+	whole, fraction, _ := strings.Cut(n.String(), ".")
+	if i, err := strconv.Atoi(whole); err == nil && strings.Trim(fraction, "0") == "" {
 		return i
+	}
+	if strings.ContainsAny(n.String(), ".eE") {
+		return f
 	}
 	return n.String()
 }

@@ -26,6 +26,9 @@ func CutRegistryHeader(body []byte) (rest []byte, found bool) {
 
 // Decoded returns the content of a compressed or binary body, or nil if no decoding applies.
 func (msg *Message) Decoded() *Decoded {
+	if msg.Tombstone { // an empty body is a valid Protobuf message, but a tombstone has no body
+		return nil
+	}
 	body, unzipped := msg.Body, DecodeGzip(msg.Body)
 	if unzipped != nil {
 		if unzipped.Truncated {

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"math"
-	"math/big"
 	"regexp"
 	"slices"
 
@@ -43,11 +41,15 @@ func Avro(files ...File) (ops.Schema, error) {
 		texts = append(texts, response.Schema)
 	}
 	var schemas []*avro.Schema
+	var reader avroReader
 	for i, text := range texts {
-		parsed, err := parseAvro(text, texts)
+		parsed, err := parseAvro(text, texts, reader.options())
 		if err != nil {
 			return nil, fmt.Errorf("%q: it is no complete Avro schema (%.200w): pass the .avsc file of the publisher, "+
 				"and repeat the flag for each file that it refers to", files[i].Name, err)
+		}
+		if _, err := (recordSizes{}).of(parsed.Root(), ""); err != nil {
+			return nil, fmt.Errorf("%q: %w", files[i].Name, err)
 		}
 		canonical := parsed.Canonical()
 		index := slices.IndexFunc(schemas, func(part *avro.Schema) bool {
@@ -59,10 +61,12 @@ func Avro(files ...File) (ops.Schema, error) {
 		schemas = slices.Insert(schemas, index, parsed)
 	}
 	return newSchema("avro", func(body []byte, _ bool) []byte {
+		if len(body) == 0 {
+			return nil
+		}
 		for _, parsed := range schemas {
-			var value any
-			if rest, err := parsed.Decode(body, &value); err == nil && len(rest) == 0 {
-				return encode(value)
+			if text := reader.read(parsed, body); text != nil {
+				return text
 			}
 		}
 		return nil
@@ -71,18 +75,18 @@ func Avro(files ...File) (ops.Schema, error) {
 
 // parseAvro parses a schema, and resolves its undefined types from the other schemas, which may be in any order. It
 // skips schemas with the same name, which are other versions of it.
-func parseAvro(text string, others []string) (*avro.Schema, error) {
+func parseAvro(text string, others []string, options []avro.SchemaOpt) (*avro.Schema, error) {
 	var cache avro.SchemaCache
-	parsed, err := cache.Parse(text)
+	parsed, err := cache.Parse(text, options...)
 	ownName := avroName(text)
 	pending := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return avroName(other) == ownName })
 	for previousCount := 0; err != nil && previousCount != len(pending); {
 		previousCount = len(pending)
 		pending = slices.DeleteFunc(pending, func(other string) bool {
-			_, parseErr := cache.Parse(other)
+			_, parseErr := cache.Parse(other, options...)
 			return parseErr == nil
 		})
-		parsed, err = cache.Parse(text)
+		parsed, err = cache.Parse(text, options...)
 	}
 	return parsed, err
 }
@@ -90,29 +94,4 @@ func parseAvro(text string, others []string) (*avro.Schema, error) {
 func avroName(text string) (name struct{ Namespace, Name string }) {
 	_ = json.Unmarshal([]byte(text), &name) // a union has no name
 	return name
-}
-
-// encode returns the JSON of a decoded value, or nil.
-func encode(value any) []byte {
-	text, _ := ops.PlainJSON(ops.MapScalars(value, func(scalar any) any {
-		switch v := scalar.(type) {
-		case *big.Rat:
-			digits, _ := v.FloatPrec()
-			return json.Number(v.FloatString(digits))
-		case float32:
-			return jsonFloat(v)
-		case float64:
-			return jsonFloat(v)
-		}
-		return scalar
-	}))
-	return text
-}
-
-// jsonFloat returns NaN and the infinities as strings, because JSON has no such numbers.
-func jsonFloat[F float32 | float64](f F) any {
-	if math.IsNaN(float64(f)) || math.IsInf(float64(f), 0) {
-		return fmt.Sprint(f)
-	}
-	return f
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -38,7 +39,11 @@ func Protobuf(file []byte, name string) (ops.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := converter{jsonOptions: protojson.MarshalOptions{Resolver: dynamicpb.NewTypes(files), UseProtoNames: true}}
+	types := dynamicpb.NewTypes(files)
+	c := converter{
+		wireOptions: proto.UnmarshalOptions{Resolver: types},
+		jsonOptions: protojson.MarshalOptions{Resolver: types, UseProtoNames: true},
+	}
 	return newSchema("protobuf", func(body []byte, isFramed bool) []byte {
 		descriptor := defaultType
 		if isFramed {
@@ -48,7 +53,7 @@ func Protobuf(file []byte, name string) (ops.Schema, error) {
 			}
 		}
 		m := dynamicpb.NewMessage(descriptor)
-		if proto.Unmarshal(body, m) != nil || len(body) > 0 && len(m.GetUnknown()) == len(body) {
+		if c.wireOptions.Unmarshal(body, m) != nil || len(body) > 0 && len(m.GetUnknown()) == len(body) {
 			return nil
 		}
 		return encode(c.message(m))
@@ -102,14 +107,16 @@ func cutIndexes(file protoreflect.FileDescriptor, body []byte) (message protoref
 	return message, rest
 }
 
-// converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, which filters can compare.
+// converter follows Protobuf's JSON mapping, except that 64-bit integers stay numbers, which filters can compare, and
+// that field masks keep their names.
 type converter struct {
+	wireOptions proto.UnmarshalOptions
 	jsonOptions protojson.MarshalOptions
 	// depth counts the Any messages around a value.
 	depth int
 }
 
-// unpackAny returns the fields of the application's message in an Any, or nil.
+// unpackAny returns the fields of the message in an Any, or nil.
 func (c converter) unpackAny(m protoreflect.Message) map[string]any {
 	// Limit the nesting of Any messages, because unpacking each level copies its content.
 	const maxDepth = 16
@@ -121,12 +128,15 @@ func (c converter) unpackAny(m protoreflect.Message) map[string]any {
 	url, _ := anyFields["type_url"].(string)
 	content, _ := anyFields["value"].([]byte)
 	messageType, err := c.jsonOptions.Resolver.FindMessageByURL(url)
-	if err != nil || messageType.Descriptor().ParentFile().Package() == wellKnownPackage {
+	if err != nil {
 		return nil
 	}
 	inner := messageType.New()
-	if proto.Unmarshal(content, inner.Interface()) != nil {
+	if c.wireOptions.Unmarshal(content, inner.Interface()) != nil {
 		return nil
+	}
+	if inner.Descriptor().ParentFile().Package() == wellKnownPackage {
+		return map[string]any{"@type": url, "value": c.message(inner)}
 	}
 	object := c.object(inner)
 	object["@type"] = url
@@ -139,6 +149,14 @@ func (c converter) message(m protoreflect.Message) any {
 		if object := c.unpackAny(m); object != nil {
 			return object
 		}
+	}
+	paths := d.Fields().ByName("paths")
+	if d.FullName() == wellKnownPackage+".FieldMask" && paths != nil && paths.IsList() {
+		var names []string
+		for i := range m.Get(paths).List().Len() {
+			names = append(names, m.Get(paths).List().Get(i).String())
+		}
+		return strings.Join(names, ",")
 	}
 	if d.ParentFile().Package() == wellKnownPackage {
 		if valueField := d.Fields().ByName("value"); valueField != nil && d.Fields().Len() == 1 {
@@ -156,6 +174,11 @@ func (c converter) object(m protoreflect.Message) map[string]any {
 	for i := range d.Fields().Len() {
 		if f := d.Fields().Get(i); m.Has(f) || !f.HasPresence() {
 			object[string(f.Name())] = c.field(f, m.Get(f))
+		}
+	}
+	for f, value := range m.Range {
+		if f.IsExtension() {
+			object[f.TextName()] = c.field(f, value)
 		}
 	}
 	return object
