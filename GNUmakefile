@@ -156,7 +156,7 @@ test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Ka
 	test -z "$$failed" || { echo "make: failed on Kafka with$$failed" >&2; exit 1; }
 
 .PHONY: test-interop
-test-interop: need-npm withbroker ## other libraries, web frameworks and the image; needs Python, Cargo and Maven
+test-interop: need-npm withbroker ## other libraries, web frameworks and the image; needs Python, PHP, Cargo and Maven
 	REDELIVER_TEST_INTEROP=1 PACKAGES=./internal/suites/interop $(NEWEST) -count 1 -timeout 60m
 
 .PHONY: test-image

@@ -40,6 +40,8 @@ const (
 	flask   = "bin/gunicorn --bind 127.0.0.1:$PORT flask_routes:app"
 	fastAPI = "bin/uvicorn --port $PORT fastapi_routes:app"
 	express = "node express_routes.mjs"
+	django  = "bin/gunicorn --bind 127.0.0.1:$PORT django_routes:app"
+	php     = "php -n -d display_errors=0 -S 127.0.0.1:$PORT php_routes.php"
 )
 
 // handlerRun matches the text that a handler prints. Threads can print on the same line.
@@ -54,6 +56,10 @@ type workload struct {
 	runs []string
 	// job is the duration of one run.
 	job time.Duration
+	// flags are passed to the sidecar.
+	flags []string
+	// causes has a part of the error of each group of dead letters.
+	causes []string
 }
 
 func TestFrameworks(t *testing.T) {
@@ -84,7 +90,39 @@ func TestFrameworks(t *testing.T) {
 	}
 }
 
-// check runs "redeliver consume" with default flags, and counts in the application and at the broker.
+func TestErrorPages(t *testing.T) {
+	parallel(t)
+	attempts := []string{" attempt 1", " attempt 2", " attempt 3"}
+	healthy := workload{route: "/orders", orders: 5, runs: []string{""}}
+	failing := workload{
+		route: "/orders/failing", orders: 4, dead: 4, runs: attempts, causes: []string{"card declined", "ledger is closed"},
+	}
+	asText := failing
+	asText.flags = []string{"--header", "Accept: text/plain"}
+	for name, tt := range map[string]struct {
+		server string
+		workload
+	}{
+		"Django":                  {django, healthy},
+		"Django's exception":      {django, failing},
+		"Django's debug text":     {"env DEBUG=1 " + django, asText},
+		"Django's debug page":     {"env DEBUG=1 " + django, failing},
+		"PHP":                     {php, healthy},
+		"PHP's exception":         {php, failing},
+		"PHP without its setting": {strings.Replace(php, "-d display_errors=0", "", 1), failing},
+		"PHP's exit": {
+			php, workload{route: "/orders/exit", orders: 2, dead: 2, runs: attempts, causes: []string{"no database"}},
+		},
+		"PHP's syntax error": {php, workload{route: "/orders/syntax", orders: 2, dead: 2}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tt.check(t, tt.server)
+		})
+	}
+}
+
+// check runs "redeliver consume", and counts in the application and at the broker.
 func (w workload) check(t *testing.T, server string) {
 	var messages []redeliver.Outgoing
 	var want []string
@@ -115,7 +153,8 @@ func (w workload) check(t *testing.T, server string) {
 	}
 	testkit.Must(t, app.Await(t.Context(), ping))
 
-	sidecar := serve(t, b.env, tftest.CommandBinary(t), "consume", b.file, "--url", url+w.route)
+	consume := []string{b.env, tftest.CommandBinary(t), "consume", b.file, "--url", url + w.route}
+	sidecar := serve(t, append(consume, w.flags...)...)
 	b.drain(t, sidecar, patience+time.Duration(w.orders)*w.job, w.dead)
 	testkit.Must(t, ping()) // gunicorn first runs any abandoned requests in its queue.
 	got := handlerRun.FindAllString(app.Log(), -1)
@@ -123,6 +162,9 @@ func (w workload) check(t *testing.T, server string) {
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %d runs: %s\nwant %d: %s", len(got), strings.Join(got, ", "), len(want), strings.Join(want, ", "))
+	}
+	if w.causes != nil {
+		b.checkGroups(t, w.causes)
 	}
 }
 

@@ -3,16 +3,21 @@ package interop_test
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -65,6 +70,26 @@ func (b backlog) drain(t *testing.T, sidecar *testproc.Process, limit time.Durat
 	sidecar.Stop(syscall.SIGTERM)
 	if left, got := count(b.manifest.WorkQueue.Name), count("orders-dlq"); left != 0 || got != dead {
 		t.Errorf("the broker has %d messages and %d dead letters, want 0 and %d", left, got, dead)
+	}
+}
+
+// checkGroups checks that "dlq summary" shows one group for each cause.
+func (b backlog) checkGroups(t *testing.T, causes []string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), tftest.CommandBinary(t), "dlq", "summary", b.file, "--output", "json")
+	cmd.Env = []string{b.env}
+	out, err := cmd.Output()
+	testkit.Must(t, err)
+	var s ops.Summary
+	testkit.Must(t, json.Unmarshal(out, &s))
+	for _, g := range s.Groups {
+		t.Logf("dlq summary: %s", g.Example)
+	}
+	for _, cause := range causes {
+		hasCause := func(g ops.Group) bool { return strings.Contains(g.Error, cause) }
+		if len(s.Groups) != len(causes) || !slices.ContainsFunc(s.Groups, hasCause) {
+			t.Errorf("want %d groups, and one for %q", len(causes), cause)
+		}
 	}
 }
 
