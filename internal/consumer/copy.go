@@ -171,15 +171,7 @@ func errorType(a Action) string {
 	return truncateText(redeliver.ErrorType(a.Reason), maxReasonLength)
 }
 
-// truncateText makes text valid UTF-8 of at most limit characters.
+// truncateText makes text valid UTF-8 of at most limit characters. A long text loses its middle.
 func truncateText(text string, limit int) string {
-	text = strings.ToValidUTF8(text, string(utf8.RuneError))
-	n := 0
-	for i := range text {
-		if n == limit {
-			return text[:i]
-		}
-		n++
-	}
-	return text
+	return topology.ShortenRunes(strings.ToValidUTF8(text, string(utf8.RuneError)), limit)
 }

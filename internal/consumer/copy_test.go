@@ -82,6 +82,15 @@ func TestReasonIsBoundedAndValid(t *testing.T) {
 	}
 }
 
+func TestLongErrorsKeepTheirCause(t *testing.T) {
+	t.Parallel()
+	got := truncateText("book: "+strings.Repeat("é", 5000)+": ledger is closed", maxReasonLength)
+	if !strings.HasPrefix(got, "book: ") || !strings.HasSuffix(got, ": ledger is closed") ||
+		utf8.RuneCountInString(got) != maxReasonLength {
+		t.Errorf("the error is %q", got)
+	}
+}
+
 // A library's details of an earlier failure would read as part of our error.
 func TestCopyDropsDetailsOfAnEarlierError(t *testing.T) {
 	t.Parallel()

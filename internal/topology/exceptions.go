@@ -117,13 +117,31 @@ func withCauses(text, trace string) string {
 	return strings.Join(append([]string{text}, causes[max(at, 0)+1:]...), causedBy)
 }
 
+const (
+	// gap stands for the middle of a text. A text of less than minShortened keeps only its start.
+	gap          = " ... "
+	minShortened = 32
+)
+
+// ShortenRunes is [Shorten] with a limit in characters.
+func ShortenRunes(text string, limit int) string {
+	if utf8.RuneCountInString(text) <= limit {
+		return text
+	}
+	runes := []rune(text)
+	if limit < minShortened {
+		return string(runes[:limit])
+	}
+	head := (limit - len(gap)) / 2
+	return string(runes[:head]) + gap + string(runes[len(runes)-(limit-len(gap)-head):])
+}
+
 // Shorten cuts the middle out of a text of more than limit bytes. It keeps the end, which has a wrapped error's cause.
 func Shorten(text string, limit int) string {
-	const gap = " ... "
 	if len(text) <= limit {
 		return text
 	}
-	if limit <= len(gap) {
+	if limit < minShortened {
 		return strings.ToValidUTF8(text[:limit], "")
 	}
 	head := (limit - len(gap)) / 2

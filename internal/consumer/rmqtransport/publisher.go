@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -146,7 +145,7 @@ func truncateErrors(headers amqp091.Table, names topology.Headers, excess int) b
 		text, _ := headers[name].(string)
 		cut := min(excess, len(text))
 		if cut > 0 {
-			headers[name] = strings.ToValidUTF8(text[:len(text)-cut], "")
+			headers[name] = topology.Shorten(text, len(text)-cut)
 		}
 		excess -= cut
 	}
