@@ -75,7 +75,7 @@ func isExportedMessage(line []byte) (isExported bool) {
 		return false
 	}
 	err := jsonl.Read(bytes.NewReader(line), func(_ int, r *jsonl.Record) error {
-		isExported = r.Broker != "" && slices.ContainsFunc(
+		isExported = slices.ContainsFunc(
 			[]string{"exchange", "routing_key", "MessageId", "stream", "offset"},
 			func(name string) bool { return r.Properties[name] != "" })
 		_, err := brokers.All.Find(r.Broker)
