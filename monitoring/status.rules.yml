@@ -49,9 +49,12 @@ groups:
           summary: "The exporter cannot poll its broker"
           description: "Dead letters fire no alert. Check the broker and the exporter's log."
 
+      # A target is an exporter if it was one before, if its job has that name, or if its job's other targets all are.
       - alert: RedeliverStatusDown
         expr: >-
           (up == 0 and on (job, instance) last_over_time(redeliver_status_up[1d]))
+          or up{job=~".*redeliver[-_](status|exporter).*"} == 0
+          or (up{job!=""} == 0 and on (job) count by (job) (up == 1) == count by (job) (redeliver_status_up))
           or on () absent(redeliver_status_up)
         for: 5m
         labels: { severity: critical }

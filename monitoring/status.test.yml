@@ -104,6 +104,29 @@ tests:
               summary: "Prometheus cannot scrape the exporter"
               description: "Dead letters fire no alert. Check that redeliver status --listen runs."
 
+  - name: exporters that never started
+    interval: 1m
+    input_series:
+      - { series: 'redeliver_status_up{job="queues", instance="a"}', values: 1x10 }
+      - { series: 'up{job="queues", instance="a"}', values: 1x10 }
+      - { series: 'up{job="queues", instance="b"}', values: 0x10 }
+      - { series: 'up{job="redeliver-status-kafka", instance="c"}', values: 0x10 }
+      # This job also has other programs, so its failed target need not be an exporter.
+      - { series: 'redeliver_status_up{job="pods", instance="d"}', values: 1x10 }
+      - { series: 'up{job="pods", instance="d"}', values: 1x10 }
+      - { series: 'up{job="pods", instance="e"}', values: 1x10 }
+      - { series: 'up{job="pods", instance="f"}', values: 0x10 }
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RedeliverStatusDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: queues, instance: b }
+            exp_annotations: &down
+              summary: "Prometheus cannot scrape the exporter"
+              description: "Dead letters fire no alert. Check that redeliver status --listen runs."
+          - exp_labels: { severity: critical, job: redeliver-status-kafka, instance: c }
+            exp_annotations: *down
+
   - name: no exporter is left
     interval: 1m
     input_series:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/exporter"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
@@ -137,6 +138,18 @@ func (a *app) topicsOf(ctx context.Context, args []string) (topicSource, error) 
 	}, err
 }
 
+// lateTopicsOf is [app.topicsOf] for names whose broker is down. Each call looks them up, until that has succeeded.
+func (a *app) lateTopicsOf(args []string) topicSource {
+	var found ops.Discovered
+	return func(ctx context.Context) (_ ops.Discovered, err error) {
+		if found.Manifests == nil {
+			a.scope.places = nil // a broker that is starting may have listed only some of its queues
+			found.Manifests, err = a.topics(ctx, args)
+		}
+		return found, err
+	}
+}
+
 // statusesOf returns a source of the statuses of the topics that the arguments name. Without arguments, the source
 // sorts all topics worst first.
 func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, error) {
@@ -158,10 +171,12 @@ func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, erro
 func (a *app) serveStatus(ctx context.Context, args []string, address string, interval time.Duration) error {
 	a.rabbitMQ.RunsForLong = true
 	topics, err := a.topicsOf(ctx, args)
-	if err != nil {
+	switch {
+	case connerr.IsTransient(err):
+		topics = a.lateTopicsOf(args)
+	case err != nil:
 		return err
-	}
-	if len(args) > 0 && !slices.ContainsFunc(args, func(arg string) bool { return !isRegularFile(arg) }) {
+	case len(args) > 0 && !slices.ContainsFunc(args, func(arg string) bool { return !isRegularFile(arg) }):
 		initial, _ := topics(ctx) // cannot fail: topicsOf has already read the files
 		topics = a.reloadingTopics(args, initial)
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -45,8 +46,8 @@ type Exporter struct {
 	drift atomic.Pointer[map[string]*int64]
 }
 
-// Run polls until the context ends. It returns an error only if the first poll fails, which usually means a wrong
-// setting. Later failures are logged.
+// Run polls until the context ends. It returns an error only if the first poll fails permanently, which means a
+// wrong setting. Other failures are logged.
 func (e *Exporter) Run(ctx context.Context) error {
 	// Drift has its own goroutine, so that a slow check does not make the counts stale.
 	var checker sync.WaitGroup
@@ -61,7 +62,7 @@ func (e *Exporter) Run(ctx context.Context) error {
 	for polls := 0; ctx.Err() == nil; _ = sleep.For(ctx, e.Interval) {
 		switch err := e.poll(ctx); {
 		case ctx.Err() != nil:
-		case err != nil && polls == 0:
+		case err != nil && polls == 0 && e.failures.Load() == 0 && !connerr.IsTransient(err):
 			return err
 		case err != nil:
 			e.failures.Add(1)

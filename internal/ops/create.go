@@ -15,6 +15,8 @@ type Creator interface {
 	// CreateMissing creates the objects that the manifests need, and reports each. It changes no existing object, so it
 	// can be repeated after any error. Its error is transient, by package connerr, while the broker is starting.
 	CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(CreatedObject)) error
+	// IsStarting reports whether an error is the broker's own answer that it is not ready, which connerr does not know.
+	IsStarting(error) bool
 }
 
 // CreatedObject is a new object on a broker.

@@ -1,11 +1,8 @@
 package ops
 
 import (
-	"context"
 	"fmt"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -222,27 +219,4 @@ func hasBacklog(q Queue) bool {
 func isAtWaitingLimit(q Queue) bool {
 	return hasBacklog(q) && !q.UnackedExcludesRetries && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
 		(q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))
-}
-
-// statusReaders is how many topics [EachStatus] reads at a time.
-const statusReaders = 16
-
-// EachStatus returns the status of each topic, for a broker that has no bulk read.
-func EachStatus(ctx context.Context, open Opener, manifests []topology.Manifest) ([]Status, error) {
-	out := make([]Status, len(manifests))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(statusReaders)
-	for i, m := range manifests {
-		group.Go(func() error {
-			topic, err := open(ctx, m)
-			if err == nil {
-				out[i], err = topic.Status(ctx)
-			}
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	return out, nil
 }

@@ -34,6 +34,7 @@ var (
 	// The sidecar logs in while it waits for its application, and then calls the library's Open.
 	login   = program{"login", "consume a --url http://NOAPP", "will try again"}
 	consume = program{"consume", "consume a --url APP --wait-for-broker 1ns", "after waiting"}
+	export  = program{"exporter", "status a --listen 127.0.0.1:0", "the poll failed"}
 	// The library's OpenPublisher does not wait. Its error tells the caller to.
 	publish = program{"publish", "publish a --body x", "the broker is not reachable"}
 )
@@ -59,11 +60,12 @@ func (p program) try(t *testing.T, c client, scheme, address string, env ...stri
 	f.Must(cmd.Start())
 	for lines := bufio.NewScanner(stderr); lines.Scan(); {
 		out += lines.Text() + "\n"
-		if waits = strings.Contains(out, p.waits); waits && p == login {
+		if waits = strings.Contains(out, p.waits); waits && (p == login || p == export) {
 			_ = cmd.Process.Kill()
 		}
 	}
-	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 2 && (!waits || p != login) || strings.Contains(out, "hunter2") {
+	wasKilled := waits && (p == login || p == export)
+	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 2 && !wasKilled || strings.Contains(out, "hunter2") {
 		t.Errorf("%v, want exit code 2 and no password:\n%s", cmd.ProcessState, out)
 	}
 	return out, waits
@@ -91,7 +93,7 @@ func each(t *testing.T, programs []program, test func(*testing.T, client, progra
 	defer running.Wait()
 	for name, c := range clients() {
 		for _, p := range programs {
-			if p == devUp && !c.lacksDevUp || p != devUp && !c.onlyDevUp {
+			if isAdmin := p == devUp || p == export; isAdmin && !c.lacksDevUp || !isAdmin && !c.onlyDevUp {
 				running.Go(func() { t.Run(name+"/"+p.name, func(t *testing.T) { test(t, c, p) }) })
 			}
 		}
@@ -172,7 +174,7 @@ func TestABrokenPortIsTransient(t *testing.T) {
 func TestAMissingPortOrNameIsTransient(t *testing.T) {
 	t.Parallel()
 	testtier.Slow(t)
-	each(t, []program{devUp, login, consume, publish}, func(t *testing.T, c client, p program) {
+	each(t, []program{devUp, export, login, consume, publish}, func(t *testing.T, c client, p program) {
 		p.wantWait(t, c, c.plain, refusing(t))
 		p.wantWait(t, c, c.plain, strings.Replace(refusing(t), "127.0.0.1", unknownHost, 1))
 	})
@@ -195,7 +197,7 @@ func TestASilentPortIsTransient(t *testing.T) {
 func TestAStartingBrokersAnswerIsTransient(t *testing.T) {
 	t.Parallel()
 	testtier.Slow(t)
-	each(t, []program{devUp, consume}, func(t *testing.T, c client, p program) {
+	each(t, []program{devUp, export, consume}, func(t *testing.T, c client, p program) {
 		for name, serve := range c.starting {
 			t.Run(name, func(t *testing.T) { p.wantWait(t, c, c.plain, listen(t, serve)) })
 		}
@@ -205,8 +207,11 @@ func TestAStartingBrokersAnswerIsTransient(t *testing.T) {
 func TestARefusalIsFinal(t *testing.T) {
 	t.Parallel()
 	testtier.Slow(t)
-	each(t, []program{devUp, consume}, func(t *testing.T, c client, p program) {
+	each(t, []program{devUp, export, consume}, func(t *testing.T, c client, p program) {
 		for says, serve := range c.refusals {
+			if p == export && (says == "AccessDenied" || says == "NOPERM") {
+				continue // the exporter reports a missing permission, and goes on
+			}
 			t.Run(says, func(t *testing.T) { p.wantFailure(t, c, c.plain, listen(t, serve), says) })
 		}
 	})

@@ -10,7 +10,12 @@ func TestExporterOutlastsItsBroker(t *testing.T) {
 	e.Await("/metrics", `drifted_objects{.*} 2$`, `problems{.*} 1$`)
 	f.server.Kill(0)
 	e.Await("/backlog/orders", "^503")
+	late, byName := f.Listen("orders.json"), f.Listen("orders --nats")
+	late.Await("/metrics", `poll_failures_total [1-9]`, `status_up 0$`)
+	byName.Await("/metrics", `poll_failures_total [1-9]`)
 	f.Must(f.server.Restart(t.Context(), 0))
+	late.AwaitBacklog("orders", 0, 0)
+	byName.AwaitBacklog("orders", 0, 0)
 	e.AwaitBacklog("orders", 0, 0)
 
 	f.Run("status orders.json --listen "+e.Address, 2, "pass a free HOST:PORT")

@@ -83,3 +83,6 @@ func (c *conn) create(ctx context.Context, q topology.KafkaQueue, report func(op
 	}
 	return err
 }
+
+// IsStarting implements [ops.Creator].
+func (*Broker) IsStarting(err error) bool { return kafkaapi.IsStarting(err) }

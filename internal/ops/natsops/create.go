@@ -100,3 +100,6 @@ func createQueue(
 	report(consumer)
 	return nil
 }
+
+// IsStarting implements [ops.Creator].
+func (*Broker) IsStarting(err error) bool { return natsapi.IsStarting(err) }

@@ -3,7 +3,10 @@ package opsbrokers
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -22,7 +25,16 @@ func (b Brokers) Discover(ctx context.Context, place ops.Place) (ops.Discovered,
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	return broker.Discover(ctx, place.Scope)
+	discovery, err := broker.Discover(ctx, place.Scope)
+	return discovery, markStarting(broker, err)
+}
+
+// markStarting marks a broker's answer that it is not ready as transient.
+func markStarting(broker Broker, err error) error {
+	if err != nil && broker.IsStarting(err) {
+		return connerr.Transient(err)
+	}
+	return err
 }
 
 // Audit audits a vhost or region.
@@ -37,23 +49,26 @@ func (b Brokers) Audit(ctx context.Context, place ops.Place) (ops.Audit, error) 
 // Statuses returns the status of each topic, in the same order. It also drops the cached data of their vhosts, so that
 // later operations on the topics see the broker's current state.
 func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
-	manifestsByBroker := map[string][]topology.Manifest{}
-	for _, m := range manifests {
-		manifestsByBroker[m.Broker] = append(manifestsByBroker[m.Broker], m)
-	}
-	out := make([]ops.Status, len(manifests))
-	statusesByBroker := map[string][]ops.Status{}
+	positions := map[string][]int{}
 	for i, m := range manifests {
-		if len(statusesByBroker[m.Broker]) == 0 {
-			broker, err := b.lookup(m.Broker)
-			if err != nil {
-				return nil, err
-			}
-			if statusesByBroker[m.Broker], err = broker.Statuses(ctx, manifestsByBroker[m.Broker]); err != nil {
-				return nil, err
+		positions[m.Broker] = append(positions[m.Broker], i)
+	}
+	out, errs := make([]ops.Status, len(manifests)), make([]error, len(manifests))
+	for _, name := range slices.Sorted(maps.Keys(positions)) {
+		broker, err := b.lookup(name)
+		if err != nil {
+			return nil, err
+		}
+		statuses, err := broker.Statuses(ctx, slices.DeleteFunc(slices.Clone(manifests),
+			func(m topology.Manifest) bool { return m.Broker != name }))
+		if err = markStarting(broker, err); err != nil && !connerr.IsTransient(err) { // a wrong setting
+			return nil, err
+		}
+		for n, i := range positions[name] {
+			if errs[i] = err; err == nil {
+				out[i] = statuses[n]
 			}
 		}
-		out[i], statusesByBroker[m.Broker] = statusesByBroker[m.Broker][0], statusesByBroker[m.Broker][1:]
 	}
-	return out, nil
+	return ops.WithErrors(manifests, out, errs)
 }

@@ -41,3 +41,6 @@ func (b *Broker) CreateMissing(
 	}
 	return err
 }
+
+// IsStarting implements [ops.Creator].
+func (*Broker) IsStarting(err error) bool { return redisapi.IsStarting(err) }

@@ -222,3 +222,6 @@ func (c vhostCreator) ensureBinding(ctx context.Context, b rmqtopology.Binding) 
 	}
 	return err
 }
+
+// IsStarting implements [ops.Creator].
+func (*Broker) IsStarting(err error) bool { return errors.As(err, new(*rmqadmin.NoLeaderError)) }

@@ -63,13 +63,9 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 			readers[vhost] = list
 		}
 	}
-	out := make([]ops.Status, len(manifests))
-	for i, m := range manifests {
-		if out[i], err = readStatus(ctx, client.View(), readers[m.VHost], m); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+	return ops.ReadStatuses(ctx, manifests, func(ctx context.Context, m topology.Manifest) (ops.Status, error) {
+		return readStatus(ctx, client.View(), readers[m.VHost], m)
+	})
 }
 
 func readStatus(

@@ -80,3 +80,6 @@ func (r *Region) create(ctx context.Context, m topology.Manifest, report func(op
 	}
 	return nil
 }
+
+// IsStarting implements [ops.Creator].
+func (*Broker) IsStarting(error) bool { return false }

@@ -1,0 +1,66 @@
+package ops
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// statusReaders is how many topics [ReadStatuses] reads at a time.
+const statusReaders = 16
+
+// EachStatus is [ReadStatuses] for a broker that has no bulk read.
+func EachStatus(ctx context.Context, open Opener, manifests []topology.Manifest) ([]Status, error) {
+	return ReadStatuses(ctx, manifests, func(ctx context.Context, m topology.Manifest) (Status, error) {
+		topic, err := open(ctx, m)
+		if err != nil {
+			return Status{}, err
+		}
+		return topic.Status(ctx)
+	})
+}
+
+// ReadStatuses returns the status of each topic. A topic's error is in its own status. ReadStatuses fails only if no
+// topic can be read, or if the broker cannot be reached.
+func ReadStatuses(
+	ctx context.Context, manifests []topology.Manifest, read func(context.Context, topology.Manifest) (Status, error),
+) ([]Status, error) {
+	out, errs := make([]Status, len(manifests)), make([]error, len(manifests))
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(statusReaders)
+	for i, m := range manifests {
+		group.Go(func() error {
+			if out[i], errs[i] = read(groupCtx, m); connerr.IsDial(errs[i]) {
+				return errs[i]
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return WithErrors(manifests, out, errs)
+}
+
+// WithErrors replaces the status of each topic that has an error. It returns the first error if every topic has one.
+func WithErrors(manifests []topology.Manifest, statuses []Status, errs []error) ([]Status, error) {
+	if len(errs) > 0 && !slices.Contains(errs, nil) {
+		return nil, errs[0]
+	}
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		s := NewStatus(manifests[i], QueuesOf(manifests[i]))
+		for j := range s.Queues {
+			s.Queues[j].UncheckedReason = err.Error()
+		}
+		s.NeedsAttention, s.Unchecked = []string{"the topic's queues cannot be read"}, []string{err.Error()}
+		statuses[i] = s
+	}
+	return statuses, nil
+}
