@@ -37,7 +37,7 @@ func errorText(body string, redact func(string) string) string {
 		if isPage = htmlMarker.MatchString(text); isPage {
 			text = pageText(text)
 		}
-		text = topology.RootCause(withoutRequestDump(redact(text)))
+		text = topology.RootCauseLines(withoutRequestDump(redact(text)))
 	}
 	text = strings.ToValidUTF8(redact(text), "?") // decoding may have restored a secret
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")

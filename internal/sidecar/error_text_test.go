@@ -18,18 +18,18 @@ func TestErrorsQuoteTheCause(t *testing.T) {
 			"<!DOCTYPE html>\n<html><head><title>KeyError\n   at /orders</title><style>" + css + "</style>\n" +
 				"<script>if (a < b) {}</script></head><body><!-- <p>a</p> --><h1>KeyError\n    at /orders</h1>\n" +
 				`<pre class="a>b">&#x27;id&#x27;</pre><table><tr><th>Request Method:</th><td>POST</td></tr>` + long,
-			"KeyError; at /orders; 'id'",
+			"KeyError at /orders 'id'",
 		},
 		"Django's text": {
 			"KeyError at /orders\nno\n\nRequest Method: POST\nTraceback\n\nThe above exception (closed (7)) was the " +
 				"direct cause of the following exception:\nMETA:\n" + long,
-			"closed (7); wrapped in KeyError at /orders; no",
+			"closed (7); wrapped in KeyError at /orders no",
 		},
 		"Express": {
 			"<html><title>Error</title><body><pre>Error: closed<br> &nbsp; &nbsp;at f (/a.js:1:2)</pre>", "Error: closed",
 		},
 		"ASP.NET":              {"A.B: closed\r\n   at A.C()\r\n\r\nHEADERS\r\n=======\r\nHost: a", "A.B: closed"},
-		"a title after styles": {"<style>" + css + "</style><title>Closed</title><p>Try later", "Closed; Try later"},
+		"a title after styles": {"<style>" + css + "</style><title>Closed</title><p>Try later", "Closed Try later"},
 		"endless styles":       {"<title>Closed</title><style>" + css, "Closed"},
 		"an escaped secret":    {"<p>bad to&amp;ken/</p>", "bad ..."},
 		"text with brackets":   {"expected List<Order>, got a < b &amp; c", "expected List<Order>, got a < b &amp; c"},
@@ -40,7 +40,7 @@ func TestErrorsQuoteTheCause(t *testing.T) {
 			`{"id":12345678901234567890,"message":"...","trace":"a.B: closed"}`,
 		},
 		"a long error": {long + "closed", long[:253] + " ... " + (long + "closed")[len(long)+6-254:]},
-		"a long page":  {"<h1>Closed</h1>" + strings.Repeat("x", 9000), "Closed; " + strings.Repeat("x", maxErrorText-8)},
+		"a long page":  {"<h1>Closed</h1>" + strings.Repeat("x", 9000), "Closed " + strings.Repeat("x", maxErrorText-7)},
 	} {
 		got := s.statusError(response{status: 500, body: tt.body, sent: sent}).Error()
 		if want := "HTTP 500 Internal Server Error: " + strings.Join(strings.Fields(tt.want), " "); got != want {

@@ -108,7 +108,7 @@ func TestOutcome(t *testing.T) {
 		{status: 599, retryAfter: "99999999999999999999"}:          "retry after 24h0m0s: HTTP 599",
 		{status: 599, retryAfter: "Fri, 31 Dec 9999 23:59:59 GMT"}: "retry after 24h0m0s: HTTP 599",
 		{status: 599, retryAfter: "Sun, 06 Nov 1994 08:49:37 GMT"}: "retry: HTTP 599",
-		{status: 599, body: "\x1b[0m a\r\n\xff /?key=hunter2"}:     "retry: HTTP 599: [0m a; ? /?...",
+		{status: 599, body: "\x1b[0m a\r\n\xff /?key=hunter2"}:     "retry: HTTP 599: [0m a ? /?...",
 	} {
 		if got := s.outcome(r).String(); got != want {
 			t.Errorf("%+v: got %q, want %q", r, got, want)

@@ -37,7 +37,10 @@ var (
 
 // RootCause returns an error's innermost exception on one line, without stack frames. The application's wrappers follow
 // it, because they too can tell two failures apart. An error of one line without wrappers is returned as it is.
-func RootCause(text string) string {
+func RootCause(text string) string { return oneLine.Replace(RootCauseLines(text)) }
+
+// RootCauseLines is [RootCause] with the line breaks of each exception's message.
+func RootCauseLines(text string) string {
 	var chain []string
 	for _, exception := range slices.Backward(exceptions(text)) {
 		if rest := springListener.ReplaceAllString(exception, "$1"); rest != exception && rest != "" {
@@ -55,7 +58,7 @@ func RootCause(text string) string {
 	if len(chain) == 0 { // the error has only frames
 		chain = []string{strings.TrimSpace(text)}
 	}
-	return oneLine.Replace(strings.Join(chain, "; wrapped in "))
+	return strings.Join(chain, "; wrapped in ")
 }
 
 var oneLine = strings.NewReplacer(":\n", ": ", "\n", "; ")
