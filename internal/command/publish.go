@@ -23,7 +23,7 @@ message that the broker has confirmed. It needs only the permissions of the role
 
 --body and --body-file send one message, byte for byte. --jsonl sends each line of a file as the
 body of one message, and skips empty lines. If a line is not JSON, nothing is sent. The other flags
-apply to every message. A file from "redeliver dlq export" is refused: use "redeliver dlq import".
+apply to every message. A file from "redeliver dlq export" gets a warning: use "dlq import" for it.
 
 The exit code is 0 if the broker has every message, and 2 if not.`
 

@@ -57,9 +57,10 @@ func (a *app) bodies(cmd *cobra.Command) ([]inputBody, error) {
 	if err == nil && flag == "jsonl" {
 		bodies, err = jsonLines(raw)
 	}
-	if errors.Is(err, errExportFile) {
-		err = fmt.Errorf("%w: to send its messages to the topic, run redeliver dlq import %s %s --replay", err,
-			ops.ShellQuote(cmd.Flags().Arg(0)), ops.ShellQuote(value))
+	if flag == "jsonl" && len(bodies) > 0 && isExportedMessage(bodies[0].data) {
+		a.logf("Warning: %s is an export, and --jsonl sends its envelopes as bodies. To send its messages instead, run "+
+			"redeliver dlq import %s %s --replay", sanitize(fileName(value)),
+			sanitize(ops.ShellQuote(cmd.Flags().Arg(0))), sanitize(ops.ShellQuote(value)))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", fileName(value), err)
@@ -67,13 +68,8 @@ func (a *app) bodies(cmd *cobra.Command) ([]inputBody, error) {
 	return bodies, nil
 }
 
-var errExportFile = errors.New("is an exported message, whose envelope would be sent as the body")
-
 // isExportedMessage reports whether a line can be imported, and says where a known broker stored the message.
 func isExportedMessage(line []byte) (isExported bool) {
-	if !bytes.Contains(line, []byte(`"broker"`)) {
-		return false
-	}
 	err := jsonl.Read(bytes.NewReader(line), func(_ int, r *jsonl.Record) error {
 		isExported = slices.ContainsFunc(
 			[]string{"exchange", "routing_key", "MessageId", "stream", "offset"},
@@ -104,9 +100,6 @@ func jsonLines(raw []byte) (bodies []inputBody, _ error) {
 		if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
 			return nil, fmt.Errorf("line %d is not JSON (%w): put each body on one line, as `jq -c '.[]'` does "+
 				"for an array, or send the file as one message with --body-file", lineNumber, err)
-		}
-		if isExportedMessage(line) {
-			return nil, fmt.Errorf("line %d %w", lineNumber, errExportFile)
 		}
 		bodies = append(bodies, inputBody{line, lineNumber})
 		if len(bodies) > maxPublishLines {

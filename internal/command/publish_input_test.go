@@ -1,11 +1,8 @@
 package command
 
-import (
-	"errors"
-	"testing"
-)
+import "testing"
 
-func TestPublishRefusesOnlyExports(t *testing.T) {
+func TestPublishRecognisesOnlyExports(t *testing.T) {
 	t.Parallel()
 	for line, isExport := range map[string]bool{
 		`{"broker":"rabbitmq","properties":{"routing_key":"orders-dlq"},"body":"{}"}`:  true,
@@ -22,8 +19,8 @@ func TestPublishRefusesOnlyExports(t *testing.T) {
 		`{"broker":"","properties":{"exchange":"NYSE"},"body":"buy"}`:                  false,
 		`{"incomplete":"address"}`:                                                     false,
 	} {
-		if _, err := jsonLines([]byte("{}\n" + line)); errors.Is(err, errExportFile) != isExport || !isExport && err != nil {
-			t.Errorf("%s: %v", line, err)
+		if isExportedMessage([]byte(line)) != isExport {
+			t.Errorf("%s: want %t", line, isExport)
 		}
 	}
 }

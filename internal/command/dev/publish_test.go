@@ -60,3 +60,12 @@ func TestPublishReportsEachLine(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestPublishWarnsOfAnExport(t *testing.T) {
+	t.Parallel()
+	f, s := onRedis(t)
+	f.save("a", s)
+	f.up("a")
+	f.Write("dead", []byte(`{"broker":"redis","properties":{"stream":"s","id":"1-0"},"body":"x"}`))
+	f.Run("publish a --jsonl dead", 0, "is an export", "redeliver dlq import a dead --replay")
+}

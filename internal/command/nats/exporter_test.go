@@ -4,6 +4,7 @@ import "testing"
 
 func TestExporterOutlastsItsBroker(t *testing.T) {
 	f := setup(t)
+	f.discovering(f.m)
 	e := f.Listen("orders.json")
 	e.Await("/metrics", `drifted_objects{.*} 0$`)
 	f.Must(f.js.DeleteStream(t.Context(), "orders-parked"))
