@@ -34,6 +34,9 @@ var outputFormats = []string{outputTable, outputJSON}
 
 // app holds the state of one invocation of the program, which all subcommands share.
 type app struct {
+	// replicas has the addresses from --replica.
+	replicas ops.Replicas
+
 	version string
 	std     Streams
 	// stdout wraps standard output, and records the first write error.

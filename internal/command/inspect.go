@@ -60,6 +60,7 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 			if err != nil {
 				return err
 			}
+			f.o.Replicas = a.replicas
 			var peek ops.PeekResult
 			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
 				peek, err = topic.Peek(ctx, kind.role, o)
@@ -77,7 +78,7 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 			}
 			// A limit asks for a sample. Unacked messages are only noted, because a handler may be working on them.
 			isIncomplete := f.o.Limit == 0 && peek.Missed > int(*cmp.Or(peek.Unacked, new(int64)))
-			if f.filters.EvalErrors().Failed+peek.Lost > 0 || isIncomplete {
+			if f.filters.EvalErrors().Failed+peek.Lost+len(peek.Unanswered) > 0 || isIncomplete {
 				return errFindings
 			}
 			return nil
@@ -150,6 +151,10 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 			addRow(name, t.Format(time.RFC3339)+" ("+ageText(*t)+" ago)")
 		}
 	}
+	if v.Wait != nil {
+		addRow("waits in", v.Wait.In)
+		addRow("due", dueText(v.Wait.DueAt))
+	}
 	addTimeRow("failed at", v.FailedAt)
 	addTimeRow("first seen", v.FirstSeen)
 	addTimeRow("timestamp", v.Timestamp)
@@ -176,6 +181,9 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 	}
 	if v.Tombstone {
 		bodyInfo = "none: a tombstone, which deletes its key"
+	}
+	if v.Wait != nil && v.Wait.IsReported {
+		bodyInfo = "not reported by consumers"
 	}
 	addRow("body", bodyInfo)
 	a.printf("%s", t.render(a))

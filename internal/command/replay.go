@@ -17,6 +17,8 @@ import (
 type moveFlags struct {
 	filters ops.Filters
 	o       ops.MoveOptions
+	// narrow, if set, may change the options before the move.
+	narrow func(context.Context, ops.Topic) error
 }
 
 func (f *moveFlags) add(cmd *cobra.Command) {
@@ -166,6 +168,11 @@ func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manif
 	}
 	if f.o.Queue == q.Name {
 		return usagef("--to %q is the source queue: choose another queue", q.Name)
+	}
+	if f.narrow != nil {
+		if err := f.narrow(ctx, topic); err != nil {
+			return err
+		}
 	}
 	p := a.newProgress(q.Name, f.o.Limit)
 	f.o.Progress = p.update

@@ -157,7 +157,7 @@ func (a *app) root() *cobra.Command {
 		cobra.FixedCompletions(outputFormats, cobra.ShellCompDirectiveNoFileComp))
 	root.AddCommand(
 		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetterKind),
-		a.failedQueueCommand(parkedKind), a.graphCommand(), a.manifestCommand(),
+		a.failedQueueCommand(parkedKind), a.retriesCommand(), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.uiCommand(), a.versionCommand(),
 		a.consumeCommand(), a.devCommand(), a.publishCommand(),
 	)

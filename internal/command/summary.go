@@ -56,6 +56,7 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 			"  redeliver %[1]s summary orders --newer-than 1h --output json", kind.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			f.o.Replicas = a.replicas
 			if f.o.Limit < 0 || top < 0 {
 				return usagef("--limit and --top must not be negative: use 0 for no limit")
 			}
@@ -78,9 +79,9 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 				a.printf("%s: %s, %s scanned, %s %s\n", a.queueTitle(m, q.Name),
 					ops.MessageCount(v.Found), ops.FormatCount(v.Scanned), ops.FormatCount(len(v.Groups)),
 					plural.Of(len(v.Groups), "group", "groups"))
-				a.printGroups(v.Summary, top, len(by) > 0, f.o.Filter != nil || f.o.Limit > 0)
+				a.printGroups(kind, v.Summary, top, len(by) > 0, f.o.Filter != nil || f.o.Limit > 0)
 			}
-			if err == nil && v.Missed+v.Lost+v.Failed > 0 {
+			if err == nil && v.Missed+v.Lost+v.Failed+len(v.Unanswered) > 0 {
 				return errFindings
 			}
 			return err
@@ -92,7 +93,7 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered bool) {
+func (a *app) printGroups(kind failedQueueKind, s ops.Summary, top int, hasCustomGrouping, isFiltered bool) {
 	groups, omittedGroups := s.Groups, []ops.Group(nil)
 	if top > 0 && len(groups) > top {
 		groups, omittedGroups = groups[:top], groups[top:]
@@ -124,7 +125,13 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 		for _, name := range slices.Sorted(maps.Keys(g.Body)) {
 			addRow("field", name+" = "+g.Body[name])
 		}
-		if g.First != nil {
+		if w := g.Waits; w != nil {
+			addRow("attempts", rangeText(w.MinAttempts, w.MaxAttempts))
+			addRow("next due", dueText(w.NextDue))
+			if g.Count > 1 {
+				addRow("last due", dueText(w.LastDue))
+			}
+		} else if g.First != nil {
 			addRow("first", g.First.Format(time.RFC3339)+" ("+ageText(*g.First)+" ago)")
 			addRow("last", g.Last.Format(time.RFC3339)+" ("+ageText(*g.Last)+" ago)")
 		}
@@ -139,7 +146,11 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 			ops.FormatCount(len(omittedGroups)), plural.Of(len(omittedGroups), "group", "groups"), ops.MessageCount(n))
 	}
 	if len(groups) > 0 {
-		a.printf("\nTo inspect, replay, move, export or purge a group, pass its id: --group %s\n", groups[0].ID)
+		actions := "replay, move, export or purge"
+		if kind.role == ops.RoleWaiting {
+			actions = "run or dead-letter"
+		}
+		a.printf("\nTo inspect, %s a group, pass its id: --group %s\n", actions, groups[0].ID)
 		if isFiltered {
 			a.printf("Repeat your filters and --limit too: the id alone also selects the messages that they left out.\n")
 		}

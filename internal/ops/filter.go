@@ -50,6 +50,9 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 	if err != nil {
 		return nil, err
 	}
+	if f.readsContent() {
+		filters = append(filters, hasContent)
+	}
 	for _, text := range f.Headers {
 		name, value, ok := strings.Cut(text, "=")
 		if !ok || name == "" {

@@ -52,6 +52,8 @@ type Group struct {
 	// Body has the values of fields such as body.tenant. It lacks a field that is missing or null.
 	Body  map[string]string `json:"body,omitempty"`
 	Count int               `json:"count"`
+	// Waits is set only for waiting retries.
+	Waits *Waits `json:"waiting,omitempty"`
 	// First and Last are when messages failed or, if that is unknown, were sent. They are nil if no message has a time.
 	First *time.Time `json:"first,omitempty"`
 	Last  *time.Time `json:"last,omitempty"`
@@ -215,7 +217,7 @@ func truncate(text string, n int) string {
 
 // add counts a message.
 func (g *Group) add(msg *Message) {
-	g.Count++
+	g.Count, g.Waits = g.Count+1, g.Waits.with(msg)
 	at := timeOrNil(msg.FailedAt)
 	if at == nil {
 		at = timeOrNil(msg.Timestamp)

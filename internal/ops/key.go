@@ -25,6 +25,9 @@ func (msg *Message) Key() string {
 		msg.ID, msg.Type, msg.ContentType, msg.ContentEncoding, msg.CorrelationID, msg.ReplyTo, msg.AppID,
 		msg.UserID, msg.Expiration, msg.Exchange, msg.RoutingKey,
 	}
+	if msg.Wait != nil && msg.Wait.IsReported {
+		texts = append(texts, msg.Wait.handle)
+	}
 	hash := sha256.New()
 	fmt.Fprintf(hash, "%+q %d %d %#v\n", texts, msg.Priority, msg.Timestamp.UnixMilli(), withoutTimeZones(headers))
 	hash.Write(msg.Body)

@@ -1,13 +1,30 @@
 package ops
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-const operatorCause = "operator"
+const (
+	// replicaReaders is how many replicas are asked at a time, and listTimeout is how long each has to answer.
+	replicaReaders = 32
+	listTimeout    = 10 * time.Second
+	// actionWindow is the most messages in one request to a replica.
+	actionWindow = 256
+)
 
 // Replicas are the running consumers that are asked about waiting retries.
 type Replicas struct {
@@ -17,22 +34,234 @@ type Replicas struct {
 	Token func() (string, error)
 }
 
-type report struct{ Message }
+// report is what a replica says about one message.
+type report struct {
+	retrying.Message
+	replica        *retrying.Client
+	acceptsActions bool
+	// isStored says that the broker has shown a later state of the message.
+	isStored bool
+}
 
+// replicaReports are the answers of all replicas about one topic.
 type replicaReports struct {
 	Replicas
-	unanswered, gaps []string
-	failure          error
-	omitted          int
+	reports []*report
+	byID    map[string][]*report
+	// consumers counts the replicas that consume the topic, and unlisted the messages that their answers leave out.
+	consumers, unlisted int
+	// unanswered are the other replicas that could not be asked, and failures the reasons.
+	unanswered []string
+	failures   []error
 }
 
-func (r Replicas) ask(context.Context, topology.Manifest) *replicaReports {
-	return &replicaReports{Replicas: r}
+// ask lists a topic's failing messages. Its error is about an invalid address.
+func (r Replicas) ask(ctx context.Context, m topology.Manifest) (_ *replicaReports, err error) {
+	clients := make([]*retrying.Client, len(r.Addresses))
+	for i, address := range r.Addresses {
+		if clients[i], err = retrying.NewClient(address); err != nil {
+			return nil, &InvalidError{err}
+		}
+	}
+	answers, errs := make([]*retrying.Report, len(clients)), make([]error, len(clients))
+	var group errgroup.Group
+	group.SetLimit(replicaReaders)
+	for i, client := range clients {
+		group.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, listTimeout)
+			defer cancel()
+			answer, err := client.List(ctx)
+			answers[i], errs[i] = &answer, err
+			return nil
+		})
+	}
+	_ = group.Wait() // errs has the errors
+	retrying.Merge(answers...)
+	out := &replicaReports{Replicas: r, byID: map[string][]*report{}}
+	for i, answer := range answers {
+		if errs[i] != nil {
+			out.unanswered, out.failures = append(out.unanswered, clients[i].String()), append(out.failures, errs[i])
+		}
+		out.add(m, clients[i], answer)
+	}
+	return out, nil
 }
-func (*replicaReports) complete(*Message)       {}
-func (*replicaReports) isHeld(*Message) bool    { return false }
-func (*replicaReports) unstored(bool) []*report { return nil }
 
-func (*replicaReports) act(context.Context, []*report, MoveOptions, *transfer.Report) error {
+// add keeps the part of an answer that is about the topic.
+func (r *replicaReports) add(m topology.Manifest, client *retrying.Client, answer *retrying.Report) {
+	for _, q := range answer.Queues {
+		isWorkQueue := slices.ContainsFunc(m.WorkQueues(), func(w topology.ManifestQueue) bool { return w.Name == q.Queue })
+		if !isWorkQueue || q.VHost != m.VHost || q.Broker != m.Broker {
+			continue
+		}
+		r.consumers, r.unlisted = r.consumers+1, r.unlisted+q.Unlisted
+		// A process can have several consumers of one queue. Take their messages only once.
+		answer.Messages = slices.DeleteFunc(answer.Messages, func(msg retrying.Message) bool {
+			if msg.VHost != q.VHost || msg.Queue != q.Queue {
+				return false
+			}
+			rep := &report{Message: msg, replica: client, acceptsActions: q.AcceptsActions}
+			if r.reports = append(r.reports, rep); msg.ID != "" {
+				r.byID[msg.ID] = append(r.byID[msg.ID], rep)
+			}
+			return true
+		})
+	}
+}
+
+// complete adds the error and the times that a replica saw to a stored retry. It reports whether a replica has the
+// message now.
+func (r *replicaReports) complete(msg *Message) (isHeld bool) {
+	var matches []*report
+	for _, rep := range r.byID[msg.ID] {
+		if rep.Attempts == msg.Attempts {
+			matches = append(matches, rep)
+		}
+		rep.isStored = rep.isStored || rep.Place == retrying.Due && rep.Attempts < msg.Attempts
+	}
+	// Messages that share an id cannot be told apart, so use their errors only if they agree.
+	if len(matches) == 0 || slices.ContainsFunc(matches, func(rep *report) bool { return rep.Error != matches[0].Error }) {
+		return false
+	}
+	rep := matches[0]
+	if msg.LastError == "" {
+		msg.Reason, msg.LastError = rep.Error, rep.Error
+	}
+	if !rep.LastFailedAt.IsZero() {
+		msg.FailedAt = rep.LastFailedAt
+	}
+	msg.Wait.DueAt = cmp.Or(msg.Wait.DueAt, timeOrNil(rep.DueAt))
+	return rep.Place.IsInProcess()
+}
+
+// unstored returns the messages that a scan of the broker has not counted.
+func (r *replicaReports) unstored(hasScanned bool) []*report {
+	return slices.DeleteFunc(slices.Clone(r.reports), func(rep *report) bool {
+		return hasScanned && (rep.isStored || !rep.Place.IsInProcess())
+	})
+}
+
+func (rep *report) message() *Message {
+	in := "replica " + rep.replica.String()
+	if !rep.Place.IsInProcess() {
+		in = cmp.Or(rep.HoldQueue, rep.Queue)
+	}
+	return &Message{
+		DeadMessage: redeliver.DeadMessage{
+			Message: redeliver.Message{Topic: rep.Topic, ID: rep.ID, Type: rep.Type, FirstSeen: rep.FirstFailedAt},
+			Reason:  rep.Error, LastError: rep.Error, FailedAt: rep.LastFailedAt, Attempts: rep.Attempts,
+			OriginalQueue: rep.Queue, OriginalRoutingKey: rep.RoutingKey,
+		},
+		Wait: &Wait{In: in, DueAt: timeOrNil(rep.DueAt), IsReported: true, handle: rep.Handle},
+	}
+}
+
+var (
+	errActionsOff = errors.New("the consumer accepts no actions: set its Config.ActionToken, or start the sidecar with " +
+		"--action-token-file")
+	errNoToken = errors.New("the consumer needs its action token: pass --action-token-file, or set " + EnvActionToken)
+)
+
+// EnvActionToken is the environment variable that has the replicas' token.
+const EnvActionToken = "REDELIVER_ACTION_TOKEN" //nolint:gosec // a variable's name
+
+// refusal says why an action on a message cannot work, or is nil.
+func (r *replicaReports) refusal(rep *report, action retrying.Action) error {
+	reason := rep.CannotRetry
+	if action == retrying.DeadLetter {
+		reason = rep.CannotDeadLetter
+	}
+	switch {
+	case reason != "":
+		return errors.New(reason)
+	case !rep.acceptsActions:
+		return errActionsOff
+	case r.Token == nil:
+		return errNoToken
+	}
 	return nil
+}
+
+// act runs or dead-letters the selected messages through their replicas, and adds the results to total.
+func (r *replicaReports) act(ctx context.Context, reports []*report, o MoveOptions, total *transfer.Report) error {
+	action := retrying.Retry
+	if o.DeadLetter {
+		action = retrying.DeadLetter
+	}
+	total.Found += len(reports)
+	gone, behind := 0, 0
+	selection := transfer.Selection[*report]{
+		Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun, Progress: o.Progress, Observer: o.Observer,
+		Filter: func(rep *report) bool { return o.Filter(rep.message()) },
+		Patch:  func(rep *report) (*report, error) { return rep, r.refusal(rep, action) },
+	}
+	count := func(rep *report, result retrying.Result) {
+		switch {
+		case result.Status == retrying.Done:
+			total.Count(rep.ID, transfer.Done)
+			if o.DeadLetter && rep.FailsBehind {
+				behind += rep.Behind
+			}
+		case result.Status == retrying.Gone && !o.DeadLetter:
+			total.Skipped, gone = total.Skipped+1, gone+1
+		default:
+			total.Fail(rep.ID, errors.New(result.Reason), false, sameText)
+		}
+	}
+	err := selection.Run(ctx, transfer.Stream[*report]{
+		Window: actionWindow,
+		ID:     func(rep *report) string { return rep.ID },
+		Done:   func() bool { return len(reports) == 0 },
+		Read: func(n int) (batch []*report, _ error) { // the messages of one replica
+			for len(batch) < min(n, len(reports)) && reports[len(batch)].replica == reports[0].replica {
+				batch = reports[:len(batch)+1]
+			}
+			reports = reports[len(batch):]
+			return batch, nil
+		},
+		Move: func(batch []*report) error {
+			results, err := r.send(context.WithoutCancel(ctx), action, batch, o.DryRun)
+			for i, rep := range batch {
+				if err != nil {
+					total.Fail(rep.ID, err, mayHaveArrived(err), sameText)
+				} else {
+					count(rep, results[i])
+				}
+			}
+			return nil // other replicas may work
+		},
+	}, total)
+	if gone > 0 {
+		total.Warnings = append(total.Warnings, fmt.Sprintf("skipped: %s whose wait had ended.", MessageCount(gone)))
+	}
+	if behind > 0 {
+		total.Warnings = append(total.Warnings, fmt.Sprintf("the consumers also dead-letter the messages that wait behind "+
+			"these, with the same ordering key: at least %s.", MessageCount(behind)))
+	}
+	return err
+}
+
+// send performs an action on messages of one replica.
+func (r *replicaReports) send(
+	ctx context.Context, action retrying.Action, batch []*report, isDryRun bool,
+) ([]retrying.Result, error) {
+	token, err := r.Token()
+	if err != nil || isDryRun {
+		return slices.Repeat([]retrying.Result{{Status: retrying.Done}}, len(batch)), err
+	}
+	handles := make([]string, len(batch))
+	for i, rep := range batch {
+		handles[i] = rep.Handle
+	}
+	return batch[0].replica.Act(ctx, token, action, handles)
+}
+
+func sameText(a, b error) bool { return a.Error() == b.Error() }
+
+// mayHaveArrived reports whether a request failed after it was sent, and without an answer.
+func mayHaveArrived(err error) bool {
+	if opErr, ok := errors.AsType[*net.OpError](err); ok {
+		return opErr.Op != "dial"
+	}
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }

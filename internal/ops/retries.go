@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -24,6 +26,26 @@ type Wait struct {
 	DueAt *time.Time `json:"due_at,omitempty"`
 	// IsReported says that a replica described the message, which therefore has no body and no headers here.
 	IsReported bool `json:"reported,omitempty"`
+
+	// handle is the replica's name for the message. isUndecided says that a filter needed its body or headers.
+	handle      string
+	isUndecided bool
+}
+
+// contentVariable matches the variables of an expression that a replica does not report.
+var contentVariable = regexp.MustCompile(`\b(body|payload|headers|content_type|correlation_id|exchange)\b`)
+
+func (f *Filters) readsContent() bool {
+	return len(f.Headers) > 0 || f.Search+f.CorrelationID != "" || contentVariable.MatchString(f.Where)
+}
+
+// hasContent is a filter that rejects and marks a message without a body and headers.
+func hasContent(msg *Message) bool {
+	if msg.Wait == nil || !msg.Wait.IsReported {
+		return true
+	}
+	msg.Wait.isUndecided = true
+	return false
 }
 
 // Waits sums up the retries of a [Group].
@@ -58,24 +80,32 @@ func (w *Waits) with(msg *Message) *Waits {
 // StoredRetries are the waiting retries that a broker shows.
 type StoredRetries[M any] struct {
 	// Queues hold the retries, shortest delay first.
-	Queues []topology.ManifestQueue
+	Queues []topology.ManifestHoldQueue
 	// IsComplete says that no retry waits in a consumer, whatever the topic's strategy is.
 	IsComplete bool
 	// Open opens one of Queues. A run with Target.Replay makes retries due now, and a run with Target.Queue moves them
 	// to the dead-letter queue.
 	Open func(topology.ManifestQueue) (transfer.Queue[M], error)
 	// Message converts a stored message. It sets Wait only for a retry of this topic.
-	Message func(topology.ManifestQueue, M) Message
-	// WithHeaders returns a copy of a stored message with further headers. It is nil if retries cannot be moved.
+	Message func(topology.ManifestHoldQueue, M) Message
+	// WithHeaders returns a copy of a stored message with further headers.
 	WithHeaders func(M, map[string]any) M
+	// CannotMove, if set, says why the retries can only be read.
+	CannotMove error
 }
 
 // Waiting returns the message as a retry that waits in a queue. due is zero if it is unknown.
-func (msg *Message) Waiting(m topology.Manifest, queue string, attempts int, due time.Time) Message {
+func (msg *Message) Waiting(m topology.Manifest, q topology.ManifestHoldQueue, attempts int, due time.Time) Message {
 	out := *msg
-	out.Wait, out.Attempts = &Wait{In: queue, DueAt: timeOrNil(due)}, attempts
+	if ms, ok := topology.HeaderInteger(msg.Headers[topology.HeaderNotBefore]); ok && q.Delay > 0 {
+		due = time.UnixMilli(ms)
+	}
+	out.Wait, out.Attempts = &Wait{In: q.Name, DueAt: timeOrNil(due)}, attempts
 	// A replayed message still has the cause and the queue of its earlier failure.
 	out.Reason, out.Cause, out.OriginalQueue = out.LastError, "", m.WorkQueue.Name
+	if shards := m.WorkQueues(); len(shards) > max(1, q.Shard) {
+		out.OriginalQueue = shards[q.Shard].Name
+	}
 	return out
 }
 
@@ -85,42 +115,84 @@ type retryScan[M any] struct {
 	*replicaReports
 	schemas []Schema
 	notes   []string
-	// lacksErrors says that the error of some message is unknown.
-	lacksErrors bool
+	// lacksErrors and lacksDueTimes say that those are unknown for some message.
+	lacksErrors, lacksDueTimes bool
+	// needsReplicas says that retries can wait where the broker does not show them.
+	needsReplicas bool
+	// undecided counts the messages whose body or headers a filter needed, and did not get.
+	undecided int
 }
 
-const passReplicas = "pass --replica with the address of each consumer's probes, such as --replica http://10.0.0.7:8081"
+const passReplicas = "pass --replica with the address of each consumer's probes, such as --replica http://10.0.0.7:9090"
 
-func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (*retryScan[M], error) {
-	s := &retryScan[M]{FailedMessages: f}
-	s.schemas, _ = ctx.Value(schemasKey{}).([]Schema)
+func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (_ *retryScan[M], err error) {
 	m, hasQueues := f.Manifest, len(f.Retries.Queues) > 0
+	holdsAll := m.Retry.Strategy == topology.Republish || m.Retry.Strategy == topology.DeadLetterLoop
+	s := &retryScan[M]{FailedMessages: f, needsReplicas: !f.Retries.IsComplete && (!holdsAll || m.Discovery != nil)}
+	s.schemas, _ = ctx.Value(schemasKey{}).([]Schema)
 	switch {
 	case len(m.WorkQueues()) == 0 || m.Discovery != nil && m.Discovery.WholeQueue:
 		return nil, Invalidf("%q is not a topic, so it has no retries: name a topic or its work queue", m.Topic)
-	case len(replicas.Addresses) > 0:
-	case !hasQueues:
+	case !hasQueues && len(replicas.Addresses) == 0:
 		return nil, Invalidf("only the consumers of topic %q know its waiting retries: %s", m.Topic, passReplicas)
-	case !f.Retries.IsComplete && m.Discovery != nil,
-		!f.Retries.IsComplete && m.Retry.Strategy != topology.Republish && m.Retry.Strategy != topology.DeadLetterLoop:
-		s.notes = append(s.notes, "retries that wait in a consumer are left out: "+passReplicas+".")
 	}
-	s.replicaReports = replicas.ask(ctx, m)
-	if !hasQueues && len(s.unanswered) == len(replicas.Addresses) {
-		return nil, cmp.Or(context.Cause(ctx), s.failure)
+	if s.replicaReports, err = replicas.ask(ctx, m); err == nil && !hasQueues && s.consumers == 0 {
+		err = cmp.Or(errors.Join(s.failures...), s.noConsumerError())
 	}
-	return s, context.Cause(ctx)
+	return s, cmp.Or(context.Cause(ctx), err)
 }
 
-// message converts a stored message, and adds what the replicas know about it.
-func (s *retryScan[M]) message(q topology.ManifestQueue, stored M) *Message {
+func (s *retryScan[M]) noConsumerError() error {
+	return fmt.Errorf("none of the replicas consumes topic %q: check their addresses", s.Manifest.Topic)
+}
+
+// message converts a stored message, and adds what the replicas know about it. isHeld says that a replica counts it.
+func (s *retryScan[M]) message(q topology.ManifestHoldQueue, stored M) (_ *Message, isHeld bool) {
 	msg := s.Retries.Message(q, stored)
 	msg.schemas = s.schemas
 	if msg.Wait != nil {
-		s.complete(&msg)
-		s.lacksErrors = s.lacksErrors || msg.LastError == ""
+		// A broker that cannot move a retry also keeps it while a consumer has it.
+		isHeld = s.complete(&msg) && s.Retries.CannotMove != nil
+		s.lacksErrors, s.lacksDueTimes = s.lacksErrors || msg.LastError == "", s.lacksDueTimes || msg.Wait.DueAt == nil
 	}
-	return &msg
+	return &msg, isHeld
+}
+
+// countingUndecided returns a filter that is not nil.
+func (s *retryScan[M]) countingUndecided(filter Filter) Filter {
+	return func(msg *Message) bool {
+		matches := filter == nil || filter(msg)
+		if msg.Wait.isUndecided {
+			s.undecided++
+		}
+		return matches
+	}
+}
+
+// omitted counts the retries that neither the broker nor a replica lists.
+func (s *retryScan[M]) omitted() int {
+	if !s.needsReplicas {
+		return 0
+	}
+	return s.unlisted
+}
+
+// gaps says why the result may lack retries, a sentence each.
+func (s *retryScan[M]) gaps() (notes []string) {
+	for _, err := range s.failures {
+		notes = append(notes, fmt.Sprintf("the result is incomplete: %v.", err))
+	}
+	if s.consumers == 0 && len(s.failures) < len(s.Addresses) && s.needsReplicas {
+		notes = append(notes, s.noConsumerError().Error()+".")
+	}
+	if n := s.omitted(); n > 0 {
+		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the replicas' lists.", MessageCount(n)))
+	}
+	if s.undecided > 0 {
+		notes = append(notes, fmt.Sprintf("not scanned: %s that only a consumer reports, without a body or headers; "+
+			"select by --id, --group or --reason.", MessageCount(s.undecided)))
+	}
+	return notes
 }
 
 // runStored runs a selection on each queue, longest delay first. A retry that fails again moves on to a queue that was
@@ -133,17 +205,17 @@ func (s *retryScan[M]) runStored(
 		if hasLimit && o.Limit <= 0 {
 			break
 		}
-		q, err := s.Retries.Open(source)
+		q, err := s.Retries.Open(source.ManifestQueue)
 		if err != nil {
 			return total, err
 		}
 		selection, left := s.selection(source, o, isPeek), 0
 		selection.Own = func(stored M) bool {
-			msg := s.message(source, stored)
+			msg, isHeld := s.message(source, stored)
 			if msg.Wait == nil {
 				notRetries++
 			}
-			if msg.Wait == nil || s.isHeld(msg) {
+			if msg.Wait == nil || isHeld {
 				left++
 				return false
 			}
@@ -163,25 +235,34 @@ func (s *retryScan[M]) runStored(
 		s.notes = append(s.notes, fmt.Sprintf("left out: %s with a delay, but without a failure in this topic.",
 			MessageCount(notRetries)))
 	}
-	if s.lacksErrors && len(s.Addresses) == 0 {
+	switch {
+	case len(s.Addresses) > 0:
+	case s.needsReplicas:
+		s.notes = append(s.notes, "retries that wait in a consumer are left out: "+passReplicas+".")
+	case s.lacksErrors && (isPeek || o.DeadLetter):
 		s.notes = append(s.notes, "only the consumers know the errors of these retries: "+passReplicas+".")
+	case s.lacksDueTimes && isPeek:
+		s.notes = append(s.notes, "only the consumers know when these retries are due: "+passReplicas+".")
 	}
 	return total, nil
 }
 
-func (s *retryScan[M]) selection(source topology.ManifestQueue, o MoveOptions, isPeek bool) transfer.Selection[M] {
+func (s *retryScan[M]) selection(source topology.ManifestHoldQueue, o MoveOptions, isPeek bool) transfer.Selection[M] {
 	selection := transfer.Selection[M]{
 		Limit: o.Limit, Rate: o.Rate, DryRun: o.DryRun, Observer: o.Observer,
-		Filter: func(stored M) bool { return o.Filter(s.message(source, stored)) },
+		Filter: func(stored M) bool {
+			msg, _ := s.message(source, stored)
+			return o.Filter(msg)
+		},
 	}
 	switch {
 	case isPeek:
-	case s.Retries.WithHeaders == nil:
-		selection.DryRun = true
-		selection.Patch = func(stored M) (M, error) { return stored, cannotChange(s.Manifest) }
+	case s.Retries.CannotMove != nil:
+		selection.Patch = func(stored M) (M, error) { return stored, s.Retries.CannotMove }
 	case o.DeadLetter:
 		selection.Patch = func(stored M) (M, error) {
-			return s.Retries.WithHeaders(stored, deadLetterHeaders(s.Manifest, s.message(source, stored))), nil
+			msg, _ := s.message(source, stored)
+			return s.Retries.WithHeaders(stored, deadLetterHeaders(s.Manifest, msg)), nil
 		}
 	}
 	return selection
@@ -199,12 +280,12 @@ func addReports(a, b transfer.Report) transfer.Report {
 
 // deadLetterHeaders are the details that a consumer would record in the dead letter.
 func deadLetterHeaders(m topology.Manifest, msg *Message) map[string]any {
-	h, text := m.Headers.OfDeadLetter(), operatorCause
+	h, text := m.Headers.OfDeadLetter(), string(consumer.CauseOperator)
 	if msg.LastError != "" {
 		text += ": " + msg.LastError
 	}
 	return map[string]any{
-		topology.HeaderCause: operatorCause, topology.HeaderFailedIn: m.WorkQueue.Name, h.Error: text,
+		topology.HeaderCause: string(consumer.CauseOperator), topology.HeaderFailedIn: m.WorkQueue.Name, h.Error: text,
 		h.Attempts: int64(msg.Attempts), h.LastFailedAt: time.Now().UTC().Format(time.RFC3339),
 	}
 }
@@ -217,8 +298,9 @@ func (f FailedMessages[M]) peekRetries(ctx context.Context, o PeekOptions) (out 
 		return out, err
 	}
 	collect := out.Collect(o, stop)
+	filter := s.countingUndecided(o.Filter)
 	take := func(msg *Message) bool {
-		if o.Filter != nil && !o.Filter(msg) {
+		if !filter(msg) {
 			return false
 		}
 		if f.ForDisplay != nil {
@@ -230,14 +312,16 @@ func (f FailedMessages[M]) peekRetries(ctx context.Context, o PeekOptions) (out 
 	r, err := s.runStored(ctx, transfer.Target{AcceptLoss: o.AcceptLoss},
 		MoveOptions{Filter: take, Limit: o.Limit, DryRun: true, Progress: o.Progress}, true)
 	reported := s.unstored(len(f.Retries.Queues) > 0)
-	out.Found, out.Scanned, out.Missed = r.Found+len(reported)+s.omitted, r.Scanned(), r.Missed+s.omitted
+	out.Found, out.Scanned = r.Found+len(reported)+s.omitted(), r.Scanned()
 	for _, report := range reported {
 		if o.Limit == 0 || out.Matched < o.Limit {
 			out.Scanned++
-			take(&report.Message)
+			take(report.message())
 		}
 	}
-	out.Lost, out.Unanswered, out.Notes = r.Lost, s.unanswered, slices.Concat(s.gaps, s.notes, r.Warnings)
+	out.Lost, out.Unanswered, out.Notes = r.Lost, s.unanswered, slices.Concat(s.gaps(), s.notes, r.Warnings)
+	out.Missed = r.Missed + s.omitted() + s.undecided
+	out.Scanned -= s.undecided
 	if r.Missed > 0 {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s: %s.", out.Coverage(), r.Advice))
 	}
@@ -263,20 +347,18 @@ func (f FailedMessages[M]) moveRetries(ctx context.Context, o MoveOptions) (Move
 	if err != nil {
 		return NotMoved(), err
 	}
-	o.Filter = oncePerMessage(o.Filter)
-	if f.Retries.WithHeaders == nil {
-		to = transfer.Target{}
-	}
+	o.Filter = oncePerMessage(s.countingUndecided(o.Filter))
 	// The replicas come last, because a retry that fails there may move on to a hold queue.
 	r, err := s.runStored(ctx, to, o, false)
 	if err == nil {
 		r.Left = -1
 		err = s.act(ctx, s.unstored(len(f.Retries.Queues) > 0), o, &r)
 	}
-	out := MoveResult{Report: r, Unanswered: s.unanswered, Notes: slices.Concat(s.gaps, s.notes, r.Warnings)}
-	out.Left, out.Found, out.Report.Missed = -1, r.Found+s.omitted, r.Missed+s.omitted
-	if err == nil && (len(s.gaps) > 0 || r.Missed > 0) {
-		out.MissedAdvice = cmp.Or(r.Advice, "some retries may be left; run the command again")
+	out := MoveResult{Report: r, Unanswered: s.unanswered, Notes: slices.Concat(s.gaps(), s.notes, r.Warnings)}
+	out.Left, out.Found, out.Report.Missed = -1, r.Found+s.omitted(), r.Missed+s.omitted()+s.undecided
+	out.Skipped -= s.undecided
+	if err == nil && (len(s.gaps()) > 0 || r.Missed > 0) {
+		out.MissedAdvice = cmp.Or(r.Advice, "some retries were not scanned, and may still wait")
 	}
 	return out, cmp.Or(err, context.Cause(ctx))
 }
@@ -286,15 +368,10 @@ func oncePerMessage(filter Filter) Filter {
 	attempts := map[string]int{}
 	return func(msg *Message) bool {
 		key := msg.contentKey()
-		if n, isKnown := attempts[key]; isKnown && n < msg.Attempts && !msg.Wait.IsReported ||
-			filter != nil && !filter(msg) {
+		if n, isKnown := attempts[key]; isKnown && n < msg.Attempts && !msg.Wait.IsReported || !filter(msg) {
 			return false
 		}
 		attempts[key] = msg.Attempts
 		return true
 	}
-}
-
-func cannotChange(m topology.Manifest) error {
-	return errors.New("the broker keeps this retry of topic " + m.Topic + " until it is due, and cannot end the wait early")
 }

@@ -21,6 +21,7 @@ func (t *topic) failedMessages() ops.FailedMessages[*kgo.Record] {
 			return msg
 		},
 		WithBody: withBody,
+		Retries:  t.retries(),
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
 			return kafkatransfer.Open(t.client, t.m, q), nil
 		},

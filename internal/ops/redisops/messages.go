@@ -19,6 +19,7 @@ type topic struct {
 func newTopic(conn *redisapi.Conn, m topology.Manifest) *topic {
 	return &topic{conn: conn, m: m, FailedMessages: ops.FailedMessages[*redistransfer.Entry]{
 		Manifest: m,
+		Retries:  retriesOf(conn, m),
 		Message:  func(q topology.ManifestQueue, e *redistransfer.Entry) ops.Message { return messageOf(m, *q.Redis, e) },
 		WithBody: func(q topology.ManifestQueue, e *redistransfer.Entry, body []byte,
 			patchDigest string,

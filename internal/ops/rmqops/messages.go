@@ -31,19 +31,22 @@ func (t *topic) failedMessages() ops.FailedMessages[*amqp091.Delivery] {
 		Manifest: t.m,
 		Message:  func(_ topology.ManifestQueue, d *amqp091.Delivery) ops.Message { return messageOf(t.m, d) },
 		WithBody: withBody,
+		Retries:  t.retries(),
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
-			queue, err := t.open(q)
+			queue, err := t.open(rmqtransfer.Open, q)
 			return queueWithAdvice{queue, func(err error) error { return withAdvice(t.m, q, err) }}, err
 		},
 	}
 }
 
-func (t *topic) open(q topology.ManifestQueue) (rmqtransfer.Queue, error) {
+func (t *topic) open(
+	open func(rmqtransfer.Config, topology.Manifest, topology.ManifestQueue) rmqtransfer.Queue, q topology.ManifestQueue,
+) (rmqtransfer.Queue, error) {
 	broker, err := t.access.AMQP(t.m.VHost)
 	if err != nil {
 		return rmqtransfer.Queue{}, err
 	}
-	return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, Management: t.management}, t.m, q), nil
+	return open(rmqtransfer.Config{Dial: broker.Dial, Management: t.management}, t.m, q), nil
 }
 
 // management returns a view of the management API with an empty cache, so that the message-loss checks of a long-lived

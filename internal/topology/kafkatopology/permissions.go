@@ -91,6 +91,9 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	if role == topology.AccessOperator {
 		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow Describe on all topics and "+
 			"groups, and DescribeConfigs on all topics.")
+		if len(m.HoldQueues) > 0 {
+			g.Notes = append(g.Notes, "To read waiting retries, also allow Read on the hold topics.")
+		}
 	}
 	return g, err
 }

@@ -4,6 +4,7 @@
 //
 //	queue.go         Open, and a run of a dead-letter or parked queue
 //	replay.go        the target of such a run, and the headers of its copies
+//	hold.go          how a run of a hold queue differs
 //	facts.go         what the management API, AMQP and the manifest say about a queue
 //	guard.go         the risks for which a run is refused
 //	guard_target.go  the risks of its target

@@ -44,6 +44,10 @@ func (g *guard) completeReport(m *mover, err error) error {
 			"oldest messages; run again when it has capacity",
 			formatMessageCount(unscannedCount, "was", "were"), m.opts.Target, rmqtopology.ArgMaxLength, m.opts.Capacity)
 		return nil
+	case g.isHold && r.Consumers == 0: // the unscanned messages have expired
+		if m.opts.Limit == 0 && err == nil {
+			r.Found -= unscannedCount
+		}
 	case err == nil && unscannedCount > 0 && (m.opts.Limit == 0 || m.selectedCount < m.opts.Limit):
 		r.Missed = unscannedCount
 		r.Advice = fmt.Sprintf("%s not scanned, because another consumer, replay or inspect was "+
@@ -117,7 +121,7 @@ func (g *guard) reportRequeues(m *mover) {
 			"A copy starts with a new delivery count and TTL.",
 			formatMessageCount(m.limitTracker.copiedCount, "was", "were"), limit)
 	}
-	if !g.isQuorumSource() || requeuedCount <= 0 {
+	if !g.isQuorumSource() || requeuedCount <= 0 || g.requeuesByClosing() && !hasLimit {
 		return
 	}
 	if !rmqtopology.AtLeast(g.version, "4.3") {

@@ -40,7 +40,7 @@ func (m *mover) finish(ctx context.Context) error {
 	for i, d := range m.deferredAcks {
 		m.countResult(d, i < ackedCount)
 	}
-	if !s.ch.IsClosed() {
+	if !s.ch.IsClosed() && !m.guard.requeuesByClosing() {
 		err = errors.Join(err, s.requeueHeld())
 	}
 	if m.guard != nil {

@@ -101,6 +101,8 @@ func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) err
 	switch c := g.sourceSettings.Queue.Capacity(g.sourceSettings.Policies); {
 	case limit == 0:
 		return risk
+	case g.isHold: // see checkHoldLimit
+		return nil
 	case isMigrating:
 		obstacle = "the queue is being migrated"
 	case g.sourceSettings.DeadLetters() && g.sourceSettings.Setting(rmqtopology.ArgDeadLetterKey) == nil:

@@ -34,6 +34,8 @@ type deliveryLimitTracker struct {
 	nackIsDelivery bool
 	// canCopy is false if copying is impossible, and the user has accepted the loss.
 	canCopy bool
+	// hasKeptHalfUsed says that a message is requeued although it has used half of the limit.
+	hasKeptHalfUsed bool
 	// deliveriesBelowLimit counts the deliveries since the last one that was at the limit.
 	deliveriesBelowLimit int
 	// copiedCount counts the messages copied to the back of the queue, and droppedCount the messages that a requeue drops.
@@ -110,6 +112,9 @@ func (m *mover) keepInSource(d *amqp091.Delivery) {
 
 // holdForRequeue keeps a message unacked until the end of the run, which requeues it.
 func (m *mover) holdForRequeue(d *amqp091.Delivery) {
+	if l := m.limitTracker; l != nil && l.nackIsDelivery && deliveryCount(d) >= l.limit/2 {
+		l.hasKeptHalfUsed = true
+	}
 	if m.limitTracker != nil && m.limitTracker.dropsOnRequeue(d) {
 		m.limitTracker.droppedCount++
 	}

@@ -44,11 +44,12 @@ type Config struct {
 	EmptyKey bool
 }
 
-// Queue is a topic's dead-letter or parked queue.
+// Queue is a topic's dead-letter queue, parked queue or hold queue.
 type Queue struct {
 	cfg      Config
 	manifest topology.Manifest
 	source   topology.ManifestQueue
+	isHold   bool
 }
 
 var (
@@ -58,7 +59,7 @@ var (
 
 // Open opens a topic's dead-letter or parked queue. It does not connect.
 func Open(cfg Config, m topology.Manifest, source topology.ManifestQueue) Queue {
-	return Queue{cfg, m, source}
+	return Queue{cfg: cfg, manifest: m, source: source}
 }
 
 // Abilities implements [transfer.Queue].
@@ -69,6 +70,9 @@ func (Queue) Abilities() transfer.Abilities {
 // Run implements [transfer.Queue]. A refusal wraps [rmqtopology.ErrMayLose], and has touched no message.
 func (q Queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
 	o := q.Resolve(to)
+	if q.isHold {
+		o = q.resolveHold(to)
+	}
 	o.Selection = s
 	g := &guard{Queue: q, acceptLoss: to.AcceptLoss}
 	r, err := move(ctx, o, g)

@@ -1,6 +1,7 @@
 package rmqtransfer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -138,7 +139,7 @@ func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool
 		err = m.handleSelected(ctx, d)
 	}
 	m.keepCurrentDelivery()
-	return err
+	return cmp.Or(err, m.checkHoldLimit())
 }
 
 // exemptFromLimit records that a message does not count towards Options.Limit, so the run may read another instead.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -22,6 +23,9 @@ type Entry struct {
 	ID string
 	// Fields are its names and values, alternating, in their order. A name can repeat.
 	Fields []string
+	// Deliveries and DueAt are set only if the entry waits for a retry.
+	Deliveries int64
+	DueAt      time.Time
 }
 
 // MessageID is the id that the message was first published with, or else the entry's.
@@ -29,14 +33,16 @@ func (e *Entry) MessageID() string { return redistopology.Decode(e.ID, "", e.Fie
 
 // With returns a copy in which the first field of that name has the value. It adds a missing field.
 func (e *Entry) With(name, value string) *Entry {
-	fields := slices.Clone(e.Fields)
-	for pair := range slices.Chunk(fields, 2) {
+	clone := *e
+	clone.Fields = slices.Clone(e.Fields)
+	for pair := range slices.Chunk(clone.Fields, 2) {
 		if pair[0] == name {
 			pair[1] = value
-			return &Entry{e.ID, fields}
+			return &clone
 		}
 	}
-	return &Entry{e.ID, append(fields, name, value)}
+	clone.Fields = append(clone.Fields, name, value)
+	return &clone
 }
 
 // copyFields returns the fields to add to the target stream when the entry is moved, except excludedNames. The new

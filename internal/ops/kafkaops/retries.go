@@ -1,0 +1,34 @@
+package kafkaops
+
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkatransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+var errInHoldTopic = errors.New("a retry in a Kafka hold topic cannot leave it before it is due")
+
+// retries returns the records of the topic's hold queues that their groups have not settled.
+func (t *topic) retries() ops.StoredRetries[*kgo.Record] {
+	return ops.StoredRetries[*kgo.Record]{
+		Queues: t.m.HoldQueues, CannotMove: errInHoldTopic,
+		Open: func(q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
+			return kafkatransfer.OpenHold(t.client, t.m, q), nil
+		},
+		Message: func(q topology.ManifestHoldQueue, r *kgo.Record) ops.Message {
+			msg := messageOf(t.m, r)
+			attempts := int(t.m.Headers.Retries(msg.Headers))
+			if attempts == 0 {
+				return msg
+			}
+			msg.FailedAt = r.Timestamp
+			return msg.Waiting(t.m, q, attempts, r.Timestamp.Add(time.Duration(q.Delay)))
+		},
+	}
+}

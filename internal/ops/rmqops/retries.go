@@ -1,0 +1,50 @@
+package rmqops
+
+import (
+	"maps"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// retries returns the retries in the topic's hold queues.
+func (t *topic) retries() ops.StoredRetries[*amqp091.Delivery] {
+	return ops.StoredRetries[*amqp091.Delivery]{
+		Queues: t.m.HoldQueues, Message: t.retryOf,
+		Open: func(q topology.ManifestQueue) (transfer.Queue[*amqp091.Delivery], error) {
+			queue, err := t.open(rmqtransfer.OpenHold, q)
+			return queueWithAdvice{queue, func(err error) error { return withAdvice(t.m, q, err) }}, err
+		},
+		WithHeaders: func(original *amqp091.Delivery, headers map[string]any) *amqp091.Delivery {
+			clone := *original
+			clone.Headers = amqp091.Table{}
+			maps.Copy(clone.Headers, original.Headers)
+			maps.Copy(clone.Headers, headers)
+			return &clone
+		},
+	}
+}
+
+func (t *topic) retryOf(q topology.ManifestHoldQueue, d *amqp091.Delivery) ops.Message {
+	msg := messageOf(t.m, d)
+	rejections := rmqtopology.Rejections(msg.Headers, t.m.WorkQueue.Name)
+	attempts := int(t.m.Headers.Retries(msg.Headers) + rejections)
+	// Topics can share a custom hold queue, which then tells their messages apart by the routing key.
+	if attempts == 0 || rejections == 0 && q.Route != nil && q.Route.RoutingKey != d.RoutingKey {
+		return msg
+	}
+	// RabbitMQ does not show when a message expires, and few conventions record when it failed.
+	var due time.Time
+	if rejections > 0 || t.m.Headers.LastFailedAt != "" && msg.Headers[t.m.Headers.LastFailedAt] != nil {
+		due = msg.FailedAt.Add(time.Duration(q.Delay))
+	} else {
+		msg.FailedAt = time.Time{}
+	}
+	return msg.Waiting(t.m, q, attempts, due)
+}
