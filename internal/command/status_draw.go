@@ -42,6 +42,10 @@ func (a *app) drawNotes(statuses []ops.Status) string {
 	for _, v := range statuses {
 		notes = append(notes, v.Notes...)
 	}
+	// One example is enough.
+	if i := slices.IndexFunc(statuses, func(s ops.Status) bool { return s.RetriesHint != "" }); i >= 0 {
+		notes = append(notes, statuses[i].RetriesHint)
+	}
 	return a.notes(notes)
 }
 

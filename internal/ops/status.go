@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
@@ -26,6 +27,8 @@ type Status struct {
 	// Location and Policy describe the topic's vhost, region or server, and its retry policy.
 	Location string `json:"-"`
 	Policy   string `json:"-"`
+	// RetriesHint names the command that shows waiting retries, if there may be some.
+	RetriesHint string `json:"-"`
 	// CountsDelayed says that the broker counts delayed messages, and reports neither consumers nor rates.
 	CountsDelayed bool `json:"-"`
 	// DueIncludesRunning says that [Queue.Due] includes the messages that handlers are processing. That is possible
@@ -102,7 +105,7 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	s := Status{
 		VHost: m.VHost, Topic: m.Topic, Queues: queues, NeedsAttention: listProblems(m, queues), Unchecked: []string{},
 		Notes:    append([]string{}, notes...),
-		Location: brokers.All.Location(m), Policy: PolicyText(m), Paused: m.Paused,
+		Location: brokers.All.Location(m), Policy: PolicyText(m), Paused: m.Paused, RetriesHint: retriesHint(m, queues),
 	}
 	for i := range queues {
 		q := &queues[i]
@@ -125,14 +128,34 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	return s
 }
 
+// scopeFlagOf returns the flag that selects a topic's broker or vhost, after a space.
+func scopeFlagOf(m topology.Manifest) string {
+	switch scope := PlaceOf(m).Scope; {
+	case scope == "":
+		return " --" + m.Broker
+	case m.VHost == "":
+		return " --region " + ShellQuote(scope)
+	}
+	return " --vhost " + ShellQuote(m.VHost)
+}
+
+// retriesHint is "" unless messages are delayed, or are unacked while none is acked.
+func retriesHint(m topology.Manifest, queues []Queue) string {
+	isPositive := func(n *int64) bool { return n != nil && *n > 0 }
+	if !slices.ContainsFunc(queues, func(q Queue) bool {
+		isUnacked := isPositive(q.Unacked) && !q.UnackedExcludesRetries && (q.Acked == nil || *q.Acked == 0)
+		isDelayed := isPositive(q.Delayed) || q.DelaysRetries && pendingDeadLetters(q) > 0
+		return q.Role == topology.RoleHold && isPositive(q.Messages) || q.Role == topology.RoleWork && (isUnacked || isDelayed)
+	}) {
+		return ""
+	}
+	return "to see which messages wait for a retry, add --replica for each consumer to: redeliver retries summary " +
+		ShellQuote(m.WorkQueue.Name) + scopeFlagOf(m)
+}
+
 // listProblems lists the problems that need attention.
 func listProblems(m topology.Manifest, queues []Queue) []string {
-	isDiscovered, scopeFlag := m.Discovery != nil, " --vhost "+ShellQuote(m.VHost)
-	if scope := PlaceOf(m).Scope; scope == "" {
-		scopeFlag = " --" + m.Broker
-	} else if m.VHost == "" {
-		scopeFlag = " --region " + ShellQuote(scope)
-	}
+	isDiscovered, scopeFlag := m.Discovery != nil, scopeFlagOf(m)
 	out := []string{}
 	addProblem := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for _, q := range queues {

@@ -48,7 +48,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	if err != nil {
 		return nil, err
 	}
-	source, err := t.open(queue)
+	source, err := t.open(rmqtransfer.Open, queue)
 	if err != nil {
 		return nil, err
 	}
