@@ -41,7 +41,7 @@ func (m *mover) finish(ctx context.Context) error {
 		m.countResult(d, i < ackedCount)
 	}
 	if !s.ch.IsClosed() && !m.guard.requeuesByClosing() {
-		err = errors.Join(err, s.requeueHeld())
+		err = errors.Join(err, s.requeueHeld(m.guard != nil && m.guard.isHold))
 	}
 	if m.guard != nil {
 		m.guard.reportOverflow(m)

@@ -27,6 +27,8 @@ const (
 	nacksPerPoll   = 16
 	requeueTimeout = 5 * time.Second
 	requeuePoll    = 5 * time.Millisecond
+	// expiringRequeueTimeout replaces requeueTimeout in a hold queue.
+	expiringRequeueTimeout = 100 * time.Millisecond
 	// maxStableCountPolls limits how often awaitStableCount polls a queue whose count keeps changing.
 	maxStableCountPolls = 10
 )
@@ -268,8 +270,9 @@ func (s *source) cancellationError() error {
 		"may have been unacked for longer than the consumer timeout", s.queue)
 }
 
-// requeueHeld requeues the held messages in order. Every other delivery has been acked.
-func (s *source) requeueHeld() error {
+// requeueHeld requeues the held messages in order. Every other delivery has been acked. If mayExpire is set, some
+// never reappear and the others are due soon, so it waits only briefly between batches.
+func (s *source) requeueHeld(mayExpire bool) error {
 	slices.Sort(s.heldTags)
 	want, err := s.countReady()
 	for n, remainingTags := 0, s.heldTags; len(remainingTags) > 0; n++ {
@@ -281,22 +284,26 @@ func (s *source) requeueHeld() error {
 			return fmt.Errorf("requeueing messages to queue %q: %w", s.queue, nackErr)
 		}
 		want, remainingTags = want+len(batch), remainingTags[len(batch):]
-		if err == nil && n%nacksPerPoll == 0 {
-			err = s.awaitReady(want)
+		switch {
+		case err != nil || n%nacksPerPoll != 0:
+		case mayExpire:
+			_ = s.awaitReady(want, expiringRequeueTimeout)
+		default:
+			err = s.awaitReady(want, requeueTimeout)
 		}
 	}
 	s.expectedReady = want
-	if err == nil && len(s.heldTags) > 1 {
+	if err == nil && len(s.heldTags) > 1 && !mayExpire {
 		// Ignore a failed wait, because the report gets the queue's final ready count in any case.
-		_ = s.awaitReady(want)
+		_ = s.awaitReady(want, requeueTimeout)
 	}
 	return nil
 }
 
 // awaitReady waits until want messages are ready. After an error, waiting again is pointless: other consumers are
 // taking messages too.
-func (s *source) awaitReady(want int) error {
-	for start := time.Now(); time.Since(start) < requeueTimeout; time.Sleep(requeuePoll) {
+func (s *source) awaitReady(want int, timeout time.Duration) error {
+	for start := time.Now(); time.Since(start) < timeout; time.Sleep(requeuePoll) {
 		n, err := s.countReady()
 		if err != nil || n >= want {
 			return err
