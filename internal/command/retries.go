@@ -20,10 +20,10 @@ const retriesHelp = `Retries are read from RabbitMQ's hold queues, from Kafka's 
 consumers know the others, without bodies or headers. Pass the address of each consumer's probes, or
 of each sidecar's --listen, with --replica. The exit code is 1 if a replica does not answer.`
 
-const retryActionHelp = `This works on retries in a consumer, in RabbitMQ's hold queues and on Redis. It cannot work in a
-Kafka hold topic, on NATS or Amazon SQS, or under the broker_delayed strategy. A consumer needs its
-token, from --action-token-file or ` + ops.EnvActionToken + `. A move from a hold queue has the
-safety checks of dlq replay. The filters are those of dlq inspect.
+const retryActionHelp = `This works on retries in a consumer, in RabbitMQ's hold queues and on Redis.
+It cannot work in a Kafka hold topic, on NATS or Amazon SQS, or under the broker_delayed strategy.
+A consumer needs its token, from --action-token-file or ` + ops.EnvActionToken + `. A move from a
+hold queue has the safety checks of dlq replay. The filters are those of dlq inspect.
 
 Exit codes:
 

@@ -185,12 +185,14 @@ func TestRetriesInHoldQueues(t *testing.T) {
 	p := must(rmqtopology.Permissions(m, topology.AccessOperator))(t)
 	b.as(rmqtest.User(t, b.broker, b.vhost, p.Configure, p.Write, p.Read, "management"))
 
-	b.run("retries", "summary", "orders", "--vhost", b.vhost).exits(0).says("3 messages", "left out: 1 message", "next due")
+	b.run("retries", "summary", "orders", "--vhost", b.vhost).exits(0).
+		says("3 messages", "left out: 1 message", "next due")
 	b.run("retries", "dead-letter", "orders.json", "--id", "b").exits(0).says("3 found, 1 dead-lettered")
 	b.run("dlq", "inspect", "orders.json").exits(0).says("dead-lettered by an operator: timeout")
 	b.run("retries", "run", "orders.json").exits(0).says("2 found, 2 retried")
 	for _, d := range rmqtest.Drain(t, b.broker, b.vhost, "orders") {
-		if retries = retries[1:]; d.Headers[m.Headers.RetryCount] != int32(2) || d.Headers[topology.HeaderNotBefore] != nil {
+		retries = retries[1:]
+		if d.Headers[m.Headers.RetryCount] != int32(2) || d.Headers[topology.HeaderNotBefore] != nil {
 			t.Errorf("message %s has headers %v", d.MessageId, d.Headers)
 		}
 	}

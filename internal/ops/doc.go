@@ -7,6 +7,8 @@
 //	discover.go the topics of a vhost or region, and their lookup by queue or topic name
 //	origin.go   operations on a discovered queue: a replay returns each message to the topic that it failed in
 //	message.go  a message that failed, and its JSON
+//	retries.go  waiting retries, as one more source of messages
+//	replicas.go the consumers that report and run them
 //	filter.go   message filters
 //	patch.go    the edit of a replayed body
 //	audit.go    the result of an audit, which needs no topic

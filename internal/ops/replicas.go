@@ -120,7 +120,8 @@ func (r *replicaReports) complete(msg *Message) (isHeld bool) {
 		rep.isStored = rep.isStored || rep.Place == retrying.Due && rep.Attempts < msg.Attempts
 	}
 	// Messages that share an id cannot be told apart, so use their errors only if they agree.
-	if len(matches) == 0 || slices.ContainsFunc(matches, func(rep *report) bool { return rep.Error != matches[0].Error }) {
+	differs := func(rep *report) bool { return rep.Error != matches[0].Error }
+	if len(matches) == 0 || slices.ContainsFunc(matches, differs) {
 		return false
 	}
 	rep := matches[0]

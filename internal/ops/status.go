@@ -145,7 +145,8 @@ func retriesHint(m topology.Manifest, queues []Queue) string {
 	if !slices.ContainsFunc(queues, func(q Queue) bool {
 		isUnacked := isPositive(q.Unacked) && !q.UnackedExcludesRetries && (q.Acked == nil || *q.Acked == 0)
 		isDelayed := isPositive(q.Delayed) || q.DelaysRetries && pendingDeadLetters(q) > 0
-		return q.Role == topology.RoleHold && isPositive(q.Messages) || q.Role == topology.RoleWork && (isUnacked || isDelayed)
+		return q.Role == topology.RoleHold && isPositive(q.Messages) ||
+			q.Role == topology.RoleWork && (isUnacked || isDelayed)
 	}) {
 		return ""
 	}

@@ -56,7 +56,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			allKeys, connectCommands, inspectCommands, scriptCommands, "+time +xadd +xpending +xinfo|stream +xinfo|consumers",
 			selector(failureKeys, consumeCommands, "+xrange +xdel"),
 		}
-		g.Notes = append(g.Notes, "To find topics without a manifest and to audit, also allow +scan, +info and reading all keys (%R~*).",
+		g.Notes = append(g.Notes,
+			"To find topics without a manifest and to audit, also allow +scan, +info and reading all keys (%R~*).",
 			fmt.Sprintf("To read, run and dead-letter waiting retries, also allow %q.", RetryRule(m.WorkQueue.Redis.Stream)))
 	default:
 		return g, fmt.Errorf("role %q does not exist on Redis, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)

@@ -69,7 +69,7 @@ func (m *mover) receiveOutstanding() {
 	s := m.source
 	s.isDraining = true
 	maxWait := idleWait
-	if m.limitTracker != nil {
+	if m.limitTracker != nil && !m.guard.isHold { // in a hold queue, the expected messages may have expired
 		maxWait = requeueTimeout
 	}
 	timer := time.NewTimer(maxWait)

@@ -60,6 +60,6 @@ func (m *mover) checkHoldLimit() error {
 	if l == nil || !l.hasKeptHalfUsed || !m.guard.isHold || m.guard.acceptLoss {
 		return nil
 	}
-	return fmt.Errorf("reading it again %w: RabbitMQ %s counts each scan as a delivery, and earlier scans have used half "+
-		"of the limit of %d. Wait until these retries are due", rmqtopology.ErrMayLose, m.guard.version, l.limit)
+	return fmt.Errorf("reading it again %w: RabbitMQ %s counts each scan as a delivery, and earlier scans have used "+
+		"half of the limit of %d. Wait until these retries are due", rmqtopology.ErrMayLose, m.guard.version, l.limit)
 }

@@ -24,7 +24,8 @@ local group, id, count, waiting = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 local p = redis.call('XPENDING', KEYS[1], group, id, id, 1)[1]
 if not p or p[4] ~= count or p[2]:sub(1, #waiting) ~= waiting then return 'gone' end
 if not KEYS[2] then
-  local ids = redis.call('XCLAIM', KEYS[1], group, waiting .. '-0', 0, id, 'IDLE', ARGV[5], 'RETRYCOUNT', count, 'JUSTID')
+  local due = waiting .. '-0'
+  local ids = redis.call('XCLAIM', KEYS[1], group, due, 0, id, 'IDLE', ARGV[5], 'RETRYCOUNT', count, 'JUSTID')
   return #ids == 1 and 'ok' or 'gone'
 end
 if not redis.acl_check_cmd('XACK', KEYS[1], group, id) then
