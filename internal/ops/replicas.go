@@ -91,7 +91,7 @@ func (r Replicas) ask(ctx context.Context, m topology.Manifest) (_ *replicaRepor
 func (r *replicaReports) add(m topology.Manifest, client *retrying.Client, answer *retrying.Report) {
 	for _, q := range answer.Queues {
 		isWorkQueue := slices.ContainsFunc(m.WorkQueues(), func(w topology.ManifestQueue) bool { return w.Name == q.Queue })
-		if !isWorkQueue || q.VHost != m.VHost || q.Broker != m.Broker {
+		if !isWorkQueue || q.VHost != m.VHost {
 			continue
 		}
 		r.consumers, r.unlisted = r.consumers+1, r.unlisted+q.Unlisted
