@@ -49,9 +49,9 @@ func (b Brokers) Audit(ctx context.Context, place ops.Place) (ops.Audit, error) 
 // Statuses returns the status of each topic, in the same order. It also drops the cached data of their vhosts, so that
 // later operations on the topics see the broker's current state.
 func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
-	positions := map[string][]int{}
+	positions, byBroker := map[string][]int{}, map[string][]topology.Manifest{}
 	for i, m := range manifests {
-		positions[m.Broker] = append(positions[m.Broker], i)
+		positions[m.Broker], byBroker[m.Broker] = append(positions[m.Broker], i), append(byBroker[m.Broker], m)
 	}
 	out, errs := make([]ops.Status, len(manifests)), make([]error, len(manifests))
 	for _, name := range slices.Sorted(maps.Keys(positions)) {
@@ -59,8 +59,7 @@ func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 		if err != nil {
 			return nil, err
 		}
-		statuses, err := broker.Statuses(ctx, slices.DeleteFunc(slices.Clone(manifests),
-			func(m topology.Manifest) bool { return m.Broker != name }))
+		statuses, err := broker.Statuses(ctx, byBroker[name])
 		if err = markStarting(broker, err); err != nil && !connerr.IsTransient(err) { // a wrong setting
 			return nil, err
 		}
