@@ -49,8 +49,7 @@ func (a *app) retriesCommand() *cobra.Command {
 	cmd.AddCommand(summary, inspect, a.runRetriesCommand(), a.deadLetterRetriesCommand())
 	for _, child := range cmd.Commands() {
 		a.addDiscoveryFlags(child)
-		child.Flags().StringArrayVar(&a.replicas.Addresses, "replica", nil,
-			"`address` of a consumer's probes or of a sidecar; repeat it for each replica")
+		a.addReplicaFlag(child)
 		for name, usage := range map[string]string{
 			"reason":     "only retries whose error contains this text",
 			"older-than": "only retries that last failed more than this long ago, such as 30m",
@@ -110,29 +109,45 @@ func (a *app) deadLetterRetriesCommand() *cobra.Command {
 
 // retryAction completes a command that moves waiting retries.
 func (a *app) retryAction(cmd *cobra.Command, f *moveFlags, pastVerb string) *cobra.Command {
-	var tokenFile string
 	cmd.Long += "\n\n" + retriesHelp + "\n\n" + retryActionHelp
 	cmd.Args = manifestArgs(1, 1)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if f.o.Replicas = a.replicas; tokenFile != "" {
-			f.o.Replicas.Token = secret.File(tokenFile)
-			if _, err := f.o.Replicas.Token(); err != nil {
-				return fmt.Errorf("--action-token-file: %w", err)
-			}
-		} else if token := os.Getenv(ops.EnvActionToken); token != "" {
-			f.o.Replicas.Token = secret.Fixed(token)
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if f.o.Replicas, err = a.replicasWithToken(cmd); err != nil {
+			return err
 		}
 		return a.move(cmd, retriesKind, f, args[0], pastVerb)
 	}
 	cmd.Flags().IntVar(&f.o.Limit, "limit", 0, "maximum number of messages; 0 means all that wait at the start")
 	cmd.Flags().Float64Var(&f.o.Rate, "rate", 0, "maximum messages per second; 0 means no limit")
 	cmd.Flags().BoolVar(&f.o.DryRun, "dry-run", false, "count the matching messages without changing them")
-	cmd.Flags().StringVar(&tokenFile, "action-token-file", "",
-		"`file` with the replicas' token (or set "+ops.EnvActionToken+")")
+	addActionTokenFlag(cmd)
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addActionLogFlag(cmd)
 	addFilterFlags(cmd, &f.filters)
 	return a.addConnectionFlags(cmd)
+}
+
+func (a *app) addReplicaFlag(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&a.replicas.Addresses, "replica", nil,
+		"`address` of a consumer's probes or of a sidecar; repeat it for each replica")
+}
+
+func addActionTokenFlag(cmd *cobra.Command) {
+	cmd.Flags().String("action-token-file", "", "`file` with the replicas' token (or set "+ops.EnvActionToken+")")
+}
+
+// replicasWithToken returns the replicas of --replica, with their token if there is one.
+func (a *app) replicasWithToken(cmd *cobra.Command) (ops.Replicas, error) {
+	replicas := a.replicas
+	if file := cmd.Flag("action-token-file").Value.String(); file != "" {
+		replicas.Token = secret.File(file)
+		if _, err := replicas.Token(); err != nil {
+			return replicas, fmt.Errorf("--action-token-file: %w", err)
+		}
+	} else if token := os.Getenv(ops.EnvActionToken); token != "" {
+		replicas.Token = secret.Fixed(token)
+	}
+	return replicas, nil
 }
 
 // dueText formats a due time, which may be unknown.

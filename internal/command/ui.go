@@ -20,7 +20,7 @@ func (a *app) uiCommand() *cobra.Command {
 	}
 	var listen string
 	cmd := &cobra.Command{
-		Use: "ui [NAME | MANIFEST]...", Short: "Show topics and dead letters in a local web page",
+		Use: "ui [NAME | MANIFEST]...", Short: "Show topics, retries and dead letters in a local web page",
 		Long: `Ui serves a web page until you press Ctrl-C, and prints its link. The page lists topics with their
 problems first, draws their queues with live depths, and groups dead letters by cause. Without
 arguments, it covers the vhost or region. Drift and the exact retry schedule need a manifest.
@@ -29,24 +29,30 @@ arguments, it covers the vhost or region. Drift and the exact retry schedule nee
 
 The name of a dead-letter or parked queue shows all messages of that queue, whatever their topic.
 
+A topic's tab "Retrying" shows its waiting retries, as redeliver retries does. Pass --replica for
+each consumer that it should ask, and --action-token-file to let it retry or dead-letter there.
+
 The page is read-only unless you pass --allow-writes. It reads messages only when you click, with
 the same guards as dlq inspect. It polls the broker only while a tab is visible, once for all tabs.
 
 The link contains a token that changes with each start. Anyone who has the link and can reach the
-port can use the page. Broker credentials never reach the browser.
+port can use the page. Broker credentials and the replicas' token never reach the browser.
 
 To share the page, put it behind a reverse proxy with TLS, and pass its address as --public-url.
 --link-token-file keeps the token across restarts. If the proxy has a login, pass --user-header
 and --proxy-secret-file instead. The proxy must send that secret in ` + web.SecretHeader + `, and
-its users need no token. --action-log records their replays and purges, and the page lists them.`,
+its users need no token. --action-log records their actions, and the page lists them.`,
 		Example: `  redeliver ui --vhost shop
   redeliver ui manifests/*.json --allow-writes
   redeliver ui --sqs --region eu-west-1 --interval 30s`,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if cfg.Interval < 100*time.Millisecond {
 				return usagef("--interval %s is too short: give 100ms or more", cfg.Interval)
 			}
 			if err := readSharingFlags(cmd, &cfg); err != nil {
+				return err
+			}
+			if cfg.Replicas, err = a.replicasWithToken(cmd); err != nil {
 				return err
 			}
 			listener, address, err := a.listen(listen, &cfg)
@@ -79,10 +85,12 @@ its users need no token. --action-log records their replays and purges, and the 
 	f := cmd.Flags()
 	f.StringVar(&listen, "listen", "127.0.0.1:0", "`address` to listen on; port 0 picks a free port")
 	f.BoolVar(&cfg.Remote, "allow-remote", false, "allow a --listen address that is not loopback; the page has no TLS")
-	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay and purge")
+	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay, purge, and the actions on waiting retries")
 	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
 	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
 	addSharingFlags(cmd)
+	a.addReplicaFlag(cmd)
+	addActionTokenFlag(cmd)
 	cmd.PreRunE = addSchemaFlags(cmd)
 	return a.addDiscoveryFlags(cmd)
 }

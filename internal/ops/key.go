@@ -17,6 +17,11 @@ const keyLength = 32
 
 // Key is a fingerprint that stays the same if the message is requeued. Exact duplicates have the same key.
 func (msg *Message) Key() string {
+	// A retry in a hold queue gets new headers with each failure, which may come between a preview and its confirmation.
+	if msg.Wait != nil && !msg.Wait.IsReported && msg.ID != "" {
+		sum := sha256.Sum256([]byte(msg.contentKey()))
+		return hex.EncodeToString(sum[:keyLength/2])
+	}
 	headers := make(map[string]any, len(msg.Headers))
 	maps.Copy(headers, msg.Headers)
 	delete(headers, topology.HeaderDeliveryCount)

@@ -45,3 +45,18 @@ func TestKeyIgnoresTheTimeZone(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyOfARetrySurvivesAnotherFailure(t *testing.T) {
+	t.Parallel()
+	key := func(id, body string, attempts int) string {
+		msg := Message{Wait: &Wait{}}
+		msg.ID, msg.Body, msg.Headers = id, []byte(body), map[string]any{"attempts": attempts}
+		return msg.Key()
+	}
+	if key("a", "x", 1) != key("a", "x", 2) {
+		t.Error("another failure changes the key")
+	}
+	if key("a", "x", 1) == key("a", "y", 1) || key("a", "x", 1) == key("b", "x", 1) || key("", "x", 1) == key("", "x", 2) {
+		t.Error("different messages share a key")
+	}
+}

@@ -73,3 +73,13 @@ func TestOnlyTheCommandNamesReplicas(t *testing.T) {
 		start(body(ops.RoleWaiting, actionSummary), http.StatusOK)
 	})
 }
+
+func TestKafkaCallsAGroupAKey(t *testing.T) {
+	withPage(t, 2, Config{}, func(t *testing.T, p *page) {
+		p.manifests[1].Broker = "kafka"
+		p.overview()
+		if other, kafka := p.topic(0).Topic.GroupTitle, p.topic(1).Topic.GroupTitle; other != "" || kafka != "Key" {
+			t.Errorf("the titles are %q and %q", other, kafka)
+		}
+	})
+}

@@ -38,6 +38,8 @@ type Line struct {
 	RoutingKey string `json:"routing_key,omitempty"`
 	Patch      string `json:"patch,omitempty"`
 	ID         string `json:"id,omitempty"`
+	// Groups has the errors of the selected groups by their ids, as far as the run has seen their messages.
+	Groups map[string]string `json:"groups,omitempty"`
 	// Result is a message's [transfer.Result]. In an end line it is done, partial or stopped.
 	Result string  `json:"result,omitempty"`
 	Counts *Counts `json:"counts,omitempty"`

@@ -53,7 +53,7 @@ func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOpt
 	if err := r.start(); err != nil {
 		return ops.NotMoved(), r.end(err)
 	}
-	o.Observer = r.observe
+	o.Observer, o.Filter = r.observe, r.noteGroups(o.Filter)
 	result, err := t.Topic.Move(ctx, role, o)
 	r.counts.Missed, r.counts.Lost, r.isPartial = result.Missed, result.Lost, len(result.Unanswered) > 0
 	return result, r.end(err)
@@ -71,7 +71,7 @@ func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeO
 	} else if err := r.start(); err != nil {
 		return ops.PurgeResult{}, r.end(err)
 	}
-	o.Observer = r.observe
+	o.Observer, o.Filter = r.observe, r.noteGroups(o.Filter)
 	result, err := t.Topic.Purge(ctx, role, o)
 	r.counts.Missed, r.counts.Lost = result.Missed, result.Lost
 	return result, r.end(err)
@@ -107,6 +107,12 @@ func (l *Log) newRun(ctx context.Context, line Line) (context.Context, *run) {
 	line.Run = rand.Text()
 	ctx, stop := context.WithCancelCause(ctx)
 	return ctx, &run{log: l, line: line, stop: stop}
+}
+
+// noteGroups returns the filter, extended to record the errors of the selected groups.
+func (r *run) noteGroups(filter ops.Filter) ops.Filter {
+	r.line.Groups = map[string]string{}
+	return ops.NoteGroupErrors(filter, r.line.Options["group"], r.line.Groups)
 }
 
 func (r *run) stopOnError(err error) {

@@ -121,7 +121,7 @@ function question(d) {
   const destination = to ? ['to queue ', name(to)] : ['back to ', origin];
   const more = d.labels.length - 5;
   return [
-    h('p.lead', n === 0 ? `There are no messages to ${action}.` : {
+    (n > 0 || !failed) && h('p.lead', n === 0 ? `There are no messages to ${action}.` : {
       replay: [messages, ' will go ', destination, ' with a new retry count.'],
       export: [messages, ` will be saved as ${d.format === 'csv' ? 'CSV' : 'JSON Lines'}, and stay in the queue.`],
       retry: [messages, ' will run now. Another failure uses up a retry, as usual.'],

@@ -37,7 +37,7 @@ export function message(m, groupTitle) {
     m.body_truncated && 'truncated: export the message to see all of it',
   ];
   const facts = [
-    ...Object.entries({ ...properties, ...(groupTitle && { group: groupTitle }) }).map(([key, title]) => [title, m[key]]),
+    ...Object.entries({ ...properties, ...(groupTitle && { group: groupTitle }), ...(m.waiting && { reason: 'Error' }) }).map(([key, title]) => [title, m[key]]),
     ['Waits in', m.waiting?.in], ['Due at', m.waiting?.due_at], ['Replayed before', m.replays > 0 && count(m.replays, 'time')],
   ].filter(([, value]) => value);
   const reported = m.waiting?.reported;

@@ -49,7 +49,7 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
 }
 
 function extentOf({ replicas, missing, messages: depth }) {
-  if (replicas != null) return `is the work queue · ${count(replicas, 'replica')} to ask`;
+  if (replicas != null) return replicas > 0 && `· a scan asks ${count(replicas, 'replica')}`;
   return missing ? 'is missing' : depth != null && `has ${count(depth)}`;
 }
 

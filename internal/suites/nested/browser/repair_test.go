@@ -91,6 +91,6 @@ func TestUIRepairInBrowser(t *testing.T) {
 		}
 	}
 	page.click("#recent")
-	page.shows("Replay", "3 done")
+	page.shows("3 done", "unknown currency")
 	page.fits("log")
 }

@@ -1,0 +1,109 @@
+package browser_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+func TestUIRetriesInBrowser(t *testing.T) {
+	b := setup(t)
+	page := b.browser()
+	var isDatabaseUp atomic.Bool
+	var handled atomic.Int32
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch body, _ := io.ReadAll(r.Body); {
+		case string(body) == "poison":
+			http.Error(w, "no such article", http.StatusInternalServerError)
+		case !isDatabaseUp.Load():
+			http.Error(w, "the database is down", http.StatusInternalServerError)
+		default:
+			handled.Add(1)
+		}
+	}))
+	t.Cleanup(app.Close)
+	const token = "a-token-that-only-servers-know"
+	b.Write("token", []byte(token))
+	for name, strategy := range map[string]topology.Strategy{"here": topology.InPlace, "held": topology.Republish} {
+		spec := rmqtopology.Spec{
+			Identity: rmqtopology.Identity{Topic: name, VHost: b.vhost}, DeadLetterQueue: name + "-dlq",
+			Retry: topology.RetryPolicy{Strategy: strategy, MaxRetries: 2},
+		}
+		if delays := []time.Duration{10 * time.Minute}; strategy == topology.InPlace {
+			spec.Retry.Delays = delays
+		} else {
+			spec.HoldDelays = delays
+		}
+		b.Write(name+".json", must(spec.Manifest())(t).Encode())
+		b.Run("dev up "+name+".json", 0)
+	}
+	ports := must(testproc.Ports(2))(t)
+	replica, stopped := fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
+	sidecar := b.Command("consume here.json held.json --action-token-file token --url " + app.URL + " --listen " + replica)
+	testkit.Must(t, sidecar.Start())
+	t.Cleanup(func() { _ = sidecar.Wait() }) // the test's context kills it
+
+	for i, name := range []string{"here", "held"} {
+		isDatabaseUp.Store(false)
+		for id, body := range map[string]string{"order-1": "{}", "order-2": "{}", "order-3": "poison"} {
+			b.send(name, amqp091.Publishing{MessageId: id, Body: []byte(body)})
+		}
+		testkit.WaitFor(t, func() (bool, string) {
+			out, _ := b.Command("retries summary " + name + ".json --replica " + replica).CombinedOutput()
+			return strings.Contains(string(out), "3 scanned, 2 groups"), string(out)
+		})
+		page.do(chromedp.Navigate(b.ui(t, name+".json", "--allow-writes", "--action-log", name+".jsonl",
+			"--replica", replica, "--action-token-file", "token")))
+		page.click(".topics [data-row]")
+		page.shows("Retry schedule")
+		page.waitFor("!document.body.textContent.includes('In_place')")
+		page.click(".tabs a[href$=waiting]")
+		page.shows("See what is failing now")
+		page.click("#scan")
+		page.shows("Scanned 3 of 3 messages", "the database is down", "Next due")
+		page.click(".groups tr:nth-child(2) button")
+		page.shows("order-3", "Waits in")
+		page.fits("retries-" + name)
+
+		page.click(".messages input")
+		page.click("#dead-letter")
+		page.shows("1 message will get no more retries")
+		page.fits("dead-letter-" + name)
+		page.click("#confirm")
+		page.click("dialog:has(.notice.good) #close")
+		b.waitDepth(name+"-dlq", 1)
+		b.drain(name+"-dlq", "order-3")
+
+		isDatabaseUp.Store(true)
+		page.click(".groups td input")
+		page.click("#retry")
+		page.shows("2 messages will run now")
+		page.click("#confirm")
+		page.click("dialog:has(.notice.good) #close")
+		testkit.WaitFor(t, func() (bool, string) { return int(handled.Load()) == 2*(i+1), "the retries have not run" })
+		page.shows("No groups are left")
+		page.click("#recent")
+		page.shows("Dead-letter", "2 done", "the database is down")
+		page.fits("retries-log")
+	}
+
+	page.do(chromedp.Navigate(b.ui(t, "here.json", "--replica", replica, "--replica", stopped)))
+	page.click(".topics [data-row]")
+	page.click(".tabs a[href$=waiting]")
+	page.click("#scan")
+	page.shows("1 replica did not answer")
+	page.fits("retries-unanswered")
+}
