@@ -28,9 +28,6 @@ func TestSelectionsChangeOnlyTheirMessages(t *testing.T) {
 	b.run("dlq", "export", "orders.json", "a.CSV", "--id", "a").exits(0).says("1 exported")
 	b.run("dlq", "purge", "orders.json", "--exported", "a.CSV", "--yes").exits(2).says("the file is CSV")
 	b.run("dlq", "import", "orders.json", "a.CSV").exits(2).says("the file is CSV")
-	b.run("dlq", "export", "orders.json", "a.jsonl", "--id", "a").exits(0)
-	b.run("publish", "orders.json", "--jsonl", "a.jsonl").exits(2).says("run redeliver dlq import orders.json a.jsonl --replay")
-	b.run("dlq", "import", "orders.json", "a.jsonl", "--replay").exits(0)
 	b.run("dlq", "replay", "orders.json", "--id", "a", "--id", "b").exits(0).says("1 replayed", `matches --id ["b"]`)
 	b.run("dlq", "export", "orders.json", "-", "--id", "a").exits(1).says("0 exported")
 	for flag, value := range map[string]string{

@@ -38,7 +38,8 @@ func TestCSVAllowsNoPurge(t *testing.T) {
 		confirm := "/api/jobs/" + p.job(p.request(0, jobRequest{Action: actionExport})).ID + "/confirm"
 		p.refused(p.send(http.MethodPost, confirm, []byte(`{"format":"xls"}`)), http.StatusBadRequest)
 		job := p.job(p.send(http.MethodPost, confirm, []byte(`{"format":"csv"}`)))
-		if file := p.send(http.MethodGet, "/api/jobs/"+job.ID+"/file", nil).Body.String(); !strings.Contains(file, "\n\"a\",") {
+		file := p.send(http.MethodGet, "/api/jobs/"+job.ID+"/file", nil).Body.String()
+		if !strings.Contains(file, "\n\"a\",") {
 			t.Errorf("the file has %q", file)
 		}
 		p.post(job, "saved")

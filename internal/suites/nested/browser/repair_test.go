@@ -18,7 +18,8 @@ func TestUIRepairInBrowser(t *testing.T) {
 	b := setup(t)
 	page := b.browser()
 	incident := time.Date(2024, 3, 1, 14, 0, 0, 0, time.UTC)
-	for i, reason := range []string{"unknown currency", "unknown currency", "unknown currency", "ledger is closed", "timeout"} {
+	const currency = "unknown currency"
+	for i, reason := range []string{currency, currency, currency, "ledger is closed", "timeout"} {
 		b.send("orders-dlq", amqp091.Publishing{
 			MessageId: fmt.Sprint("order/", i), Body: []byte(`{"id":1234567890123456789,"currency":"EURO"}`),
 			Headers: amqp091.Table{
