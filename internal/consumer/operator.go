@@ -54,7 +54,7 @@ func (c *Consumer) failingInProcess() (messages []retrying.Message) {
 	var keyLanes []*lane
 	add := func(t *task, place retrying.Place, dueAt time.Time) {
 		// A retry count without an error proves no failure, because a lost connection raises it too.
-		if t != nil && t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "") {
+		if t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "") {
 			messages, keyLanes = append(messages, c.describe(t.failure, place, dueAt)), append(keyLanes, t.lane)
 		}
 	}
@@ -201,6 +201,9 @@ func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) 
 		f, next := x.failure, c.policyOf(x.task).withoutWait(x.next)
 		if f.isExpedited = action == retrying.Retry; !f.isExpedited {
 			f.deadLettered = make(chan bool, 1)
+			if x.next.Fate != FateRetried { // the count already includes the retry, which now does not run
+				x.setRetries(max(0, x.retries()-1))
+			}
 			next = c.policy().finalAction(CauseOperator, cmp.Or(x.next.Reason, f.reason()))
 		}
 		started = append(started, *f)

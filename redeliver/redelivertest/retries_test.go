@@ -190,6 +190,27 @@ func TestDeadLetterNow(t *testing.T) {
 	}
 }
 
+func TestDeadLetterNowRecordsTheAttemptsMade(t *testing.T) {
+	t.Parallel()
+	o := newOnCall(t, redelivertest.Topic{DeadLetterVia: "publish"}, redeliver.Config{Outage: redeliver.Outage{After: 5}})
+	o.publish(numbered(40)...)
+	o.Advance(7 * time.Second)
+	listed, attempts, places := o.list(40), map[string]int{}, map[retrying.Place]bool{}
+	for _, m := range listed {
+		attempts[m.ID], places[m.Place] = m.Attempts, true
+	}
+	o.act(retrying.DeadLetter, retrying.Done, listed...)
+	dead := o.Dead()
+	if len(dead) != 40 || !places[retrying.Postponed] || !places[retrying.InConsumer] {
+		t.Fatalf("%d dead letters, from %v", len(dead), places)
+	}
+	for _, m := range dead {
+		if m.Attempts != attempts[m.ID] {
+			t.Fatalf("dead letter %s records %d attempts, want %d", m.ID, m.Attempts, attempts[m.ID])
+		}
+	}
+}
+
 func TestDeadLetterNowDiscardsNothing(t *testing.T) {
 	t.Parallel()
 	o := newOnCall(t, redelivertest.Topic{NoDeadLetterQueue: true}, redeliver.Config{})
@@ -317,7 +338,9 @@ func TestActionsNeedTheToken(t *testing.T) {
 	t.Parallel()
 	on := newOnCall(t, redelivertest.Topic{}, redeliver.Config{})
 	b := redelivertest.New(t, redelivertest.Manifest(t, redelivertest.Topic{Name: "refunds"}))
-	fail := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(errors.New("closed")) }
+	fail := func(context.Context, *redeliver.Message) redeliver.Outcome {
+		return redeliver.Retry(errors.New("closed"))
+	}
 	off := b.Consume(redeliver.Config{}, redeliver.HandlerFunc(fail))
 	on.publish("a")
 	b.Publish(redeliver.Message{Body: []byte("private"), Headers: map[string]any{"card": "private"}})
