@@ -157,11 +157,7 @@ func (rep *report) message() *Message {
 	}
 }
 
-var (
-	errActionsOff = errors.New("the consumer accepts no actions: set its Config.ActionToken, or start the sidecar with " +
-		"--action-token-file")
-	errNoToken = errors.New("the consumer needs its action token: pass --action-token-file, or set " + EnvActionToken)
-)
+var errNoToken = errors.New("the consumer needs its action token: pass --action-token-file, or set " + EnvActionToken)
 
 // EnvActionToken is the environment variable that has the replicas' token.
 const EnvActionToken = "REDELIVER_ACTION_TOKEN" //nolint:gosec // a variable's name
@@ -176,7 +172,7 @@ func (r *replicaReports) refusal(rep *report, action retrying.Action) error {
 	case reason != "":
 		return errors.New(reason)
 	case !rep.acceptsActions:
-		return errActionsOff
+		return retrying.ErrActionsOff
 	case r.Token == nil:
 		return errNoToken
 	}

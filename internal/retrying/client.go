@@ -60,26 +60,22 @@ func (c *Client) List(ctx context.Context) (Report, error) {
 	return report, nil
 }
 
-// Act performs an action on messages that the same replica has listed. It returns one result for each handle, in order.
-// After an error it returns the results so far.
+// Act performs an action on up to [MaxMessages] messages that the same replica has listed. It returns one result for
+// each handle, in order.
 func (c *Client) Act(ctx context.Context, token string, action Action, handles []string) ([]Result, error) {
-	var results []Result
-	for chunk := range slices.Chunk(handles, MaxMessages) {
-		request, err := json.Marshal(Request{action, chunk})
-		if err != nil {
-			return results, err
-		}
-		var response Response
-		answer, err := c.send(ctx, http.MethodPost, token, request)
-		if err == nil && (json.Unmarshal(answer, &response) != nil || len(response.Results) != len(chunk)) {
-			err = errNoConsumer
-		}
-		if err != nil {
-			return results, fmt.Errorf("replica %s: %w", c, err)
-		}
-		results = append(results, response.Results...)
+	request, err := json.Marshal(Request{action, handles})
+	if err != nil {
+		return nil, err
 	}
-	return results, nil
+	var response Response
+	answer, err := c.send(ctx, http.MethodPost, token, request)
+	if err == nil && (json.Unmarshal(answer, &response) != nil || len(response.Results) != len(handles)) {
+		err = errNoConsumer
+	}
+	if err != nil {
+		return nil, fmt.Errorf("replica %s: %w", c, err)
+	}
+	return response.Results, nil
 }
 
 var errNoConsumer = errors.New("it does not serve /" + Path + "; use the address of the consumer's probes or of the " +

@@ -143,9 +143,9 @@ type Result struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// Merge removes from the reports each message that another report describes too, and lowers their totals. That happens
-// if two addresses reach the same process, or if a message left the broker early and another process received it.
-// Messages stay in their reports, so that the caller knows where to send a handle.
+// Merge removes from the reports each message that another report describes too. That happens if two addresses reach
+// the same process, or if a message left the broker early and another process received it. Messages stay in their
+// reports, so that the caller knows where to send a handle.
 func Merge(reports ...*Report) {
 	type identity struct{ vhost, queue, id string }
 	type sighting struct {
@@ -168,9 +168,6 @@ func Merge(reports ...*Report) {
 			isStale := ok && last.report != r && !m.Place.IsInProcess() && last.supersedes(m)
 			isDuplicate := isStale || isSeen[m.Handle]
 			isSeen[m.Handle] = true
-			if isDuplicate {
-				r.uncount(m)
-			}
 			return isDuplicate
 		})
 	}
@@ -180,10 +177,4 @@ func Merge(reports ...*Report) {
 func (m Message) supersedes(other Message) bool {
 	return m.Attempts > other.Attempts ||
 		m.Attempts == other.Attempts && m.Place.IsInProcess() && !other.Place.IsInProcess()
-}
-
-func (r *Report) uncount(m Message) {
-	if i := slices.IndexFunc(r.Queues, func(q Queue) bool { return q.VHost == m.VHost && q.Queue == m.Queue }); i >= 0 {
-		r.Queues[i].Total--
-	}
 }

@@ -29,19 +29,17 @@ func TestMerge(t *testing.T) {
 	} {
 		var reports []*retrying.Report
 		for _, m := range []retrying.Message{a, c.other} {
-			queues := []retrying.Queue{{Queue: "orders", Total: 1}}
-			reports = append(reports, &retrying.Report{Queues: queues, Messages: []retrying.Message{m}})
+			reports = append(reports, &retrying.Report{Messages: []retrying.Message{m}})
 		}
 		retrying.Merge(reports...)
-		got, total := "", 0
+		got := ""
 		for _, r := range reports {
-			total += r.Queues[0].Total
 			for _, m := range r.Messages {
 				got += m.Handle
 			}
 		}
-		if got != c.want || total != len(c.want) {
-			t.Errorf("%s: %q of %d, want %q", name, got, total, c.want)
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
 }

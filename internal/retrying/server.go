@@ -65,7 +65,8 @@ type refusal struct {
 }
 
 var (
-	errActionsOff = errors.New("the consumer accepts no actions; set its Config.ActionToken, or start the sidecar " +
+	// ErrActionsOff refuses an action because the application has set no token.
+	ErrActionsOff = errors.New("the consumer accepts no actions: set its Config.ActionToken, or start the sidecar " +
 		"with --action-token-file")
 	errWrongToken = errors.New("the token is missing or wrong; use the consumer's action token")
 	// errNoToken omits the cause, which is the application's and may quote a secret.
@@ -103,7 +104,7 @@ func serveAction(w http.ResponseWriter, r *http.Request, sources []Source) {
 	}
 	if len(sources) > 0 && !slices.Contains(refusals, nil) {
 		// Prefer the refusal of a consumer that has a token.
-		i := slices.IndexFunc(refusals, func(err error) bool { return !errors.Is(err, errActionsOff) })
+		i := slices.IndexFunc(refusals, func(err error) bool { return !errors.Is(err, ErrActionsOff) })
 		refuse(w, http.StatusForbidden, refusals[max(0, i)])
 		return
 	}
@@ -148,7 +149,7 @@ func authorize(r *http.Request, s Source) error {
 	if token = strings.TrimSpace(token); err != nil {
 		return errNoToken
 	} else if token == "" {
-		return errActionsOff
+		return ErrActionsOff
 	}
 	given, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	// Compare hashes, so that the time does not depend on the token's length either.
