@@ -246,7 +246,7 @@ func TestRetriesOnRedis(t *testing.T) {
 	b.env = append(b.env, redisadmin.EnvName("url")+"="+server.URL())
 	in := startIncident(b)
 	b.run("status", "orders.json").says("redeliver retries summary orders --redis")
-	b.run("retries", "summary", "orders", "--redis").exits(0).says("5 messages", "only the consumers know the errors")
+	b.run("retries", "summary", "orders", "--redis").exits(0).says("5 messages", "only the consumers know")
 
 	b.env = append(b.env, redisadmin.EnvName("url")+"="+server.URLForRole(t, m, topology.AccessOperator))
 	rule := redistopology.RetryRule(m.WorkQueue.Redis.Stream)
@@ -281,7 +281,7 @@ func TestRetriesInKafkaHoldTopics(t *testing.T) {
 	b.env = append(b.env, kafkaadmin.EnvName("brokers")+"="+cluster.Address())
 	in := startIncident(b)
 	in.checkGroups()
-	b.run("retries", "summary", "orders.json").exits(0).says("5 messages", "next due").lacks("note:")
+	b.run("retries", "summary", "orders.json").exits(0).says("5 messages", "next due", "postpone in an outage")
 	in.retries("run", "--action-token-file", "token").exits(1).says("0 retried, 5 failed", "cannot leave it")
 	in.await(5, 1)
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
+
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/parser"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -32,11 +34,18 @@ type Wait struct {
 	isUndecided bool
 }
 
-// contentVariable matches the variables of an expression that a replica does not report.
-var contentVariable = regexp.MustCompile(`\b(body|payload|headers|content_type|correlation_id|exchange)\b`)
+// contentVariables are the variables of an expression that a replica does not report.
+var contentVariables = []string{"body", "payload", "headers", "content_type", "correlation_id", "exchange", "$env"}
 
 func (f *Filters) readsContent() bool {
-	return len(f.Headers) > 0 || f.Search+f.CorrelationID != "" || contentVariable.MatchString(f.Where)
+	if len(f.Headers) > 0 || f.Search+f.CorrelationID != "" {
+		return true
+	}
+	tree, err := parser.Parse(f.Where) // compileWhere reports an error
+	return err == nil && ast.Find(tree.Node, func(node ast.Node) bool {
+		variable, ok := node.(*ast.IdentifierNode)
+		return ok && slices.Contains(contentVariables, variable.Value)
+	}) != nil
 }
 
 // hasContent is a filter that rejects and marks a message without a body and headers.
@@ -81,7 +90,7 @@ func (w *Waits) with(msg *Message) *Waits {
 type StoredRetries[M any] struct {
 	// Queues hold the retries, shortest delay first.
 	Queues []topology.ManifestHoldQueue
-	// IsComplete says that no retry waits in a consumer, whatever the topic's strategy is.
+	// IsComplete says that a retry waits in a consumer only during an outage, whatever the topic's strategy is.
 	IsComplete bool
 	// Open opens one of Queues. A run with Target.Replay makes retries due now, and a run with Target.Queue moves them
 	// to the dead-letter queue.
@@ -115,8 +124,6 @@ type retryScan[M any] struct {
 	*replicaReports
 	schemas []Schema
 	notes   []string
-	// lacksErrors and lacksDueTimes say that those are unknown for some message.
-	lacksErrors, lacksDueTimes bool
 	// needsReplicas says that retries can wait where the broker does not show them.
 	needsReplicas bool
 	// undecided counts the messages whose body or headers a filter needed, and did not get.
@@ -153,7 +160,6 @@ func (s *retryScan[M]) message(q topology.ManifestHoldQueue, stored M) (_ *Messa
 	if msg.Wait != nil {
 		// A broker that cannot move a retry also keeps it while a consumer has it.
 		isHeld = s.complete(&msg) && s.Retries.CannotMove != nil
-		s.lacksErrors, s.lacksDueTimes = s.lacksErrors || msg.LastError == "", s.lacksDueTimes || msg.Wait.DueAt == nil
 	}
 	return &msg, isHeld
 }
@@ -239,10 +245,9 @@ func (s *retryScan[M]) runStored(
 	case len(s.Addresses) > 0:
 	case s.needsReplicas:
 		s.notes = append(s.notes, "retries that wait in a consumer are left out: "+passReplicas+".")
-	case s.lacksErrors && (isPeek || o.DeadLetter):
-		s.notes = append(s.notes, "only the consumers know the errors of these retries: "+passReplicas+".")
-	case s.lacksDueTimes && isPeek:
-		s.notes = append(s.notes, "only the consumers know when these retries are due: "+passReplicas+".")
+	default:
+		s.notes = append(s.notes, "only the consumers know the retries that they postpone in an outage, and any missing "+
+			"errors and due times: "+passReplicas+".")
 	}
 	return total, nil
 }

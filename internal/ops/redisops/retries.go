@@ -16,7 +16,7 @@ import (
 // retriesOf returns the entries of the work queue that are pending until their retry.
 func retriesOf(conn *redisapi.Conn, m topology.Manifest) ops.StoredRetries[*redistransfer.Entry] {
 	return ops.StoredRetries[*redistransfer.Entry]{
-		Queues: []topology.ManifestHoldQueue{{ManifestQueue: m.WorkQueue}}, IsComplete: m.Sequence == nil,
+		Queues: []topology.ManifestHoldQueue{{ManifestQueue: m.WorkQueue}}, IsComplete: true,
 		Open: func(topology.ManifestQueue) (transfer.Queue[*redistransfer.Entry], error) {
 			return redistransfer.OpenWaiting(conn, m), nil
 		},
