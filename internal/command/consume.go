@@ -45,7 +45,7 @@ func (a *app) consumeCommand() *cobra.Command {
 		Timeout: 30 * time.Second, ReleaseAfter: 30 * time.Second,
 		Consumer: redeliver.Config{DrainTimeout: redeliver.DefaultDrainTimeout, WaitForBroker: time.Minute},
 	}
-	var listen, secretFile, tokenFile string
+	var listen, secretFile string
 	var follow bool
 	var headers headerFlags
 	cmd := &cobra.Command{
@@ -69,7 +69,10 @@ func (a *app) consumeCommand() *cobra.Command {
 			if cfg.Headers, err = headers.read(); err != nil {
 				return err
 			}
-			if cfg.Consumer.ActionToken, err = sidecarToken(cmd, tokenFile, listen); err != nil {
+			if cmd.Flags().Changed("action-token-file") && listen == "" {
+				return usagef("--action-token-file has no effect without --listen: add it, such as --listen :9090")
+			}
+			if cfg.Consumer.ActionToken, err = actionToken(cmd); err != nil {
 				return err
 			}
 			return a.consume(cmd.Context(), args, cfg, listen, follow)
@@ -112,28 +115,10 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
 	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
 	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries and /metrics, such as :9090")
-	f.StringVar(&tokenFile, "action-token-file", "",
+	f.String("action-token-file", "",
 		"`file` with the token that lets operators retry or dead-letter now (or set REDELIVER_ACTION_TOKEN)")
 	_ = cmd.MarkFlagRequired("url") // the flag is defined above
 	return a.addConnectionFlags(cmd)
-}
-
-// sidecarToken returns the source of the action token, or nil if there is none.
-func sidecarToken(cmd *cobra.Command, file, listen string) (secret.Source, error) {
-	if !cmd.Flags().Changed("action-token-file") {
-		if token := os.Getenv("REDELIVER_ACTION_TOKEN"); token != "" {
-			return secret.Fixed(token), nil
-		}
-		return nil, nil
-	}
-	if listen == "" {
-		return nil, usagef("--action-token-file has no effect without --listen: add it, such as --listen :9090")
-	}
-	token := secret.File(file)
-	if _, err := token(); err != nil {
-		return nil, fmt.Errorf("--action-token-file: %w", err)
-	}
-	return token, nil
 }
 
 func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, follow bool) error {

@@ -138,16 +138,22 @@ func addActionTokenFlag(cmd *cobra.Command) {
 
 // replicasWithToken returns the replicas of --replica, with their token if there is one.
 func (a *app) replicasWithToken(cmd *cobra.Command) (ops.Replicas, error) {
-	replicas := a.replicas
+	token, err := actionToken(cmd)
+	return ops.Replicas{Addresses: a.replicas.Addresses, Token: token}, err
+}
+
+// actionToken returns the source of the token from --action-token-file or the environment, or nil if there is none.
+func actionToken(cmd *cobra.Command) (secret.Source, error) {
+	var token secret.Source
 	if file := cmd.Flag("action-token-file").Value.String(); file != "" {
-		replicas.Token = secret.File(file)
-		if _, err := replicas.Token(); err != nil {
-			return replicas, fmt.Errorf("--action-token-file: %w", err)
+		token = secret.File(file)
+		if _, err := token(); err != nil {
+			return nil, fmt.Errorf("--action-token-file: %w", err)
 		}
-	} else if token := os.Getenv(ops.EnvActionToken); token != "" {
-		replicas.Token = secret.Fixed(token)
+	} else if text := os.Getenv(ops.EnvActionToken); text != "" {
+		token = secret.Fixed(text)
 	}
-	return replicas, nil
+	return token, nil
 }
 
 // dueText formats a due time, which may be unknown.
