@@ -24,6 +24,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -206,6 +207,23 @@ func TestRetriesInHoldQueues(t *testing.T) {
 func TestRetriesOfASidecarInHoldQueues(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec(ladder))
+	if rmqtest.HasVersion(b.broker, "4.0") && !rmqtest.HasVersion(b.broker, "4.3") {
+		t.Skip("this RabbitMQ allows only ten scans of a retry")
+	}
+	startIncident(b).resolve()
+}
+
+func TestRetriesInADeadLetterLoop(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	b.provision(b.spec(func(s *rmqtopology.Spec) {
+		s.Convention, s.HoldDelays = topology.Custom, nil
+		s.Retry = topology.RetryPolicy{Strategy: topology.DeadLetterLoop, MaxRetries: 5}
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {
+			rmqtopology.ArgDeadLetterExchange: "", rmqtopology.ArgDeadLetterKey: "orders.wait.1",
+		}}
+		*s = s.WithExampleHolds(longWaits.Delays[:1])
+	}))
 	if rmqtest.HasVersion(b.broker, "4.0") && !rmqtest.HasVersion(b.broker, "4.3") {
 		t.Skip("this RabbitMQ allows only ten scans of a retry")
 	}
