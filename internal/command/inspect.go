@@ -72,8 +72,11 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 				}
 				return err
 			}
-			if err := a.printMessages(m, ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors(), full), peek,
-				full); err != nil {
+			// The messages are back in their queue, so a signal need not wait for a slow reader of the output.
+			view := ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors(), full)
+			if _, err := ops.Await(cmd.Context(), func() (struct{}, error) {
+				return struct{}{}, a.printMessages(m, view, peek, full)
+			}); err != nil {
 				return err
 			}
 			// A limit asks for a sample. Unacked messages are only noted, because a handler may be working on them.
@@ -140,9 +143,12 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 		addRow("attempts", ops.FormatCount(v.Attempts))
 	}
 	addRow("failed in", v.OriginalQueue)
-	if routesByKey && v.OriginalExchange == "" {
+	switch {
+	case routesByKey && v.OriginalExchange == "":
 		addRow("published to", v.OriginalRoutingKey)
-	} else if v.OriginalExchange != "" || v.OriginalRoutingKey != "" {
+	case v.Wait != nil && v.Wait.IsReported: // a replica does not report the exchange
+		addRow("routing key", v.OriginalRoutingKey)
+	case v.OriginalExchange != "" || v.OriginalRoutingKey != "":
 		addRow("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
 	}
 	addRow("group", v.Group)

@@ -223,8 +223,10 @@ func (a *app) printMove(v ops.MoveView, r ops.MoveResult, pastVerb string, accep
 			if f.Unknown {
 				kind, stay = "unconfirmed:", stay+" and may also have been copied"
 			}
-			a.printf("  %s %s %s, the first with id %q: %s\n",
-				a.styled(red, kind), ops.MessageCount(f.Count), stay, f.MessageID, sanitize(f.Err.Error()))
+			if f.MessageID != "" {
+				stay += fmt.Sprintf(", the first with id %q", f.MessageID)
+			}
+			a.printf("  %s %s %s: %s\n", a.styled(red, kind), ops.MessageCount(f.Count), stay, sanitize(f.Err.Error()))
 		}
 		a.printf("%s", a.notes(r.Notes))
 	}

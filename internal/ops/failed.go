@@ -22,6 +22,8 @@ type FailedMessages[M any] struct {
 	WithBody func(q topology.ManifestQueue, stored M, body []byte, mark string) M
 	// ForDisplay, if set, changes a message that a peek returns. Filters see it unchanged.
 	ForDisplay func(Message) Message
+	// KeyIsGroup says that a routing key names an entity and not a route, as a Kafka key or an SQS message group does.
+	KeyIsGroup bool
 	// Retries is empty if the broker does not show waiting retries.
 	Retries StoredRetries[M]
 }

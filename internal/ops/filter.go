@@ -92,6 +92,9 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 		}
 		filters = append(filters, func(msg *Message) bool {
 			at := msg.FailedAt
+			if msg.Wait != nil {
+				msg.Wait.isUndated = at.IsZero()
+			}
 			return !at.IsZero() && at.Before(cutoff) == limit.wantsOlder
 		})
 	}

@@ -39,6 +39,8 @@ type report struct {
 	retrying.Message
 	replica        *retrying.Client
 	acceptsActions bool
+	// group is the message's Kafka key or SQS message group.
+	group string
 	// isStored says that the broker has shown a later state of the message.
 	isStored bool
 }
@@ -56,7 +58,7 @@ type replicaReports struct {
 }
 
 // ask lists a topic's failing messages. Its error is about an invalid address.
-func (r Replicas) ask(ctx context.Context, m topology.Manifest) (_ *replicaReports, err error) {
+func (r Replicas) ask(ctx context.Context, m topology.Manifest, keyIsGroup bool) (_ *replicaReports, err error) {
 	clients := make([]*retrying.Client, len(r.Addresses))
 	for i, address := range r.Addresses {
 		if clients[i], err = retrying.NewClient(address); err != nil {
@@ -83,6 +85,11 @@ func (r Replicas) ask(ctx context.Context, m topology.Manifest) (_ *replicaRepor
 			out.unanswered, out.failures = append(out.unanswered, clients[i].String()), append(out.failures, errs[i])
 		}
 		out.add(m, clients[i], answer)
+	}
+	if keyIsGroup {
+		for _, rep := range out.reports {
+			rep.group = rep.RoutingKey
+		}
 	}
 	return out, nil
 }
@@ -153,7 +160,8 @@ func (rep *report) message() *Message {
 			Reason:  rep.Error, LastError: rep.Error, FailedAt: rep.LastFailedAt, Attempts: rep.Attempts,
 			OriginalQueue: rep.Queue, OriginalRoutingKey: rep.RoutingKey,
 		},
-		Wait: &Wait{In: in, DueAt: timeOrNil(rep.DueAt), IsReported: true, handle: rep.Handle},
+		Group: rep.group,
+		Wait:  &Wait{In: in, DueAt: timeOrNil(rep.DueAt), IsReported: true, handle: rep.Handle},
 	}
 }
 

@@ -29,9 +29,10 @@ type Wait struct {
 	// IsReported says that a replica described the message, which therefore has no body and no headers here.
 	IsReported bool `json:"reported,omitempty"`
 
-	// handle is the replica's name for the message. isUndecided says that a filter needed its body or headers.
-	handle      string
-	isUndecided bool
+	// handle is the replica's name for the message.
+	handle string
+	// isUndecided says that a filter needed its body or headers, and isUndated that one needed its time of failure.
+	isUndecided, isUndated bool
 }
 
 // contentVariables are the variables of an expression that a replica does not report.
@@ -126,8 +127,8 @@ type retryScan[M any] struct {
 	notes   []string
 	// needsReplicas says that retries can wait where the broker does not show them.
 	needsReplicas bool
-	// undecided counts the messages whose body or headers a filter needed, and did not get.
-	undecided int
+	// undecided counts the messages that lack what a filter needed. undated counts those of them that lack a time.
+	undecided, undated int
 }
 
 const passReplicas = "pass --replica with the address of each consumer's probes, such as --replica http://10.0.0.7:9090"
@@ -143,7 +144,7 @@ func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (
 	case !hasQueues && len(replicas.Addresses) == 0:
 		return nil, Invalidf("only the consumers of topic %q know its waiting retries: %s", m.Topic, passReplicas)
 	}
-	if s.replicaReports, err = replicas.ask(ctx, m); err == nil && !hasQueues && s.consumers == 0 {
+	if s.replicaReports, err = replicas.ask(ctx, m, f.KeyIsGroup); err == nil && !hasQueues && s.consumers == 0 {
 		err = cmp.Or(errors.Join(s.failures...), s.noConsumerError())
 	}
 	return s, cmp.Or(context.Cause(ctx), err)
@@ -168,8 +169,11 @@ func (s *retryScan[M]) message(q topology.ManifestHoldQueue, stored M) (_ *Messa
 func (s *retryScan[M]) countingUndecided(filter Filter) Filter {
 	return func(msg *Message) bool {
 		matches := filter == nil || filter(msg)
-		if msg.Wait.isUndecided {
+		if msg.Wait.isUndecided || msg.Wait.isUndated {
 			s.undecided++
+		}
+		if msg.Wait.isUndated {
+			s.undated++
 		}
 		return matches
 	}
@@ -194,9 +198,13 @@ func (s *retryScan[M]) gaps() (notes []string) {
 	if n := s.omitted(); n > 0 {
 		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the replicas' lists.", MessageCount(n)))
 	}
-	if s.undecided > 0 {
+	if s.undated > 0 {
+		notes = append(notes, fmt.Sprintf("not scanned: %s without a known time of failure; "+
+			"select by --id, --group or --reason.", MessageCount(s.undated)))
+	}
+	if n := s.undecided - s.undated; n > 0 {
 		notes = append(notes, fmt.Sprintf("not scanned: %s that only a consumer reports, without a body or headers; "+
-			"select by --id, --group or --reason.", MessageCount(s.undecided)))
+			"select by --id, --group or --reason.", MessageCount(n)))
 	}
 	return notes
 }

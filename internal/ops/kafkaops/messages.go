@@ -20,8 +20,9 @@ func (t *topic) failedMessages() ops.FailedMessages[*kgo.Record] {
 			msg.OriginalRoutingKey = "" // msg.Group already shows the record's key
 			return msg
 		},
-		WithBody: withBody,
-		Retries:  t.retries(),
+		WithBody:   withBody,
+		KeyIsGroup: true,
+		Retries:    t.retries(),
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
 			return kafkatransfer.Open(t.client, t.m, q), nil
 		},

@@ -27,7 +27,7 @@ type topic struct {
 
 func newTopic(r *Region, m topology.Manifest) *topic {
 	return &topic{Region: r, m: m, FailedMessages: ops.FailedMessages[*types.Message]{
-		Manifest: m, ForDisplay: forDisplay,
+		Manifest: m, ForDisplay: forDisplay, KeyIsGroup: true,
 		Message:  func(_ topology.ManifestQueue, stored *types.Message) ops.Message { return messageOf(m, stored) },
 		WithBody: withBody,
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
@@ -54,6 +54,9 @@ func messageOf(m topology.Manifest, stored *types.Message) ops.Message {
 func forDisplay(msg ops.Message) ops.Message {
 	if msg.Group == msg.OriginalRoutingKey {
 		msg.OriginalRoutingKey = ""
+	}
+	if msg.Wait != nil { // a replica reported it, with the time of its failure
+		return msg
 	}
 	_, sentWithError := topology.FrameworkFailure(msg.Headers)
 	sentWithError = sentWithError && msg.Headers[consumer.HeaderDeadLetterSource] == nil
