@@ -128,10 +128,12 @@ func (f *Filters) idFilters() (filters []Filter, err error) {
 		f.seenIDs[id] = false
 	}
 	if len(f.IDs) > 0 {
-		filters = append(filters, func(msg *Message) bool {
-			_, isWanted := f.seenIDs[msg.ID]
-			if isWanted {
-				f.seenIDs[msg.ID] = true
+		filters = append(filters, func(msg *Message) (isWanted bool) {
+			// Amazon SQS assigns its own id, so the publisher's is in a header.
+			for _, id := range []string{msg.ID, topology.HeaderText(msg.Headers[topology.HeaderMessageID])} {
+				if _, isListed := f.seenIDs[id]; isListed {
+					f.seenIDs[id], isWanted = true, true
+				}
 			}
 			return isWanted
 		})

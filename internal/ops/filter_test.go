@@ -28,3 +28,15 @@ func TestExpressionWithoutEnd(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestIDSelectsByThePublishersIDToo(t *testing.T) {
+	t.Parallel()
+	msg := new(Message)
+	msg.ID, msg.Headers = "assigned", map[string]any{redeliver.MessageIDHeader: "order-7"}
+	for id, want := range map[string]bool{"assigned": true, "order-7": true, "order-8": false} {
+		f := Filters{IDs: []string{id}}
+		if filter, err := f.Filter(t.Context(), nil); err != nil || filter(msg) != want || f.MatchedNoID() == want {
+			t.Errorf("--id %s: want %t (%v)", id, want, err)
+		}
+	}
+}

@@ -57,9 +57,9 @@ func storyID(m *redeliver.Message) string {
 
 // message builds the story's message with the properties that the broker supports.
 func (s story) message(v variant, now time.Time) redeliver.Message {
-	m := redeliver.Message{
-		ID: s.id, Body: []byte(`"` + s.id + `"`), Headers: s.headers, Priority: s.priority, ContentType: "application/json",
-		Type: "order", CorrelationID: "correlation", AppID: "conformance",
+	m := redeliver.Message{ID: s.id, Body: []byte(`"` + s.id + `"`), Headers: s.headers, Priority: s.priority}
+	if isAMQP := v.queueType != ""; isAMQP { // on other brokers, package fields follows these properties
+		m.ContentType, m.Type, m.CorrelationID, m.AppID = "application/json", "order", "correlation", "conformance"
 	}
 	if s.hasOldTimestamp {
 		m.Timestamp = now.Add(-giveUpAfter - time.Hour)
