@@ -10,6 +10,8 @@ import (
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/vm"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Filter reports whether a message is selected.
