@@ -28,17 +28,15 @@ func (c *Consumer) newBatchHost() *batching.Host {
 
 // isStarved reports whether a batch of n messages cannot grow, because the messages that could join it wait for it to
 // finish. This happens to messages that run one at a time: suspected causes of a crash, and messages with the same key.
-func (c *Consumer) isStarved(n int) (starved bool) {
-	q, keys, successors := c.scheduler, 0, 0
+func (c *Consumer) isStarved(n int) bool {
+	keys, successors := 0, 0
 	if c.lanes != nil {
 		keys, successors = c.lanes.activeKeys(), c.lanes.waiting()
 	}
-	q.read(func() {
-		// On a sequenced topic, the batch is starved if two conditions hold. At least n messages wait behind an earlier
-		// message with their key. The batch already has a message of every key, except the keys that wait for a retry.
-		starved = q.suspects.running != nil || successors >= n && keys-q.held.len()-q.postponed.len() <= n
-	})
-	return starved
+	// On a sequenced topic, the batch is starved if two conditions hold. At least n messages wait behind an earlier
+	// message with their key. The batch already has a message of every key, except the keys that wait for a retry.
+	load := c.scheduler.load()
+	return load.runsSuspect || successors >= n && keys-load.held-load.postponed <= n
 }
 
 // callBatch is [Consumer.handleWithTimeout] for a batch.

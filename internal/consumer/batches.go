@@ -160,7 +160,7 @@ func (r *batch) start(lanes [][]*task) *sync.WaitGroup {
 	for _, lane := range lanes {
 		hasWorker := r.acquireWorker()
 		running.Go(func() {
-			ids := r.run(lane, hasWorker)
+			ids := r.handleLane(lane, hasWorker)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.finishedIDs = append(r.finishedIDs, ids...)

@@ -16,9 +16,9 @@ var (
 	errPredecessor = errors.New("an earlier message of its group is not finished")
 )
 
-// run handles a lane, the messages of one FIFO message group, in order. If a message must be redelivered, run also
+// handleLane handles the messages of one FIFO message group in order. If a message must be redelivered, it also
 // requeues its successors. It returns the ids of the messages that may be deleted.
-func (r *batch) run(lane []*task, hasWorker bool) (finishedIDs []string) {
+func (r *batch) handleLane(lane []*task, hasWorker bool) (finishedIDs []string) {
 	l := &batchLane{batch: r, hasWorker: hasWorker}
 	defer l.releaseWorker()
 	for len(lane) > 0 {

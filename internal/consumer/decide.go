@@ -165,7 +165,7 @@ func (p *Policy) Decide(f Facts, o redeliver.Outcome) Action {
 		if p.delaysRequeue() {
 			return p.requeueWithDelay(f, a, delay)
 		}
-		return p.hold(f, a, delay)
+		return p.withHold(f, a, delay)
 	}
 	switch o.Kind() {
 	case redeliver.OutcomeAck:
@@ -296,10 +296,10 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 		if p.Retention > 0 && p.NativeDeadLetter && (a.PublishFailures >= maxCopyTries || delay > p.remainingHold(f)) {
 			return p.reject(a.Cause, a.Reason)
 		}
-		return p.hold(f, a, delay)
+		return p.withHold(f, a, delay)
 	case !isUnpublishable && !errors.Is(publishErr, ErrNoQueue) && a.RequestedDelay > p.remainingHold(f):
 		// The requested delay is too long to wait in this process, so publish the copy again after a.Delay.
-		return p.hold(f, a, a.Delay)
+		return p.withHold(f, a, a.Delay)
 	default:
 		a.Target, a.Hops = nil, false
 		return p.inPlace(f, a, max(a.Delay, a.RequestedDelay))
@@ -390,19 +390,20 @@ func (p *Policy) viaHoldQueue(f Facts, delay time.Duration, a Action) Action {
 // inPlace holds a message in this process, and then requeues it or calls the handler again.
 func (p *Policy) inPlace(f Facts, a Action, delay time.Duration) Action {
 	a.Verb = p.inPlaceVerb(a.Fate)
-	return p.hold(f, a, delay)
+	return p.withHold(f, a, delay)
 }
 
 // inPlaceVerb returns the verb that follows a wait in this process.
 func (p *Policy) inPlaceVerb(f Fate) Verb {
-	if f == FateRetried && p.Counts != topology.CountsNothing && !p.Sequenced && p.Strategy != topology.Republish {
+	isCounted := p.Counts != topology.CountsNothing && !p.failsToCount
+	if f == FateRetried && isCounted && !p.Sequenced && p.Strategy != topology.Republish {
 		return VerbRequeue
 	}
 	return VerbAgain
 }
 
-// hold adds a wait to the action, and shortens the wait if it would reach the consumer timeout.
-func (p *Policy) hold(f Facts, a Action, delay time.Duration) Action {
+// withHold adds a wait to the action, and shortens the wait if it would reach the consumer timeout.
+func (p *Policy) withHold(f Facts, a Action, delay time.Duration) Action {
 	a.Hold, a.Delay = delay, delay
 	if remaining := p.remainingHold(f); delay > remaining {
 		a.Hold, a.Delay, a.IsEarly, a.RemainingDelay = remaining, remaining, true, delay-remaining

@@ -7,8 +7,7 @@
 //	transport.go   what the engine needs from a broker; a folder for each broker, and memory/, implement it
 //	leases/        the unsettled deliveries of a session on NATS or Redis
 //	intake*.go     the order of handler calls, the prefetch, outages, and messages that may crash the process
-//	scheduler.go   the intake's lock, timer and idle workers
-//	review.go      shrinking the prefetch window and requeuing its surplus
+//	scheduler*.go  the intake's lock, timers and idle workers; the other files reach the intake only by its methods
 //	policy.go      the manifest and the configuration, as the decisions need them
 //	decide.go      outcome -> action, under every strategy
 //	engine.go      the Consumer: bind, run, close
@@ -42,7 +41,21 @@
 // cancelled. A settlement can reach only the session that its delivery came from.
 //
 // Amazon SQS, NATS and Redis can also take back a single message. Their sessions are a [Leaser], and the owner of such
-// a task drops it. Kafka takes back whole partitions, and does not count deliveries. Its sessions are also a [Journal].
+// a task drops it. Kafka takes back whole partitions, and does not count deliveries. Its sessions are also a
+// [RetryStore].
+//
+// # Lock order
+//
+// A goroutine takes locks in this order, and unlocks each of them itself:
+//
+//  1. scheduler.callbackMu, under which Config.OnEvent may run
+//  2. Follower.mu
+//  3. healthState.mu or staleCheck.mu
+//  4. scheduler.resizeMu, under which [Session.Resize] runs
+//  5. scheduler.mu, under which the [Clock] and Options.OnActivity are called
+//  6. lanes.mu
+//
+// No other lock is taken under Consumer.mu, failureLog.mu, strandedSet.mu or batch.mu.
 //
 // # What this package must not do
 //

@@ -45,10 +45,7 @@ func (c *Consumer) drain() error {
 	c.log.Info("shutting down", "timeout", timeout, "running", stats.Running, "held", stats.Held)
 	c.health.setPhase(phaseDraining)
 	c.draining.Store(true)
-	q.change(func(now time.Time) {
-		q.stoppedAt, q.cancelAt = now, now.Add(cancelAfter)
-		q.stop(now.Add(timeout / finishDivisor))
-	})
+	q.beginShutdown(timeout/finishDivisor, cancelAfter)
 
 	c.batches.Flush()
 
@@ -66,30 +63,21 @@ func (c *Consumer) drain() error {
 			return // the connection hangs
 		}
 		if s != nil {
-			c.requeueAll(s, redeliver.ErrDraining, q.runsInShutdown)
+			c.requeueAll(s, redeliver.ErrDraining, true)
 		}
 		c.workers.Wait()
 		c.pendingCopies.Wait()
 		if s := c.current; s != nil {
 			// Requeue the tasks that were kept for the workers but never started, or that became ready meanwhile.
-			c.requeueAll(s, redeliver.ErrDraining, nil)
+			c.requeueAll(s, redeliver.ErrDraining, false)
 		}
 		close(finished)
 	}()
 	await(ctx, finished) // work that still hangs at the deadline ends when the session is closed
 
-	stranded := c.unconfirmedCopies.list()
-	q.read(func() {
-		for worker, t := range q.running {
-			if t != nil {
-				stranded = append(stranded, strandedOf(t, "handler", t.startedAt))
-			} else if q.settling[worker].State != "" {
-				stranded = append(stranded, q.settling[worker])
-			}
-		}
-	})
+	stranded := append(c.unconfirmedCopies.list(), q.stranded()...)
 	if s := c.current; s != nil && ctx.Err() != nil && !s.hasEnded.Load() && !c.policy().Sequenced {
-		queued, waiting := q.remove(s, nil)
+		queued, waiting := q.remove(s.owns, false)
 		for _, x := range waiting {
 			queued = append(queued, x.task)
 		}
@@ -104,7 +92,7 @@ func (c *Consumer) drain() error {
 		if err := s.Close(closeCtx); err != nil {
 			c.log.Debug("closing the session", "error", err)
 		}
-		if n := c.noteUnsent(s); s.journal != nil {
+		if n := c.noteUnsent(s); s.retryStore != nil {
 			uncommitted = n
 		}
 	}
@@ -129,10 +117,9 @@ func (c *Consumer) drain() error {
 	return nil
 }
 
-// requeueAll requeues a session's waiting tasks, except the tasks for which the function keep returns true. The workers
-// still handle those.
-func (c *Consumer) requeueAll(s *session, reason error, keep func(*task, time.Time) bool) {
-	queued, waiting := c.scheduler.remove(s, keep)
+// requeueAll requeues a session's waiting tasks. keepsFinishing is that of [scheduler.remove].
+func (c *Consumer) requeueAll(s *session, reason error, keepsFinishing bool) {
+	queued, waiting := c.scheduler.remove(s.owns, keepsFinishing)
 	for _, t := range queued {
 		c.requeue(t, reason, 0)
 	}

@@ -57,7 +57,7 @@ func (o Options) policy() Policy {
 	if o.Dead {
 		p = DeadPolicy(m, brokers.All.Capabilities(m, topology.RoleDeadLetter))
 	}
-	p.digest = m.PolicyDigest()
+	p.digest, p.queueRetries = m.PolicyDigest(), m.Retry.MaxRetries
 	return p
 }
 
@@ -66,8 +66,8 @@ func (o Options) policy() Policy {
 type Consumer struct {
 	manifest topology.Manifest
 	queue    topology.ManifestQueue
-	// currentPolicy is replaced if a reloaded manifest changes delays or retry limits.
-	currentPolicy atomic.Pointer[Policy]
+	// hasDefaultWindow is true if the configuration sets neither Prefetch nor MaxHeld.
+	hasDefaultWindow bool
 	// poller and paused are copied from the options.
 	poller *follow.Poller
 	paused bool
@@ -159,12 +159,11 @@ func New(o Options) (*Consumer, error) {
 	}
 	c := &Consumer{
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
-		poller: o.poller, paused: o.paused,
+		poller: o.poller, paused: o.paused, hasDefaultWindow: o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
 		clock: o.Clock, random: o.Random, activity: o.OnActivity,
 		health: newHealthState(), failures: newFailureLog(),
 		closing: make(chan struct{}), done: make(chan struct{}),
 	}
-	c.currentPolicy.Store(&policy)
 	c.workerHandoff = &workerHandoff{make(chan struct{}, c.cfg.Workers), c.done}
 	c.log = c.cfg.Logger.With("topic", manifest.Topic, "queue", c.queue.Name)
 	if manifest.VHost != "" {
@@ -179,34 +178,13 @@ func New(o Options) (*Consumer, error) {
 	if policy.Sequenced {
 		c.lanes = newLanes(sequenceOf(policy, o.Config.Sequence))
 	}
-	c.scheduler = c.newScheduler(o)
+	c.scheduler = c.newScheduler(o, &policy)
 	c.batches = c.newBatchHost()
 	var err error
 	if c.transport, c.publisher, err = o.Connect(manifest, c.queue, policy.Targets()); err != nil {
 		return nil, err
 	}
 	return c, nil
-}
-
-func (c *Consumer) newScheduler(o Options) *scheduler {
-	p, workers := c.policy(), c.cfg.Workers
-	isDefault := o.Config.Prefetch == 0 && o.Config.MaxHeld == 0
-	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.StoresRetryState)
-	settling := make([]redeliver.Stranded, workers)
-	q := &scheduler{clock: c.clock, activity: c.activity, onDue: c.perform, settling: settling, intake: intake{
-		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers), batchWait: c.cfg.Batch.Wait,
-		isResizable: resizable, isAdaptive: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
-		outage:    outage{Outage: c.cfg.Outage, workers: workers, failedKeys: map[uint64]struct{}{}},
-		suspects:  suspects{singleDelivery: resizable},
-		rateLimit: pacer{rate: c.cfg.RateLimit},
-	}}
-	q.hasDefaultWindow = isDefault
-	q.setPolicy(p, o.Manifest.Retry.MaxRetries)
-	if o.Clock == nil || o.TakesTurns {
-		q.onReview = c.review
-	}
-	q.workAvailable.L, q.takesTurns = &q.mu, o.TakesTurns
-	return q
 }
 
 // effectiveConfig fills in the defaults. If the broker delays retries, the prefetch is small: waiting messages need no
@@ -221,7 +199,7 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 			cfg.Prefetch = cfg.Workers // no message can be received again
 		}
 	}
-	if p.StoresRetryState && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
+	if p.Partitioned && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
 		// Start with the maximum, because this prefetch window cannot grow, and a large window costs only memory.
 		cfg.MaxHeld = redeliver.DefaultMaxWaiting
 	}
@@ -330,16 +308,15 @@ func (c *Consumer) Run(ctx context.Context) error {
 	stopWatching := c.onClose(cancel)
 	defer stopWatching()
 
-	c.scheduler.change(func(time.Time) { c.scheduler.started = true })
+	c.scheduler.markStarted()
 	c.workers.Add(c.cfg.Workers)
-	c.activity.add(c.cfg.Workers)
+	c.activity.add(c.cfg.Workers - 1) // Bind has counted this goroutine, which now becomes idle
 	for i := range c.cfg.Workers {
 		go func() {
 			c.predecessor.await()
 			c.work(i)
 		}()
 	}
-	c.activity.add(-1)
 	err := c.serve(ctx)
 	if drainErr := c.drain(); err == nil {
 		err = drainErr
@@ -402,10 +379,10 @@ func (c *Consumer) markClosed(result error) {
 }
 
 // Pause stops the handler calls until Resume. Running handlers go on.
-func (c *Consumer) Pause() { c.scheduler.change(func(time.Time) { c.scheduler.paused = true }) }
+func (c *Consumer) Pause() { c.scheduler.setPaused(true) }
 
 // Resume ends a pause.
-func (c *Consumer) Resume() { c.scheduler.change(func(time.Time) { c.scheduler.paused = false }) }
+func (c *Consumer) Resume() { c.scheduler.setPaused(false) }
 
 // ResetSequence unblocks a key whose message failed permanently under redeliver.FailAll. It returns false if the key
 // had not failed.

@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-func (c *Consumer) policy() *Policy { return c.currentPolicy.Load() }
+// policy returns the current policy. A new manifest replaces it, and so does a queue that contradicts the manifest.
+func (c *Consumer) policy() *Policy { return c.scheduler.currentPolicy() }
 
 // setPolicy applies the delays and retry limits of a new manifest. Waiting messages keep their counts and due times.
 func (c *Consumer) setPolicy(o Options) {
@@ -18,19 +19,7 @@ func (c *Consumer) setPolicy(o Options) {
 	if limiter, ok := c.transport.(RetryLimiter); ok {
 		limiter.SetRetryLimit(o.Manifest)
 	}
-	var s *session
-	c.scheduler.change(func(time.Time) {
-		c.currentPolicy.Store(&p)
-		c.scheduler.setPolicy(&p, o.Manifest.Retry.MaxRetries)
-		s = c.scheduler.session
-	})
-	s.staleCheck.mu.Lock()
-	defer s.staleCheck.mu.Unlock()
-	// Clear the evidence that the queue does not count or delay requeues as the old manifest says. The queue may match
-	// the new manifest.
-	s.staleCheck.failedToCount, s.staleCheck.failedToDelay, s.staleCheck.requeues = false, false, nil
-	s.policy.Store(nil)
-	c.health.markStale("")
+	c.scheduler.replacePolicy(nil, &p)
 }
 
 // workerHandoff lets a new engine (a [Consumer]) start a worker only when a worker of the engine that it replaces has

@@ -1,9 +1,7 @@
 package consumer
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -37,9 +35,6 @@ type healthState struct {
 	missingQueues map[string]time.Time
 	// failedCopies has the publish failures of each target queue.
 	failedCopies map[string]*copyFailures
-	// staleReason describes how the work queue contradicts the manifest. It is "" if this session has seen no
-	// difference.
-	staleReason string
 	// fullLoggedAt is when the max_held warning was last logged.
 	fullLoggedAt time.Time
 	// dependency has the failures that middleware reports. They have real times, also under a test's clock.
@@ -68,7 +63,7 @@ func newHealthState() *healthState {
 func (v *healthState) markConnected(now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.connected, v.since, v.lastErr, v.attempts, v.staleReason = true, now, nil, 0, ""
+	v.connected, v.since, v.lastErr, v.attempts = true, now, nil, 0
 	if v.phase == phaseNew {
 		v.phase = phaseOpened
 	}
@@ -84,12 +79,6 @@ func (v *healthState) markConnectFailed(attempt int, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.attempts, v.lastErr = attempt, err
-}
-
-func (v *healthState) markStale(finding string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.staleReason = finding
 }
 
 // setPhase sets the phase. "" means running.
@@ -218,11 +207,11 @@ func (c *Consumer) Health() redeliver.Health {
 		c.poller.Degrade(&h)
 		reportDegraded("the manifest pauses the topic; to resume, remove paused and apply")
 	}
-	if v.staleReason != "" {
+	if finding := c.policy().staleFinding(); finding != "" {
 		reportDegraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest",
-			c.queue.Name, v.staleReason)
+			c.queue.Name, finding)
 	}
-	c.scheduler.read(func() { c.intakeHealth(now, reportDegraded) })
+	c.scheduler.reportProblems(now, c.cfg.MaxHeld, c.fullRemedy(), reportDegraded)
 	if c.lanes != nil {
 		if n := c.lanes.failedKeys(); n > 0 {
 			reportDegraded("%d keys failed: their messages are dead-lettered until the keys are reset", n)
@@ -241,70 +230,6 @@ func (c *Consumer) Health() redeliver.Health {
 		}
 	}
 	return h
-}
-
-// stuckAfter is the minimum time for which all workers must be busy, with no handler returning, before health is
-// degraded. initialStuckAfter applies instead until the first handler call has returned.
-const stuckAfter, initialStuckAfter = time.Minute, 3 * time.Minute
-
-// intakeHealth reports why messages do not flow. The scheduler's lock is held.
-func (c *Consumer) intakeHealth(now time.Time, reportDegraded func(format string, args ...any)) {
-	in := &c.scheduler.intake
-	if in.paused {
-		reportDegraded("the consumer is paused: no message is handled until Resume is called")
-	}
-	switch u := &in.outage; {
-	case u.active && (u.isFailing(now) || in.postponed.len()+in.held.len() > 0 || now.Sub(u.lastFailedAt) < degradedFor):
-		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
-			u.failingSince.Format(time.RFC3339), u.lastError)
-	case u.isFailing(now):
-		reportDegraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
-			u.failingSince.Format(time.RFC3339), u.failedCalls, u.lastError)
-	}
-	stuckLimit := initialStuckAfter
-	if in.hasMeasured {
-		stuckLimit = max(stuckAfter, 3*in.handlerTime)
-	}
-	if in.busy == in.workers && now.Sub(in.lastProgress) > stuckLimit {
-		reportDegraded("no handler has returned since %s, and all %d workers are busy; "+
-			"check whether they hang, and set HandlerTimeout",
-			in.lastProgress.Format(time.RFC3339), in.workers)
-	}
-	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > stuckLimit+in.batchWait }
-	// A hung batch also blocks idle workers, so report it even if not all workers are busy.
-	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) {
-		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
-	}
-	if t := in.suspects.running; in.suspects.isolates(t) && !in.policy.countsHandovers() {
-		reportDegraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
-			t.Message.ID, t.startedAt.Format(time.RFC3339))
-	}
-	if !in.isAdaptive && in.lanes != nil {
-		if n := in.blockedInLanes(now.Add(-stuckLimit)); n > c.cfg.Prefetch/2 {
-			reportDegraded("%d of %d prefetched messages wait behind others with the same key, which blocks delivery "+
-				"for other keys; check why the first ones fail or hang, or raise Prefetch on all replicas", n, c.cfg.Prefetch)
-		}
-	}
-	waiting, deferred := in.held.len()+in.postponed.len(), in.held.deferred
-	isAtLimit := !in.isAdaptive && in.held.len() >= cmp.Or(c.cfg.MaxHeld, in.workers)
-	switch {
-	case in.isFull() && c.policy().delaysRequeue() && deferred > 0:
-		reportDegraded("%d deferred messages wait in the consumer, which is the limit: "+
-			"new messages are delivered only as these finish; "+
-			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", deferred)
-	case in.isFull():
-		reportDegraded("%d messages wait for a retry, which is the limit (%d deferred): "+
-			"new messages are delivered only as these finish; %s", waiting, deferred, c.fullRemedy())
-	case isAtLimit && c.cfg.MaxHeld == 0:
-		reportDegraded("waiting messages fill the prefetch of %d, and block the others; set NoPrefetch instead",
-			c.cfg.Prefetch)
-	case isAtLimit && deferred > 0:
-		reportDegraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
-			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long", c.cfg.MaxHeld, deferred)
-	case isAtLimit:
-		reportDegraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
-			"raise MaxHeld, or check why messages fail", c.cfg.MaxHeld)
-	}
 }
 
 // fullRemedy says what to do if too many messages wait. The topic's retry policy does not apply to dead letters.
@@ -328,12 +253,11 @@ func (c *Consumer) noteFull() {
 	if !shouldLog {
 		return
 	}
-	limit, deferred := c.cfg.MaxHeld, 0
-	if c.scheduler.isAdaptive {
+	limit := c.cfg.MaxHeld
+	if c.scheduler.hasAdaptiveWindow() {
 		limit = redeliver.DefaultMaxWaiting
 	}
-	c.scheduler.read(func() { deferred = c.scheduler.held.deferred })
 	c.log.Warn("the limit of waiting messages is reached: new messages are delivered only as these finish, "+
 		"and deferred messages may depend on messages behind them in the queue; check why they fail, or shorten their delays",
-		"max_held", limit, "deferred", deferred)
+		"max_held", limit, "deferred", c.scheduler.load().deferred)
 }

@@ -17,6 +17,7 @@ import (
 //	intake_outage.go    slowing down retries while nothing succeeds
 //	intake_suspects.go  isolating messages that may have crashed a process
 //	intake_handover.go  finishing the messages of a sequenced topic that are near the delivery limit
+//	intake_health.go    why messages do not flow
 //	intake_history.go   what this process knows about messages that it has requeued or lost
 type intake struct {
 	policy *Policy
@@ -25,8 +26,6 @@ type intake struct {
 	// isResizable is true if the transport applies changes of the prefetch window. isAdaptive is true if the
 	// configuration does not fix the window's size.
 	isResizable, isAdaptive bool
-	// hasDefaultWindow is true if the configuration sets neither Prefetch nor MaxHeld.
-	hasDefaultWindow bool
 	// countsHandBack is true if a message spends a retry when it is requeued unhandled.
 	countsHandBack bool
 	// requeuesFreely is true if an unhandled requeue costs nothing, and lets another instance take the message.
@@ -74,16 +73,15 @@ type intake struct {
 	stoppedAt, cancelAt time.Time
 }
 
-// setPolicy sets the policy. queueRetries is the number of retries that the queue allows.
-func (in *intake) setPolicy(p *Policy, queueRetries int) {
+func (in *intake) setPolicy(p *Policy) {
 	in.policy, in.suspects.policy, in.lastRetryCount, in.suspects.nearLimitCount = p, p, math.MaxInt, 0
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
 		// A message with this retry count is on its last delivery: the broker dead-letters it after a requeue.
-		in.lastRetryCount = queueRetries
+		in.lastRetryCount = p.queueRetries
 		// If the consumer publishes dead letters itself, the queue's limit has spare deliveries, so retries never bring
 		// a message near it.
 		if !p.PublishFinal {
-			in.suspects.nearLimitCount = int64(max(2, queueRetries-1))
+			in.suspects.nearLimitCount = int64(max(2, p.queueRetries-1))
 		}
 	}
 	// A low delivery limit ends a message before it has lost enough deliveries to be isolated twice.
@@ -239,9 +237,9 @@ func (in *intake) runsInOutage(t *task) bool {
 	return retries == 0 && maxRetries > 0 || retries == 1 && maxRetries > 2 && t.Message.Redelivered && !t.wasAttempted
 }
 
-// stop begins a shutdown. Tasks that would lose a retry by a requeue are still handled, if they can end by finishBy.
-func (in *intake) stop(finishBy time.Time) {
-	in.stopping, in.finishBy = true, finishBy
+// stop begins a shutdown. Tasks that would lose a retry by a requeue are still handled, if they can end in time.
+func (in *intake) stop(now time.Time, finishIn, cancelIn time.Duration) {
+	in.stopping, in.stoppedAt, in.finishBy, in.cancelAt = true, now, now.Add(finishIn), now.Add(cancelIn)
 	for _, t := range slices.Concat(in.postponed.tasks(), in.suspects.waiting) {
 		in.ready.push(t)
 	}
@@ -308,6 +306,21 @@ func (in *intake) take(match func(*task) bool) []*task {
 		taken = append(taken, t)
 		return true
 	})
+	return taken
+}
+
+// takeRetries removes the matching tasks that wait for a worker or a retry.
+func (in *intake) takeRetries(match func(*task) bool) (taken []*heldTask) {
+	for _, t := range in.take(match) {
+		taken = append(taken, &heldTask{task: t, next: Action{Verb: VerbAgain, RetryCount: t.retries()}})
+	}
+	for _, x := range in.held.take(match) {
+		if x.next.Fate.waits() {
+			taken = append(taken, x)
+		} else {
+			in.held.add(x) // it has failed permanently
+		}
+	}
 	return taken
 }
 

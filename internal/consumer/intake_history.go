@@ -45,6 +45,11 @@ func (h *history) findOrCreate(key uint64) *historyRecord {
 	return r
 }
 
+func (h *history) saveRetry(t *task, retries int, due time.Time) {
+	r := h.findOrCreate(t.key())
+	r.retries, r.due = retries, due
+}
+
 // applyHistory applies the history to a new delivery. It returns the message's record, and clears the stored retry
 // count and due time.
 func (in *intake) applyHistory(t *task) (saved historyRecord) {

@@ -24,10 +24,10 @@ const (
 
 // prefetchBuffer is how many messages are worth prefetching for busy workers.
 type prefetchBuffer struct {
-	// quickCalls counts the recent quick calls. [Consumer.review] halves it periodically, so it is about their number
+	// quickCalls counts the recent quick calls. [scheduler.review] halves it periodically, so it is about their number
 	// in one bufferTime.
 	quickCalls int
-	// size is 0 or a power of two, so it seldom changes. Only [Consumer.review] lowers it for a lack of quick calls.
+	// size is 0 or a power of two, so it seldom changes. Only [scheduler.review] lowers it for a lack of quick calls.
 	size int
 }
 

@@ -12,8 +12,7 @@ import (
 // completeMessage fills in the fields of a delivered message that the manifest and the headers decide.
 func (c *Consumer) completeMessage(m *redeliver.Message) {
 	m.Topic, m.ID, m.FirstSeen = c.manifest.Topic, idOf(m), c.policy().FirstSeen(m)
-	// Only Kafka has tombstones, and it is the only broker with StoresRetryState.
-	m.Tombstone = m.Body == nil && c.policy().StoresRetryState
+	m.Tombstone = m.Body == nil && c.policy().HasTombstones
 	m.OriginalExchange, m.OriginalRoutingKey = m.Exchange, m.RoutingKey
 	if route, ok := c.policy().Headers.RecordedRoute(m.Headers); ok {
 		m.OriginalExchange, m.OriginalRoutingKey = route.Exchange, route.RoutingKey

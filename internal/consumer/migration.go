@@ -14,13 +14,12 @@ func (c *Consumer) releaseForMigrations(s *session) {
 	if !ok || c.policy().Sequenced {
 		return
 	}
-	q := c.scheduler
-	hasWaiting := func() (found bool) {
-		q.read(func() { found = q.held.len()+q.ready.len()+q.postponed.len()+len(q.suspects.waiting) > 0 })
-		return found
+	hasWaiting := func() bool {
+		load := c.scheduler.load()
+		return load.held+load.queued > 0
 	}
 	for watcher.AwaitMigration(s.lifetime, hasWaiting) {
 		c.log.Info("the queue is being migrated: requeuing the waiting messages", "session", s.number)
-		c.requeueAll(s, errMigrating, nil)
+		c.requeueAll(s, errMigrating, false)
 	}
 }

@@ -52,26 +52,10 @@ func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
 // failingInProcess describes the failing tasks of the scheduler.
 func (c *Consumer) failingInProcess() (messages []retrying.Message) {
 	var keyLanes []*lane
-	add := func(t *task, place retrying.Place, dueAt time.Time) {
+	c.scheduler.eachTask(func(t *task, place retrying.Place, dueAt time.Time) {
 		// A retry count without an error proves no failure, because a lost connection raises it too.
 		if t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "") {
 			messages, keyLanes = append(messages, c.describe(t.failure, place, dueAt)), append(keyLanes, t.lane)
-		}
-	}
-	q := c.scheduler
-	q.read(func() {
-		for _, x := range q.held.heap {
-			if x.next.Fate.waits() {
-				add(x.task, retrying.InConsumer, x.next.dueAfter(x.due))
-			}
-		}
-		for _, x := range q.postponed.heap {
-			add(x.task, retrying.Postponed, x.due)
-		}
-		for _, t := range slices.Concat(q.ready.tasks[q.ready.head:], q.suspects.waiting, q.running) {
-			if t != nil {
-				add(t, retrying.Due, t.queuedAt)
-			}
 		}
 	})
 	for i, keyLane := range keyLanes {
@@ -100,7 +84,7 @@ func (c *Consumer) describeDeparture(d *departure) retrying.Message {
 	place, refusal := retrying.InHoldQueue, refusalInHoldQueue
 	if d.holdQueue == "" {
 		place, refusal = retrying.InBroker, refusalInBroker
-	} else if c.policy().StoresRetryState {
+	} else if c.policy().Partitioned {
 		refusal = refusalInHoldTopic
 	}
 	m := c.describe(&d.failure, place, d.dueAt)
@@ -171,34 +155,14 @@ func awaitTrue(ctx context.Context, values <-chan bool) bool {
 	}
 }
 
-// startAction starts an action on the selected tasks that no worker has, and returns copies of their failures. Like the
-// end of a wait, it does not overlap a shutdown.
+// startAction starts an action on the selected tasks that no worker has, and returns copies of their failures.
 func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) (started []failure, isStopping bool) {
 	if action == retrying.DeadLetter && c.policy().DeadLetter == nil {
 		return nil, false
 	}
-	q := c.scheduler
-	q.callbackMu.Lock()
-	defer q.callbackMu.Unlock()
 	isSelected := func(t *task) bool { return t.failure != nil && handles[t.failure.handle] }
-	var taken []*heldTask
-	q.change(func(time.Time) {
-		if isStopping = q.stopping || q.closed; isStopping {
-			return
-		}
-		for _, t := range q.take(isSelected) {
-			taken = append(taken, &heldTask{task: t, next: Action{Verb: VerbAgain, RetryCount: t.retries()}})
-		}
-		for _, x := range q.held.take(isSelected) {
-			if x.next.Fate.waits() {
-				taken = append(taken, x)
-			} else {
-				q.held.add(x) // it has failed permanently since it was listed
-			}
-		}
-	})
-	for _, x := range taken {
-		f, next := x.failure, c.policyOf(x.task).withoutWait(x.next)
+	isOpen := c.scheduler.endWaitsOf(isSelected, func(x *heldTask) {
+		f, next := x.failure, c.policy().withoutWait(x.next)
 		if f.isExpedited = action == retrying.Retry; !f.isExpedited {
 			f.deadLettered = make(chan bool, 1)
 			if x.next.Fate != FateRetried { // the count already includes the retry, which now does not run
@@ -208,8 +172,8 @@ func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) 
 		}
 		started = append(started, *f)
 		c.perform(x.task, next)
-	}
-	return started, isStopping
+	})
+	return started, !isOpen
 }
 
 // reason returns the last error, or nil if it is unknown.

@@ -64,6 +64,12 @@ type Policy struct {
 	Headers topology.Headers
 	// digest identifies the manifest.
 	digest string
+	// queueRetries is the number of retries that the queue allows.
+	queueRetries int
+	// failsToCount and failsToDelay are true once the queue has contradicted the manifest: see [staleCheck]. declared
+	// is then the manifest's policy.
+	failsToCount, failsToDelay bool
+	declared                   *Policy
 }
 
 // holdTier has the hold queues of one tier.
@@ -122,7 +128,7 @@ func DeadPolicy(m topology.Manifest, capabilities topology.Capabilities) Policy 
 		Capabilities: capabilities, NeverGivesUp: true, MaxRetries: math.MaxInt32,
 		Jitter: topology.DefaultJitter, Headers: m.Headers,
 	}
-	if m.DeadLetter != nil && !capabilities.StoresRetryState {
+	if m.DeadLetter != nil && !capabilities.Partitioned {
 		// Assume RabbitMQ 4, whose quorum queues have a delivery limit by default.
 		p.CanRequeue = rmqtopology.DeliveriesOf(m.DeadLetter.ManifestQueue).Check("4") == nil
 	}
@@ -229,7 +235,7 @@ func (p *Policy) limitsRequeues(s Session) bool {
 
 // requeuesFreely reports whether another instance can take a requeued message at once, and at no cost.
 func (p *Policy) requeuesFreely(s Session) bool {
-	isRestricted := p.StoresRetryState || p.Sequenced || p.Strategy == topology.BrokerDelayed
+	isRestricted := p.Partitioned || p.Sequenced || p.Strategy == topology.BrokerDelayed
 	return !isRestricted && !p.countsHandBack(s) && !p.limitsRequeues(s)
 }
 

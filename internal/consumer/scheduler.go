@@ -1,7 +1,9 @@
 package consumer
 
 import (
+	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -9,20 +11,22 @@ import (
 
 // scheduler lets several goroutines share an [intake], the state machine that decides which task (a delivery in
 // progress) a worker handles next. After each change it wakes a worker, sets its one timer and resizes the session's
-// prefetch window, as far as the new state requires.
+// prefetch window, as far as the new state requires. Only the files scheduler*.go touch its fields.
 type scheduler struct {
 	clock    Clock
 	activity activity
 	// onDue continues with a task whose wait is over.
 	onDue func(*task, Action)
-	// onReview is called twice in each bufferTime, while the window may need a change. It is nil with a test's fake
-	// clock, because the test would see the extra timer.
-	onReview func()
+	// onSurplus requeues a task that exceeds the window. It is nil with a test's fake clock, because the test would see
+	// the timer of [scheduler.review].
+	onSurplus func(*task)
 	// takesTurns is [Options].TakesTurns.
 	takesTurns bool
+	// sharedPolicy is the intake's policy, for readers without the lock.
+	sharedPolicy atomic.Pointer[Policy]
 
 	mu sync.Mutex
-	intake
+	in intake
 	// workAvailable wakes idle workers. isWaking is true while a worker has been woken and has no task yet. That worker
 	// wakes the next worker if there is more to do, so that a burst of short tasks does not wake them all.
 	workAvailable sync.Cond
@@ -41,9 +45,9 @@ type scheduler struct {
 
 	timerAt   time.Time
 	stopTimer func() bool
-	// isReviewScheduled is true while a call of onReview is scheduled.
+	// isReviewScheduled is true while a review is scheduled.
 	isReviewScheduled bool
-	// callbackMu is held while onDue or onReview is called.
+	// callbackMu is held while a timer or an operator has tasks that it took from the intake.
 	callbackMu sync.Mutex
 
 	// session is the current session, and wantedWindow is its prefetch window. resizeMu keeps the calls to the
@@ -53,27 +57,40 @@ type scheduler struct {
 	resizeMu     sync.Mutex
 }
 
-// change runs a transition of the intake.
-func (q *scheduler) change(transition func(now time.Time)) {
-	now := q.clock.Now()
-	q.mu.Lock()
-	transition(now)
-	q.unlock(now)
+var errSurplus = errors.New("every worker is busy, so another consumer may take the message")
+
+func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
+	workers, isDefault := c.cfg.Workers, c.hasDefaultWindow
+	resizable := !p.FixedWindow && !o.Dead && (!p.Sequenced || isDefault && p.StopKeepsOrder && !p.Partitioned)
+	settling := make([]redeliver.Stranded, workers)
+	q := &scheduler{clock: c.clock, activity: c.activity, onDue: c.perform, settling: settling, in: intake{
+		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers), batchWait: c.cfg.Batch.Wait,
+		isResizable: resizable, isAdaptive: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
+		outage:    outage{Outage: c.cfg.Outage, workers: workers, failedKeys: map[uint64]struct{}{}},
+		suspects:  suspects{singleDelivery: resizable},
+		rateLimit: pacer{rate: c.cfg.RateLimit},
+	}}
+	q.usePolicy(p)
+	if o.Clock == nil || o.TakesTurns {
+		q.onSurplus = func(t *task) { c.requeue(t, errSurplus, 0) }
+	}
+	q.workAvailable.L, q.takesTurns = &q.mu, o.TakesTurns
+	return q
 }
 
-// read calls f under the lock.
-func (q *scheduler) read(f func()) {
+// lock begins a transition of the intake, and returns its time. A method that only reads locks q.mu itself.
+func (q *scheduler) lock() time.Time {
+	now := q.clock.Now()
 	q.mu.Lock()
-	defer q.mu.Unlock()
-	f()
+	return now
 }
 
 // unlock ends a transition: it updates the timer and the window, wakes a worker if needed, and releases q.mu.
 func (q *scheduler) unlock(now time.Time) {
 	q.setTimer(now)
 	resize := false
-	if q.isResizable && q.started && !q.stopping {
-		w := q.window()
+	if q.in.isResizable && q.started && !q.in.stopping {
+		w := q.in.window()
 		resize, q.wantedWindow = w != q.wantedWindow, w
 	}
 	q.wakeAndUnlock(now)
@@ -100,14 +117,14 @@ func (q *scheduler) wakeAndUnlock(now time.Time) {
 
 // isSteady reports whether tasks can be added and started without a change of the next event or the window.
 func (q *scheduler) isSteady() bool {
-	return q.startsImmediately() && !q.suspects.singleDelivery
+	return q.in.startsImmediately() && !q.in.suspects.singleDelivery
 }
 
 func (q *scheduler) mayStart(now time.Time) bool {
-	if q.stopping {
-		return q.ready.len() > 0
+	if q.in.stopping {
+		return q.in.ready.len() > 0
 	}
-	from, at := q.planNext()
+	from, at := q.in.planNext()
 	return from != fromNone && !at.After(now)
 }
 
@@ -122,9 +139,9 @@ func (q *scheduler) resize() {
 
 // setTimer moves the timer to the intake's next event. q.mu is held.
 func (q *scheduler) setTimer(now time.Time) {
-	at := q.held.nextDue()
-	if !q.startsImmediately() {
-		at = q.nextEvent(now)
+	at := q.in.held.nextDue()
+	if !q.in.startsImmediately() {
+		at = q.in.nextEvent(now)
 	}
 	if q.closed {
 		at = time.Time{}
@@ -145,13 +162,12 @@ func (q *scheduler) onTimer() {
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()
 	var due []*heldTask
-	now := q.clock.Now()
-	q.mu.Lock()
+	now := q.lock()
 	q.timerAt = time.Time{}
 	if !q.closed {
-		due = q.held.takeDue(now)
+		due = q.in.held.takeDue(now)
 	}
-	q.suspects.endExpiredTurn(now)
+	q.in.suspects.endExpiredTurn(now)
 	q.unlock(now)
 	for _, x := range due {
 		q.onDue(x.task, x.next)
@@ -159,178 +175,101 @@ func (q *scheduler) onTimer() {
 }
 
 // initialPrefetch returns the prefetch that a new session begins with.
-func (q *scheduler) initialPrefetch() (prefetch int) {
-	q.read(func() {
-		prefetch = q.prefetch
-		if q.isResizable {
-			prefetch = q.window().Capacity
-		}
-	})
-	return prefetch
+func (q *scheduler) initialPrefetch() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.in.isResizable {
+		return q.in.window().Capacity
+	}
+	return q.in.prefetch
 }
 
-// setSession makes s the session whose window is resized.
+// setSession makes s the session whose window is resized. Its queue is assumed to match the manifest.
 func (q *scheduler) setSession(s *session) {
-	q.change(func(time.Time) {
-		q.session, q.wantedWindow, q.countsHandBack = s, Window{}, q.policy.countsHandBack(s.Session)
-		q.requeuesFreely = q.policy.requeuesFreely(s.Session)
-	})
+	defer q.unlock(q.lock())
+	p := q.in.policy.asDeclared()
+	q.usePolicy(p)
+	q.session, q.wantedWindow = s, Window{}
+	q.in.countsHandBack, q.in.requeuesFreely = p.countsHandBack(s.Session), p.requeuesFreely(s.Session)
 }
 
-// push adds a task that is due for its handler.
-func (q *scheduler) push(t *task) { q.change(func(now time.Time) { q.add(t, now) }) }
+// currentPolicy takes no lock.
+func (q *scheduler) currentPolicy() *Policy { return q.sharedPolicy.Load() }
 
-// pushNew is a faster push for the first deliveries of messages, which need no lookup in the history of failed
-// messages.
-func (q *scheduler) pushNew(tasks []*task) {
-	q.mu.Lock()
-	if q.isSteady() {
-		for _, t := range tasks {
-			t.queuedAt = t.Received
-			q.ready.push(t)
-		}
-		q.wakeAndUnlock(tasks[0].Received)
+// usePolicy is the only writer of the policy. q.mu is held.
+func (q *scheduler) usePolicy(p *Policy) {
+	q.in.setPolicy(p)
+	q.sharedPolicy.Store(p)
+}
+
+// replacePolicy replaces the policy if it is old, or if old is nil. It reports whether it did.
+func (q *scheduler) replacePolicy(old, p *Policy) bool {
+	defer q.unlock(q.lock())
+	if old != nil && old != q.in.policy {
+		return false
+	}
+	q.usePolicy(p)
+	return true
+}
+
+// markStarted notes that there are workers.
+func (q *scheduler) markStarted() {
+	defer q.unlock(q.lock())
+	q.started = true
+}
+
+func (q *scheduler) setPaused(paused bool) {
+	defer q.unlock(q.lock())
+	q.in.paused = paused
+}
+
+// updateWindow resizes the window after a task has begun to wait in its lane.
+func (q *scheduler) updateWindow() { q.unlock(q.lock()) }
+
+// beginShutdown lets workers start only tasks that can end within finishIn. Handlers are cancelled after cancelIn.
+func (q *scheduler) beginShutdown(finishIn, cancelIn time.Duration) {
+	now := q.lock()
+	defer q.unlock(now)
+	q.in.stop(now, finishIn, cancelIn)
+}
+
+// scheduleReview sets the timer of the next review, if the prefetch window may have to shrink or the consumer has more
+// messages than the window allows. q.mu is held.
+func (q *scheduler) scheduleReview() {
+	if q.isReviewScheduled || q.onSurplus == nil || !q.started || q.in.stopping {
 		return
 	}
-	now := q.clock.Now()
-	for _, t := range tasks {
-		q.suspects.classify(t, &q.outage)
-		q.add(t, now)
+	q.isReviewScheduled = q.in.isAdaptive && q.in.buffer != (prefetchBuffer{}) || q.in.surplus() > 0
+	if q.isReviewScheduled {
+		q.clock.AfterFunc(bufferTime/2, q.review)
+	}
+}
+
+// review adapts the prefetch window to the recent handler calls, and requeues the messages that exceed it.
+func (q *scheduler) review() {
+	q.callbackMu.Lock()
+	defer q.callbackMu.Unlock()
+	var surplus []*task
+	now := q.lock()
+	q.isReviewScheduled = false
+	if !q.in.stopping {
+		q.in.decayBuffer(now)
+		surplus = q.in.takeSurplus(now)
 	}
 	q.unlock(now)
-}
-
-// next waits for a worker's next task. It returns nil at the end of a shutdown.
-func (q *scheduler) next(worker int) *task {
-	now := q.clock.Now()
-	q.mu.Lock()
-	q.settling[worker].State = ""
-	for {
-		switch t := q.start(worker, now); {
-		case t != nil && q.isSteady():
-			q.wakeAndUnlock(now)
-			return t
-		case t != nil || q.closed && q.copying == 0:
-			q.unlock(now)
-			return t
-		}
-		q.setTimer(now)
-		q.idleWorkers++
-		q.activity.add(-1)
-		q.workAvailable.Wait()
-		q.idleWorkers--
-		q.isWaking, now = false, q.clock.Now()
-	}
-}
-
-// finishTask ends a worker's task. It reports whether the beginning or the end of an outage is to be logged.
-func (q *scheduler) finishTask(worker int, o *redeliver.Outcome) (outageBegan, outageEnded bool) {
-	now := q.clock.Now()
-	q.mu.Lock()
-	wasLogged, wasImmediate := q.outage.shouldLog, q.startsImmediately()
-	q.settling[worker] = strandedOf(q.running[worker], "connection", now)
-	q.finish(worker, o, now)
-	isLogged := q.outage.shouldLog
-	if wasImmediate && q.isSteady() && (!q.isResizable || q.window() == q.wantedWindow) {
-		q.scheduleReview()
-		q.mu.Unlock() // the worker itself takes the next task
-		return false, false
-	}
-	q.unlock(now)
-	return isLogged && !wasLogged, wasLogged && !isLogged
-}
-
-// finishSettled ends a worker's task that is settled, and starts its next task under the same lock, if one is ready.
-func (q *scheduler) finishSettled(worker int, o *redeliver.Outcome) (next *task, outageEnded bool) {
-	now := q.clock.Now()
-	q.mu.Lock()
-	wasLogged, wasImmediate := q.outage.shouldLog, q.startsImmediately()
-	q.finish(worker, o, now)
-	next, outageEnded = q.start(worker, now), wasLogged && !q.outage.shouldLog
-	if wasImmediate && q.isSteady() && (!q.isResizable || q.window() == q.wantedWindow) {
-		q.wakeAndUnlock(now)
-	} else {
-		q.unlock(now)
-	}
-	return next, outageEnded
-}
-
-// holdResult is the result of [scheduler.hold].
-type holdResult uint8
-
-const (
-	holdAccepted holdResult = iota
-	// holdFull: the task waits, although the limit of waiting messages is reached.
-	holdFull
-	// holdClosed: a shutdown has begun.
-	holdClosed
-	// holdEnded: the task's session has ended.
-	holdEnded
-	// holdRevoked: the task's delivery is lost.
-	holdRevoked
-)
-
-// hold keeps a task until its action is due. If limit tasks are already held, the task counts as a busy worker.
-func (q *scheduler) hold(t *task, a Action, limit int) (result holdResult) {
-	q.change(func(now time.Time) {
-		switch {
-		case q.closed && q.endsWait(t, a, now):
-			q.ready.push(t)
-		case q.closed:
-			result = holdClosed
-		case t.session.hasEnded.Load():
-			// hasEnded is set before the session's tasks are removed, so this check keeps a task from being added after
-			// that.
-			result = holdEnded
-		case t.session.journal != nil && t.isLost():
-			// Likewise, a delivery is marked as lost before the revoked tasks are removed.
-			result = holdRevoked
-		default:
-			blocking := q.held.len()-q.held.blocking >= limit
-			q.held.add(&heldTask{task: t, next: a, due: now.Add(a.Hold), blocksWorker: blocking})
-			result = holdAccepted
-			if blocking || q.isFull() {
-				result = holdFull
-			}
-		}
-	})
-	return result
-}
-
-// countCopy adds to the copies that are awaited, if the topic is sequenced.
-func (q *scheduler) countCopy(delta int) {
-	if q.lanes == nil {
-		return
-	}
-	isDone := false
-	q.read(func() {
-		q.copying += delta
-		isDone = q.closed && q.copying == 0
-	})
-	if isDone {
-		q.workAvailable.Broadcast()
+	for _, t := range surplus {
+		q.onSurplus(t)
 	}
 }
 
 // close stops the timer of the held tasks, and lets the workers return once they have nothing to finish. It waits for a
-// running call of onDue or onReview.
+// running callback.
 func (q *scheduler) close() {
-	q.change(func(now time.Time) {
-		q.closed = true
-		q.endWaits(now)
-	})
+	now := q.lock()
+	q.closed = true
+	q.in.endWaits(now)
+	q.unlock(now)
 	q.workAvailable.Broadcast()
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()
-}
-
-// remove takes out a session's held tasks, and its tasks that wait for a worker. A task that waits for a worker stays
-// if the function keep returns true for it.
-func (q *scheduler) remove(s *session, keep func(*task, time.Time) bool) (queued []*task, waiting []*heldTask) {
-	q.change(func(now time.Time) {
-		queued = q.take(func(t *task) bool { return t.session == s && (keep == nil || !keep(t, now)) })
-		waiting = q.held.take(func(t *task) bool { return t.session == s })
-		q.suspects.endExpiredTurn(now)
-	})
-	return queued, waiting
 }

@@ -2,8 +2,6 @@ package consumer
 
 import (
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -61,7 +59,7 @@ func defaultKey(m *redeliver.Message) string {
 const maxSeenKeys = 4096
 
 // orderWatch notices deliveries of a sequenced topic that the consumer cannot keep in order, or within its memory
-// bound. Each warning is logged once. The scheduler's lock guards it.
+// bound. Each warning is logged once. Only the goroutine that receives touches it.
 type orderWatch struct {
 	// laneOf has the lane of each recent OrderingKey, and priorityOf the broker's priority of each recent lane's last
 	// message, unless that was 0.
@@ -77,50 +75,31 @@ func (c *Consumer) watchOrder(t *task, key string) {
 		return
 	}
 	w, m, published := &c.orderWatch, &t.Message, publishedKey(&t.Message)
-	var isSplit, hasOvertaken, isLarge bool
-	var otherKey string
-	var size int
-	c.scheduler.read(func() {
-		if w.laneOf == nil || len(w.laneOf)+len(w.priorityOf) >= maxSeenKeys {
-			w.laneOf, w.priorityOf = map[string]string{}, map[string]uint8{}
-		}
-		if published != "" && c.cfg.Sequence != nil && !w.warnedOfSplit {
-			otherKey, isSplit = w.laneOf[published]
-			isSplit = isSplit && otherKey != key
-			w.laneOf[published], w.warnedOfSplit = key, isSplit
-		}
-		hasOvertaken = w.priorityOf[key] > m.Priority && !w.warnedOfPriority && c.policy().countsHandovers()
-		if m.Priority > 0 {
-			w.priorityOf[key] = m.Priority
-		}
-		size = c.scheduler.bodySize
-		isLarge = size > 2*MaxWaitingBytes/max(1, c.cfg.MaxHeld) && c.scheduler.hasDefaultWindow && !w.warnedOfSize
-		w.warnedOfPriority, w.warnedOfSize = w.warnedOfPriority || hasOvertaken, w.warnedOfSize || isLarge
-	})
-	if isSplit {
-		c.log.Warn("messages with one OrderingKey have different keys, so they can run out of order; "+
-			"remove Config.Sequence.Key, or --ordering-header",
-			messageAttrs(t, "ordering_key", published, "key", key, "earlier_key", otherKey)...)
+	if w.laneOf == nil || len(w.laneOf)+len(w.priorityOf) >= maxSeenKeys {
+		w.laneOf, w.priorityOf = map[string]string{}, map[string]uint8{}
 	}
-	if hasOvertaken {
+	if published != "" && c.cfg.Sequence != nil && !w.warnedOfSplit {
+		if otherKey, isSeen := w.laneOf[published]; isSeen && otherKey != key {
+			w.warnedOfSplit = true
+			c.log.Warn("messages with one OrderingKey have different keys, so they can run out of order; "+
+				"remove Config.Sequence.Key, or --ordering-header",
+				messageAttrs(t, "ordering_key", published, "key", key, "earlier_key", otherKey)...)
+		}
+		w.laneOf[published] = key
+	}
+	if w.priorityOf[key] > m.Priority && !w.warnedOfPriority && c.policy().countsHandovers() {
+		w.warnedOfPriority = true
 		c.log.Warn("messages with one key have different priorities, so RabbitMQ 4 delivers them out of order; "+
 			"publish them without the priority property", messageAttrs(t, "key", key)...)
 	}
-	if isLarge {
+	if m.Priority > 0 {
+		w.priorityOf[key] = m.Priority
+	}
+	size := c.scheduler.load().bodySize
+	if size > 2*MaxWaitingBytes/max(1, c.cfg.MaxHeld) && c.hasDefaultWindow && !w.warnedOfSize {
+		w.warnedOfSize = true
 		c.log.Warn("a backlog of messages of this size would exceed the consumer's memory bound; "+
 			"set a lower Prefetch on all replicas",
 			"body_bytes", size, "prefetch", c.cfg.Prefetch, "suggested_prefetch", c.cfg.Workers+MaxWaitingBytes/size)
 	}
-}
-
-// blockedInLanes counts the tasks that wait behind a task that has failed, or that started before stuckSince. The
-// other lanes move at the handler's speed.
-func (in *intake) blockedInLanes(stuckSince time.Time) int {
-	heads := in.held.tasks()
-	for _, t := range slices.Concat(in.queued(), in.running) {
-		if t != nil && (t.wasAttempted || !t.startedAt.IsZero() && t.startedAt.Before(stuckSince)) {
-			heads = append(heads, t)
-		}
-	}
-	return in.lanes.behind(heads)
 }

@@ -88,13 +88,10 @@ func (c *Consumer) dropRevoked() {
 			c.noteHandedBack(t, ErrRevoked)
 		}
 	}
-	var lostTasks []*task
-	c.scheduler.change(func(time.Time) {
-		lostTasks = c.scheduler.take((*task).isLost)
-		for _, x := range c.scheduler.held.take((*task).isLost) {
-			lostTasks = append(lostTasks, x.task)
-		}
-	})
+	lostTasks, held := c.scheduler.remove((*task).isLost, false)
+	for _, x := range held {
+		lostTasks = append(lostTasks, x.task)
+	}
 	for _, t := range lostTasks {
 		c.noteHandedBack(t, ErrRevoked)
 		c.nextInLane(t, Action{})
@@ -106,12 +103,8 @@ func (c *Consumer) deadLetterDeleted(s *session) {
 	if c.policy().DeadLetter == nil {
 		return
 	}
-	isDeleted := func(t *task) bool { return t.session == s && s.journal.Deleted(&t.Delivery) }
-	var deleted []*heldTask
-	c.scheduler.change(func(time.Time) {
-		deleted = append(c.scheduler.held.take(isDeleted), c.scheduler.postponed.take(isDeleted)...)
-	})
-	for _, x := range deleted {
+	isDeleted := func(t *task) bool { return t.session == s && s.retryStore.Deleted(&t.Delivery) }
+	for _, x := range c.scheduler.removeRetries(isDeleted) {
 		if x.next.Verb != VerbPublish {
 			x.next = c.policy().finalAction(CauseRetention, x.next.Reason)
 		}
@@ -123,8 +116,7 @@ func (c *Consumer) deadLetterDeleted(s *session) {
 func (c *Consumer) endReceiving(s *session, err error) {
 	// Only a plain io.EOF is a clean stop. A LostError can wrap io.EOF too, if the connection was closed.
 	if _, lost := errors.AsType[*LostError](err); lost || !errors.Is(err, io.EOF) {
-		var hangs []hungCall
-		c.scheduler.change(func(now time.Time) { hangs = c.scheduler.hungCalls(s, now) })
+		hangs := c.scheduler.hungCalls(s)
 		s.end()
 		s.lossErr = err
 		if d, ok := s.Session.(Diagnoser); ok {
@@ -134,9 +126,7 @@ func (c *Consumer) endReceiving(s *session, err error) {
 			s.lossErr = &LostError{Reason: LostRenewed}
 		}
 		if lost, ok := errors.AsType[*LostError](s.lossErr); ok && lost.Reason == LostConsumerTimeout {
-			for _, h := range hangs {
-				c.scheduler.change(func(time.Time) { c.scheduler.recordHang(h) })
-			}
+			c.scheduler.recordHangs(hangs)
 		}
 	}
 	close(s.receiveDone)
@@ -156,12 +146,7 @@ func (c *Consumer) prepare(t *task) (isPlain bool) {
 
 // admit passes a delivery that is not plain to the workers, unless it has to wait or has failed already.
 func (c *Consumer) admit(t *task) {
-	var saved historyRecord
-	var isIsolated bool
-	c.scheduler.change(func(time.Time) {
-		saved = c.scheduler.applyHistory(t)
-		isIsolated = c.scheduler.suspects.isolates(t)
-	})
+	saved, isIsolated := c.scheduler.recall(t)
 	t.setRetries(max(t.retries(), min(saved.retries, c.policy().MaxRetries)))
 	c.recallFailure(t)
 	if a, ok := c.policy().CrashLoop(t.Count + 1); ok {
@@ -199,9 +184,7 @@ func (c *Consumer) admit(t *task) {
 		}
 		c.watchOrder(t, key)
 		if !c.lanes.enter(t, key, c.policy()) {
-			// The task now waits in its lane, behind an earlier message with the same key. An empty change makes the
-			// scheduler recompute the prefetch window, which grows for that task.
-			c.scheduler.change(func(time.Time) {})
+			c.scheduler.updateWindow() // it grows for the task, which waits behind an earlier message with its key
 			return
 		}
 		if isIsolated && c.policy().countsHandovers() {
@@ -218,16 +201,12 @@ func (c *Consumer) serve(ctx context.Context) error {
 	pause := initialBackoff
 	for {
 		if !c.awaitSessionEnd(ctx, c.current) {
-			if c.current.isRenewed.Load() {
+			if c.current.wakesServe.Swap(true) {
 				c.activity.add(-1)
 			}
 			return nil
 		}
-		// Mark this goroutine as active while it reconnects. If [Consumer.renew] ended the session, it has already done
-		// that.
-		if !c.current.isRenewed.Load() {
-			c.activity.add(1)
-		}
+		c.wakeServe(c.current)
 		if c.clock.Now().Sub(c.current.startedAt) >= stableAfter {
 			pause = initialBackoff
 		}
@@ -255,6 +234,13 @@ func (c *Consumer) serve(ctx context.Context) error {
 			}
 		}
 		c.activity.add(-1)
+	}
+}
+
+// wakeServe counts the goroutine of serve as active until it has replaced a session.
+func (c *Consumer) wakeServe(s *session) {
+	if !s.wakesServe.Swap(true) {
+		c.activity.add(1)
 	}
 }
 
@@ -292,18 +278,12 @@ func (c *Consumer) requeueLate(s *session) {
 	cutoff := c.clock.Now().Add(-c.policy().MaxUnacked)
 	isLate := func(t *task) bool { return t.Received.Before(cutoff) }
 	if c.lanes != nil {
-		hasLate := false
-		c.scheduler.read(func() { hasLate = slices.ContainsFunc(c.scheduler.queued(), isLate) })
-		if hasLate || c.lanes.hasOlder(cutoff) {
+		if c.scheduler.hasQueued(isLate) || c.lanes.hasOlder(cutoff) {
 			c.renew(s)
 		}
 		return
 	}
-	var lateTasks []*task
-	c.scheduler.change(func(now time.Time) {
-		lateTasks = c.scheduler.take(isLate)
-		c.scheduler.expediteRetries(now.Add(-c.policy().MaxUnacked * 3 / 4))
-	})
+	lateTasks := c.scheduler.removeLate(isLate)
 	if len(lateTasks) == 0 {
 		return
 	}
@@ -312,7 +292,7 @@ func (c *Consumer) requeueLate(s *session) {
 		"messages", len(lateTasks), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
 	for _, t := range lateTasks {
 		if t.wasAttempted {
-			c.saveRetryState(t, t.retries(), 0)
+			c.scheduler.saveRetry(t, t.retries(), 0)
 		}
 		c.requeue(t, errNotStarted, 0)
 	}
@@ -325,16 +305,9 @@ func (c *Consumer) renew(s *session) {
 	if s.isRenewed.Swap(true) {
 		return
 	}
-	c.activity.add(1)
+	c.wakeServe(s)
 	c.lanes.saveRetries()
-	c.scheduler.change(func(time.Time) {
-		for _, x := range c.scheduler.held.heap {
-			if x.next.Target == nil {
-				r := c.scheduler.history.findOrCreate(x.key())
-				r.retries, r.due = x.next.RetryCount, x.due.Add(x.next.RemainingDelay)
-			}
-		}
-	})
+	c.scheduler.saveHeldRetries()
 	s.end()
 	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: all messages are requeued "+
 		"in order; lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)
@@ -350,7 +323,7 @@ func (c *Consumer) cleanUpSession(s *session) {
 	if c.lanes != nil {
 		notStarted = c.lanes.removeSession(s)
 	}
-	ready, held := c.scheduler.remove(s, nil)
+	ready, held := c.scheduler.remove(s.owns, false)
 	notStarted += len(ready)
 	for _, t := range ready {
 		c.nextInLane(t, Action{})
@@ -406,9 +379,7 @@ func (c *Consumer) sleep(ctx context.Context, d time.Duration) bool {
 	case <-elapsed:
 		return true
 	case <-ctx.Done():
-		if stop() {
-			c.activity.add(1)
-		}
+		stop()
 		return false
 	}
 }

@@ -26,10 +26,10 @@ func (c *Consumer) decide(t *task, o redeliver.Outcome) {
 		return
 	}
 	limit := c.cfg.MaxHeld
-	if c.scheduler.isAdaptive { // the adaptive window already limits the held tasks
+	if c.scheduler.hasAdaptiveWindow() { // the adaptive window already limits the held tasks
 		limit = noLimit
 	}
-	c.begin(t, c.policyOf(t).Decide(c.facts(t), o), limit)
+	c.begin(t, c.policy().Decide(c.facts(t), o), limit)
 }
 
 // noLimit is a limit on held tasks that is never reached, so that the task does not block a worker.
@@ -57,11 +57,11 @@ func (c *Consumer) begin(t *task, a Action, limit int) {
 		c.noteFailure(t, a)
 		c.noteWait(t, a)
 	}
-	c.hold(t, a, limit)
+	c.schedule(t, a, limit)
 }
 
-// hold performs an action after its wait.
-func (c *Consumer) hold(t *task, a Action, limit int) {
+// schedule performs an action after its wait.
+func (c *Consumer) schedule(t *task, a Action, limit int) {
 	if a.Verb == VerbRenew && a.Target == nil && c.policy().isLastChance(t) {
 		// Another renewal would bring the message's successors to the delivery limit.
 		a.Verb, a.Hold, a.RetryCount = VerbAgain, 0, c.policy().MaxRetries
@@ -73,13 +73,13 @@ func (c *Consumer) hold(t *task, a Action, limit int) {
 	if holder := t.session.holder; holder != nil {
 		holder.Hold(&t.Delivery)
 	}
-	if journal := t.session.journal; journal != nil {
+	if retryStore := t.session.retryStore; retryStore != nil {
 		if a.Verb == VerbPublish {
-			// The journal (the retry state stored in Kafka) cannot store a pending copy, so the next consumer would
-			// have to call the handler again. Store the current retry count and no due time.
-			journal.Wait(&t.Delivery, t.retries(), time.Time{})
+			// A pending copy cannot be stored, so the next consumer would have to call the handler again. Store the
+			// current retry count and no due time.
+			retryStore.Wait(&t.Delivery, t.retries(), time.Time{})
 		} else {
-			journal.Wait(&t.Delivery, a.RetryCount, c.clock.Now().Add(a.Hold+a.RemainingDelay))
+			retryStore.Wait(&t.Delivery, a.RetryCount, c.clock.Now().Add(a.Hold+a.RemainingDelay))
 		}
 	}
 	switch c.scheduler.hold(t, a, limit) {
@@ -109,13 +109,13 @@ func (c *Consumer) perform(t *task, a Action) {
 	case VerbRenew:
 		t.setRetries(max(t.retries(), a.RetryCount))
 		if a.Target == nil {
-			c.saveRetryState(t, a.RetryCount, a.RemainingDelay)
+			c.scheduler.saveRetry(t, a.RetryCount, a.RemainingDelay)
 		}
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	case VerbRequeue, VerbHandBack:
 		if a.IsEarly && a.Target == nil && !c.policy().NeverGivesUp {
-			c.saveRetryState(t, a.RetryCount, a.RemainingDelay)
+			c.scheduler.saveRetry(t, a.RetryCount, a.RemainingDelay)
 		}
 		c.recordRequeue(t, a)
 		c.settle(t, a)
@@ -135,28 +135,15 @@ func (c *Consumer) enqueue(t *task) {
 		t.Due = time.Time{}
 		if waitLeft > 0 {
 			action := Action{Fate: FateHopped, Verb: VerbAgain, RetryCount: t.retries()}
-			c.hold(t, c.policy().hold(c.facts(t), action, waitLeft), noLimit)
+			c.schedule(t, c.policy().withHold(c.facts(t), action, waitLeft), noLimit)
 			return
 		}
 	}
-	isHanging := false
-	if t.hangTimeout > 0 {
-		c.scheduler.read(func() { isHanging = c.scheduler.stillHangs(t) })
-	}
-	if isHanging {
+	if t.hangTimeout > 0 && c.scheduler.stillHangs(t) {
 		c.decide(t, redeliver.Retry(errStillHangs))
 		return
 	}
 	c.scheduler.push(t)
-}
-
-// saveRetryState keeps the retry count and the rest of the wait of a task that the consumer timeout forces back to the
-// broker.
-func (c *Consumer) saveRetryState(t *task, retries int, waitLeft time.Duration) {
-	c.scheduler.change(func(now time.Time) {
-		r := c.scheduler.history.findOrCreate(t.key())
-		r.retries, r.due = retries, now.Add(waitLeft)
-	})
 }
 
 // settle settles a task with the broker, and reports whether that succeeded.
@@ -254,7 +241,7 @@ func (c *Consumer) publish(t *task, a Action) {
 // handleCopyFailure continues with a task whose copy could not be published.
 func (c *Consumer) handleCopyFailure(t *task, a Action, err error) {
 	c.cancelDeparture(t)
-	next := c.policyOf(t).DecideUnpublished(c.facts(t), a, err)
+	next := c.policy().DecideUnpublished(c.facts(t), a, err)
 	c.noteUnpublished(t, a, next, err)
-	c.hold(t, next, noLimit)
+	c.schedule(t, next, noLimit)
 }

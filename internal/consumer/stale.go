@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"hash/maphash"
 	"sync"
 	"time"
@@ -18,15 +19,14 @@ type staleCheck struct {
 	mu       sync.Mutex
 	seed     maphash.Seed
 	requeues map[requeueKey]requeueRecord
-	// failedToCount and failedToDelay are true once the queue has failed to count or to delay a requeue.
-	failedToCount, failedToDelay bool
 }
 
 // requeueKey identifies a message by its content, since an id is optional, and by the delivery count that it should
-// return with.
+// return with. A requeue under an earlier manifest is no evidence, because the queue may match the new manifest.
 type requeueKey struct {
-	sum   uint64
-	count int64
+	declared *Policy
+	sum      uint64
+	count    int64
 }
 
 type requeueRecord struct {
@@ -43,26 +43,27 @@ func (p *Policy) reliesOnBroker() bool {
 	return p.Counts == topology.CountsRequeues && !p.Sequenced && !p.NeverGivesUp && p.Strategy != topology.Republish
 }
 
-func (s *staleCheck) key(d *Delivery, count int64) requeueKey {
-	return requeueKey{maphash.String(s.seed, d.Message.ID) ^ maphash.Bytes(s.seed, d.Message.Body), count}
+func (s *staleCheck) key(p *Policy, d *Delivery, count int64) requeueKey {
+	return requeueKey{p.asDeclared(), maphash.String(s.seed, d.Message.ID) ^ maphash.Bytes(s.seed, d.Message.Body), count}
 }
 
 // recordRequeue remembers a message that is about to be requeued.
 func (c *Consumer) recordRequeue(t *task, a Action) {
-	if !c.policy().reliesOnBroker() || a.IsEarly {
+	p := c.policy()
+	if !p.reliesOnBroker() || a.IsEarly {
 		return
 	}
 	s, next, count := &t.session.staleCheck, requeueRecord{at: c.clock.Now()}, t.Count
 	if a.Verb == VerbRequeue {
 		count++
 	}
-	if c.policyOf(t).Strategy == topology.BrokerDelayed {
+	if p.Strategy == topology.BrokerDelayed {
 		next.delay = a.Delay - a.Hold
 	} else if count != 1 {
 		// Record only the first retry, which is enough to detect a queue that does not count deliveries.
 		return
 	}
-	key := s.key(&t.Delivery, count)
+	key := s.key(p, &t.Delivery, count)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.requeues == nil || len(s.requeues) >= maxRequeues {
@@ -76,8 +77,8 @@ func (c *Consumer) recordRequeue(t *task, a Action) {
 // checkRedelivery compares a redelivered message with its recorded requeue. It restores a retry count that the broker
 // lost, and returns how much of the message's delay is left.
 func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
-	s := &t.session.staleCheck
-	key := s.key(&t.Delivery, t.Count)
+	s, p := &t.session.staleCheck, c.policy()
+	key := s.key(p, &t.Delivery, t.Count)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last, found := s.requeues[key]
@@ -94,40 +95,44 @@ func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 	}
 	delete(s.requeues, key)
 	if failedToCount {
-		t.setRetries(min(t.retries()+1, c.policy().MaxRetries))
+		t.setRetries(min(t.retries()+1, p.MaxRetries))
 	}
 	if waited := c.clock.Now().Sub(last.at); waited < last.delay/2 {
 		remaining = last.delay - waited
 	}
-	if failedToCount && !s.failedToCount || remaining > 0 && !s.failedToDelay {
-		s.failedToCount, s.failedToDelay = s.failedToCount || failedToCount, s.failedToDelay || remaining > 0
-		c.takeOverRetries(t.session)
+	if failedToCount && !p.failsToCount || remaining > 0 && !p.failsToDelay {
+		if next := p.takingOver(failedToCount, remaining > 0); c.scheduler.replacePolicy(p, next) {
+			c.log.Error("the manifest is out of date: the queue " + next.staleFinding() +
+				"; deploy the consumer with the current manifest")
+		}
 	}
 	return remaining
 }
 
-// takeOverRetries makes a session count or delay retries itself, because its queue does not. The session's
-// staleCheck.mu is held.
-func (c *Consumer) takeOverRetries(s *session) {
-	p, finding := *c.policy(), "does not delay requeued messages, so retries wait in the consumer"
-	if s.staleCheck.failedToCount {
-		p.Counts, finding = topology.CountsNothing, "does not count deliveries, so retries are counted in the consumer"
-	}
+// takingOver returns a policy that counts or delays retries itself, because the queue does not.
+func (p *Policy) takingOver(counting, delaying bool) *Policy {
+	next := *p
+	next.declared = p.asDeclared()
+	next.failsToCount, next.failsToDelay = p.failsToCount || counting, p.failsToDelay || delaying
 	if p.Strategy == topology.BrokerDelayed {
-		p.Strategy, p.Jitter, p.Delays = topology.InPlace, 0, nil
+		next.Strategy, next.Jitter, next.Delays = topology.InPlace, 0, nil
 		for n := range max(1, p.MaxRetries) {
-			p.Delays = append(p.Delays, p.brokerDelay(n+1))
+			next.Delays = append(next.Delays, p.brokerDelay(n+1))
 		}
 	}
-	s.policy.Store(&p)
-	c.health.markStale(finding)
-	c.log.Error("the manifest is out of date: the queue " + finding + "; deploy the consumer with the current manifest")
+	return &next
 }
 
-// policyOf returns the policy that settles a task.
-func (c *Consumer) policyOf(t *task) *Policy {
-	if p := t.session.policy.Load(); p != nil {
-		return p
+func (p *Policy) asDeclared() *Policy { return cmp.Or(p.declared, p) }
+
+// staleFinding says how the queue contradicts the manifest, or is "".
+func (p *Policy) staleFinding() string {
+	switch {
+	case p.failsToCount:
+		return "does not count deliveries, so retries are counted in the consumer"
+	case p.failsToDelay:
+		return "does not delay requeued messages, so retries wait in the consumer"
+	default:
+		return ""
 	}
-	return c.policy()
 }

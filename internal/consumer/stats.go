@@ -22,12 +22,7 @@ type counters struct {
 
 // Stats reads the counters.
 func (c *Consumer) Stats() redeliver.Stats {
-	n, m, q := &c.counters, c.monitorReport(), c.scheduler
-	var held, running, lastDeliveries int
-	q.read(func() {
-		held, running = q.held.len()-q.held.blocking+q.postponed.len(), q.busy+q.held.blocking
-		lastDeliveries = q.lastDeliveries()
-	})
+	n, m, load := &c.counters, c.monitorReport(), c.scheduler.load()
 	return redeliver.Stats{
 		Delivered: n.delivered.Load(), Handled: n.handled.Load(),
 		Acked: n.acked.Load(), Retried: n.retried.Load(), Deferred: n.deferred.Load(),
@@ -38,7 +33,8 @@ func (c *Consumer) Stats() redeliver.Stats {
 		SetAsideFailed: n.setAsideFailed.Load(), SetAsideFailures: c.health.copyFailureCounts(),
 		HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
-		Held: held, Waiting: c.waitingInLanes(), Running: running, LastDeliveries: lastDeliveries,
+		Held: load.held - load.blocking + load.postponed, Running: load.busy + load.blocking,
+		Waiting: c.waitingInLanes(), LastDeliveries: c.scheduler.lastDeliveries(),
 		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
 	}
 }

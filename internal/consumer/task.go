@@ -108,17 +108,15 @@ func (f *taskPool) put(t *task) {
 // session is a transport's session with its state in the engine.
 type session struct {
 	Session
-	// leaser, holder and journal are the optional interfaces of Session. Each is nil if it is not implemented.
-	leaser  Leaser
-	holder  Holder
-	journal Journal
+	// leaser, holder and retryStore are the optional interfaces of Session. Each is nil if it is not implemented.
+	leaser     Leaser
+	holder     Holder
+	retryStore RetryStore
 	// number tells sessions apart in logs, from 1; startedAt is when it began.
 	number    int
 	startedAt time.Time
 
-	// The policy field replaces the consumer's policy once staleCheck has found the manifest out of date.
 	staleCheck staleCheck
-	policy     atomic.Pointer[Policy]
 
 	// receiveDone is closed when nothing more is received from it; lossErr then says why, and is nil after Stop.
 	receiveDone chan struct{}
@@ -127,6 +125,8 @@ type session struct {
 	// isRenewed is true if the consumer itself ended the session. renewRequested is closed at that point.
 	isRenewed      atomic.Bool
 	renewRequested chan struct{}
+	// wakesServe is true once the goroutine that replaces the session counts as active.
+	wakesServe atomic.Bool
 	// closeOnce ensures that a lost session is closed only once.
 	closeOnce sync.Once
 
@@ -141,10 +141,10 @@ type session struct {
 func newSession(s Session, number int, now time.Time) *session {
 	leaser, _ := s.(Leaser)
 	holder, _ := s.(Holder)
-	journal, _ := s.(Journal)
+	retryStore, _ := s.(RetryStore)
 	lifetime, endLifetime := context.WithCancel(context.Background())
 	return &session{
-		Session: s, leaser: leaser, holder: holder, journal: journal, number: number, startedAt: now,
+		Session: s, leaser: leaser, holder: holder, retryStore: retryStore, number: number, startedAt: now,
 		staleCheck:  staleCheck{seed: maphash.MakeSeed()},
 		receiveDone: make(chan struct{}), renewRequested: make(chan struct{}), lifetime: lifetime, endLifetime: endLifetime,
 	}
@@ -156,6 +156,8 @@ func (s *session) deriveHandlerContext(parent context.Context) {
 	s.handlerCtx = ctx
 	context.AfterFunc(s.lifetime, func() { cancel(redeliver.ErrLeaseLost) })
 }
+
+func (s *session) owns(t *task) bool { return t.session == s }
 
 // end marks the session as ended, and cancels its handlers.
 func (s *session) end() {

@@ -105,10 +105,10 @@ type Leaser interface {
 	Lost(d *Delivery) bool
 }
 
-// Journal is a session that stores the history of unsettled messages, for the consumer that gets them next. Its broker
-// has the capability StoresRetryState (Kafka). It is a [Leaser] whose Lost takes no lock. Its Settle sends nothing, and
-// its Receive may return [ErrRevoked] or [ErrDeleted].
-type Journal interface {
+// RetryStore is a session that stores the history of unsettled messages, for the consumer that gets them next. Its
+// broker has the capability StoresRetryState (Kafka). It is a [Leaser] whose Lost takes no lock. Its Settle sends
+// nothing, and its Receive may return [ErrRevoked] or [ErrDeleted].
+type RetryStore interface {
 	// Begin comes before each call of the handler, and may wait for the broker. If the process ends before Wait or
 	// Settle, the next delivery may have a higher Count. After an error the handler is not called.
 	Begin(ctx context.Context, d *Delivery) error
@@ -186,7 +186,7 @@ type Delivery struct {
 	Message redeliver.Message
 	// Count is how often the broker says the message was delivered before; it is not trusted until the policy clamped it.
 	Count int64
-	// Retries and Due are what a [Journal] has stored. Count is then the number of handler calls that never ended.
+	// Retries and Due are what a [RetryStore] has stored. Count is then the number of handler calls that never ended.
 	Retries int
 	Due     time.Time
 	// Entry is the session's own record of the delivery, if it keeps one here.

@@ -53,14 +53,14 @@ func (c *Consumer) work(worker int) {
 		case c.lanes != nil && c.lanes.hasFailed(t):
 			c.scheduler.finishTask(worker, nil)
 			c.decide(t, redeliver.Reject(redeliver.ErrSequenceFailed))
-		case t.session.journal != nil && t.session.journal.Begin(c.handlerCtx, &t.Delivery) != nil:
+		case t.session.retryStore != nil && t.session.retryStore.Begin(c.handlerCtx, &t.Delivery) != nil:
 			c.scheduler.finishTask(worker, nil)
 			c.requeue(t, redeliver.ErrDraining, 0)
 		default:
 			current = t
 			outcome := c.handle(c.handlerCtx, t)
 			current = nil
-			if outcome.Kind() == redeliver.OutcomeAck && t.session.journal != nil {
+			if outcome.Kind() == redeliver.OutcomeAck && t.session.retryStore != nil {
 				next = c.ackAndContinue(worker, t, outcome)
 			} else {
 				c.applyOutcome(worker, t, outcome)
@@ -115,13 +115,10 @@ var ErrNotAttempted = errors.New("the message was not attempted")
 // reschedule makes a task wait as if no worker had taken it.
 func (c *Consumer) reschedule(worker int, t *task) {
 	c.scheduler.finishTask(worker, nil)
-	if journal := t.session.journal; journal != nil {
-		journal.Wait(&t.Delivery, t.retries(), time.Time{})
+	if retryStore := t.session.retryStore; retryStore != nil {
+		retryStore.Wait(&t.Delivery, t.retries(), time.Time{})
 	}
-	c.scheduler.change(func(now time.Time) {
-		t.wasDeclined = c.scheduler.stopping
-		c.scheduler.add(t, now)
-	})
+	c.scheduler.pushDeclined(t)
 }
 
 // wasInterrupted reports whether a handler failed because of a shutdown or a lost delivery, and not because of its message.

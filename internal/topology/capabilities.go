@@ -8,9 +8,13 @@ type Capabilities struct {
 	// Counts says which deliveries of a message the broker counts.
 	Counts CountMode
 	// StoresRetryState is true if a failed message waits for its retry in the consumer, which stores the retry count
-	// and due time in the broker. Such a broker does not count deliveries, and assigns a message to one consumer
-	// whether or not that consumer has prefetched it.
+	// and due time in the broker.
 	StoresRetryState bool
+	// Partitioned is true if a queue consists of logs that one consumer each reads in order. Neither a requeue nor a
+	// smaller prefetch passes a message to another consumer.
+	Partitioned bool
+	// HasTombstones is true if a message without a body differs from one with an empty body.
+	HasTombstones bool
 	// DelayStep is the unit of the delay that a consumer can requeue a message with; 0 if the broker cannot delay a
 	// requeue.
 	DelayStep time.Duration

@@ -74,7 +74,7 @@ type session struct {
 }
 
 var (
-	_ consumer.Journal    = (*session)(nil)
+	_ consumer.RetryStore    = (*session)(nil)
 	_ consumer.Leaser     = (*session)(nil)
 	_ consumer.AckBatcher = (*session)(nil)
 	_ consumer.Buffer     = (*session)(nil)
@@ -277,9 +277,9 @@ func signal(c chan struct{}) {
 
 func entryOf(d *consumer.Delivery) *entry { return d.Entry.(*entry) }
 
-// Begin implements consumer.Journal. It runs before each handler call. In two cases it waits for a commit, so that the
-// partition's next owner can detect a crash: if no commit has marked the partition as in use yet, and if the record may
-// have caused an earlier crash.
+// Begin implements consumer.RetryStore. It runs before each handler call. In two cases it waits for a commit, so that
+// the partition's next owner can detect a crash: if no commit has marked the partition as in use yet, and if the record
+// may have caused an earlier crash.
 func (s *session) Begin(ctx context.Context, d *consumer.Delivery) error {
 	e := entryOf(d)
 	// Count the call before reading the phase. A revocation does the opposite, so one of the two sees the other.
@@ -332,7 +332,7 @@ func (s *session) Lease(_ context.Context, d *consumer.Delivery) (context.Contex
 // Lost implements consumer.Leaser.
 func (s *session) Lost(d *consumer.Delivery) bool { return entryOf(d).isLost() }
 
-// Wait implements consumer.Journal.
+// Wait implements consumer.RetryStore.
 func (s *session) Wait(d *consumer.Delivery, retries int, due time.Time) {
 	e := entryOf(d)
 	s.mu.Lock()
@@ -396,7 +396,7 @@ func (s *session) Resize(w consumer.Window) {
 	})
 }
 
-// Deleted implements consumer.Journal.
+// Deleted implements consumer.RetryStore.
 func (s *session) Deleted(d *consumer.Delivery) bool {
 	e := entryOf(d)
 	return e.record.Offset < e.logStart.Load()

@@ -212,7 +212,7 @@ func (q *kafka) deliveryOf(m *message) consumer.Delivery {
 	}
 }
 
-// kafkaSession implements consumer.Journal and consumer.Leaser.
+// kafkaSession implements consumer.RetryStore and consumer.Leaser.
 type kafkaSession struct {
 	*session
 	topic *kafka
@@ -232,10 +232,10 @@ func (s kafkaSession) Lease(ctx context.Context, _ *consumer.Delivery) (context.
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// Deleted implements consumer.Journal. The model deletes no record.
+// Deleted implements consumer.RetryStore. The model deletes no record.
 func (kafkaSession) Deleted(*consumer.Delivery) bool { return false }
 
-// Begin implements consumer.Journal.
+// Begin implements consumer.RetryStore.
 func (s kafkaSession) Begin(_ context.Context, d *consumer.Delivery) error {
 	s.lock()
 	defer s.unlock()
@@ -246,7 +246,7 @@ func (s kafkaSession) Begin(_ context.Context, d *consumer.Delivery) error {
 	return nil
 }
 
-// Wait implements consumer.Journal.
+// Wait implements consumer.RetryStore.
 func (s kafkaSession) Wait(d *consumer.Delivery, retries int, due time.Time) {
 	s.lock()
 	defer s.unlock()

@@ -96,8 +96,8 @@ func (a *ackBatcher) deliver(d *consumer.Delivery) {
 	a.mu.Unlock()
 }
 
-// hold notes that a delivery will stay unsettled for a while.
-func (a *ackBatcher) hold(d *consumer.Delivery) {
+// markHeld notes that a delivery will stay unsettled for a while.
+func (a *ackBatcher) markHeld(d *consumer.Delivery) {
 	a.mu.Lock()
 	if !d.Held {
 		d.Held = true

@@ -112,7 +112,7 @@ func TestAcksInAnyOrder(t *testing.T) {
 						case 0:
 							err = a.settle(d, func() error { return ch.reject(d.Tag) })
 						case 1:
-							a.hold(d)
+							a.markHeld(d)
 							fallthrough
 						default:
 							ch.finish(d.Tag)
@@ -163,7 +163,7 @@ func TestAcksAboveAnUnsettledDelivery(t *testing.T) {
 				d := delivered(a, tag)
 				if tag == 5 {
 					if fifth = d; held {
-						a.hold(d)
+						a.markHeld(d)
 					}
 					continue
 				}
@@ -207,7 +207,7 @@ func TestAcksWhileMostIsHeld(t *testing.T) {
 	var written atomic.Int64
 	a := newAcks(ch, func() {}, 72, &written)
 	for tag := uint64(1); tag <= 64; tag++ {
-		a.hold(delivered(a, tag))
+		a.markHeld(delivered(a, tag))
 	}
 	const free = 8
 	for tag := uint64(65); tag <= 64+free/flushDivisor; tag++ {

@@ -14,6 +14,11 @@
 //	message.go    AMQP deliveries to messages, and messages to copies
 //	errors.go     what a broker's refusal means, and what to do about it
 //
+// # Lock order
+//
+// A goroutine takes ackBatcher.sendMu, then session.consumerMu, then sharedConn.mu, then session.mu or
+// ackBatcher.mu. It unlocks each of them itself.
+//
 // # Why a session ends with its channel
 //
 // A delivery tag means something on one channel only. amqp091-go can recover a

@@ -79,11 +79,9 @@ func (s *session) replaceIfNeeded(shouldFill bool) {
 		return
 	}
 	if c := s.active.Load(); !s.isReplacing.Load() && (shouldFill || s.mayReplace(c)) && !s.isReplacing.Swap(true) {
-		c = s.active.Load()
-		// Hold back acks from here on, before the caller can settle another delivery. The replace method unlocks
-		// sendMu.
-		c.acks.sendMu.Lock()
-		go s.replace(c)
+		acksPaused := make(chan struct{})
+		go s.replace(s.active.Load(), acksPaused)
+		<-acksPaused // the caller's next settlement would make room in the window
 	}
 }
 
@@ -100,9 +98,11 @@ func (s *session) mayReplace(c *channel) bool {
 		(isQuiet || !s.broker.cfg.Quorum || s.quorum43)
 }
 
-// replace cancels the consumer and starts the next one, if the window fills in time. It releases acks.sendMu. Receive
-// ends the replacement when it gets to the next consumer.
-func (s *session) replace(c *channel) {
+// replace cancels the consumer and starts the next one, if the window fills in time. Its goroutine owns the resize,
+// and closes acksPaused once it holds back acks. Receive ends the replacement when it gets to the next consumer.
+func (s *session) replace(c *channel, acksPaused chan<- struct{}) {
+	c.acks.sendMu.Lock()
+	close(acksPaused)
 	for startedAt := time.Now(); !s.mayReplace(c) && time.Since(startedAt) < fillWait; {
 		time.Sleep(fillCheckInterval)
 	}

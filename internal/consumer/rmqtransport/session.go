@@ -176,7 +176,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 func (s *session) RequeueUsesRetry() bool { return !s.quorum43 }
 
 // Hold implements consumer.Holder.
-func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.hold(d) }
+func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.markHeld(d) }
 
 // closeError is the error that closed a channel, if there was one.
 func (s *session) closeError() *amqp091.Error {

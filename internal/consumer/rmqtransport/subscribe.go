@@ -94,9 +94,12 @@ func (s *session) version() string {
 func (s *session) start(ctx context.Context, prefetch int) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	s.consumerMu.Lock()
 	return runUntilDone(ctx, func() error {
+		s.consumerMu.Lock()
 		defer s.consumerMu.Unlock()
+		if s.hasEnded.Load() { // abandon has already closed the channels
+			return errSessionEnded
+		}
 		return s.subscribe(prefetch)
 	})
 }

@@ -35,7 +35,8 @@ func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, 
 
 func capabilities(_ topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
-		StoresRetryState: true, DiscardByAck: true, NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
+		StoresRetryState: true, Partitioned: true, HasTombstones: true, DiscardByAck: true,
+		NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
 	}
 	if role == topology.RoleWork {
 		// MaxRetries is not added, because on Kafka only redeliveries after a crash count towards this limit.

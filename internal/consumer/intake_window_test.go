@@ -77,11 +77,11 @@ func TestBadTenantBesideLightTrafficIsNoOutage(t *testing.T) {
 				b.publish(message(fmt.Sprint(i)))
 			}
 			pass(9 * time.Second)
-			r.scheduler.read(func() {
-				if u := &r.scheduler.outage; u.shouldLog || u.active && round > 7 {
-					t.Errorf("round %d: active %t, logged %t", round, u.active, u.shouldLog)
-				}
-			})
+			r.scheduler.mu.Lock()
+			if u := &r.scheduler.in.outage; u.shouldLog || u.active && round > 7 {
+				t.Errorf("round %d: active %t, logged %t", round, u.active, u.shouldLog)
+			}
+			r.scheduler.mu.Unlock()
 		}
 		r.mustStop(t)
 	})

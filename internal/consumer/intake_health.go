@@ -1,0 +1,82 @@
+package consumer
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// stuckAfter is the minimum time for which all workers must be busy, with no handler returning, before health is
+// degraded. initialStuckAfter applies instead until the first handler call has returned.
+const stuckAfter, initialStuckAfter = time.Minute, 3 * time.Minute
+
+func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, reportDegraded func(string, ...any)) {
+	if in.paused {
+		reportDegraded("the consumer is paused: no message is handled until Resume is called")
+	}
+	switch u := &in.outage; {
+	case u.active && (u.isFailing(now) || in.postponed.len()+in.held.len() > 0 || now.Sub(u.lastFailedAt) < degradedFor):
+		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
+			u.failingSince.Format(time.RFC3339), u.lastError)
+	case u.isFailing(now):
+		reportDegraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
+			u.failingSince.Format(time.RFC3339), u.failedCalls, u.lastError)
+	}
+	stuckLimit := initialStuckAfter
+	if in.hasMeasured {
+		stuckLimit = max(stuckAfter, 3*in.handlerTime)
+	}
+	if in.busy == in.workers && now.Sub(in.lastProgress) > stuckLimit {
+		reportDegraded("no handler has returned since %s, and all %d workers are busy; "+
+			"check whether they hang, and set HandlerTimeout",
+			in.lastProgress.Format(time.RFC3339), in.workers)
+	}
+	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > stuckLimit+in.batchWait }
+	// A hung batch also blocks idle workers, so report it even if not all workers are busy.
+	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) {
+		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
+	}
+	if t := in.suspects.running; in.suspects.isolates(t) && !in.policy.countsHandovers() {
+		reportDegraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
+			t.Message.ID, t.startedAt.Format(time.RFC3339))
+	}
+	if !in.isAdaptive && in.lanes != nil {
+		if n := in.blockedInLanes(now.Add(-stuckLimit)); n > in.prefetch/2 {
+			reportDegraded("%d of %d prefetched messages wait behind others with the same key, which blocks delivery "+
+				"for other keys; check why the first ones fail or hang, or raise Prefetch on all replicas", n, in.prefetch)
+		}
+	}
+	waiting, deferred := in.held.len()+in.postponed.len(), in.held.deferred
+	isAtLimit := !in.isAdaptive && in.held.len() >= cmp.Or(maxHeld, in.workers)
+	switch {
+	case in.isFull() && in.policy.delaysRequeue() && deferred > 0:
+		reportDegraded("%d deferred messages wait in the consumer, which is the limit: "+
+			"new messages are delivered only as these finish; "+
+			"use RetryAfter, which waits in the broker, or Reject messages that wait too long", deferred)
+	case in.isFull():
+		reportDegraded("%d messages wait for a retry, which is the limit (%d deferred): "+
+			"new messages are delivered only as these finish; %s", waiting, deferred, fullRemedy)
+	case isAtLimit && maxHeld == 0:
+		reportDegraded("waiting messages fill the prefetch of %d, and block the others; set NoPrefetch instead",
+			in.prefetch)
+	case isAtLimit && deferred > 0:
+		reportDegraded("the limit of waiting messages is reached (max_held %d), %d of them deferred: "+
+			"they may depend on messages behind them in the queue; raise MaxHeld, or Reject messages that wait too long",
+			maxHeld, deferred)
+	case isAtLimit:
+		reportDegraded("the limit of waiting messages is reached (max_held %d): further retries block workers; "+
+			"raise MaxHeld, or check why messages fail", maxHeld)
+	}
+}
+
+// blockedInLanes counts the tasks that wait behind a task that has failed, or that started before stuckSince. The
+// other lanes move at the handler's speed.
+func (in *intake) blockedInLanes(stuckSince time.Time) int {
+	heads := in.held.tasks()
+	for _, t := range slices.Concat(in.queued(), in.running) {
+		if t != nil && (t.wasAttempted || !t.startedAt.IsZero() && t.startedAt.Before(stuckSince)) {
+			heads = append(heads, t)
+		}
+	}
+	return in.lanes.behind(heads)
+}

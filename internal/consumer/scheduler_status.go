@@ -1,0 +1,95 @@
+package consumer
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// load counts the intake's tasks. deferred and blocking are part of held, and postponed is part of queued.
+type load struct {
+	held, deferred, blocking, queued, postponed, busy int
+	// bodySize is the recent average.
+	bodySize    int
+	runsSuspect bool
+}
+
+func (q *scheduler) load() load {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return load{
+		held: q.in.held.len(), deferred: q.in.held.deferred, blocking: q.in.held.blocking, postponed: q.in.postponed.len(),
+		queued: q.in.ready.len() + q.in.postponed.len() + len(q.in.suspects.waiting), busy: q.in.busy,
+		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil,
+	}
+}
+
+// hasAdaptiveWindow takes no lock, because the answer never changes.
+func (q *scheduler) hasAdaptiveWindow() bool { return q.in.isAdaptive }
+
+func (q *scheduler) lastDeliveries() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.in.lastDeliveries()
+}
+
+// hasQueued reports whether a matching task waits for a worker.
+func (q *scheduler) hasQueued(match func(*task) bool) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.ContainsFunc(q.in.queued(), match)
+}
+
+func (q *scheduler) stillHangs(t *task) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.in.stillHangs(t)
+}
+
+func (q *scheduler) hungCalls(s *session) []hungCall {
+	now := q.lock()
+	defer q.unlock(now)
+	return q.in.hungCalls(s, now)
+}
+
+// reportProblems reports why messages do not flow. fullRemedy is the advice if too many messages wait.
+func (q *scheduler) reportProblems(now time.Time, maxHeld int, fullRemedy string, report func(string, ...any)) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.in.reportProblems(now, maxHeld, fullRemedy, report)
+}
+
+// stranded lists the messages that workers handle or settle.
+func (q *scheduler) stranded() (list []redeliver.Stranded) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for worker, t := range q.in.running {
+		if t != nil {
+			list = append(list, strandedOf(t, "handler", t.startedAt))
+		} else if q.settling[worker].State != "" {
+			list = append(list, q.settling[worker])
+		}
+	}
+	return list
+}
+
+// eachTask calls visit, under the lock, for each task that is going to reach a handler or has reached one.
+func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt time.Time)) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, x := range q.in.held.heap {
+		if x.next.Fate.waits() {
+			visit(x.task, retrying.InConsumer, x.next.dueAfter(x.due))
+		}
+	}
+	for _, x := range q.in.postponed.heap {
+		visit(x.task, retrying.Postponed, x.due)
+	}
+	for _, t := range slices.Concat(q.in.ready.tasks[q.in.ready.head:], q.in.suspects.waiting, q.in.running) {
+		if t != nil {
+			visit(t, retrying.Due, t.queuedAt)
+		}
+	}
+}
