@@ -101,7 +101,7 @@ func TestCopyDropsDetailsOfAnEarlierError(t *testing.T) {
 		c := &Consumer{}
 		c.manifest.Convention = convention
 		c.scheduler = &scheduler{}
-	c.scheduler.usePolicy(&Policy{Headers: convention.Headers()})
+		c.scheduler.usePolicy(&Policy{Headers: convention.Headers()})
 		for fate, want := range map[Fate]bool{FateRetried: true, FateDeadLettered: true, FateDeferred: false} {
 			a := Action{Fate: fate, Reason: errors.New("declined"), Target: &topology.ManifestTarget{}}
 			made := c.copyOf(&task{}, a, time.Now())

@@ -268,3 +268,27 @@ func TestRetryCountIsClamped(t *testing.T) {
 		t.Errorf("a forged count on a classic queue reads as %d, want 0", got)
 	}
 }
+
+func TestDecideUsesEveryFact(t *testing.T) {
+	t.Parallel()
+	p := testPolicy()
+	p.Jitter, p.Sequenced, p.NativeLimit = 0, true, 20
+	old := p.GiveUpAfter + time.Second
+	for name, tt := range map[string]struct {
+		facts            Facts
+		requested, delay time.Duration
+		cause            Cause
+	}{
+		"too old":             {facts: Facts{Age: old, AgeKnown: true}, cause: CauseTooOld},
+		"too old at its end":  {facts: Facts{Age: old, AgeKnown: true, HandlerTime: time.Minute}, delay: time.Second},
+		"after a handover":    {facts: Facts{Handovers: 1}, delay: time.Minute},
+		"near the retention":  {facts: Facts{Age: time.Hour, AgeKnown: true, Retention: time.Hour}, cause: CauseRetention},
+		"within it":           {facts: Facts{AgeKnown: true, Retention: time.Hour}, delay: time.Second},
+		"half the limit left": {facts: Facts{Count: 10}, requested: fits, delay: fits},
+		"fewer left":          {facts: Facts{Count: 11}, requested: fits, delay: time.Second},
+	} {
+		if a := p.Decide(tt.facts, redeliver.RetryAfter(tt.requested, errBoom)); a.Delay != tt.delay || a.Cause != tt.cause {
+			t.Errorf("%s: %+v", name, a)
+		}
+	}
+}

@@ -36,6 +36,8 @@ type fakeBroker struct {
 	hang bool
 	// silent: Receive does not tell yet that the session is lost, as when Settle hears of it first.
 	silent bool
+	// countsNothing makes it a classic queue.
+	countsNothing bool
 }
 
 type fakeMessage struct {
@@ -139,7 +141,9 @@ func (s *fakeSession) Settle(d *Delivery, verb Verb, _ time.Duration) error {
 	case VerbAck, VerbDeadLetter:
 		m.done = true
 	case VerbRequeue:
-		m.count++
+		if !s.b.countsNothing {
+			m.count++
+		}
 		s.b.ready = append(s.b.ready, m)
 	case VerbHandBack:
 		s.b.ready = append(s.b.ready, m)

@@ -274,3 +274,73 @@ func TestOneEarlyCancelBlamesNoMessage(t *testing.T) {
 		r.mustStop(t)
 	})
 }
+
+func TestFailuresDegradeHealthAfterTenSeconds(t *testing.T) {
+	t.Parallel()
+	u, start := outage{}, time.Now()
+	for range failingCalls {
+		u.recordFailedCall(errBoom, start)
+	}
+	if early, due := u.isFailing(start.Add(9*time.Second)), u.isFailing(start.Add(10*time.Second)); early || !due {
+		t.Errorf("failing after 9 s: %t, after 10 s: %t", early, due)
+	}
+}
+
+func TestWhichTaskStartsAtOnce(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	inOutage := func(in *intake) { in.outage.active, in.outage.nextProbeAt = true, now.Add(time.Hour) }
+	for name, tt := range map[string]struct {
+		prepare             func(*intake)
+		isExpedited, starts bool
+	}{
+		"beside a held task": {func(in *intake) { in.held.add(&heldTask{task: testTask(0)}) }, false, true},
+		"beyond MaxHeld": {
+			func(in *intake) { in.held.add(&heldTask{task: testTask(0), blocksWorker: true}) }, false, false,
+		},
+		"in an outage":                  {inOutage, false, false},
+		"in an outage, for an operator": {inOutage, true, true},
+	} {
+		in, retry := &testScheduler().in, testTask(2)
+		retry.failure = &failure{isExpedited: tt.isExpedited}
+		tt.prepare(in)
+		if in.add(retry, now); (in.start(0, now) != nil) != tt.starts {
+			t.Errorf("%s: want a start: %t", name, tt.starts)
+		}
+	}
+}
+
+func TestSurplusKeepsACountThatTheBrokerLacks(t *testing.T) {
+	t.Parallel()
+	in, now, fresh := &testScheduler().in, time.Now(), testTask(0)
+	in.isAdaptive, in.requeuesFreely, in.suspects.singleDelivery = true, true, false
+	for _, x := range []*task{testTask(1), testTask(1), fresh} {
+		in.add(x, now)
+	}
+	if surplus := in.takeSurplus(now.Add(bufferTime)); !slices.Equal(surplus, []*task{fresh}) {
+		t.Errorf("took %d tasks, want only the one without retries", len(surplus))
+	}
+}
+
+func TestWindowGrowsOnlyForWaitingBytesWithinTheBound(t *testing.T) {
+	t.Parallel()
+	in, large := &testScheduler().in, testTask(0)
+	in.isAdaptive, large.Message.Body = true, make([]byte, MaxWaitingBytes/64)
+	for n := 1; n <= 70; n++ {
+		if in.held.add(&heldTask{task: large}); in.window().Held != min(n, 64) {
+			t.Fatalf("with %d held: %+v", n, in.window())
+		}
+	}
+}
+
+func TestHungSuspectLosesItsTurn(t *testing.T) {
+	t.Parallel()
+	hung := testTask(0)
+	hung.startedAt = time.Now()
+	s := suspects{running: hung}
+	for _, age := range []time.Duration{maxTurnDuration - 1, maxTurnDuration} {
+		if s.endExpiredTurn(hung.startedAt.Add(age)); (s.running == nil) != (age == maxTurnDuration) {
+			t.Errorf("after %s, it has its turn: %t", age, s.running != nil)
+		}
+	}
+}
