@@ -115,8 +115,9 @@ type Consumer struct {
 	sessionCount    int
 	closingSessions sync.WaitGroup // sessions that are being closed
 
-	closing  chan struct{} // Close was called
-	draining atomic.Bool   // a shutdown has begun
+	closing    context.Context //nolint:containedctx // it ends when Close is called
+	beginClose context.CancelFunc
+	draining   atomic.Bool // a shutdown has begun
 
 	mu     sync.Mutex
 	state  state
@@ -161,9 +162,9 @@ func New(o Options) (*Consumer, error) {
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
 		poller: o.poller, paused: o.paused, hasDefaultWindow: o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
 		clock: o.Clock, random: o.Random, activity: o.OnActivity,
-		health: newHealthState(), failures: newFailureLog(),
-		closing: make(chan struct{}), done: make(chan struct{}),
+		health: newHealthState(), failures: newFailureLog(), done: make(chan struct{}),
 	}
+	c.closing, c.beginClose = context.WithCancel(context.Background())
 	c.workerHandoff = &workerHandoff{make(chan struct{}, c.cfg.Workers), c.done}
 	c.log = c.cfg.Logger.With("topic", manifest.Topic, "queue", c.queue.Name)
 	if manifest.VHost != "" {
@@ -305,8 +306,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	c.current.deriveHandlerContext(c.handlerCtx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stopWatching := c.onClose(cancel)
-	defer stopWatching()
+	defer context.AfterFunc(c.closing, cancel)()
 
 	c.scheduler.markStarted()
 	c.workers.Add(c.cfg.Workers)
@@ -330,12 +330,8 @@ func (c *Consumer) Run(ctx context.Context) error {
 // Close starts the same shutdown as cancelling Run's context, waits for it, and returns Run's result. It may be called
 // at any time and more than once.
 func (c *Consumer) Close() error {
+	c.beginClose()
 	c.mu.Lock()
-	select {
-	case <-c.closing:
-	default:
-		close(c.closing)
-	}
 	neverRan := c.state == stateNew || c.state == stateBound
 	if neverRan {
 		c.state = stateClosed
@@ -387,17 +383,3 @@ func (c *Consumer) Resume() { c.scheduler.setPaused(false) }
 // ResetSequence unblocks a key whose message failed permanently under redeliver.FailAll. It returns false if the key
 // had not failed.
 func (c *Consumer) ResetSequence(key string) bool { return c.lanes != nil && c.lanes.reset(key) }
-
-// onClose calls callback when Close is called. The returned function stops waiting for that.
-func (c *Consumer) onClose(callback func()) (stop func()) {
-	quit, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		select {
-		case <-c.closing:
-			callback()
-		case <-quit:
-		}
-	}()
-	return func() { close(quit); <-stopped }
-}

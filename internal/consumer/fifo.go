@@ -39,13 +39,19 @@ func (q *fifo) promote(match func(*task) bool) bool {
 }
 
 // take removes the tasks that match.
-func (q *fifo) take(match func(*task) bool) (taken []*task) {
-	q.tasks, q.head = slices.DeleteFunc(slices.Delete(q.tasks, 0, q.head), func(t *task) bool {
-		if !match(t) {
+func (q *fifo) take(match func(*task) bool) []*task {
+	q.tasks, q.head = slices.Delete(q.tasks, 0, q.head), 0
+	return extract(&q.tasks, match)
+}
+
+// extract removes and returns the elements that match. It calls match once for each, in order.
+func extract[T any](list *[]T, match func(T) bool) (taken []T) {
+	*list = slices.DeleteFunc(*list, func(x T) bool {
+		if !match(x) {
 			return false
 		}
-		taken = append(taken, t)
+		taken = append(taken, x)
 		return true
-	}), 0
+	})
 	return taken
 }

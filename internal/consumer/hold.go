@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"container/heap"
-	"slices"
 	"time"
 )
 
@@ -54,15 +53,11 @@ func (h *heldTasks) pop() *heldTask {
 }
 
 // take removes the tasks that match.
-func (h *heldTasks) take(match func(*task) bool) (taken []*heldTask) {
-	h.heap = slices.DeleteFunc(h.heap, func(x *heldTask) bool {
-		if !match(x.task) {
-			return false
-		}
+func (h *heldTasks) take(match func(*task) bool) []*heldTask {
+	taken := extract((*[]*heldTask)(&h.heap), func(x *heldTask) bool { return match(x.task) })
+	for _, x := range taken {
 		h.updateTotals(x, -1)
-		taken = append(taken, x)
-		return true
-	})
+	}
 	heap.Init(&h.heap)
 	return taken
 }

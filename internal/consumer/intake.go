@@ -299,14 +299,7 @@ func (in *intake) take(match func(*task) bool) []*task {
 	for _, x := range in.postponed.take(match) {
 		taken = append(taken, x.task)
 	}
-	in.suspects.waiting = slices.DeleteFunc(in.suspects.waiting, func(t *task) bool {
-		if !match(t) {
-			return false
-		}
-		taken = append(taken, t)
-		return true
-	})
-	return taken
+	return append(taken, extract(&in.suspects.waiting, match)...)
 }
 
 // takeRetries removes the matching tasks that wait for a worker or a retry.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -165,17 +164,11 @@ func (l *lanes) removeSession(s *session) (removedCount int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, keyLane := range l.lanes {
-		kept := keyLane.waiting[:0]
-		for _, t := range keyLane.waiting {
-			if t.session != s {
-				kept = append(kept, t)
-			} else {
-				l.updateTotals(t, -1)
-			}
+		for _, t := range extract(&keyLane.waiting, s.owns) {
+			l.updateTotals(t, -1)
+			removedCount++
 		}
-		removedCount += len(keyLane.waiting) - len(kept)
-		clear(keyLane.waiting[len(kept):])
-		keyLane.waiting, keyLane.hasFailed = kept, false
+		keyLane.hasFailed = false
 		if keyLane.head == nil {
 			delete(l.lanes, key)
 		}
@@ -188,14 +181,10 @@ func (l *lanes) take(match func(*task) bool) (taken []*task) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, keyLane := range l.lanes {
-		keyLane.waiting = slices.DeleteFunc(keyLane.waiting, func(t *task) bool {
-			if !match(t) {
-				return false
-			}
-			taken = append(taken, t)
-			l.updateTotals(t, -1)
-			return true
-		})
+		taken = append(taken, extract(&keyLane.waiting, match)...)
+	}
+	for _, t := range taken {
+		l.updateTotals(t, -1)
 	}
 	return taken
 }
