@@ -74,7 +74,7 @@ type session struct {
 }
 
 var (
-	_ consumer.RetryStore    = (*session)(nil)
+	_ consumer.RetryStore = (*session)(nil)
 	_ consumer.Leaser     = (*session)(nil)
 	_ consumer.AckBatcher = (*session)(nil)
 	_ consumer.Buffer     = (*session)(nil)
