@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -309,7 +310,8 @@ func TestSQSReplaySome(t *testing.T) {
 	}
 	b.run("dlq", "replay", "orders.json", "--filter", "tenant=acme", "--limit", "2").exits(0).says("2 replayed")
 	out := must(b.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &b.m.WorkQueue.URL, MessageAttributeNames: []string{"All"}}))(t)
-	if len(out.Messages) != 1 || out.Messages[0].MessageAttributes["tenant"].StringValue == nil || len(out.Messages[0].MessageAttributes) != 2 {
+	want := []string{"tenant", topology.HeaderReplays, topology.HeaderTimestamp}
+	if len(out.Messages) != 1 || !slices.Equal(slices.Sorted(maps.Keys(out.Messages[0].MessageAttributes)), want) {
 		t.Errorf("%+v", out.Messages)
 	}
 	b.run("dlq", "move", "orders.json", "--to", b.m.Parked.Name, "--where", "headers.tenant == 'other'").exits(0).says("2 moved", "1 left")

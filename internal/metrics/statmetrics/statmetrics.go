@@ -62,7 +62,7 @@ var Counters = []Metric[uint64]{
 	},
 	{
 		"redeliver.delay_too_long", Message, "Always 0: a delay that is too long is shortened.",
-		func(*redeliver.Stats) uint64 { return 0 },
+		func(s *redeliver.Stats) uint64 { return s.DelayTooLong }, //nolint:staticcheck // the metric is released
 	},
 	{
 		"redeliver.undecodable", Message, "Bodies that did not decode.",
