@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func (r *run) expect(line string, code int, texts ...string) string {
@@ -71,7 +72,11 @@ func TestKafkaExportAndImport(t *testing.T) {
 	r.expect("dlq import orders.json backup.jsonl", 0)
 	var got []kgo.Record
 	for _, restored := range w.records(deadLetters) {
-		got = append(got, kgo.Record{Key: restored.Key, Value: restored.Value, Headers: restored.Headers})
+		last := len(restored.Headers) - 1
+		if restored.Headers[last].Key != topology.HeaderTimestamp {
+			t.Errorf("the copy does not record the original's timestamp: %+v", restored.Headers)
+		}
+		got = append(got, kgo.Record{Key: restored.Key, Value: restored.Value, Headers: restored.Headers[:last]})
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("restored %+v", got)
