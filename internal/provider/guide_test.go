@@ -24,14 +24,15 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 		guide = append(guide, text...)
 	}
 	var files []string
-	for _, dir := range []string{".", "*", "*/*"} {
+	for _, dir := range []string{".", "*", "*/*", "../broker/rabbitmq/rmqplan"} {
 		sources, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		files = append(files, sources...)
 	}
-	summary := regexp.MustCompile(`\b[aA]dd(?:Attribute|Broker)?(?:Warning|Error)\((?:path\.\S+ |diags, |&resp\.Diagnostics, )?(?:fmt\.Sprintf\()?"([^"]+)"`)
+	summary := regexp.MustCompile(`\b(?:[aA]dd(?:Attribute|Broker)?(?:Warning|Error)|newRefusal|newWarning)` +
+		`\((?:path\.\S+ |diags, |&resp\.Diagnostics, )?(?:fmt\.Sprintf\()?"([^"]+)"`)
 	found := 0
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {

@@ -144,7 +144,7 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 		diags.AddWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination), text+"adopt_existing is true: apply takes it over.")
 		return
 	}
-	r.Runtime.RefuseExisting(diags, false,
+	r.Runtime.RefuseExisting(diags,
 		fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
 		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.AddressChangeAdvice+
 			"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+

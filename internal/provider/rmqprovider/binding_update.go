@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -38,8 +39,8 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 		plan.ID = types.StringValue(plan.importID(b.Arguments))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 		rmqchange.AddUnbindSteps(j, []rmqtopology.Binding{oldBinding}, nil, false)
-		names := rmqchange.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
-		err = r.Runtime.FinishUpdate(ctx, vhost, journal.NewQueue, nil, names, &resp.Diagnostics)
+		names := rmqplan.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
+		err = r.Runtime.FinishUpdate(ctx, vhost, rmqplan.NewQueue, nil, names, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the binding", err)
 }
@@ -62,9 +63,9 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))()
 	bindings := []rmqtopology.Binding{b}
 	j.Keep(rmqtopology.Objects{Bindings: bindings})
-	moves := j.Steps(func(s journal.Step) bool { return s.To == b.Destination })
+	moves := j.Steps(func(s rmqplan.Step) bool { return s.To == b.Destination })
 	inheritedBindings, err := journal.PendingBindings(ctx, admin.FreshView(), vhost, moves)
-	if err != nil || len(rmqchange.IntersectBindings(bindings, inheritedBindings)) > 0 {
+	if err != nil || len(rmqplan.IntersectBindings(bindings, inheritedBindings)) > 0 {
 		return j, err
 	}
 	// Do not bind again if the binding exists, even if a migration has moved it to its temporary exchange.
@@ -84,9 +85,9 @@ func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View,
 		return false
 	}
 	if found {
-		return j.Has(func(s journal.Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
+		return j.Has(func(s rmqplan.Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
 	}
-	if j.Has(func(s journal.Step) bool { return s.From == b.Destination || s.To == b.Destination }) {
+	if j.Has(func(s rmqplan.Step) bool { return s.From == b.Destination || s.To == b.Destination }) {
 		return true
 	}
 	_, exists, err := view.FindQueue(ctx, vhost, b.Destination)
@@ -116,12 +117,12 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	objects := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
 	if err == nil {
 		rmqchange.AddUnbindSteps(j, objects.Bindings, nil, true)
-		err = r.Runtime.FinishSteps(ctx, vhost, rmqchange.NamesOf(objects), &resp.Diagnostics)
+		err = r.Runtime.FinishSteps(ctx, vhost, rmqplan.NamesOf(objects), &resp.Diagnostics)
 	}
 	switch {
 	case err != nil:
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the binding", err)
-	case j.Has(func(s journal.Step) bool { return s.Changes(objects) }):
+	case j.Has(func(s rmqplan.Step) bool { return s.Changes(objects) }):
 		resp.Diagnostics.AddWarning(fmt.Sprintf("A binding of %q was left in place", b.Destination),
 			fmt.Sprintf("In vhost %q dead letters still need this binding:\n%s\nIt is removed if this apply changes or deletes "+
 				"their queues. Otherwise Terraform no longer manages it: remove it by hand when nothing dead-letters that way.",

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -59,7 +59,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Exchanges: []routes.Exchange{exchange}})
 	}
 	if argsKnown {
-		plan.Arguments = tfutil.StringMap(rmqchange.PlannedArguments(args, stateArgs, exchangeDifferences(args, stateArgs)))
+		plan.Arguments = tfutil.StringMap(rmqplan.PlannedArguments(args, stateArgs, exchangeDifferences(args, stateArgs)))
 	}
 	if argsKnown && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !isReplacement {
 		r.check(ctx, plan, state, args, resp)
@@ -79,7 +79,7 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 	}
 	keepsName := slices.Equal(oldObjects, plan.objects())
 	if keepsName && !rmqchange.ExchangeDiffers(
-		state.toExchange(rmqchange.ParseStateArguments("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want,
+		state.toExchange(rmqplan.ParseStateArguments("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want,
 	) {
 		return
 	}
@@ -101,7 +101,8 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 				r.refuseRecreate(ctx, want, diags)
 			}
 		}
-		r.planRename(ctx, journal.Step{Kind: journal.Rename, From: state.Name.ValueString(), To: want.Name}, want.VHost, diags)
+		rename := rmqplan.Step{Kind: rmqplan.Rename, From: state.Name.ValueString(), To: want.Name}
+		r.planRename(ctx, rename, want.VHost, diags)
 	}
 }
 
@@ -115,7 +116,7 @@ func (r *exchangeResource) refuseRecreate(ctx context.Context, want rmqadmin.Liv
 
 // planRename adds a warning that describes a rename. Apply will copy the old exchange's bindings to the new exchange,
 // so planRename records those copies for the routing checks of other resources.
-func (r *exchangeResource) planRename(ctx context.Context, s journal.Step, vhost string, diags *diag.Diagnostics) {
+func (r *exchangeResource) planRename(ctx context.Context, s rmqplan.Step, vhost string, diags *diag.Diagnostics) {
 	client, err := r.Runtime.ReachableClient()
 	if err != nil || !r.Runtime.MayQueryBroker(true) {
 		return
@@ -167,13 +168,13 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 	case err != nil:
 		r.Runtime.WarnUnchecked(diags, err)
 	case !plan.AdoptExisting.ValueBool():
-		r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Exchange %q already exists", name),
+		r.Runtime.RefuseExisting(diags, fmt.Sprintf("Exchange %q already exists", name),
 			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or "+
 				"another resource may have created it. "+tfutil.AddressChangeAdvice+"\n"+
 				"To manage it, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
 				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
 	case describeExchange(live) != describeExchange(want):
-		r.Runtime.RefuseExisting(diags, false, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
+		r.Runtime.RefuseExisting(diags, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
 			fmt.Sprintf("In vhost %q it is %s, but the configuration says %s. RabbitMQ cannot change an exchange. Change the configuration to match, "+
 				"or delete the exchange.", vhost, describeExchange(live), describeExchange(want)))
 	default:
@@ -247,9 +248,9 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 		rmqchange.ListUsers(users))
 	if isBlocked {
 		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
-			"Messages published to the exchange are then lost."+rmqchange.DestroyFirstAdvice)
+			"Messages published to the exchange are then lost."+rmqplan.DestroyFirstAdvice)
 	} else {
-		diags.AddWarning(summary, detail+rmqchange.LeftInPlaceNote+
+		diags.AddWarning(summary, detail+rmqplan.LeftInPlaceNote+
 			"To delete it, remove them first or set delete_in_use = true.")
 	}
 	return !isBlocked

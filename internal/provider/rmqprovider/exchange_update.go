@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -33,14 +33,14 @@ func (r *exchangeResource) Update(ctx context.Context, req resource.UpdateReques
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 		oldNames := []string{state.Name.ValueString()}
 		names := append(alternateOf(ctx, &state), oldNames[0], want.Name)
-		err = r.Runtime.FinishUpdate(ctx, want.VHost, journal.NewExchange, oldNames, names, &resp.Diagnostics)
+		err = r.Runtime.FinishUpdate(ctx, want.VHost, rmqplan.NewExchange, oldNames, names, &resp.Diagnostics)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the exchange", err)
 }
 
 // alternateOf returns the alternate exchange in the state, if there is one.
 func alternateOf(ctx context.Context, m *exchangeModel) []string {
-	arguments := rmqchange.ParseStateArguments("", tfutil.MapOf(ctx, m.Arguments)).Arguments
+	arguments := rmqplan.ParseStateArguments("", tfutil.MapOf(ctx, m.Arguments)).Arguments
 	if name, ok := arguments[rmqtopology.ArgAlternateExchange].(string); ok {
 		return []string{name}
 	}
@@ -61,7 +61,7 @@ func (r *exchangeResource) update(
 	lock := r.Runtime.RoutesLock(want.VHost)
 	lock.Lock()
 	defer lock.Unlock()
-	relatedNames := j.RelatedNames([]string{oldName}, journal.NewExchange, journal.Rename)
+	relatedNames := j.RelatedNames([]string{oldName}, rmqplan.NewExchange, rmqplan.Rename)
 	isOwnName := slices.Contains(relatedNames, want.Name)
 	live, err := admin.Exchange(ctx, want.VHost, want.Name)
 	exists := err == nil
@@ -76,14 +76,14 @@ func (r *exchangeResource) update(
 	}
 	if oldName != want.Name {
 		bindings, _ := rmqchange.ExchangeBindings(ctx, admin, want.VHost, oldName) // TakeOverBindings reports an error
-		step := journal.Step{Kind: journal.Rename, From: oldName, To: want.Name}
+		step := rmqplan.Step{Kind: rmqplan.Rename, From: oldName, To: want.Name}
 		if err := rmqchange.CheckExchangeRename(ctx, admin, want.VHost, step, bindings); err != nil {
 			return err
 		}
 	}
 	for _, name := range append(relatedNames, want.Name) {
 		if name != oldName {
-			j.Add(journal.Step{Kind: journal.NewExchange, From: oldName, To: name})
+			j.Add(rmqplan.Step{Kind: rmqplan.NewExchange, From: oldName, To: name})
 		}
 	}
 	if err := j.Save(ctx); err != nil {
@@ -97,8 +97,8 @@ func (r *exchangeResource) update(
 	if err != nil {
 		return err
 	}
-	isRevert := want.Name == oldName || j.Has(func(s journal.Step) bool {
-		return s.Kind == journal.Rename && s.From == want.Name
+	isRevert := want.Name == oldName || j.Has(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.Rename && s.From == want.Name
 	})
 	return rmqchange.TakeOverBindings(ctx, admin, j, want, relatedNames, isRevert)
 }
@@ -111,18 +111,18 @@ func (r *exchangeResource) hasUnfinishedRename(
 	if err != nil {
 		return false, nil //nolint:nilerr // if the vhost cannot be listed, the next read says why
 	}
-	relatedNames := j.RelatedNames([]string{name}, journal.NewExchange, journal.Rename)
+	relatedNames := j.RelatedNames([]string{name}, rmqplan.NewExchange, rmqplan.Rename)
 	for _, relatedName := range relatedNames {
 		r.Runtime.NoteInState(tfutil.ObjectKey("exchange", vhost, relatedName))
 	}
-	if j.Has(func(s journal.Step) bool {
-		return s.Kind == journal.NewExchange && slices.Contains(relatedNames, s.To) ||
-			s.Kind == journal.Rename && s.From == name
+	if j.Has(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.NewExchange && slices.Contains(relatedNames, s.To) ||
+			s.Kind == rmqplan.Rename && s.From == name
 	}) {
 		return true, nil
 	}
-	return r.Runtime.ReadSteps(ctx, j, vhost, func(s journal.Step) bool {
-		return s.Kind == journal.Rename && s.To == name
+	return r.Runtime.ReadSteps(ctx, j, vhost, func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.Rename && s.To == name
 	}, diags)
 }
 
@@ -134,15 +134,15 @@ func (r *exchangeResource) finishBeforeDelete(ctx context.Context, vhost, name s
 	if err != nil {
 		return nil //nolint:nilerr // the delete says why the vhost cannot be read
 	}
-	relatedNames := j.RelatedNames([]string{name}, journal.NewExchange, journal.Rename)
+	relatedNames := j.RelatedNames([]string{name}, rmqplan.NewExchange, rmqplan.Rename)
 	if err := r.Runtime.FinishSteps(ctx, vhost, relatedNames, diags); err != nil {
 		return err
 	}
-	for _, s := range j.Steps(func(s journal.Step) bool { return s.Kind == journal.Rename && s.To == name }) {
+	for _, s := range j.Steps(func(s rmqplan.Step) bool { return s.Kind == rmqplan.Rename && s.To == name }) {
 		rmqchange.WarnOfLeftover(rmqchange.Object{Kind: "exchange", VHost: vhost, Name: s.From}, diags)
 	}
-	j.Cancel(func(s journal.Step) bool {
-		return (s.Kind == journal.NewExchange || s.Kind == journal.Rename) && slices.Contains(relatedNames, s.To)
+	j.Cancel(func(s rmqplan.Step) bool {
+		return (s.Kind == rmqplan.NewExchange || s.Kind == rmqplan.Rename) && slices.Contains(relatedNames, s.To)
 	})
 	return j.Save(ctx)
 }

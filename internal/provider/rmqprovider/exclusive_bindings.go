@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -46,7 +47,7 @@ func (r *topicResource) readUnmanagedBindings(ctx context.Context, state *topicM
 		return err
 	}
 	live, err := rmqchange.DestinationBindings(ctx, view, state.VHost.ValueString(), state.inbound())
-	unmanaged := rmqchange.SubtractBindings(live, slices.Concat(required, state.bindingsIn(configured)))
+	unmanaged := rmqplan.SubtractBindings(live, slices.Concat(required, state.bindingsIn(configured)))
 	state.UnmanagedBindings = bindingSet(slices.DeleteFunc(unmanaged, func(b rmqtopology.Binding) bool {
 		return len(b.Arguments) > 0 || b.IsOfMigration() || j.WillUnbind(b)
 	}))

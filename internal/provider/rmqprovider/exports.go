@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 )
@@ -11,8 +12,8 @@ type Runtime = rmqconfig.Runtime
 // The topic's resource type, and the values of on_argument_change. The diagnostics of rmqchange name them too.
 const (
 	TopicTypeName   = rmqchange.TopicTypeName
-	OnChangeReplace = rmqchange.OnChangeReplace
-	OnChangeMigrate = rmqchange.OnChangeMigrate
+	OnChangeReplace = rmqplan.OnChangeReplace
+	OnChangeMigrate = rmqplan.OnChangeMigrate
 )
 
 // These functions are re-exported from the subpackages.

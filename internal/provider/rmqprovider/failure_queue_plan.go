@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -50,7 +51,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	if identityKnown && extraKnown && plan.isKnown() &&
 		tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
 		r.planKnown(ctx, plan, priorState,
-			rmqchange.PlannedResource{Extra: extra, Exists: state != nil, IsReplacementCreate: isSecondPlan}, req, resp)
+			rmqplan.Resource{Extra: extra, Exists: state != nil, IsReplacementCreate: isSecondPlan}, req, resp)
 	} else {
 		r.planUnknown(ctx, plan, priorState, req, resp)
 	}
@@ -76,7 +77,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 
 // planKnown plans a queue whose configuration is known. The parameter state is nil if the queue is created.
 func (r *failureQueueResource) planKnown(
-	ctx context.Context, plan, state *failureQueueModel, p rmqchange.PlannedResource, req resource.ModifyPlanRequest,
+	ctx context.Context, plan, state *failureQueueModel, p rmqplan.Resource, req resource.ModifyPlanRequest,
 	resp *resource.ModifyPlanResponse,
 ) {
 	diags := &resp.Diagnostics
@@ -105,14 +106,14 @@ func (r *failureQueueResource) planKnown(
 	if state == nil {
 		queues = r.Runtime.WithLiveIgnoredArguments(ctx, p.VHost, queues, p.Ignore)
 	}
-	plan.Arguments = tfutil.StringMap(rmqchange.PlanArguments(queues, p.StateArguments, p.Ignore)[name])
+	plan.Arguments = tfutil.StringMap(rmqplan.PlanArguments(queues, p.StateArguments, p.Ignore)[name])
 	plan.Policy = plan.unknownPolicyValue(types.StringType)
 	if mergeErr == nil {
 		plan.Policy = plan.policyOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicy, diags), name)
 	} else {
 		r.Runtime.WarnUnchecked(diags, mergeErr)
 	}
-	c := rmqchange.Change{VHost: p.VHost, After: objects}
+	c := rmqplan.Change{VHost: p.VHost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		if r.Runtime.PlanChange(ctx, c, diags) && !plan.migrates() {
@@ -153,7 +154,7 @@ func (m *failureQueueModel) queueArguments(ctx context.Context) map[string]map[s
 // change returns the change from state to the planned objects.
 func (r *failureQueueResource) change(
 	ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState,
-) rmqchange.Change {
+) rmqplan.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
 	c.After, c.LiveArguments = after, state.queueArguments(ctx)
 	c.Before, _ = r.objects(state, nil)

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -62,7 +63,7 @@ func routeTo(target *topology.ManifestTarget) rmqtopology.Binding {
 func withRoutes(objects rmqtopology.Objects, routes []rmqtopology.Binding) rmqtopology.Objects {
 	objects.Bindings = slices.Concat(objects.Bindings, routes)
 	for _, b := range routes {
-		if !slices.Contains(rmqchange.ExchangeNames(objects.Exchanges), b.Source) {
+		if !slices.Contains(rmqplan.ExchangeNames(objects.Exchanges), b.Source) {
 			objects.Exchanges = append(slices.Clone(objects.Exchanges), rmqtopology.Exchange{Name: b.Source, Type: "direct"})
 		}
 	}
@@ -122,7 +123,7 @@ func (r *topicResource) failureQueueProblem(
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
 	if !isPlanned() &&
 		(claims.Has(key, rmqchange.RenamesFrom) || isNewTarget && err == nil && !found && !claims.Await(ctx, isPlanned)) {
-		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqchange.CreateFirstAdvice
+		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqplan.CreateFirstAdvice
 	}
 	const fix = "Give the topic and the queue the same convention."
 	// Compare only the type of a live queue, because a policy may supply its other settings. If the queue is part of
@@ -203,18 +204,18 @@ func (r *topicResource) isBound(ctx context.Context, admin *rmqadmin.Client, vho
 // bindFailureQueues creates the missing failure routes before an update, and adds the topic's old and new routes to the
 // change. It returns the new routes.
 func (r *topicResource) bindFailureQueues(
-	ctx context.Context, manifest string, c *rmqchange.Change, resp *resource.UpdateResponse,
+	ctx context.Context, manifest string, c *rmqplan.Change, resp *resource.UpdateResponse,
 ) ([]rmqtopology.Binding, error) {
 	missingRoutes, err := r.missingFailureRoutes(ctx, manifest)
 	if err != nil {
 		return nil, err
 	}
 	oldRoutes := sharedRoutes(ctx, resp.Private)
-	allRoutes := rmqchange.SubtractBindings(slices.Concat(oldRoutes, missingRoutes), nil)
+	allRoutes := rmqplan.SubtractBindings(slices.Concat(oldRoutes, missingRoutes), nil)
 	// Save both the old and the new routes now, so that the topic still tracks them if the update fails.
 	setSharedRoutes(ctx, resp.Private, allRoutes, &resp.Diagnostics)
 	_, routes, _ := failureRoutes(manifest)
-	ownRoutes := rmqchange.IntersectBindings(allRoutes, routes)
+	ownRoutes := rmqplan.IntersectBindings(allRoutes, routes)
 	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)
 	return ownRoutes, r.Runtime.RepairRoutes(ctx, c.VHost, withRoutes(rmqtopology.Objects{}, missingRoutes))
 }
@@ -229,9 +230,9 @@ func (r *topicResource) unbindFailureQueues(
 		return nil //nolint:nilerr // the topic is gone, and a leftover binding does no harm
 	}
 	objects, _ := state.baseObjects(ctx)
-	exchanges := rmqchange.Change{Before: objects}.OldExchanges()
+	exchanges := rmqplan.Change{Before: objects}.OldExchanges()
 	rmqchange.AddUnbindSteps(j, ownRoutes, exchanges, true)
-	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.referencedQueues(ctx), rmqchange.NamesOf(objects)), diags)
+	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.referencedQueues(ctx), rmqplan.NamesOf(objects)), diags)
 }
 
 // markLostRoutes appends an entry to exchanges for each of the topic's shared routes (ownRoutes) that is missing on the

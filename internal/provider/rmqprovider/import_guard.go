@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -39,7 +39,7 @@ func warnOfKeptBindings(
 		return
 	}
 	var descriptions []string
-	for _, b := range rmqchange.SubtractBindings(bindingsOf(state, "", ""), bindingsOf(plan, "", "")) {
+	for _, b := range rmqplan.SubtractBindings(bindingsOf(state, "", ""), bindingsOf(plan, "", "")) {
 		descriptions = append(descriptions, fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey))
 	}
 	if len(descriptions) == 0 {

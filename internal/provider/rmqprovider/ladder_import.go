@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -58,7 +59,7 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", skippedQueues[0]),
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
 			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
-			id.Topic, rmqchange.QuoteNames(skippedQueues), missingDelay,
+			id.Topic, rmqplan.QuoteNames(skippedQueues), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.importParams()}.WithParam("delays",
 				strings.Join(slices.Concat(delayTexts(delaysBeforeGap), []string{missingDelay}, delayTexts(delaysAfterGap)), ","))))
 }

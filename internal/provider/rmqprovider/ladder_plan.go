@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -49,7 +50,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	settings := []attr.Value{plan.JitterShards, plan.JitterFactor, plan.SequenceShards, plan.SettingsVia, plan.MergePolicy}
 	if identityKnown && extraKnown && delaysKnown && plan.isKnown() && tfutil.AllKnown(settings) {
 		r.planKnown(ctx, plan, priorState,
-			rmqchange.PlannedResource{
+			rmqplan.Resource{
 				Extra: extra, Exists: state != nil, IsReplacementCreate: isSecondPlan,
 			}, req, &resp.Diagnostics)
 	} else {
@@ -76,7 +77,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 
 // planKnown plans a ladder whose configuration is known. The parameter state is nil if the ladder is created.
 func (r *holdLadderResource) planKnown(
-	ctx context.Context, plan, state *holdLadderModel, p rmqchange.PlannedResource, req resource.ModifyPlanRequest,
+	ctx context.Context, plan, state *holdLadderModel, p rmqplan.Resource, req resource.ModifyPlanRequest,
 	diags *diag.Diagnostics,
 ) {
 	objects, err := r.objects(ctx, plan, p.Extra)
@@ -102,7 +103,7 @@ func (r *holdLadderResource) planKnown(
 	if state == nil {
 		queues = r.Runtime.WithLiveIgnoredArguments(ctx, p.VHost, queues, p.Ignore)
 	}
-	arguments := rmqchange.PlanArguments(queues, p.StateArguments, p.Ignore)
+	arguments := rmqplan.PlanArguments(queues, p.StateArguments, p.Ignore)
 	plan.Arguments = argumentsMap(arguments)
 	if !plan.AllowMessageLoss.ValueBool() {
 		r.Runtime.CheckRoutes(ctx, p.VHost, "", objects.Queues, arguments, p.Acknowledged, diags)
@@ -113,7 +114,7 @@ func (r *holdLadderResource) planKnown(
 	} else {
 		r.Runtime.WarnUnchecked(diags, mergeErr)
 	}
-	c := rmqchange.Change{VHost: p.VHost, After: objects}
+	c := rmqplan.Change{VHost: p.VHost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		r.Runtime.PlanChange(ctx, c, diags)
@@ -129,7 +130,7 @@ func (r *holdLadderResource) planKnown(
 // change returns the change from state to the planned objects.
 func (r *holdLadderResource) change(
 	ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState,
-) rmqchange.Change {
+) rmqplan.Change {
 	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, true)
 	c.After, c.LiveArguments = after, ladderArguments(state)
 	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -152,7 +153,7 @@ func findExchangeIDs(ctx context.Context, admin *rmqadmin.View, scope rmqtopolog
 	exchanges, err := admin.Exchanges(ctx, scope.VHost)
 	var out []tfutil.ImportID
 	for _, e := range exchanges {
-		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && rmqchange.MigratedFrom(e.Name) == e.Name {
+		if e.Name != "" && !strings.HasPrefix(e.Name, "amq.") && rmqplan.MigratedFrom(e.Name) == e.Name {
 			out = append(out, tfutil.ImportID{Segments: []string{scope.VHost, e.Name}})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -147,7 +148,7 @@ func (m *partModel) extraArguments(diags *diag.Diagnostics) (args topology.Argum
 func (m *partModel) importExtraArguments(
 	queues []rmqtopology.Queue, liveArgs map[string]map[string]string, mergedSettings topology.Arguments,
 ) {
-	extra := rmqchange.ExtraArguments(queues, liveArgs)
+	extra := rmqplan.ExtraArguments(queues, liveArgs)
 	maps.DeleteFunc(extra, func(key string, value any) bool {
 		mergedValue, ok := mergedSettings[key]
 		return ok && topology.CanonicalJSON(mergedValue) == topology.CanonicalJSON(value)
@@ -231,12 +232,13 @@ func (m *partModel) createRequest(
 
 // fillPlanned fills in the settings that all queue resources share.
 func (m *partModel) fillPlanned(
-	ctx context.Context, p *rmqchange.PlannedResource, acknowledged types.Set, resourceType string,
+	ctx context.Context, p *rmqplan.Resource, acknowledged types.Set, resourceType string,
 ) {
 	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
 	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
 	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), tfutil.StringsOf(ctx, acknowledged)
-	p.ResourceType, p.ImportID = resourceType, m.ID.ValueString()
+	p.ImportBlock = tfutil.ImportBlock(resourceType, m.ID.ValueString())
+	p.ExistsAdvice = tfutil.ExistsCause + "\n" + tfutil.AddressChangeAdvice
 }
 
 // resolveIdentity returns the vhost, convention and consumer group from m, or else from the provider's defaults. If a

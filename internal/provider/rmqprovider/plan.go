@@ -11,9 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -42,11 +41,11 @@ func checkCapabilities(broker rmqadmin.Broker, spec rmqtopology.Spec) (attrPath 
 }
 
 // newChange returns a change with the settings that all queue resources share.
-func newChange(ctx context.Context, part *partModel, plan, state *changeModel, keepsBacklog bool) rmqchange.Change {
+func newChange(ctx context.Context, part *partModel, plan, state *changeModel, keepsBacklog bool) rmqplan.Change {
 	acceptsLoss := part.DeleteNonEmpty.ValueBool()
-	return rmqchange.Change{
+	return rmqplan.Change{
 		VHost: part.VHost.ValueString(), Unfinished: state.Migrating.ValueBool(), KeepsBacklog: keepsBacklog,
-		Options: journal.Options{
+		Options: rmqplan.Options{
 			Ignore: tfutil.StringsOf(ctx, part.IgnoreArguments), MergePolicy: part.MergePolicy.ValueBool(),
 			Discard: acceptsLoss && !keepsBacklog, AllowOverflow: acceptsLoss,
 			AllowDefaultExchangeLoss: plan.AllowDefaultExchangeLoss.ValueBool(),
@@ -57,7 +56,7 @@ func newChange(ctx context.Context, part *partModel, plan, state *changeModel, k
 // planUnknownChange plans a change whose queues depend on values that are not known yet. It warns that a queue may be
 // recreated, and checks for a backlog if the change would not keep it. The remaining checks wait for the apply.
 func planUnknownChange(
-	ctx context.Context, rt *Runtime, c rmqchange.Change, inputs map[string]attr.Value, diags *diag.Diagnostics,
+	ctx context.Context, rt *Runtime, c rmqplan.Change, inputs map[string]attr.Value, diags *diag.Diagnostics,
 ) {
 	queues := slices.Sorted(maps.Keys(c.LiveArguments))
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
@@ -68,8 +67,8 @@ func planUnknownChange(
 			fmt.Sprintf("The queue depends on %s, which is not known yet. If its name or an argument changes, apply "+
 				"migrates it. If that could lose messages, apply fails and leaves the queue as it is.", name))
 		if !c.KeepsBacklog {
-			rt.RefuseLoss(ctx, diags, rmqchange.Loss{
-				VHost: c.VHost, Queues: queues, Action: rmqchange.ActionRecreate, Accepted: c.Options.Discard,
+			rt.RefuseLoss(ctx, diags, rmqplan.Loss{
+				VHost: c.VHost, Queues: queues, Action: rmqplan.ActionRecreate, Accepted: c.Options.Discard,
 			})
 		}
 		return

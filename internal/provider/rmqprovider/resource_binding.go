@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringdefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -157,7 +157,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 	// need it.
 	isOwned := r.Runtime.WasCreated(createdRouteKey(plan.VHost.ValueString(), b))
 	if j, err := r.Runtime.Journal(ctx, plan.VHost.ValueString()); err == nil {
-		isOwned = isOwned || j.Has(func(s journal.Step) bool { return s.Changes(objects) })
+		isOwned = isOwned || j.Has(func(s rmqplan.Step) bool { return s.Changes(objects) })
 		if isOwned || !found || plan.AdoptExisting.ValueBool() {
 			j.Keep(objects)
 		}

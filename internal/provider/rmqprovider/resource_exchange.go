@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -200,7 +200,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 		}
 		r.Runtime.NoteAdopted(key)
 		if j, err := r.Runtime.Journal(ctx, vhost); err == nil {
-			j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == name })
+			j.Cancel(func(s rmqplan.Step) bool { return s.Kind == rmqplan.Rename && s.From == name })
 			if err := j.Save(ctx); err != nil {
 				return err
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -90,9 +91,9 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
 					"Defaults to the convention's default.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningMessagesDropped, rmqchange.WarningPolicy,
-				rmqchange.WarningDefaultType, rmqchange.WarningCycle, rmqchange.WarningLibraryArguments,
-				rmqchange.WarningDeliveryLimit),
+			"acknowledge_warnings": tfutil.WarningsAttribute(warningMessagesDropped, rmqplan.WarningPolicy,
+				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,
+				rmqplan.WarningDeliveryLimit),
 			"arguments": argumentsAttribute("the queue"),
 			"policy":    policyAttribute("the queue"),
 		})),
@@ -137,7 +138,7 @@ func (r *failureQueueResource) importID(m *failureQueueModel) string {
 func (r *failureQueueResource) setComputed(m *failureQueueModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.Name = types.StringValue(objects.Queues[0].Name)
 	m.ID = types.StringValue(r.importID(m))
-	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
+	m.Exchanges = tfutil.StringSet(rmqplan.ExchangeNames(objects.Exchanges))
 	m.planBindings(&m.partModel, objects, diags)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -81,8 +82,8 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				}},
 				MarkdownDescription: "The hold queues. Pass them to the topic's `hold_queues`.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(rmqchange.WarningPolicy, rmqchange.WarningDefaultType,
-				rmqchange.WarningRoute, rmqchange.WarningLibraryArguments),
+			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
+				rmqplan.WarningRoute, rmqplan.WarningLibraryArguments),
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Allow hold queues whose messages do not return to the work queue because of `ignore_arguments`. " +
@@ -142,7 +143,7 @@ func (r *holdLadderResource) importID(m *holdLadderModel) string {
 // setComputed sets the computed attributes that follow from the configuration alone.
 func (r *holdLadderResource) setComputed(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
 	m.ID = types.StringValue(r.importID(m))
-	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
+	m.Exchanges = tfutil.StringSet(rmqplan.ExchangeNames(objects.Exchanges))
 	m.planBindings(&m.partModel, objects, diags)
 	m.Queues = holdRefList(objects.HoldRefs())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -85,7 +86,7 @@ func (r *topicResource) setComputed(
 	m.ID = types.StringValue(r.importID(m))
 	m.QueueType = types.StringValue(string(objects.Queues[0].Type))
 	m.Park = types.StringValue(string(manifest.Park))
-	m.Exchanges = tfutil.StringSet(rmqchange.ExchangeNames(objects.Exchanges))
+	m.Exchanges = tfutil.StringSet(rmqplan.ExchangeNames(objects.Exchanges))
 	requiredBindings, err := m.conventionBindings()
 	if err != nil {
 		AddBrokerError(diags, "Invalid topic", err)
@@ -274,7 +275,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	state.Exchanges, state.HomeBindings = tfutil.StringSet(exchanges), homeBindings(requiredBindings, liveBindings)
 	if !state.Bindings.IsNull() {
-		state.Bindings = bindingSet(rmqchange.IntersectBindings(state.bindings(), liveBindings))
+		state.Bindings = bindingSet(rmqplan.IntersectBindings(state.bindings(), liveBindings))
 	}
 	if state.ExclusiveBindings.ValueBool() {
 		err := r.readUnmanagedBindings(ctx, &state, state.Bindings)
@@ -327,7 +328,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 // change returns the change from state to the planned objects.
 func (m *topicModel) change(
 	ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState,
-) rmqchange.Change {
+) rmqplan.Change {
 	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
 	c.After, c.LiveArguments, c.ReferencedQueues = after, state.queueArguments(ctx),
 		slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))

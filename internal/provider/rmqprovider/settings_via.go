@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -123,10 +124,10 @@ func withPolicies(
 				otherPolicies[0], d.Key, d.Live, d.Want))
 		}
 	}
-	if len(texts) > 0 && !slices.Contains(acknowledged, rmqchange.WarningPolicy) {
+	if len(texts) > 0 && !slices.Contains(acknowledged, rmqplan.WarningPolicy) {
 		diags.AddAttributeWarning(path.Root("merge_policy"), "A merged policy contradicts the configuration",
 			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set "+
-				"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), rmqchange.WarningPolicy))
+				"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), rmqplan.WarningPolicy))
 	}
 	return objects, nil
 }
@@ -171,7 +172,7 @@ func planPolicies(
 			continue
 		}
 		if differences := rmqtopology.DiffPolicy(q.Policy, statePolicies[q.Name]); len(differences) > 0 {
-			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, rmqchange.DescribeDifferences(differences)))
+			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, rmqplan.DescribeDifferences(differences)))
 			refuseLossyPolicy(ctx, rt, m, q, diags)
 			changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 			if firstChangedPolicy == "" {
@@ -306,7 +307,7 @@ func (m *partModel) importSettingsVia(
 	for name, arguments := range liveArgs {
 		settings[name] = arguments
 		ownPolicy := rmqtopology.OwnPolicy(name, policies)
-		live := rmqchange.ParseStateArguments(name, arguments)
+		live := rmqplan.ParseStateArguments(name, arguments)
 		q := rmqtopology.Queue{Name: name, Type: live.Type}
 		if ownPolicy == nil || len(q.Policies([]rmqtopology.Policy{*ownPolicy}, "")) == 0 {
 			continue

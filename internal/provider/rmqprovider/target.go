@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -52,7 +53,7 @@ func deleteTarget(
 	if errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, leaveIfUsedKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", inUseErr.Queue),
 			rmqchange.LeftInPlaceDetail(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue),
-				rmqchange.QuoteNames(inUseErr.Sources)))
+				rmqplan.QuoteNames(inUseErr.Sources)))
 		rt.DeleteLater(inUseErr.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
@@ -95,19 +96,19 @@ func checkTopicSources(ctx context.Context, rt *Runtime, topic *topicModel, acti
 	if len(sources) == 0 {
 		return
 	}
-	if action == rmqchange.ActionDestroy {
+	if action == rmqplan.ActionDestroy {
 		rt.RefuseClaimedTarget(vhost, name, diags)
 	}
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
-		"Their dead letters are lost while it does not exist. ", vhost, action, name, rmqchange.QuoteNames(sources))
+		"Their dead letters are lost while it does not exist. ", vhost, action, name, rmqplan.QuoteNames(sources))
 	if depths := rt.NonEmptyQueues(ctx, (*rmqadmin.View).NonEmptyQueues, vhost, sources,
 		diags); slices.ContainsFunc(depths,
-		func(d rmqadmin.Depth) bool {
+		func(d rmqplan.Depth) bool {
 			return d.Known
 		}) {
 		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail,
-			rmqchange.ListDepths(depths)))
+			rmqplan.ListDepths(depths)))
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -52,7 +53,7 @@ func (r *topicResource) importAttributes(
 		return err
 	}
 	firstQueue := slices.Sorted(maps.Keys(liveArgs))[0]
-	live := rmqchange.ParseStateArguments(firstQueue, liveArgs[firstQueue])
+	live := rmqplan.ParseStateArguments(firstQueue, liveArgs[firstQueue])
 	if slices.Contains(rmqtopology.QueueTypes(id.Convention), live.Type) {
 		// Import the type only if the convention supports it. Any other type then shows as drift.
 		state.QueueType = types.StringValue(string(live.Type))
@@ -85,7 +86,7 @@ func (r *topicResource) importAttributes(
 	}
 	// Skip bindings with arguments. The topic's bindings attribute cannot express them, so they need a separate binding
 	// resource.
-	ownBindings := slices.DeleteFunc(rmqchange.SubtractBindings(bindings, requiredBindings),
+	ownBindings := slices.DeleteFunc(rmqplan.SubtractBindings(bindings, requiredBindings),
 		func(b rmqtopology.Binding) bool {
 			return len(b.Arguments) > 0
 		})

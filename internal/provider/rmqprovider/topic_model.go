@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -425,7 +425,7 @@ func (m *topicModel) conventionBindings() ([]rmqtopology.Binding, error) {
 // exchange and key once, and only if the binding was found for every destination, such as all shards of a topic.
 func homeBindings(requiredBindings, liveBindings []rmqtopology.Binding) types.Set {
 	isSameRoute := func(a, b rmqtopology.Binding) bool { return a.Source == b.Source && a.RoutingKey == b.RoutingKey }
-	missingBindings := rmqchange.SubtractBindings(requiredBindings, liveBindings)
+	missingBindings := rmqplan.SubtractBindings(requiredBindings, liveBindings)
 	completeBindings := slices.DeleteFunc(slices.Clone(requiredBindings), func(b rmqtopology.Binding) bool {
 		return slices.ContainsFunc(missingBindings, func(m rmqtopology.Binding) bool { return isSameRoute(m, b) })
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -44,7 +45,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if plan == nil {
 		r.Runtime.CheckQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
 		warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
-		checkTopicSources(ctx, r.Runtime, state, rmqchange.ActionDestroy, &resp.Diagnostics)
+		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionDestroy, &resp.Diagnostics)
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
 		return
 	}
@@ -123,7 +124,7 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	plan.warnOfRiskySettings(ctx, spec, diags)
 	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
 	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
-	plannedTopic := rmqchange.PlannedResource{
+	plannedTopic := rmqplan.Resource{
 		Objects: objects, Spec: &spec, Exists: exists, IsReplacementCreate: p.isSecondPlan,
 		Extra: spec.Extra[topology.RoleWork],
 	}
@@ -142,7 +143,7 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 			acknowledged, diags)
 	}
 	if p.state != nil {
-		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqchange.SubtractBindings(plan.bindings(), p.state.bindings()),
+		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqplan.SubtractBindings(plan.bindings(), p.state.bindings()),
 			true, diags)
 	} else if !exists && !p.isSecondPlan {
 		r.Runtime.CheckExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
@@ -156,7 +157,7 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 		r.Runtime.CheckExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
-		checkTopicSources(ctx, r.Runtime, state, rmqchange.ActionReplace, &resp.Diagnostics)
+		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionReplace, &resp.Diagnostics)
 	}
 	warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
 	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
@@ -178,7 +179,7 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 			r.Runtime.WarnUnchecked(diags, err)
 			return
 		}
-		lostBindings = append(lostBindings, rmqchange.SubtractBindings(live, ownObjects.Bindings)...)
+		lostBindings = append(lostBindings, rmqplan.SubtractBindings(live, ownObjects.Bindings)...)
 	}
 	lostBindings = slices.DeleteFunc(lostBindings, func(b rmqtopology.Binding) bool { return b.Source == "" })
 	if len(lostBindings) > 0 {
@@ -221,7 +222,7 @@ func (r *topicResource) planWorkQueues(
 			statePolicies = p.state.queuePolicies(ctx)
 		}
 	}
-	plan.setQueueArguments(rmqchange.PlanArguments(objects.Queues, stateArgs, ignore))
+	plan.setQueueArguments(rmqplan.PlanArguments(objects.Queues, stateArgs, ignore))
 	if mergeErr == nil {
 		plan.setQueuePolicies(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicies, &resp.Diagnostics))
 	} else {
@@ -246,10 +247,10 @@ func (r *topicResource) planWorkQueues(
 
 // checkShards refuses to change the set of shards while the topic is in use, or while other bindings route to the old
 // set.
-func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, state *topicModel) error {
-	oldShards := rmqchange.QueueNames(c.Before.Queues)
+func (r *topicResource) checkShards(ctx context.Context, c rmqplan.Change, state *topicModel) error {
+	oldShards := rmqplan.QueueNames(c.Before.Queues)
 	client, err := r.Runtime.ReachableClient()
-	if err != nil || state.SequenceShards.IsNull() || slices.Equal(oldShards, rmqchange.QueueNames(c.After.Queues)) ||
+	if err != nil || state.SequenceShards.IsNull() || slices.Equal(oldShards, rmqplan.QueueNames(c.After.Queues)) ||
 		c.Options.Discard {
 		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
@@ -263,7 +264,7 @@ func (r *topicResource) checkShards(ctx context.Context, c rmqchange.Change, sta
 	}
 	hashExchange := state.identityOf(state.Name).SequenceExchangeName()
 	_, inbound, err := client.View().ExchangeBindings(ctx, c.VHost, hashExchange)
-	if foreignBindings := rmqchange.SubtractBindings(inbound, state.bindings()); len(foreignBindings) > 0 &&
+	if foreignBindings := rmqplan.SubtractBindings(inbound, state.bindings()); len(foreignBindings) > 0 &&
 		slices.Contains(c.OldExchanges(), hashExchange) {
 		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
 			"these bindings:\n%s\nRemove them first", c.VHost, hashExchange, rmqchange.ListBindings(foreignBindings))

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -177,9 +177,9 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "With `exclusive_bindings`, the bindings that the next apply removes.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(tfutil.WarningForeignFailureQueue, warningUnusedParkedQueue,
-				warningUnusedHoldQueues, warningClassicInPlace, rmqchange.WarningPolicy, rmqchange.WarningDefaultType,
-				rmqchange.WarningCycle, rmqchange.WarningRoute, rmqchange.WarningLibraryArguments,
-				rmqchange.WarningMissingHoldQueues, warningNoSpareDelivery),
+				warningUnusedHoldQueues, warningClassicInPlace, rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
+				rmqplan.WarningCycle, rmqplan.WarningRoute, rmqplan.WarningLibraryArguments,
+				rmqplan.WarningMissingHoldQueues, warningNoSpareDelivery),
 			"arguments": argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

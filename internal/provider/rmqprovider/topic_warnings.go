@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -19,7 +20,7 @@ import (
 // warnOfRiskySettings warns of settings that are risky or have no effect, unless acknowledge_warnings lists them.
 func (m *topicModel) warnOfRiskySettings(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
-	rmqchange.WarnOfMissingTiers(spec, acknowledged, diags)
+	rmqchange.AddFindings(diags, rmqplan.CheckTiers(spec, acknowledged)...)
 	if spec.ParkedQueue != "" && m.Park.ValueString() == string(topology.ParkReject) && !slices.Contains(acknowledged, warningUnusedParkedQueue) {
 		diags.AddAttributeWarning(path.Root("parked_queue"), "Nothing is parked",
 			fmt.Sprintf("Topic %q has the parked queue %q, but with park = %q consumers dead-letter unreadable messages. Set park = %q, "+

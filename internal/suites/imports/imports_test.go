@@ -86,6 +86,11 @@ var rules = []rule{
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},
 	},
 	{
+		why:  "the planner takes values: it links neither Terraform nor a client",
+		dirs: []string{"internal/broker/rabbitmq/rmqplan"},
+		deny: []string{terraform, rabbitHole, amqp, module + "internal/provider", module + "internal/broker/"},
+	},
+	{
 		why:  "a migration knows neither Terraform nor consumers",
 		dirs: []string{"internal/broker/rabbitmq/migration", "internal/broker/rabbitmq/journal"},
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},

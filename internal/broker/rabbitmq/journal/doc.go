@@ -8,5 +8,5 @@
 // A step that has not run is saved on the broker, as an exchange without bindings. The next apply resumes it, whichever
 // resource that apply updates. The package decides when a step may run, and the provider runs it.
 //
-// Start with step.go, then wait.go.
+// Package rmqplan defines the steps. Start with journal.go, then wait.go.
 package journal

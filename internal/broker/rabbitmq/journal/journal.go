@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -19,9 +20,9 @@ type Journal struct {
 	vhost  string
 
 	mu    sync.Mutex
-	steps []Step
+	steps []rmqplan.Step
 	// finishedSteps are the steps that this run has finished.
-	finishedSteps []Step
+	finishedSteps []rmqplan.Step
 	// keptBindings has the keys of the bindings that a resource of this run wants.
 	keptBindings map[string]bool
 	// deadLetterExchanges has the exchanges on dead-letter routes. It is nil until it is first needed.
@@ -50,37 +51,37 @@ func Load(ctx context.Context, client *rmqadmin.Client, vhost string) (*Journal,
 }
 
 // Steps returns the pending steps that match.
-func (j *Journal) Steps(match func(Step) bool) []Step {
+func (j *Journal) Steps(match func(rmqplan.Step) bool) []rmqplan.Step {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(j.steps), func(s Step) bool { return !match(s) })
+	return slices.DeleteFunc(slices.Clone(j.steps), func(s rmqplan.Step) bool { return !match(s) })
 }
 
 // Has reports whether a pending step matches.
-func (j *Journal) Has(match func(Step) bool) bool { return len(j.Steps(match)) > 0 }
+func (j *Journal) Has(match func(rmqplan.Step) bool) bool { return len(j.Steps(match)) > 0 }
 
-// Add adds steps. Each replaces an earlier step for its object. If a queue has a pending [Move], its [Unbind] steps are
+// Add adds steps. Each replaces an earlier step for its object. If a queue has a pending Move, its Unbind steps are
 // rewritten to name the new queue, so they run after the move. An Unbind step is dropped if its binding was passed to
 // [Journal.Keep].
-func (j *Journal) Add(steps ...Step) {
+func (j *Journal) Add(steps ...rmqplan.Step) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	all, moves := slices.Concat(j.steps, steps), map[string]Step{}
+	all, moves := slices.Concat(j.steps, steps), map[string]rmqplan.Step{}
 	for _, s := range all {
-		if s.Kind == Move {
+		if s.Kind == rmqplan.Move {
 			moves[s.From] = s
 		}
 	}
 	j.steps = nil
 	addedKeys := map[string]bool{}
 	for _, s := range slices.Backward(all) {
-		if s.Kind == Unbind {
-			s.Binding = new(moves[s.Binding.Destination].renameBinding(*s.Binding))
+		if s.Kind == rmqplan.Unbind {
+			s.Binding = new(moves[s.Binding.Destination].RenameBinding(*s.Binding))
 			if j.keptBindings[s.Binding.Key()] {
 				continue
 			}
 		}
-		if key := s.key(); !addedKeys[key] {
+		if key := stepKey(s); !addedKeys[key] {
 			j.steps, addedKeys[key] = append(j.steps, s), true
 		}
 	}
@@ -88,7 +89,7 @@ func (j *Journal) Add(steps ...Step) {
 }
 
 // Cancel removes the steps that match, and reports whether there were any.
-func (j *Journal) Cancel(match func(Step) bool) bool {
+func (j *Journal) Cancel(match func(rmqplan.Step) bool) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	before := len(j.steps)
@@ -103,25 +104,12 @@ func (j *Journal) Keep(objects rmqtopology.Objects) {
 		j.keptBindings[b.Key()] = true
 	}
 	j.mu.Unlock()
-	j.Cancel(func(s Step) bool { return s.Changes(objects) })
-}
-
-// Changes reports whether the step changes or deletes one of the queues or bindings.
-func (s Step) Changes(objects rmqtopology.Objects) bool {
-	switch s.Kind {
-	case Unbind:
-		key := s.Binding.Key()
-		return slices.ContainsFunc(objects.Bindings, func(b rmqtopology.Binding) bool { return b.Key() == key })
-	case Update, Move:
-		return slices.ContainsFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Name == s.From })
-	default:
-		return false
-	}
+	j.Cancel(func(s rmqplan.Step) bool { return s.Changes(objects) })
 }
 
 // Finish removes a step that has run.
-func (j *Journal) Finish(s Step) {
-	j.Cancel(func(other Step) bool { return other.key() == s.key() })
+func (j *Journal) Finish(s rmqplan.Step) {
+	j.Cancel(func(other rmqplan.Step) bool { return stepKey(other) == stepKey(s) })
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.finishedSteps = append(j.finishedSteps, s)
@@ -132,13 +120,13 @@ func (j *Journal) Finish(s Step) {
 // selects the steps to follow: those for queues, or those for exchanges.
 //
 // A pending move away from one of the names does not add its target, which may belong to another configuration.
-func (j *Journal) RelatedNames(names []string, kinds ...Kind) []string {
-	links := j.Steps(func(s Step) bool { return slices.Contains(kinds, s.Kind) })
+func (j *Journal) RelatedNames(names []string, kinds ...rmqplan.Kind) []string {
+	links := j.Steps(func(s rmqplan.Step) bool { return slices.Contains(kinds, s.Kind) })
 	family := slices.Clone(names)
 	for i := 0; i < len(family); i++ {
 		for _, s := range links {
 			knownName, linkedName := s.To, s.From
-			if s.Kind == NewQueue || s.Kind == NewExchange {
+			if s.Kind == rmqplan.NewQueue || s.Kind == rmqplan.NewExchange {
 				knownName, linkedName = s.From, s.To
 			}
 			if knownName == family[i] && !slices.Contains(family, linkedName) {
@@ -158,32 +146,11 @@ func (j *Journal) BindingCopies(b rmqtopology.Binding) []rmqtopology.Binding {
 	copies := []rmqtopology.Binding{b}
 	for _, s := range slices.Concat(j.finishedSteps, j.steps) {
 		for _, b := range copies {
-			copies = append(copies, s.renameBinding(b))
+			copies = append(copies, s.RenameBinding(b))
 		}
 		copies, _ = rmqtopology.DiffBindings(copies, nil) // removes duplicates
 	}
 	return copies
-}
-
-// renameBinding returns b with the new name of the queue or exchange that the step moves or renames.
-func (s Step) renameBinding(b rmqtopology.Binding) rmqtopology.Binding {
-	toExchange := b.DestinationType == rmqtopology.BindingToExchange
-	if s.Kind == Rename && b.Source == s.From {
-		b.Source = s.To
-	}
-	if b.Destination == s.From && (s.Kind == Rename && toExchange || s.Kind == Move && !toExchange) {
-		b.Destination = s.To
-	}
-	return b
-}
-
-// RenameBindings returns the bindings with the new name of the queue or exchange that the step moves or renames.
-func (s Step) RenameBindings(bindings []rmqtopology.Binding) []rmqtopology.Binding {
-	out := make([]rmqtopology.Binding, len(bindings))
-	for i, b := range bindings {
-		out[i] = s.renameBinding(b)
-	}
-	return out
 }
 
 // Save stores the new steps on the broker, and then deletes the records of finished and cancelled ones.
@@ -192,8 +159,8 @@ func (j *Journal) Save(ctx context.Context) error {
 	defer j.saveMu.Unlock()
 	pendingRecords := map[string]bool{}
 	var saveErr error
-	for _, s := range j.Steps(func(s Step) bool { return !s.Transient }) {
-		name, arguments := s.record()
+	for _, s := range j.Steps(func(s rmqplan.Step) bool { return !s.Transient }) {
+		name, arguments := record(s)
 		pendingRecords[name] = true
 		if j.records[name] {
 			continue
@@ -207,7 +174,7 @@ func (j *Journal) Save(ctx context.Context) error {
 		}
 		// Ignore a missing permission to store the step, because the step still works within this run. A move or a
 		// rename does need its record, and the plan has checked the permissions for it.
-		if err != nil && (!isDenied || s.Kind == Move || s.Kind == Rename) {
+		if err != nil && (!isDenied || s.Kind == rmqplan.Move || s.Kind == rmqplan.Rename) {
 			saveErr = errors.Join(saveErr, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -17,7 +18,7 @@ import (
 type Wait struct {
 	// Blocked is true if the step must not start.
 	Blocked bool
-	// KeepOld is true if a [Move] may move bindings and messages, but must not delete its queue.
+	// KeepOld is true if a [rmqplan.Move] may move bindings and messages, but must not delete its queue.
 	KeepOld bool
 	// AwayNode is set if the queue is kept because this node, which has one of its replicas, is away.
 	AwayNode string
@@ -25,22 +26,22 @@ type Wait struct {
 	Reason string
 	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name,
 	// through the default exchange. These hold queues must be empty when the old queue is deleted.
-	HoldQueueMoves []Step
+	HoldQueueMoves []rmqplan.Step
 }
 
 // Ready reports whether the step can run to its end.
 func (w Wait) Ready() bool { return !w.Blocked && !w.KeepOld }
 
 // Wait decides whether a step may run now. It reads the broker's state through the given cache.
-func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s rmqplan.Step) (Wait, error) {
 	switch s.Kind {
-	case Update:
+	case rmqplan.Update:
 		return j.checkRoute(ctx, view, s)
-	case Move:
+	case rmqplan.Move:
 		return j.checkMove(ctx, view, s)
-	case Rename:
+	case rmqplan.Rename:
 		return j.checkRename(ctx, view, s)
-	case Unbind:
+	case rmqplan.Unbind:
 		return j.checkUnbind(ctx, view, s)
 	default:
 		return Wait{Blocked: true}, nil
@@ -49,7 +50,7 @@ func (j *Journal) Wait(ctx context.Context, view *rmqadmin.View, s Step) (Wait, 
 
 // checkRoute blocks the change of a hold queue whose new dead-letter route does not exist yet. Its messages would be
 // lost when they expire.
-func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s rmqplan.Step) (Wait, error) {
 	if s.Role != topology.RoleHold || s.Options.AllowMessageLoss {
 		return Wait{}, nil
 	}
@@ -68,7 +69,7 @@ func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s Step) (
 }
 
 // checkMove keeps the old queue while other queues dead-letter to it by name. A move cannot reroute such dead letters.
-func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s rmqplan.Step) (Wait, error) {
 	if _, found, err := view.FindQueue(ctx, j.vhost, s.To); !found {
 		return Wait{Blocked: true}, err
 	}
@@ -82,8 +83,8 @@ func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s Step) (W
 	}
 	var users []string
 	for _, source := range sources {
-		moves := j.Steps(func(other Step) bool {
-			return other.Kind == Move && other.From == source.Queue && other.Role == topology.RoleHold
+		moves := j.Steps(func(other rmqplan.Step) bool {
+			return other.Kind == rmqplan.Move && other.From == source.Queue && other.Role == topology.RoleHold
 		})
 		if len(moves) > 0 && s.Role == topology.RoleWork {
 			if other, err := j.checkRoute(ctx, view, moves[0]); err != nil {
@@ -110,7 +111,7 @@ func AwayReason(node string) string { return "its replica on node " + node + " i
 
 // checkRename keeps the old exchange, with all its bindings, until nothing uses it except bindings that pending steps
 // remove.
-func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s Step) (Wait, error) {
+func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s rmqplan.Step) (Wait, error) {
 	users, err := view.ExchangeUsers(ctx, j.vhost, s.From)
 	var texts []string
 	for _, user := range users {
@@ -126,19 +127,21 @@ func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s Step) 
 
 // WillUnbind reports whether a pending step removes a binding.
 func (j *Journal) WillUnbind(b rmqtopology.Binding) bool {
-	return j.Has(func(s Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
+	return j.Has(func(s rmqplan.Step) bool { return s.Changes(rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}) })
 }
 
 // checkUnbind keeps a binding that dead letters need, or that another step has yet to move or delete.
-func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind Step) (Wait, error) {
+func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind rmqplan.Step) (Wait, error) {
 	b := *unbind.Binding
-	if !unbind.Transient && j.Has(func(s Step) bool { return s.Kind == Rename && s.renameBinding(b).Key() != b.Key() }) {
+	if !unbind.Transient && j.Has(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.Rename && s.RenameBinding(b).Key() != b.Key()
+	}) {
 		// Keep the binding until the rename deletes the old exchange, which would otherwise accept messages and drop
 		// them.
 		return Wait{Blocked: true}, nil
 	}
 	pendingBindings, err := PendingBindings(ctx, view, j.vhost,
-		j.Steps(func(s Step) bool { return s.To == b.Destination }))
+		j.Steps(func(s rmqplan.Step) bool { return s.To == b.Destination }))
 	if missing, _ := rmqtopology.DiffBindings([]rmqtopology.Binding{b}, pendingBindings); len(missing) == 0 || err != nil {
 		return Wait{Blocked: true}, err
 	}
@@ -167,7 +170,9 @@ func (j *Journal) QueuesNeeding(ctx context.Context, view *rmqadmin.View, b rmqt
 
 // MayWait reports whether the removal of a binding could have to wait. It reads the vhost only once in a Terraform run.
 func (j *Journal) MayWait(ctx context.Context, b rmqtopology.Binding) (bool, error) {
-	if j.Has(func(s Step) bool { return s.Kind == Rename || s.Kind == Move && s.To == b.Destination }) {
+	if j.Has(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.Rename || s.Kind == rmqplan.Move && s.To == b.Destination
+	}) {
 		return true, nil
 	}
 	return j.passesDeadLetters(ctx, b.Source)
@@ -193,14 +198,14 @@ func (j *Journal) passesDeadLetters(ctx context.Context, exchange string) (bool,
 	return j.deadLetterExchanges[exchange], nil
 }
 
-// PendingBindings returns the bindings that pending [Move] steps will transfer from old queues to new queues. Creating
+// PendingBindings returns the bindings that pending Move steps will transfer from old queues to new queues. Creating
 // such a binding now would deliver each message to both queues.
 func PendingBindings(
-	ctx context.Context, view *rmqadmin.View, vhost string, steps []Step,
+	ctx context.Context, view *rmqadmin.View, vhost string, steps []rmqplan.Step,
 ) ([]rmqtopology.Binding, error) {
 	var pendingBindings []rmqtopology.Binding
 	for _, s := range steps {
-		if s.Kind != Move {
+		if s.Kind != rmqplan.Move {
 			continue
 		}
 		directBindings, err := view.QueueBindings(ctx, vhost, s.From)

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -135,7 +136,7 @@ func (r *vhostResource) checkDelete(
 	switch {
 	case r.Runtime.BlocksDestroy(ctx, hasQueuesInUse):
 		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
-			name, describeQueues(queuesInUse), busyVHostAdvice)+rmqchange.DestroyFirstAdvice)
+			name, describeQueues(queuesInUse), busyVHostAdvice)+rmqplan.DestroyFirstAdvice)
 	case hasQueuesInUse():
 		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
 			"unless this plan destroys these queues too.", name, describeQueues(queuesInUse)))
@@ -156,9 +157,9 @@ func describeQueues(queues []rmqadmin.LiveQueue) string {
 	}
 	switch {
 	case len(queues) == 1:
-		return "the queue " + rmqchange.QuoteNames(names)
+		return "the queue " + rmqplan.QuoteNames(names)
 	case len(queues) > maxListed:
-		return fmt.Sprintf("%d queues, among them %s", len(queues), rmqchange.QuoteNames(names))
+		return fmt.Sprintf("%d queues, among them %s", len(queues), rmqplan.QuoteNames(names))
 	}
-	return "the queues " + rmqchange.QuoteNames(names)
+	return "the queues " + rmqplan.QuoteNames(names)
 }

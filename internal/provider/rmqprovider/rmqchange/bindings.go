@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -49,7 +50,8 @@ func (rt *Runtime) ReportMissing(
 	case !found:
 		diags.AddAttributeError(attrPath, fmt.Sprintf("There is no %q", object.Name),
 			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take "+
-				"it from the resource that creates the %s.", object.Kind, object.Name, object.VHost, object.Kind)+CreateFirstAdvice)
+				"it from the resource that creates the %s.", object.Kind, object.Name, object.VHost, object.Kind)+
+				rmqplan.CreateFirstAdvice)
 	}
 }
 

@@ -8,47 +8,22 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 )
-
-// Change is an update of a topic, a ladder of hold queues, or a dead-letter or parked queue. Terraform never replaces
-// these within a vhost, because it would delete the old queue first. Plan and apply derive the same steps from a
-// change. A step is one operation, such as recreating a queue or moving its bindings and messages to another queue.
-// Steps that have to wait are stored on the broker, in a list called the journal.
-type Change struct {
-	VHost string
-	// Before has the state's objects, and After the plan's.
-	Before, After rmqtopology.Objects
-	// LiveArguments holds the arguments of the resource's live queues, by name.
-	LiveArguments map[string]map[string]string
-	Options       journal.Options
-	// Unfinished is true if an earlier change was interrupted.
-	Unfinished bool
-	// KeepsBacklog is true if a queue may be recreated or renamed while it has a backlog, which is then moved.
-	KeepsBacklog bool
-	// ReferencedQueues lists the other queues that the resource refers to, before or after the change.
-	ReferencedQueues []string
-	// leftoverExchanges lists the exchanges that an interrupted change may have created.
-	leftoverExchanges []string
-}
-
-// KeepRoutes makes the change remove no binding or exchange.
-func (c *Change) KeepRoutes() { c.Before.Bindings, c.Before.Exchanges = nil, nil }
 
 // resume adds the queues that an earlier change has created or not yet deleted to c.LiveArguments, and rereads the
 // arguments of all queues.
-func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Journal) error {
-	knownNames := slices.Concat(slices.Collect(maps.Keys(c.LiveArguments)), QueueNames(c.Before.Queues))
+func resume(ctx context.Context, c *rmqplan.Change, view *rmqadmin.View, j *journal.Journal) error {
+	knownNames := slices.Concat(slices.Collect(maps.Keys(c.LiveArguments)), rmqplan.QueueNames(c.Before.Queues))
 	knownNames = slices.Compact(slices.Sorted(slices.Values(knownNames)))
-	relatedNames := j.RelatedNames(knownNames, journal.NewQueue, journal.Move)
+	relatedNames := j.RelatedNames(knownNames, rmqplan.NewQueue, rmqplan.Move)
 	if !c.Unfinished && len(relatedNames) == len(knownNames) {
 		return nil
 	}
-	for _, s := range j.Steps(func(s journal.Step) bool {
-		return s.Kind == journal.NewQueue && slices.Contains(relatedNames, s.To)
+	for _, s := range j.Steps(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.NewQueue && slices.Contains(relatedNames, s.To)
 	}) {
-		c.leftoverExchanges = append(c.leftoverExchanges, s.Exchanges...)
+		c.LeftoverExchanges = append(c.LeftoverExchanges, s.Exchanges...)
 	}
 	live, err := ReadArguments(ctx, view, c.VHost, relatedNames)
 	if err != nil {
@@ -70,151 +45,23 @@ func (c *Change) resume(ctx context.Context, view *rmqadmin.View, j *journal.Jou
 	return nil
 }
 
-// missingQueues returns the queues to create.
-func (c Change) missingQueues() []rmqtopology.Queue {
-	return slices.DeleteFunc(slices.Clone(c.After.Queues), func(q rmqtopology.Queue) bool {
-		return c.LiveArguments[q.Name] != nil
-	})
-}
-
-// differences returns the arguments for which a queue must be recreated.
-func (c Change) differences(q rmqtopology.Queue) []topology.Difference {
-	return queueDifferences(q, c.LiveArguments[q.Name], c.Options.Ignore)
-}
-
-// updateSteps returns a step for each queue that must be recreated.
-func (c Change) updateSteps() []journal.Step {
-	var steps []journal.Step
-	for _, q := range c.After.Queues {
-		if len(c.differences(q)) > 0 {
-			steps = append(steps, journal.QueueStep(q.Name, q, c.Options))
-		}
-	}
-	return steps
-}
-
-// moveSteps returns a step for each queue that the resource no longer has. It leaves out a step if the journal j
-// already has that step with the same delete_non_empty setting.
-func (c Change) moveSteps(j *journal.Journal) []journal.Step {
-	var steps []journal.Step
-	names := QueueNames(c.After.Queues)
-	for _, name := range slices.Sorted(maps.Keys(c.LiveArguments)) {
-		isPending := j != nil && j.Has(func(s journal.Step) bool {
-			return s.Kind == journal.Move && s.From == name && slices.Contains(names, s.To) &&
-				s.Options.Discard == c.Options.Discard && s.Options.AllowOverflow == c.Options.AllowOverflow
-		})
-		if !isPending && !slices.Contains(names, name) {
-			step := journal.QueueStep(name, c.successor(name), c.Options)
-			step.Exchanges = c.OldExchanges()
-			steps = append(steps, step)
-		}
-	}
-	return steps
-}
-
-// refreshMoves returns the pending move steps, rebuilt with the resource's current settings.
-func (c Change) refreshMoves(pendingSteps []journal.Step) []journal.Step {
-	var steps []journal.Step
-	for _, s := range pendingSteps {
-		if i := slices.Index(QueueNames(c.After.Queues), s.To); i >= 0 && s.Kind == journal.Move {
-			step := journal.QueueStep(s.From, c.After.Queues[i], c.Options)
-			step.Exchanges = s.Exchanges
-			steps = append(steps, step)
-		}
-	}
-	return steps
-}
-
-// successor returns the queue that takes over from an old queue. For a hold queue that is the queue with the shortest
-// delay that is at least the old delay, or else the queue with the longest delay.
-func (c Change) successor(name string) rmqtopology.Queue {
-	var old rmqtopology.Queue
-	if i := slices.Index(QueueNames(c.Before.Queues), name); i >= 0 {
-		old = c.Before.Queues[i]
-	}
-	// The lowest rank wins. Prefer the same shard, then a delay that is long enough, then the closest delay.
-	rank := func(q rmqtopology.Queue) []int64 {
-		shardMismatch := int64(min(1, max(q.Shard-old.Shard, old.Shard-q.Shard)))
-		if q.Delay < old.Delay {
-			return []int64{shardMismatch, 1, int64(-q.Delay)}
-		}
-		return []int64{shardMismatch, 0, int64(q.Delay)}
-	}
-	return slices.MinFunc(c.After.Queues, func(a, b rmqtopology.Queue) int { return slices.Compare(rank(a), rank(b)) })
-}
-
-// inheritedBindings returns the state's bindings, under the names that their queues will have.
-func (c Change) inheritedBindings() []rmqtopology.Binding {
-	bindings := c.Before.Bindings
-	for _, q := range c.Before.Queues {
-		if !slices.Contains(QueueNames(c.After.Queues), q.Name) {
-			bindings = journal.QueueStep(q.Name, c.successor(q.Name), c.Options).RenameBindings(bindings)
-		}
-	}
-	return bindings
-}
-
-// removedBindings returns the bindings that the resource no longer has.
-func (c Change) removedBindings() []rmqtopology.Binding {
-	return SubtractBindings(c.inheritedBindings(), c.After.Bindings)
-}
-
-// OldExchanges returns the convention's exchanges that the resource no longer needs.
-func (c Change) OldExchanges() []string { return c.exchangesOnlyIn(c.Before, c.After) }
-
-// newExchanges returns the convention's exchanges that the state does not have.
-func (c Change) newExchanges() []string { return c.exchangesOnlyIn(c.After, c.Before) }
-
-// exchangesOnlyIn returns the exchanges that are in a but not in b, without the exchanges that topics share. An
-// exchange that an interrupted change has created counts as part of a.
-func (c Change) exchangesOnlyIn(a, b rmqtopology.Objects) []string {
-	names := slices.DeleteFunc(slices.Clone(c.leftoverExchanges), func(name string) bool {
-		return slices.Contains(ExchangeNames(b.Exchanges), name)
-	})
-	for _, e := range a.Exchanges {
-		if !e.Shared && !slices.Contains(b.Exchanges, e) {
-			names = append(names, e.Name)
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
-}
-
-// affectedNames returns the queues and exchanges whose pending steps the change can unblock.
-func (c Change) affectedNames() []string {
-	names := slices.Concat(c.ReferencedQueues, NamesOf(c.Before), NamesOf(c.After))
-	for name, arguments := range c.LiveArguments {
-		names = slices.Concat(names, []string{name}, journal.DeadLetterNames(ParseStateArguments(name, arguments).Arguments))
-	}
-	return names
-}
-
-// NamesOf returns the queues and exchanges that objects consist of or refer to.
-func NamesOf(objects rmqtopology.Objects) []string {
-	names := ExchangeNames(objects.Exchanges)
-	for _, q := range objects.Queues {
-		names = slices.Concat(names, []string{q.Name}, journal.DeadLetterNames(q.Settings()))
-	}
-	for _, b := range objects.Bindings {
-		names = append(names, b.Source, b.Destination)
-	}
-	return names
-}
-
 // migrationOf returns the migration that performs a step.
-func migrationOf(ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step) migration.Options {
+func migrationOf(ctx context.Context, client *rmqadmin.Client, vhost string, s rmqplan.Step) migration.Options {
 	o := migration.Options{
 		Client: client, VHost: vhost, Queue: s.Queue(), Ignore: s.Options.Ignore, Feeders: s.Options.Feeders,
 		Ordered: s.Options.Ordered, Discard: s.Options.Discard, AllowOverflow: s.Options.AllowOverflow,
 		AllowDefaultExchangeLoss: s.Options.AllowDefaultExchangeLoss, Progress: LogProgress(ctx, s.From),
 	}
-	if s.Kind == journal.Move {
+	if s.Kind == rmqplan.Move {
 		o.From = s.From
 	}
 	return o
 }
 
-// The values of on_argument_change.
-const (
-	OnChangeReplace = "replace"
-	OnChangeMigrate = "migrate"
-)
+// allSteps returns the pending steps. There are none if the journal could not be read.
+func allSteps(j *journal.Journal) []rmqplan.Step {
+	if j == nil {
+		return nil
+	}
+	return j.Steps(func(rmqplan.Step) bool { return true })
+}

@@ -10,46 +10,18 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// describePause says how long a step, which recreates or renames a queue, pauses the queue's consumers. It returns ""
-// if there are none.
-func (rt *Runtime) describePause(ctx context.Context, vhost string, s journal.Step) string {
-	client, err := rt.ReachableClient()
-	if err != nil || s.Options.Discard || s.Role == topology.RoleHold {
-		return ""
-	}
-	consumers, err := client.ConsumerCount(ctx, vhost, s.From)
-	if consumers == 0 && err == nil {
-		return ""
-	}
-	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
-	if consumers == 0 && len(live.ConsumerDetails) == 0 {
-		return ""
-	}
-	text := "\nConsumers pause for up to 20 seconds, plus the time to finish running handlers and to move a backlog."
-	waitText := "apply repeats that pause, and lets messages flow in between. After a quarter of timeouts.update " +
-		"(15 minutes by default), it pauses them until the wait ends. Stop such a consumer to finish sooner"
-	if s.Kind == journal.Move {
-		text, waitText = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
-	}
-	if !migration.AllConsumersRequeue(live) {
-		text += " Some consumers are other clients or older releases. While one keeps a message unacknowledged, such as " +
-			"for a retry, " + waitText + "."
-	}
-	return text
-}
-
 // warnOfDefaultExchange warns if publishers may be using the default exchange to reach a work queue that a step
 // deletes.
-func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) {
 	if s.Role != topology.RoleWork || s.Options.AllowDefaultExchangeLoss || s.Options.Discard {
 		return
 	}
@@ -67,11 +39,11 @@ func (rt *Runtime) warnOfDefaultExchange(ctx context.Context, vhost string, s jo
 
 // policyAdvice returns the Terraform code of a policy that has the step's effect on these queues without recreating
 // them. It returns "" if there is no such policy.
-func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s journal.Step, queues []string) string {
+func (rt *Runtime) policyAdvice(ctx context.Context, vhost string, s rmqplan.Step, queues []string) string {
 	view, q := rt.RabbitMQ.Client.View(), s.Queue()
 	policies, err := view.Policies(ctx, vhost)
 	live, found, _ := view.FindQueue(ctx, vhost, s.From)
-	if err != nil || !found || s.Kind != journal.Update || s.Role == topology.RoleHold {
+	if err != nil || !found || s.Kind != rmqplan.Update || s.Role == topology.RoleHold {
 		return ""
 	}
 	p := q.EquivalentPolicy(live.Arguments, queues, policies)
@@ -137,3 +109,24 @@ var (
 )
 
 func hclValue(text string) string { return escapeTemplates.Replace(topology.CanonicalJSON(text)) }
+
+// consumersOf returns who consumes the queue of a step that pauses consumers.
+func (rt *Runtime) consumersOf(ctx context.Context, vhost string, s rmqplan.Step) rmqplan.Consumers {
+	client, err := rt.ReachableClient()
+	if err != nil || !s.PausesConsumers() {
+		return rmqplan.NoConsumers
+	}
+	count, err := client.ConsumerCount(ctx, vhost, s.From)
+	if count == 0 && err == nil {
+		return rmqplan.NoConsumers
+	}
+	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
+	switch {
+	case count == 0 && len(live.ConsumerDetails) == 0:
+		return rmqplan.NoConsumers
+	case migration.AllConsumersRequeue(live):
+		return rmqplan.RequeueingConsumers
+	default:
+		return rmqplan.OtherConsumers
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -20,7 +21,7 @@ import (
 // ApplyChange builds the new queues and routes, and adds a step for each old queue and route to the journal, the list
 // of pending steps that is stored on the broker. After it, the new state is valid, and [Runtime.FinishSteps] runs the
 // steps. After an error the old state is valid, and either configuration can be applied.
-func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequest) error {
+func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request CreateRequest) error {
 	admin, err := rt.ClientForWrite()
 	if err != nil {
 		return err
@@ -32,14 +33,14 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 	lock := rt.RoutesLock(c.VHost)
 	lock.RLock()
 	defer lock.RUnlock()
-	if err := c.resume(ctx, admin.FreshView(), j); err != nil {
+	if err := resume(ctx, &c, admin.FreshView(), j); err != nil {
 		return err
 	}
 	if err := rt.deleteHalfDeclared(ctx, j, c); err != nil {
 		return err
 	}
-	moves := c.moveSteps(j)
-	if err := awaitMembers(ctx, admin, c.VHost, slices.Concat(c.updateSteps(), moves)); err != nil {
+	moves := c.MoveSteps(allSteps(j))
+	if err := awaitMembers(ctx, admin, c.VHost, slices.Concat(c.UpdateSteps(), moves)); err != nil {
 		return err
 	}
 	for _, s := range moves {
@@ -48,7 +49,7 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 		}
 	}
 	// Check the permissions again, because the plan may have been made by another RabbitMQ user.
-	for _, s := range c.updateSteps() {
+	for _, s := range c.UpdateSteps() {
 		if err := migration.CheckPermissions(ctx, migrationOf(ctx, admin, c.VHost, s)); err != nil {
 			return fmt.Errorf("queue %q was not changed: %w", s.From, err)
 		}
@@ -60,26 +61,26 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c Change, request CreateRequ
 	if err != nil {
 		return err
 	}
-	names := QueueNames(c.After.Queues)
-	pendingSteps := j.Steps(func(s journal.Step) bool { return slices.Contains(names, s.To) })
+	names := rmqplan.QueueNames(c.After.Queues)
+	pendingSteps := j.Steps(func(s rmqplan.Step) bool { return slices.Contains(names, s.To) })
 	inheritedBindings, err := journal.PendingBindings(ctx, admin.FreshView(), c.VHost, slices.Concat(moves, pendingSteps))
 	if err != nil {
 		return err
 	}
 	routes := rmqtopology.Objects{
-		Exchanges: c.After.Exchanges, Bindings: SubtractBindings(c.After.Bindings, inheritedBindings),
+		Exchanges: c.After.Exchanges, Bindings: rmqplan.SubtractBindings(c.After.Bindings, inheritedBindings),
 	}
 	if err := rt.RepairRoutes(ctx, c.VHost, routes); err != nil {
 		return err
 	}
-	j.Add(slices.Concat(blockedSteps, moves, c.refreshMoves(pendingSteps))...)
-	AddUnbindSteps(j, c.removedBindings(), c.OldExchanges(), false)
+	j.Add(slices.Concat(blockedSteps, moves, c.RefreshMoves(pendingSteps))...)
+	AddUnbindSteps(j, c.RemovedBindings(), c.OldExchanges(), false)
 	return rt.deleteExchanges(ctx, c.VHost, c.OldExchanges())
 }
 
 // FinishChange runs the steps that a change has added or unblocked.
-func (rt *Runtime) FinishChange(ctx context.Context, c Change, diags *diag.Diagnostics) error {
-	return rt.FinishUpdate(ctx, c.VHost, journal.NewQueue, QueueNames(c.Before.Queues), c.affectedNames(), diags)
+func (rt *Runtime) FinishChange(ctx context.Context, c rmqplan.Change, diags *diag.Diagnostics) error {
+	return rt.FinishUpdate(ctx, c.VHost, rmqplan.NewQueue, rmqplan.QueueNames(c.Before.Queues), c.AffectedNames(), diags)
 }
 
 // CreateResource creates a resource's objects, and runs the steps that waited for them. It calls setState if the
@@ -95,7 +96,7 @@ func (rt *Runtime) CreateResource(
 		setState(leftoverQueues)
 	}
 	if err == nil {
-		rt.FinishOrWarn(ctx, request.VHost, slices.Concat(referencedQueues, NamesOf(request.Objects)), request.Diags)
+		rt.FinishOrWarn(ctx, request.VHost, slices.Concat(referencedQueues, rmqplan.NamesOf(request.Objects)), request.Diags)
 	}
 	return err
 }
@@ -109,11 +110,11 @@ func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []strin
 
 // deleteHalfDeclared deletes the new queues that a killed apply has left half declared (listed, but without a leader),
 // and removes them from c.LiveArguments. It refuses to resume a change with any other queue that has no leader.
-func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c Change) error {
+func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c rmqplan.Change) error {
 	admin := rt.RabbitMQ.Client
 	// Never delete a queue that is in the state: publishers use its name, so it may have messages.
-	stateQueues := QueueNames(c.Before.Queues)
-	for _, s := range j.Steps(func(s journal.Step) bool {
+	stateQueues := rmqplan.QueueNames(c.Before.Queues)
+	for _, s := range j.Steps(func(s rmqplan.Step) bool {
 		return s.Declaring && c.LiveArguments[s.To] != nil && !slices.Contains(stateQueues, s.To)
 	}) {
 		deleted, err := admin.DeleteHalfDeclared(ctx, c.VHost, s.To)
@@ -141,30 +142,32 @@ func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c
 
 // createMissing creates the exchanges and the queues that the resource does not have yet, without their bindings. It
 // records the queues in the journal first, so that the next apply takes them over if this apply is interrupted.
-func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Change, request CreateRequest) error {
-	request.Objects = rmqtopology.Objects{Exchanges: c.After.Exchanges, Queues: c.missingQueues()}
+func (rt *Runtime) createMissing(
+	ctx context.Context, j *journal.Journal, c rmqplan.Change, request CreateRequest,
+) error {
+	request.Objects = rmqtopology.Objects{Exchanges: c.After.Exchanges, Queues: c.MissingQueues()}
 	probe := creation{CreateRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
 	if err := probe.findMissing(ctx); err != nil {
 		return err
 	}
-	stateQueues := QueueNames(c.Before.Queues)
-	var steps []journal.Step
-	for _, name := range slices.Concat(QueueNames(request.Objects.Queues), slices.Collect(maps.Keys(c.LiveArguments))) {
+	stateQueues := rmqplan.QueueNames(c.Before.Queues)
+	var steps []rmqplan.Step
+	for _, name := range slices.AppendSeq(rmqplan.QueueNames(request.Objects.Queues), maps.Keys(c.LiveArguments)) {
 		isDeclaring := slices.ContainsFunc(probe.missingQueues, func(q rmqtopology.Queue) bool {
 			return q.Name == name && q.Type == rmqtopology.Quorum
 		})
 		// Record each quorum queue that is about to be declared, and each queue that the state lacks. An earlier step
 		// may be the only record that such a queue belongs to this resource, and j.Keep below can cancel that step.
 		if isDeclaring || !slices.Contains(stateQueues, name) {
-			step := journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: name, Exchanges: c.newExchanges()}
+			step := rmqplan.Step{Kind: rmqplan.NewQueue, From: stateQueues[0], To: name, Exchanges: c.NewExchanges()}
 			steps = append(steps, step)
 			step.Declaring = isDeclaring
 			j.Add(step)
 		}
 	}
 	// Record new exchanges even if no queue is new, so that reverting an interrupted change deletes them.
-	if exchanges := c.newExchanges(); len(steps) == 0 && len(exchanges) > 0 {
-		j.Add(journal.Step{Kind: journal.NewQueue, From: stateQueues[0], To: stateQueues[0], Exchanges: exchanges})
+	if exchanges := c.NewExchanges(); len(steps) == 0 && len(exchanges) > 0 {
+		j.Add(rmqplan.Step{Kind: rmqplan.NewQueue, From: stateQueues[0], To: stateQueues[0], Exchanges: exchanges})
 	}
 	j.Keep(c.After)
 	if err := j.Save(ctx); err != nil {
@@ -175,8 +178,8 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 		j.Add(steps...)
 		return j.Save(ctx)
 	}
-	j.Cancel(func(s journal.Step) bool {
-		return s.Kind == journal.NewQueue && slices.Contains(QueueNames(request.Objects.Queues), s.To) &&
+	j.Cancel(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.NewQueue && slices.Contains(rmqplan.QueueNames(request.Objects.Queues), s.To) &&
 			!slices.Contains(leftoverQueues, s.To)
 	})
 	return errors.Join(err, saveJournal(ctx, j))
@@ -184,16 +187,16 @@ func (rt *Runtime) createMissing(ctx context.Context, j *journal.Journal, c Chan
 
 // updateQueues gives the existing queues their new arguments and policies. It returns the steps that have to wait.
 func (rt *Runtime) updateQueues(
-	ctx context.Context, j *journal.Journal, c Change, diags *diag.Diagnostics,
-) (blockedSteps []journal.Step, err error) {
+	ctx context.Context, j *journal.Journal, c rmqplan.Change, diags *diag.Diagnostics,
+) (blockedSteps []rmqplan.Step, err error) {
 	admin := rt.RabbitMQ.Client
 	view := admin.FreshView()
 	for _, q := range c.After.Queues {
 		if c.LiveArguments[q.Name] == nil {
 			continue
 		}
-		step := journal.QueueStep(q.Name, q, c.Options)
-		mustRecreate := len(c.differences(q)) > 0
+		step := rmqplan.QueueStep(q.Name, q, c.Options)
+		mustRecreate := len(c.Differences(q)) > 0
 		if q.Role == topology.RoleHold && (mustRecreate || q.Policy != nil) {
 			wait, err := j.Wait(ctx, view, step)
 			if err != nil {
@@ -222,7 +225,7 @@ func (rt *Runtime) updateQueues(
 }
 
 // lockAndRecreate recreates a queue while no other resource changes it or the queues that dead-letter to it by name.
-func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
+func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) error {
 	sources, err := rt.RabbitMQ.Client.DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {
 		return err
@@ -239,11 +242,11 @@ func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s journal.
 // queue or exchange name, so these duplicates are removed too. If transient is true, the steps are not stored on the
 // broker.
 func AddUnbindSteps(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []string, transient bool) {
-	var steps []journal.Step
+	var steps []rmqplan.Step
 	for _, b := range bindings {
 		for _, binding := range j.BindingCopies(b) {
-			steps = append(steps, journal.Step{
-				Kind: journal.Unbind, Binding: &binding, Exchanges: exchanges, Transient: transient,
+			steps = append(steps, rmqplan.Step{
+				Kind: rmqplan.Unbind, Binding: &binding, Exchanges: exchanges, Transient: transient,
 			})
 		}
 	}

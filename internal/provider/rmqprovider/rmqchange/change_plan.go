@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -21,92 +22,37 @@ import (
 // PlanChange describes the steps of a change, and adds an error if apply would refuse a step. A step either recreates a
 // queue, or is a move: it transfers a queue's bindings and messages to another queue. PlanChange reports whether a
 // queue is deleted.
-func (rt *Runtime) PlanChange(ctx context.Context, c Change, diags *diag.Diagnostics) (deletes bool) {
+func (rt *Runtime) PlanChange(ctx context.Context, c rmqplan.Change, diags *diag.Diagnostics) (deletes bool) {
 	if rt.Applying.Load() {
 		return false
 	}
-	if c.Unfinished {
-		diags.AddWarning(fmt.Sprintf("An interrupted change of %q will be finished", c.After.Queues[0].Name),
-			fmt.Sprintf("An earlier apply left steps to do in vhost %q. No message was lost. Apply finishes or reverts "+
-				"them, and then makes any remaining change. It fails if another run is still at work.", c.VHost))
-	}
+	AddFindings(diags, c.CheckInterrupted()...)
 	j, err := rt.Journal(ctx, c.VHost)
 	if err == nil {
-		err = c.resume(ctx, rt.RabbitMQ.Client.View(), j)
+		err = resume(ctx, &c, rt.RabbitMQ.Client.View(), j)
 	}
-	steps := slices.Concat(c.updateSteps(), c.moveSteps(j))
+	steps := slices.Concat(c.UpdateSteps(), c.MoveSteps(allSteps(j)))
 	for _, s := range steps {
-		c.explainStep(s, rt.describePause(ctx, c.VHost, s), diags)
+		AddFindings(diags, c.Explain(s, rt.consumersOf(ctx, c.VHost, s))...)
 		rt.Claims.RemovesOrRecreatesAny.Store(true)
 		rt.Claims.Add(tfutil.ObjectKey("queue", c.VHost, s.To), Recreates)
 	}
-	removedBindings := c.removedBindings()
+	removedBindings := c.RemovedBindings()
 	rt.PlanUnbinds(c.VHost, removedBindings, RenamesFrom)
 	switch {
 	case err != nil && len(steps) > 0:
 		rt.WarnUnchecked(diags, err)
 	case err == nil:
 		rt.checkSteps(ctx, j, c, steps, diags)
-		c.warnOfRevertedMoves(j, diags)
-		rt.WarnOfNeededBindings(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.isConventionBinding), diags)
+		AddFindings(diags, c.CheckRevertedMoves(allSteps(j))...)
+		rt.WarnOfNeededBindings(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.IsConventionBinding), diags)
 	}
 	return len(steps) > 0
 }
 
-// warnOfRevertedMoves warns if a reverted move returns bindings to the old queue while the new queue also stays. Both
-// queues are bound for a moment, which duplicates messages.
-func (c Change) warnOfRevertedMoves(j *journal.Journal, diags *diag.Diagnostics) {
-	names := QueueNames(c.After.Queues)
-	for _, s := range j.Steps(func(s journal.Step) bool {
-		return s.Kind == journal.Move && slices.Contains(names, s.From) && slices.Contains(names, s.To)
-	}) {
-		diags.AddWarning(fmt.Sprintf("Queue %q may get duplicates", s.From),
-			fmt.Sprintf("In vhost %q an earlier apply began to move it to queue %q. Apply binds it again before it unbinds "+
-				"that queue, so messages that are sent in between arrive twice.", c.VHost, s.To))
-	}
-}
-
-// isConventionBinding reports whether a binding's source is an exchange of the resource's old naming convention.
-func (c Change) isConventionBinding(b rmqtopology.Binding) bool {
-	return slices.Contains(ExchangeNames(c.Before.Exchanges), b.Source)
-}
-
-// explainStep adds a warning that explains a step.
-func (c Change) explainStep(s journal.Step, pauseNote string, diags *diag.Diagnostics) {
-	if len(c.LiveArguments[s.From]) == 0 {
-		return // an interrupted migration has deleted it
-	}
-	q := s.Queue()
-	messagesNote := "Its stored messages are moved, which resets their delivery counts."
-	switch {
-	case s.Options.Discard:
-		messagesNote = "delete_non_empty is true, so its stored messages are deleted."
-	case s.Role == topology.RoleHold:
-		messagesNote = "Its stored messages are moved, and wait the new queue's full delay."
-	case !c.KeepsBacklog:
-		messagesNote = fmt.Sprintf("It must have no backlog, unless on_argument_change is %q.", OnChangeMigrate)
-	}
-	if s.Kind == journal.Move {
-		diags.AddWarning(fmt.Sprintf("Queue %q moves to %q", s.From, s.To),
-			fmt.Sprintf("In vhost %q apply moves all bindings of queue %q to queue %q, including those of other "+
-				"configurations. %s The old queue is deleted once no other queue dead-letters to it by name.%s",
-				c.VHost, s.From, s.To, messagesNote, pauseNote))
-		return
-	}
-	summary := fmt.Sprintf("Queue %q differs from the configuration", q.Name)
-	if c.KeepsBacklog && s.Role != topology.RoleHold {
-		summary = fmt.Sprintf("Queue %q will be migrated", q.Name)
-	}
-	diags.AddAttributeWarning(path.Root("arguments"), summary,
-		fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nApply recreates queue %q in vhost %q. %s "+
-			"Messages published to its exchanges meanwhile wait in queue %q. Consumers are cancelled once and must "+
-			"resubscribe. To keep the queue, add the argument to ignore_arguments.%s",
-			describeQueue(q, c.differences(q)), q.Name, c.VHost, messagesNote, q.Migrating().TempQueue.Name, pauseNote))
-}
-
 // checkSteps refuses the first step that could lose messages.
 func (rt *Runtime) checkSteps(
-	ctx context.Context, j *journal.Journal, c Change, steps []journal.Step, diags *diag.Diagnostics,
+	ctx context.Context, j *journal.Journal, c rmqplan.Change, steps []rmqplan.Step, diags *diag.Diagnostics,
 ) {
 	if rt.refuseAwayMember(diags, func(client *rmqadmin.Client) error {
 		return awaitMembers(ctx, client, c.VHost, steps)
@@ -121,7 +67,7 @@ func (rt *Runtime) checkSteps(
 	// inside an apply, which must not fail on a backlog that has built up since the first plan.
 	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.MayQueryBroker(true) {
 		rt.RefuseLoss(ctx, diags,
-			Loss{VHost: c.VHost, Queues: deletedQueues, Action: ActionRecreate, Accepted: c.Options.Discard})
+			rmqplan.Loss{VHost: c.VHost, Queues: deletedQueues, Action: rmqplan.ActionRecreate, Accepted: c.Options.Discard})
 	} else if !c.Options.Discard {
 		rt.refuseUncountableQueues(ctx, c.VHost, deletedQueues, diags)
 	}
@@ -148,54 +94,43 @@ func (rt *Runtime) checkSteps(
 		}
 		// Skip this check if Terraform may be planning again inside an apply, because that plan has not seen the
 		// resources that are applied later.
-		if s.Kind == journal.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.MayQueryBroker(true) {
+		if s.Kind == rmqplan.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.MayQueryBroker(true) {
 			rt.refuseStrandedMessages(ctx, j, c.VHost, s, diags)
 		}
-		if bindings, err := journal.PendingBindings(ctx, client.View(), c.VHost, []journal.Step{s}); err == nil &&
+		if bindings, err := journal.PendingBindings(ctx, client.View(), c.VHost, []rmqplan.Step{s}); err == nil &&
 			len(bindings) > 0 {
-			rt.RoutingOf(c.VHost).Plan(routes.VHost{Bindings: SubtractBindings(bindings, c.removedBindings())})
+			rt.RoutingOf(c.VHost).Plan(routes.VHost{Bindings: rmqplan.SubtractBindings(bindings, c.RemovedBindings())})
 		}
 	}
 }
 
-// refuseStrandedMessages refuses to rename a work queue if other queues would keep returning messages to the old name.
-// Its consumers move to the new name, so no consumer would get these messages.
+// refuseStrandedMessages gathers the facts for [rmqplan.CheckStranded].
 func (rt *Runtime) refuseStrandedMessages(
-	ctx context.Context, j *journal.Journal, vhost string, s journal.Step, diags *diag.Diagnostics,
+	ctx context.Context, j *journal.Journal, vhost string, s rmqplan.Step, diags *diag.Diagnostics,
 ) {
 	sources, err := rt.RabbitMQ.Client.View().DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 	}
-	var unchangedSources []string
-	for _, source := range sources {
+	facts := make([]rmqplan.Source, len(sources))
+	for i, source := range sources {
 		// Treat a migration's temporary queue as the original queue, because apply finishes that migration first.
-		source.Queue = MigratedFrom(source.Queue)
-		q, isPlanned := rt.RoutingOf(vhost).Queue(source.Queue)
-		route, _ := routes.RouteOf(q.Settings())
-		// An earlier apply may have added a step for the source that waits for this rename.
-		awaitsRename := j.Has(func(pending journal.Step) bool {
-			return pending.From == source.Queue && slices.Contains(pending.Names(), s.To)
-		})
-		if !awaitsRename && !rt.Claims.DestroysQueue(vhost, source.Queue) &&
-			(!isPlanned || route.Exchange == "" && route.Key != s.To) {
-			unchangedSources = append(unchangedSources, source.Queue)
+		name := rmqplan.MigratedFrom(source.Queue)
+		facts[i] = rmqplan.Source{Name: name, Destroyed: rt.Claims.DestroysQueue(vhost, name)}
+		if q, isPlanned := rt.RoutingOf(vhost).Queue(name); isPlanned {
+			facts[i].Planned = &q
 		}
 	}
-	if len(unchangedSources) > 0 {
-		diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), fmt.Sprintf("In vhost %q these queues return "+
-			"messages to it by name, and would not follow it to %q: %s. Change them in the same apply and let the topic "+
-			"depend on them, or first route them through an exchange.", vhost, s.To, QuoteNames(unchangedSources)))
-	}
+	AddFindings(diags, rmqplan.CheckStranded(vhost, s, facts, allSteps(j))...)
 }
 
 // checkStep returns the reason why a step would be refused.
-func checkStep(ctx context.Context, o migration.Options, s journal.Step) error {
+func checkStep(ctx context.Context, o migration.Options, s rmqplan.Step) error {
 	live, found, err := o.Client.View().FindQueue(ctx, o.VHost, s.From)
 	if err != nil || !found {
 		return err
 	}
-	if s.Kind == journal.Move && !o.ReadOnly {
+	if s.Kind == rmqplan.Move && !o.ReadOnly {
 		if err := checkRenamePermissions(ctx, o.Client, o.VHost, s); err != nil {
 			return err
 		}
@@ -205,8 +140,8 @@ func checkStep(ctx context.Context, o migration.Options, s journal.Step) error {
 
 // checkRecordPermissions refuses a step that the provider's user could not record in the journal, the list of pending
 // changes that is stored on the broker.
-func checkRecordPermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step) error {
-	if err := client.CheckPermissions(ctx, vhost, s.RecordName()); err != nil {
+func checkRecordPermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s rmqplan.Step) error {
+	if err := client.CheckPermissions(ctx, vhost, journal.RecordName(s)); err != nil {
 		return fmt.Errorf("the change needs the configure, write and read permissions on names that start with %q and "+
 			"end in %q: %w", s.From, topology.MigratingSuffix, err)
 	}
@@ -215,7 +150,7 @@ func checkRecordPermissions(ctx context.Context, client *rmqadmin.Client, vhost 
 
 // checkRenamePermissions refuses a move or a rename that the provider's user could not record, or whose target it could
 // not use.
-func checkRenamePermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step) error {
+func checkRenamePermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s rmqplan.Step) error {
 	if err := client.CheckPermissions(ctx, vhost, s.To); err != nil {
 		return fmt.Errorf("the change needs the configure, write and read permissions on %q: %w", s.To, err)
 	}
@@ -247,7 +182,7 @@ func (rt *Runtime) WarnOfNeededBindings(
 		if len(dependentQueues) > 0 {
 			diags.AddWarning(fmt.Sprintf("Dead letters need a binding of %q", b.Destination),
 				fmt.Sprintf("In vhost %q these queues dead-letter through a binding that this plan removes: %s.\n%s\n"+
-					"The binding stays until they no longer need it.", vhost, QuoteNames(dependentQueues),
+					"The binding stays until they no longer need it.", vhost, rmqplan.QuoteNames(dependentQueues),
 					ListBindings([]rmqtopology.Binding{b})))
 		}
 	}
@@ -256,11 +191,11 @@ func (rt *Runtime) WarnOfNeededBindings(
 // CheckAddedBindings checks the bindings that the configuration adds to a hold, dead-letter or parked queue with
 // convention = "custom". The parameter exists is true if the resource is in the state.
 func (rt *Runtime) CheckAddedBindings(
-	ctx context.Context, c Change, exists, toFailureQueue bool, diags *diag.Diagnostics,
+	ctx context.Context, c rmqplan.Change, exists, toFailureQueue bool, diags *diag.Diagnostics,
 ) {
-	newBindings := SubtractBindings(c.After.Bindings, c.inheritedBindings())
+	newBindings := rmqplan.SubtractBindings(c.After.Bindings, c.InheritedBindings())
 	rt.CheckExchangesExist(ctx, c.VHost, newBindings, exists, diags)
-	rt.WarnOfDuplicates(ctx, c.VHost, newBindings, QueueNames(c.Before.Queues), toFailureQueue, diags)
+	rt.WarnOfDuplicates(ctx, c.VHost, newBindings, rmqplan.QueueNames(c.Before.Queues), toFailureQueue, diags)
 }
 
 // WarnOfDuplicates warns if a new binding duplicates retries or dead letters. oldQueues lists the queues that the
@@ -281,7 +216,7 @@ func (rt *Runtime) WarnOfDuplicates(
 				diags.AddWarning(fmt.Sprintf("Queue %q will get duplicates", b.Destination),
 					fmt.Sprintf("In vhost %q exchange %q also routes the key %q to %s, so each message is delivered twice. "+
 						"Use another key. To change a delay or a name, edit the existing resource instead of adding one.",
-						vhost, b.Source, b.RoutingKey, QuoteNames(otherQueues)))
+						vhost, b.Source, b.RoutingKey, rmqplan.QuoteNames(otherQueues)))
 			}
 		}
 	})

@@ -2,14 +2,13 @@ package rmqchange
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -49,17 +48,7 @@ func newClaims() *Claims { return &Claims{topicsByTarget: map[string]string{}} }
 // DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
 // counts as the queue that was being migrated.
 func (c *Claims) DestroysQueue(vhost, name string) bool {
-	return c.Has(tfutil.ObjectKey("queue", vhost, MigratedFrom(name)), Destroys|RenamesFrom)
-}
-
-// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A migration
-// recreates a queue, and meanwhile uses a temporary queue and exchange that are named after it. A destroy finishes the
-// migration first.
-func MigratedFrom(name string) string {
-	for strings.HasSuffix(name, topology.MigratingSuffix) {
-		name = strings.TrimSuffix(name, topology.MigratingSuffix)
-	}
-	return name
+	return c.Has(tfutil.ObjectKey("queue", vhost, rmqplan.MigratedFrom(name)), Destroys|RenamesFrom)
 }
 
 // Object identifies a queue, exchange or binding that one resource manages.

@@ -6,9 +6,11 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -55,3 +57,20 @@ func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error
 
 // TopicTypeName is the resource type of topics.
 const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"
+
+// AddFindings adds the planner's findings as errors and warnings.
+func AddFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
+	for _, f := range findings {
+		if f.Cause != nil {
+			f.Detail = strings.TrimSpace(tfutil.Sentence(f.Cause) + " " + f.Detail)
+		}
+		var d diag.Diagnostic = diag.NewWarningDiagnostic(f.Summary, f.Detail)
+		if f.Refuses {
+			d = diag.NewErrorDiagnostic(f.Summary, f.Detail)
+		}
+		if f.Attribute != "" {
+			d = diag.WithPath(path.Root(f.Attribute), d)
+		}
+		diags.Append(d)
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -23,7 +24,7 @@ func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUse
 	if b == nil {
 		return rt.Claims.DestroysQueue(vhost, user.Queue) || isRemoved("exchange", user.Exchange)
 	}
-	if MigratedFrom(b.Destination) != b.Destination && rt.Claims.DestroysQueue(vhost, b.Destination) {
+	if rmqplan.MigratedFrom(b.Destination) != b.Destination && rt.Claims.DestroysQueue(vhost, b.Destination) {
 		return true // an interrupted queue migration has moved the binding to a temporary exchange
 	}
 	return isRemoved("binding", BindingID(vhost, *b)) || b.Source != exchange && isRemoved("exchange", b.Source) ||
@@ -32,7 +33,7 @@ func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUse
 
 // CheckExchangeRename refuses a rename for which the provider's user lacks a permission.
 func CheckExchangeRename(
-	ctx context.Context, client *rmqadmin.Client, vhost string, s journal.Step, bindings []rmqtopology.Binding,
+	ctx context.Context, client *rmqadmin.Client, vhost string, s rmqplan.Step, bindings []rmqtopology.Binding,
 ) error {
 	err := checkRenamePermissions(ctx, client, vhost, s)
 	for _, b := range s.RenameBindings(bindings) {
@@ -51,10 +52,10 @@ func TakeOverBindings(
 	ctx context.Context, admin *rmqadmin.Client, j *journal.Journal, want rmqadmin.LiveExchange, relatedNames []string,
 	isRevert bool,
 ) error {
-	var steps []journal.Step
+	var steps []rmqplan.Step
 	for _, name := range relatedNames {
-		step := journal.Step{Kind: journal.Rename, From: name, To: want.Name}
-		if name == want.Name || j.Has(func(s journal.Step) bool {
+		step := rmqplan.Step{Kind: rmqplan.Rename, From: name, To: want.Name}
+		if name == want.Name || j.Has(func(s rmqplan.Step) bool {
 			return s.Kind == step.Kind && s.From == name && s.To == want.Name
 		}) {
 			continue
@@ -69,7 +70,7 @@ func TakeOverBindings(
 		}
 		steps = append(steps, step)
 		for i, b := range step.RenameBindings(bindings) {
-			if len(IntersectBindings([]rmqtopology.Binding{b}, targetBindings)) == 0 {
+			if len(rmqplan.IntersectBindings([]rmqtopology.Binding{b}, targetBindings)) == 0 {
 				if j.WillUnbind(bindings[i]) {
 					// Do not copy a binding that is about to be removed, because no resource would remove the copy.
 					continue
@@ -80,12 +81,12 @@ func TakeOverBindings(
 			} else if isRevert && !j.WillUnbind(b) {
 				// Remove the copy that the reverted rename made. The binding's resource still manages the original, so
 				// it would not remove the copy.
-				steps = append(steps, journal.Step{Kind: journal.Unbind, Binding: &bindings[i]})
+				steps = append(steps, rmqplan.Step{Kind: rmqplan.Unbind, Binding: &bindings[i]})
 			}
 		}
 	}
-	if j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Rename && s.From == want.Name }) {
-		j.Cancel(func(s journal.Step) bool { return s.Kind == journal.Unbind && slices.Contains(s.Names(), want.Name) })
+	if j.Cancel(func(s rmqplan.Step) bool { return s.Kind == rmqplan.Rename && s.From == want.Name }) {
+		j.Cancel(func(s rmqplan.Step) bool { return s.Kind == rmqplan.Unbind && slices.Contains(s.Names(), want.Name) })
 	}
 	j.Add(steps...)
 	return nil

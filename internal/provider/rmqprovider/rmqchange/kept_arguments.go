@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -34,7 +35,7 @@ func (rt *Runtime) WithLiveIgnoredArguments(
 			}
 		}
 		if oldArgs != nil {
-			result[i] = q.WithOldArguments(ignore, ParseStateArguments(q.Name, oldArgs), broker.Version)
+			result[i] = q.WithOldArguments(ignore, rmqplan.ParseStateArguments(q.Name, oldArgs), broker.Version)
 		}
 	}
 	return result
@@ -49,7 +50,7 @@ func (rt *Runtime) WithPlannedIgnoredArguments(
 	result := slices.Clone(queues)
 	for i, q := range queues {
 		if oldArgs := plannedArgs[q.Name]; oldArgs != nil {
-			result[i] = q.WithOldArguments(ignore, ParseStateArguments(q.Name, oldArgs), "")
+			result[i] = q.WithOldArguments(ignore, rmqplan.ParseStateArguments(q.Name, oldArgs), "")
 		} else {
 			result[i] = rt.WithLiveIgnoredArguments(ctx, vhost, queues[i:i+1], ignore)[0]
 		}

@@ -7,9 +7,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
 
-// LeftInPlaceNote explains in a plan that Delete may leave an object that is still used.
-const LeftInPlaceNote = "If any of these remain at apply, it is left on the broker and Terraform no longer manages it. "
-
 // LeftInPlaceDetail returns the detail of the warning about an object that Delete has left on the broker.
 func LeftInPlaceDetail(o Object, users string) string {
 	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nIt is deleted if this "+

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -22,10 +22,10 @@ import (
 // awaitMembers waits for the members of the queues that the steps cannot do without deleting. These are the queues to
 // recreate, and old work queues, whose consumers and publishers would otherwise keep using them. A classic queue
 // cannot even be moved without its node.
-func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, steps []journal.Step) error {
+func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, steps []rmqplan.Step) error {
 	for _, s := range steps {
 		live, _, _ := client.View().FindQueue(ctx, vhost, s.From) // the reads below report an error
-		if s.Kind == journal.Move && s.Role != topology.RoleWork && live.Type == rmqtopology.Quorum {
+		if s.Kind == rmqplan.Move && s.Role != topology.RoleWork && live.Type == rmqtopology.Quorum {
 			continue
 		}
 		// An interrupted migration must run in any case, to let messages flow again.
@@ -59,7 +59,7 @@ func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmi
 // runMigration runs a migration. If that has to leave its temporary queue, it adds the step that deletes the queue. The
 // parameter options has the settings of the queue's resource.
 func (rt *Runtime) runMigration(
-	ctx context.Context, o migration.Options, options journal.Options,
+	ctx context.Context, o migration.Options, options rmqplan.Options,
 ) (migration.Report, error) {
 	report, err := migration.Run(ctx, o)
 	if !report.HasLeftover {
@@ -68,14 +68,14 @@ func (rt *Runtime) runMigration(
 	j, journalErr := rt.Journal(ctx, o.VHost)
 	if journalErr == nil {
 		temp := rmqtopology.Queue{Name: cmp.Or(o.From, o.Queue.Name)}.Migrating().TempQueue
-		j.Add(journal.QueueStep(temp.Name, o.Queue, options))
+		j.Add(rmqplan.QueueStep(temp.Name, o.Queue, options))
 		journalErr = saveJournal(ctx, j)
 	}
 	return report, errors.Join(err, journalErr)
 }
 
 // warnOfPending warns that a step stays pending, and gives the reason.
-func warnOfPending(vhost string, s journal.Step, reason string, diags *diag.Diagnostics) {
+func warnOfPending(vhost string, s rmqplan.Step, reason string, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("A change of %q is pending", s.Name()),
 		fmt.Sprintf("In vhost %q the %s stays as it is, because %s. It keeps working. The first apply after that "+
 			"has changed finishes the change.", vhost, s.Object(), reason))

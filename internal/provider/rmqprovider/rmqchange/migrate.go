@@ -14,14 +14,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// recreate performs a [journal.Update]: it migrates a queue to new arguments under the same name. A migration moves the
+// recreate performs a [rmqplan.Update]: it migrates a queue to new arguments under the same name. A migration moves the
 // messages to a temporary queue, recreates the queue, and moves them back. The caller holds the queue's lock.
-func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) error {
+func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) error {
 	admin, q := rt.RabbitMQ.Client, s.Queue()
 	queues := []rmqtopology.Queue{q}
 	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
@@ -54,7 +55,7 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s journal.Step, d
 	o.ResumeOnly, o.SwitchFirst, o.Discard = true, true, false
 	o.OnReplaced = func(ctx context.Context, _ bool) error {
 		live, err := admin.Queue(ctx, vhost, q.Name)
-		if err != nil || len(queueDifferences(q, StateArguments(live), s.Options.Ignore)) > 0 {
+		if err != nil || len(rmqplan.QueueDifferences(q, StateArguments(live), s.Options.Ignore)) > 0 {
 			return err // the old queue keeps its policy
 		}
 		return writePolicy(ctx, false)
@@ -82,9 +83,11 @@ func shouldCleanUpNow(err error) bool {
 		!errors.As(err, &fullErr) && !errors.Is(err, migration.ErrNoAMQP)
 }
 
-// move performs a [journal.Move]: it migrates a queue's bindings and messages to another queue. It keeps the old queue
+// move performs a [rmqplan.Move]: it migrates a queue's bindings and messages to another queue. It keeps the old queue
 // if wait.KeepOld is set. The caller holds the locks of all queues involved.
-func (rt *Runtime) move(ctx context.Context, vhost string, s journal.Step, wait journal.Wait, diags *diag.Diagnostics) error {
+func (rt *Runtime) move(
+	ctx context.Context, vhost string, s rmqplan.Step, wait journal.Wait, diags *diag.Diagnostics,
+) error {
 	admin := rt.RabbitMQ.Client
 	o := migrationOf(ctx, admin, vhost, s)
 	o.KeepOld = wait.KeepOld
@@ -126,7 +129,7 @@ func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.D
 }
 
 // warnOfAMQP10 warns before a migration copies messages that clients of AMQP 1.0 may have published.
-func (rt *Runtime) warnOfAMQP10(ctx context.Context, vhost string, s journal.Step, diags *diag.Diagnostics) {
+func (rt *Runtime) warnOfAMQP10(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) {
 	if !s.Options.Discard && rt.RabbitMQ.Client.View().HasAMQP10Clients(ctx, vhost) {
 		diags.AddWarning(fmt.Sprintf("Queue %q may have messages of AMQP 1.0", s.From),
 			fmt.Sprintf("Vhost %q has clients of AMQP 1.0, and the migration copies the queue's messages. %s. If consumers "+
@@ -222,7 +225,7 @@ func (rt *Runtime) finishMigrations(
 	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
 	if j, err := rt.Journal(ctx, vhost); err == nil {
 		queues = slices.Clone(queues)
-		for _, queue := range j.RelatedNames(queues, journal.NewQueue, journal.Move) {
+		for _, queue := range j.RelatedNames(queues, rmqplan.NewQueue, rmqplan.Move) {
 			if slices.Contains(queues, queue) {
 				continue
 			}
@@ -251,7 +254,7 @@ func (rt *Runtime) finishMigrations(
 		report, err := rt.runMigration(ctx, migration.Options{
 			Client: admin, VHost: vhost, Queue: rmqtopology.Queue{Name: queue}, ResumeOnly: true,
 			AllowOverflow: request.DeleteNonEmpty, Progress: LogProgress(ctx, queue),
-		}, journal.Options{})
+		}, rmqplan.Options{})
 		unlock()
 		if err != nil {
 			err = fmt.Errorf("an interrupted migration must be finished before the queue is deleted: %w", err)

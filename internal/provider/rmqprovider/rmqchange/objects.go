@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -43,7 +44,7 @@ func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueue
 	if err != nil {
 		return nil, err
 	}
-	keys := QueueKeys(req.VHost, QueueNames(req.Objects.Queues))
+	keys := QueueKeys(req.VHost, rmqplan.QueueNames(req.Objects.Queues))
 	defer rt.Locks.Lock(keys...)()
 
 	c := creation{CreateRequest: req, rt: rt, admin: admin}
@@ -63,7 +64,7 @@ func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueue
 	for _, q := range req.Objects.Queues {
 		o := QueueObject(req.VHost, q.Name)
 		rt.Deletions.NoteRestored(o)
-		if !slices.Contains(QueueNames(c.missingQueues), q.Name) {
+		if !slices.Contains(rmqplan.QueueNames(c.missingQueues), q.Name) {
 			rt.NoteAdopted(o.Key())
 		}
 	}
@@ -112,10 +113,10 @@ func (c *creation) findMissing(ctx context.Context) error {
 		case !c.Adopt:
 			return c.existsError(q, *live[i])
 		default:
-			if differences := queueDifferences(q, StateArguments(*live[i]), c.Ignore); len(differences) > 0 {
+			if differences := rmqplan.QueueDifferences(q, StateArguments(*live[i]), c.Ignore); len(differences) > 0 {
 				return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
 					"Accept a difference with ignore_arguments, or import the queue to replace it:\n%s",
-					q.Name, c.VHost, DescribeDifferences(differences), tfutil.ImportBlock(c.ResourceType, c.ImportID))
+					q.Name, c.VHost, rmqplan.DescribeDifferences(differences), tfutil.ImportBlock(c.ResourceType, c.ImportID))
 			}
 			if err := c.admin.RequireLeaders(ctx, c.VHost, q.Name); err != nil {
 				return err
@@ -199,7 +200,7 @@ func (c *creation) bind(ctx context.Context, b rmqtopology.Binding) (mayBeNew bo
 		if err != nil {
 			return false, err
 		}
-		if len(IntersectBindings([]rmqtopology.Binding{b}, liveBindings)) > 0 {
+		if len(rmqplan.IntersectBindings([]rmqtopology.Binding{b}, liveBindings)) > 0 {
 			return false, nil
 		}
 	}
@@ -245,7 +246,7 @@ func (c *creation) rollback(ctx context.Context) (leftoverQueues []string, err e
 	}
 	err = errors.Join(err, restorePolicies(ctx, c.admin, c.VHost, c.oldPolicies, leftoverQueues))
 	for _, b := range c.createdObjects.Bindings {
-		if len(BindingsTo([]rmqtopology.Binding{b}, QueueNames(c.createdObjects.Queues)...)) == 0 {
+		if len(BindingsTo([]rmqtopology.Binding{b}, rmqplan.QueueNames(c.createdObjects.Queues)...)) == 0 {
 			err = errors.Join(err, c.admin.Unbind(ctx, c.VHost, b))
 		}
 	}
@@ -297,7 +298,7 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 	}
 	result, err := admin.SafeDelete(ctx, request)
 	// Save only other owners' bindings for a -replace. The new resource recreates its own bindings.
-	foreignBindings := SubtractBindings(result.Bindings, request.OwnBindings)
+	foreignBindings := rmqplan.SubtractBindings(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
 		rt.SaveDeletedBindings(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))
 		if slices.Contains(queuesWithPolicy, q) {
@@ -334,26 +335,9 @@ func (c *creation) existsError(want rmqtopology.Queue, live rmqadmin.LiveQueue) 
 		cause = "This apply created it for another resource with the same name. Rename or remove one of them."
 	}
 	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import "+
-		"it:\n%s\nor set adopt_existing = true", want.Name, c.VHost, describeComparison("Its arguments", want, live,
-		c.Ignore), cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
-}
-
-// describeComparison describes how a live queue differs from want. subject starts the sentence.
-func describeComparison(subject string, want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore []string) string {
-	differences := queueDifferences(want, StateArguments(live), ignore)
-	if len(differences) == 0 {
-		return subject + " match the configuration."
-	}
-	return subject + " differ from the configuration:\n" + DescribeDifferences(differences)
-}
-
-// QueueNames returns the names of the queues.
-func QueueNames(queues []rmqtopology.Queue) []string {
-	names := make([]string, len(queues))
-	for i, q := range queues {
-		names[i] = q.Name
-	}
-	return names
+		"it:\n%s\nor set adopt_existing = true", want.Name, c.VHost,
+		rmqplan.DescribeComparison("Its arguments", want, StateArguments(live), c.Ignore),
+		cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
 }
 
 // NamedQueues returns queues that have only a name.
@@ -395,13 +379,4 @@ func ListBindings(bindings []rmqtopology.Binding) string {
 		}
 	}
 	return strings.Join(lines, "\n")
-}
-
-// ExchangeNames returns the names of the exchanges.
-func ExchangeNames(exchanges []rmqtopology.Exchange) []string {
-	names := make([]string, len(exchanges))
-	for i, e := range exchanges {
-		names[i] = e.Name
-	}
-	return names
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -65,7 +66,7 @@ func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal,
 func (rt *Runtime) ReadQueueProgress(
 	ctx context.Context, vhost string, objects rmqtopology.Objects, isImport bool, diags *diag.Diagnostics,
 ) (bool, error) {
-	queues := QueueNames(objects.Queues)
+	queues := rmqplan.QueueNames(objects.Queues)
 	if isImport {
 		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
 			return false, err
@@ -73,7 +74,7 @@ func (rt *Runtime) ReadQueueProgress(
 	}
 	j, err := rt.Journal(ctx, vhost)
 	if err == nil { // if the vhost cannot be listed, the reads below say why
-		queues = j.RelatedNames(queues, journal.NewQueue, journal.Move)
+		queues = j.RelatedNames(queues, rmqplan.NewQueue, rmqplan.Move)
 	}
 	rt.NoteInState(QueueKeys(vhost, queues)...)
 	for _, queue := range queues {
@@ -84,22 +85,22 @@ func (rt *Runtime) ReadQueueProgress(
 	if j == nil {
 		return false, nil
 	}
-	if j.Has(func(s journal.Step) bool {
-		return s.Kind == journal.NewQueue && slices.Contains(queues, s.To) || s.Kind != journal.Update && s.Changes(objects)
+	if j.Has(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.NewQueue && slices.Contains(queues, s.To) || s.Kind != rmqplan.Update && s.Changes(objects)
 	}) {
 		return true, nil
 	}
-	return rt.ReadSteps(ctx, j, vhost, func(s journal.Step) bool {
-		if s.Kind == journal.Unbind {
+	return rt.ReadSteps(ctx, j, vhost, func(s rmqplan.Step) bool {
+		if s.Kind == rmqplan.Unbind {
 			return s.Binding.DestinationType != rmqtopology.BindingToExchange && slices.Contains(queues, s.Binding.Destination)
 		}
-		return s.Kind != journal.Rename && s.Kind != journal.NewExchange && slices.Contains(queues, s.To)
+		return s.Kind != rmqplan.Rename && s.Kind != rmqplan.NewExchange && slices.Contains(queues, s.To)
 	}, diags)
 }
 
 // ReadSteps reports whether one of a resource's pending steps can run now. It warns of the steps that still wait.
 func (rt *Runtime) ReadSteps(
-	ctx context.Context, j *journal.Journal, vhost string, isOwnStep func(journal.Step) bool, diags *diag.Diagnostics,
+	ctx context.Context, j *journal.Journal, vhost string, isOwnStep func(rmqplan.Step) bool, diags *diag.Diagnostics,
 ) (ready bool, err error) {
 	for _, s := range j.Steps(isOwnStep) {
 		wait, err := j.Wait(ctx, rt.RabbitMQ.Client.View(), s)
@@ -142,7 +143,7 @@ func saveJournal(ctx context.Context, j *journal.Journal) error {
 // resource's queues or exchanges. Steps of the given kind record which new objects belong to the resource, in case the
 // apply is interrupted. FinishUpdate cancels these steps, because the state has the objects now.
 func (rt *Runtime) FinishUpdate(
-	ctx context.Context, vhost string, kind journal.Kind, ownNames, names []string, diags *diag.Diagnostics,
+	ctx context.Context, vhost string, kind rmqplan.Kind, ownNames, names []string, diags *diag.Diagnostics,
 ) error {
 	j, err := rt.Journal(ctx, vhost)
 	if err != nil {
@@ -152,7 +153,7 @@ func (rt *Runtime) FinishUpdate(
 	if err = rt.FinishSteps(ctx, vhost, names, diags); err == nil {
 		rt.retryDeletes(ctx, vhost)
 	}
-	j.Cancel(func(s journal.Step) bool { return s.Kind == kind && slices.Contains(ownNames, s.To) })
+	j.Cancel(func(s rmqplan.Step) bool { return s.Kind == kind && slices.Contains(ownNames, s.To) })
 	return errors.Join(err, saveJournal(ctx, j))
 }
 
@@ -160,7 +161,7 @@ func (rt *Runtime) FinishUpdate(
 func (rt *Runtime) FinishAll(ctx context.Context, vhost string, diags *diag.Diagnostics) {
 	var names []string
 	if j, err := rt.Journal(ctx, vhost); err == nil {
-		for _, s := range j.Steps(func(journal.Step) bool { return true }) {
+		for _, s := range j.Steps(func(rmqplan.Step) bool { return true }) {
 			names = append(names, s.Name())
 		}
 	}
@@ -171,8 +172,8 @@ func (rt *Runtime) FinishAll(ctx context.Context, vhost string, diags *diag.Diag
 // forgetQueues cancels the steps of deleted queues, and runs the steps that waited for them.
 func (rt *Runtime) forgetQueues(ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics) error {
 	if j, err := rt.Journal(ctx, vhost); err == nil {
-		j.Cancel(func(s journal.Step) bool {
-			return s.Kind != journal.Rename && s.Kind != journal.NewExchange && slices.Contains(queues, s.To)
+		j.Cancel(func(s rmqplan.Step) bool {
+			return s.Kind != rmqplan.Rename && s.Kind != rmqplan.NewExchange && slices.Contains(queues, s.To)
 		})
 	}
 	return rt.FinishSteps(ctx, vhost, queues, diags)
@@ -189,8 +190,8 @@ type finisher struct {
 	diags        *diag.Diagnostics
 }
 
-func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
-	return f.j.Steps(func(s journal.Step) bool {
+func (f *finisher) steps(kinds ...rmqplan.Kind) []rmqplan.Step {
+	return f.j.Steps(func(s rmqplan.Step) bool {
 		return slices.Contains(kinds, s.Kind) && slices.ContainsFunc(s.Names(), func(name string) bool {
 			return slices.Contains(f.names, name)
 		})
@@ -199,11 +200,11 @@ func (f *finisher) steps(kinds ...journal.Kind) []journal.Step {
 
 // mayRun is false if a step is inherited from an earlier run, and the provider's RabbitMQ user lacks the permissions to
 // run it. Such a step may belong to another Terraform configuration, whose plan then shows it.
-func (f *finisher) mayRun(ctx context.Context, s journal.Step) bool {
+func (f *finisher) mayRun(ctx context.Context, s rmqplan.Step) bool {
 	return !s.Inherited || checkRecordPermissions(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
 }
 
-func (f *finisher) markFinished(ctx context.Context, s journal.Step) error {
+func (f *finisher) markFinished(ctx context.Context, s rmqplan.Step) error {
 	f.j.Finish(s)
 	f.names, f.madeProgress = append(f.names, s.Names()...), true
 	return f.rt.deleteExchanges(ctx, f.vhost, s.Exchanges)
@@ -213,7 +214,7 @@ func (f *finisher) markFinished(ctx context.Context, s journal.Step) error {
 // messages to another queue (Move). Work queues move first: their consumers use the other old queues until then.
 func (f *finisher) finishQueues(ctx context.Context) error {
 	var queues []string
-	for _, s := range f.steps(journal.Update, journal.Move) {
+	for _, s := range f.steps(rmqplan.Update, rmqplan.Move) {
 		queues = append(queues, s.From, s.To)
 	}
 	if len(queues) == 0 {
@@ -223,12 +224,12 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 	lock.RLock()
 	defer lock.RUnlock()
 	defer f.rt.Locks.Lock(QueueKeys(f.vhost, queues)...)()
-	steps := slices.DeleteFunc(f.steps(journal.Update, journal.Move), func(s journal.Step) bool {
+	steps := slices.DeleteFunc(f.steps(rmqplan.Update, rmqplan.Move), func(s rmqplan.Step) bool {
 		// Skip a step whose queue is not locked here. Another resource has just added that step, and will run it.
 		return !slices.Contains(queues, s.From)
 	})
 	order := []topology.Role{topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked}
-	slices.SortStableFunc(steps, func(a, b journal.Step) int {
+	slices.SortStableFunc(steps, func(a, b rmqplan.Step) int {
 		updatesFirst := cmp.Compare(b.Kind, a.Kind)
 		return cmp.Or(updatesFirst, slices.Index(order, a.Role)-slices.Index(order, b.Role))
 	})
@@ -240,7 +241,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 			return err
 		case wait.Blocked, wait.KeepOld && s.Inherited, !f.mayRun(ctx, s):
 			continue
-		case s.Kind == journal.Update:
+		case s.Kind == rmqplan.Update:
 			err = f.rt.recreate(ctx, f.vhost, s, f.diags)
 		default:
 			err = f.rt.move(ctx, f.vhost, s, wait, f.diags)
@@ -266,7 +267,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 func (f *finisher) finishRoutes(ctx context.Context) error {
 	// First remove the bindings that cannot carry dead letters, which is most of them. They need neither the exclusive
 	// lock nor the snapshot of the routes below.
-	for _, s := range f.steps(journal.Unbind) {
+	for _, s := range f.steps(rmqplan.Unbind) {
 		mayWait, err := f.j.MayWait(ctx, *s.Binding)
 		if err == nil && !mayWait && f.mayRun(ctx, s) {
 			err = f.remove(ctx, s)
@@ -275,14 +276,14 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(f.steps(journal.Rename, journal.Unbind)) == 0 {
+	if len(f.steps(rmqplan.Rename, rmqplan.Unbind)) == 0 {
 		return nil
 	}
 	lock := f.rt.RoutesLock(f.vhost)
 	lock.Lock()
 	defer lock.Unlock()
 	view := f.rt.RabbitMQ.Client.FreshView()
-	for _, s := range f.steps(journal.Rename, journal.Unbind) {
+	for _, s := range f.steps(rmqplan.Rename, rmqplan.Unbind) {
 		wait, err := f.j.Wait(ctx, view, s)
 		if err == nil && wait.Ready() && f.mayRun(ctx, s) {
 			err, view = f.remove(ctx, s), f.rt.RabbitMQ.Client.FreshView()
@@ -294,11 +295,11 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 	return nil
 }
 
-// remove deletes the old exchange of a [journal.Rename], or the binding of a [journal.Unbind].
-func (f *finisher) remove(ctx context.Context, s journal.Step) error {
+// remove deletes the old exchange of a [rmqplan.Rename], or the binding of a [rmqplan.Unbind].
+func (f *finisher) remove(ctx context.Context, s rmqplan.Step) error {
 	admin := f.rt.RabbitMQ.Client
 	var err error
-	if s.Kind == journal.Rename {
+	if s.Kind == rmqplan.Rename {
 		err = admin.DeleteExchange(ctx, f.vhost, s.From)
 	} else {
 		// Lock the destination queue, because another resource may be migrating (recreating) it. A migration moves the

@@ -3,13 +3,7 @@ package rmqchange
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -49,12 +43,9 @@ func (rt *Runtime) PlannedPolicies(
 
 // managesPolicy reports whether a resource in the current plan manages the policy. That resource reports the policy's
 // risks when it changes. Only the first call for a policy waits for the plans of other resources.
-func (rt *Runtime) managesPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) bool {
-	key := tfutil.ObjectKey("policy", vhost, p.Name)
+func (rt *Runtime) managesPolicy(ctx context.Context, vhost, name string) bool {
+	key := tfutil.ObjectKey("policy", vhost, name)
 	isManaged := func() bool { return rt.Claims.Has(key, Keeps) }
-	if p.Operator {
-		return false
-	}
 	defer rt.Locks.Lock(key)()
 	if _, wasAwaited := rt.awaitedPolicies.LoadOrStore(key, true); wasAwaited {
 		return isManaged()
@@ -78,73 +69,4 @@ func queuesWithOwnPolicy(ctx context.Context, admin *rmqadmin.Client, vhost stri
 	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool {
 		return rmqtopology.OwnPolicy(q, policies) == nil
 	})
-}
-
-// refusePolicyConflict refuses a queue's own policy if another policy matches, because RabbitMQ applies only one. If
-// the queue's own policy already applies, rewriting it loses none of the other policy's settings, so that is allowed.
-func refusePolicyConflict(
-	q rmqtopology.Queue, policies []rmqtopology.Policy, livePolicy, vhost string, merge bool,
-) error {
-	if q.Policy == nil || merge {
-		return nil
-	}
-	otherPolicies := q.OtherPolicies(policies, livePolicy)
-	if len(otherPolicies) == 0 || ownPolicyOutranks(q, policies, otherPolicies[0]) {
-		return nil
-	}
-	return policyConflictError(q, otherPolicies[0], vhost)
-}
-
-// ownPolicyOutranks reports whether the queue's own policy exists, and outranks other both now and as planned.
-func ownPolicyOutranks(q rmqtopology.Queue, policies []rmqtopology.Policy, other rmqtopology.Policy) bool {
-	ownPolicy := rmqtopology.OwnPolicy(q.Name, policies)
-	return ownPolicy != nil && min(ownPolicy.Priority, q.Policy.Priority) > other.Priority
-}
-
-func policyConflictError(q rmqtopology.Queue, other rmqtopology.Policy, vhost string) error {
-	consequence := "the queue's own policy would override the other"
-	if other.Priority >= q.Policy.Priority {
-		consequence = "the other policy would override the queue's own settings"
-	}
-	matchText := "matches"
-	if other.MayMatch(q) {
-		matchText = "has a pattern that cannot be evaluated and may match"
-	}
-	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only "+
-		"one policy to a queue, so %s. Exclude the queue from that pattern, set merge_policy = true to copy its keys, "+
-		"or set settings_via = %q",
-		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matchText,
-		q.Name, vhost, consequence, rmqtopology.ViaArguments)
-}
-
-// checkPolicyConflicts refuses a queue's own policy if another policy matches. It only warns if the queue's own policy
-// already applies.
-func (p PlannedResource) checkPolicyConflicts(
-	ctx context.Context, rt *Runtime, view *rmqadmin.View, diags *diag.Diagnostics,
-) error {
-	if !slices.ContainsFunc(p.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Policy != nil }) || p.Merge {
-		return nil
-	}
-	policies, err := rt.PlannedPolicies(ctx, view, p.VHost)
-	if err != nil {
-		return err
-	}
-	for _, q := range p.Objects.Queues {
-		live, _, err := view.FindQueue(ctx, p.VHost, q.Name)
-		if err != nil {
-			return err
-		}
-		if err := refusePolicyConflict(q, policies, live.Policy, p.VHost, false); err != nil {
-			diags.AddAttributeError(path.Root("settings_via"), "Another policy matches the queue", tfutil.Sentence(err))
-			return nil
-		}
-		if otherPolicies := q.OtherPolicies(policies, live.Policy); q.Policy != nil && len(otherPolicies) > 0 &&
-			!slices.Contains(p.Acknowledged, WarningPolicy) {
-			diags.AddAttributeWarning(path.Root("settings_via"), "Another policy is overridden",
-				fmt.Sprintf("%s The queue's own policy already exists and takes precedence. If this is intended, set "+
-					"acknowledge_warnings = [%q].", tfutil.Sentence(policyConflictError(q, otherPolicies[0], p.VHost)), WarningPolicy))
-			return nil
-		}
-	}
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -32,7 +33,7 @@ func differingPolicies(
 		return nil, nil, err
 	}
 	for _, q := range queues {
-		if err := refusePolicyConflict(q, policies, "", vhost, merge); err != nil {
+		if err := rmqplan.RefusePolicyConflict(q, policies, "", vhost, merge); err != nil {
 			return nil, nil, err
 		}
 		if ownPolicy := rmqtopology.OwnPolicy(q.Name, policies); !SamePolicy(ownPolicy, q.Policy) {

@@ -3,9 +3,9 @@ package rmqchange
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -38,17 +38,7 @@ func (rt *Runtime) ensureExchange(ctx context.Context, admin *rmqadmin.Client, v
 	case err != nil:
 		return false, err
 	}
-	return false, refuseMismatchedExchange(vhost, e, live)
-}
-
-// refuseMismatchedExchange refuses a live exchange whose type or properties differ from the convention's exchange of
-// that name.
-func refuseMismatchedExchange(vhost string, e rmqtopology.Exchange, live rmqadmin.LiveExchange) error {
-	if description := exchangeStateText(live, e.Type); description != e.Name {
-		return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ cannot change an exchange. "+
-			"Delete it if nothing else uses it, or rename the topic", e.Name, vhost, description, e.Type)
-	}
-	return nil
+	return false, rmqplan.CheckExchange(vhost, e, exchangeStateText(live, e.Type))
 }
 
 // conventionExchangeKey returns the key under which a run (one apply) records that it created a convention's exchange.

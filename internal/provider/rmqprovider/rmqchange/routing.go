@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
@@ -24,7 +25,7 @@ type Routing struct {
 	removedBindings []rmqtopology.Binding
 	// Policies are the planned changes of policy resources.
 	Policies    []impact.Change
-	queueDemand queueDemand
+	queueDemand rmqplan.QueueDemand
 }
 
 // builtInExchanges exist in every vhost, including a vhost that this run creates.
@@ -94,7 +95,7 @@ func (rt *Runtime) FollowRoutes(
 	if err == nil && r.index == nil {
 		var live routes.VHost
 		if live, err = view.Routes(ctx, vhost); err == nil {
-			live.Bindings = SubtractBindings(live.Bindings, r.removedBindings)
+			live.Bindings = rmqplan.SubtractBindings(live.Bindings, r.removedBindings)
 			live.Policies = r.applyPlannedPolicies(live.Policies)
 			r.index, r.indexedCount = routes.New(live), 0
 		}

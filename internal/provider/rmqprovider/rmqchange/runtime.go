@@ -35,10 +35,10 @@ type Runtime struct {
 	warnReadOnlyOnce sync.Once
 	// awaitedPolicies has the keys of the policies that [Runtime.managesPolicy] has waited for.
 	awaitedPolicies sync.Map
+	// reportedKeys has the keys of the findings that the run has reported.
+	reportedKeys sync.Map
 
 	mu sync.Mutex
-	// reportedCycles has the dead-letter cycles that the plan has warned of.
-	reportedCycles map[string]bool
 	// routing has the live and planned routes, by vhost.
 	routing map[string]*Routing
 	// changes holds, by vhost, the unfinished parts of changes, such as an old queue still to be deleted, and their
@@ -64,7 +64,7 @@ type Runtime struct {
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
 		Run:    defaults,
-		Claims: newClaims(), reportedCycles: map[string]bool{}, routing: map[string]*Routing{},
+		Claims: newClaims(), routing: map[string]*Routing{},
 		savedBindings: map[string][]rmqtopology.Binding{}, savedArguments: map[string]map[string]string{},
 		changes: map[string]*vhostChanges{}, snapshotReaders: map[string]func() (*adopt.VHost, error){},
 	}

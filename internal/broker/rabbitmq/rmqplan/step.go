@@ -1,9 +1,9 @@
-package journal
+package rmqplan
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -127,41 +127,46 @@ func DeadLetterNames(settings topology.Arguments) []string {
 	return names
 }
 
-// key identifies the step's object. Steps with the same key contradict each other, so the journal keeps only the
-// latest.
-func (s Step) key() string {
+// Changes reports whether the step changes or deletes one of the queues or bindings.
+func (s Step) Changes(objects rmqtopology.Objects) bool {
 	switch s.Kind {
 	case Unbind:
-		return "binding " + s.Binding.Key()
-	case NewQueue, NewExchange:
-		return string(s.Kind) + " " + s.To
+		key := s.Binding.Key()
+		return slices.ContainsFunc(objects.Bindings, func(b rmqtopology.Binding) bool { return b.Key() == key })
+	case Update, Move:
+		return slices.ContainsFunc(objects.Queues, func(q rmqtopology.Queue) bool { return q.Name == s.From })
 	default:
-		return s.Object()
+		return false
 	}
 }
 
-// record returns the exchange that stores the step. Its name starts with that of the step's object, so only a user with
-// permissions on such names can add a step for it.
-func (s Step) record() (name string, arguments topology.Arguments) {
-	text, _ := json.Marshal(s) // every field can be encoded
-	return rmqtopology.StepRecord(s.Name(), string(text))
+// RenameBinding returns b with the new name of the queue or exchange that the step moves or renames.
+func (s Step) RenameBinding(b rmqtopology.Binding) rmqtopology.Binding {
+	toExchange := b.DestinationType == rmqtopology.BindingToExchange
+	if s.Kind == Rename && b.Source == s.From {
+		b.Source = s.To
+	}
+	if b.Destination == s.From && (s.Kind == Rename && toExchange || s.Kind == Move && !toExchange) {
+		b.Destination = s.To
+	}
+	return b
 }
 
-// RecordName returns the name of the exchange that stores the step.
-func (s Step) RecordName() string {
-	name, _ := s.record()
+// RenameBindings returns the bindings with the new name of the queue or exchange that the step moves or renames.
+func (s Step) RenameBindings(bindings []rmqtopology.Binding) []rmqtopology.Binding {
+	out := make([]rmqtopology.Binding, len(bindings))
+	for i, b := range bindings {
+		out[i] = s.RenameBinding(b)
+	}
+	return out
+}
+
+// MigratedFrom returns the queue that a migration's temporary object belongs to, or else the name itself. A migration
+// recreates a queue, and meanwhile uses a temporary queue and exchange that are named after it. A destroy finishes the
+// migration first.
+func MigratedFrom(name string) string {
+	for strings.HasSuffix(name, topology.MigratingSuffix) {
+		name = strings.TrimSuffix(name, topology.MigratingSuffix)
+	}
 	return name
-}
-
-// parseRecord returns the step that an exchange stores. It returns false for other exchanges, and for steps that this
-// version does not know.
-func parseRecord(name string, arguments topology.Arguments) (Step, bool) {
-	var s Step
-	text := rmqtopology.RecordedStep(arguments)
-	if text == "" || json.Unmarshal([]byte(text), &s) != nil {
-		return Step{}, false
-	}
-	valid := s.Kind == Unbind && s.Binding != nil ||
-		slices.Contains([]Kind{NewQueue, NewExchange, Update, Move, Rename}, s.Kind) && s.From != "" && s.To != ""
-	return s, valid && s.RecordName() == name
 }

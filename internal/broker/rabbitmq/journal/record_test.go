@@ -5,22 +5,23 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // sampleSteps has a step of each kind.
-func sampleSteps() []Step {
+func sampleSteps() []rmqplan.Step {
 	hold := rmqtopology.Queue{Name: "wait", Role: topology.RoleHold, Arguments: topology.Arguments{
 		"x-queue-type": "quorum", "x-message-ttl": int64(86_400_000), "x-max-length-bytes": int64(1<<53 + 1),
 	}}
-	return []Step{
-		{Kind: NewQueue, From: "orders", To: "sales"},
-		{Kind: NewExchange, From: "shop", To: "store"},
-		{Kind: Rename, From: strings.Repeat("ü", 127), To: `<a "b">`},
-		QueueStep("wait", hold, Options{Ignore: []string{"x-overflow"}}),
-		QueueStep("old", hold, Options{Discard: true}),
-		{Kind: Unbind, Exchanges: []string{"orders-retry"}, Binding: &rmqtopology.Binding{
+	return []rmqplan.Step{
+		{Kind: rmqplan.NewQueue, From: "orders", To: "sales"},
+		{Kind: rmqplan.NewExchange, From: "shop", To: "store"},
+		{Kind: rmqplan.Rename, From: strings.Repeat("ü", 127), To: `<a "b">`},
+		rmqplan.QueueStep("wait", hold, rmqplan.Options{Ignore: []string{"x-overflow"}}),
+		rmqplan.QueueStep("old", hold, rmqplan.Options{Discard: true}),
+		{Kind: rmqplan.Unbind, Exchanges: []string{"orders-retry"}, Binding: &rmqtopology.Binding{
 			Source: "shop", Destination: "amq.headers", DestinationType: rmqtopology.BindingToExchange,
 			Arguments: topology.Arguments{"n": int64(5), "list": []any{"a", true}},
 		}},
@@ -30,7 +31,7 @@ func sampleSteps() []Step {
 func TestRecordIsParsedToItsStep(t *testing.T) {
 	t.Parallel()
 	for _, want := range sampleSteps() {
-		name, arguments := want.record()
+		name, arguments := record(want)
 		if len(name) > 255 || strings.HasPrefix(name, "amq.") || !strings.HasSuffix(name, topology.MigratingSuffix) {
 			t.Errorf("%q is no valid name for a record", name)
 		}
@@ -68,7 +69,7 @@ func TestOtherExchangesAreNoRecords(t *testing.T) {
 // FuzzParseRecord checks that an accepted step can be used, and is saved under the name that it was read from.
 func FuzzParseRecord(f *testing.F) {
 	for _, s := range sampleSteps() {
-		_, arguments := s.record()
+		_, arguments := record(s)
 		f.Add(s.Name(), rmqtopology.RecordedStep(arguments))
 	}
 	f.Add("shop", `{"kind":"unbind","binding":null}`)
@@ -78,10 +79,10 @@ func FuzzParseRecord(f *testing.F) {
 		if !ok {
 			return
 		}
-		if s.Object() == "" || s.key() == "" || len(s.Names()) < 2 || s.Queue().Name != s.To {
+		if s.Object() == "" || stepKey(s) == "" || len(s.Names()) < 2 || s.Queue().Name != s.To {
 			t.Errorf("the step %+v is incomplete", s)
 		}
-		if again, ok := parseRecord(s.record()); !ok || again.RecordName() != name {
+		if again, ok := parseRecord(record(s)); !ok || RecordName(again) != name {
 			t.Errorf("the step %+v is parsed again as %+v, %t", s, again, ok)
 		}
 	})

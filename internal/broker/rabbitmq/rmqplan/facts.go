@@ -1,0 +1,115 @@
+package rmqplan
+
+import (
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Fact is something about the broker that may be unknown, because it was not needed or could not be read.
+type Fact[T any] struct {
+	Value T
+	Known bool
+}
+
+// Facts are what the checks of a [Resource] know about the broker and the run. Those down to Policies are cheap and
+// always gathered. The others are gathered only if [Resource.Needs] asks for them. Their zero values mean "unknown", or
+// "nothing to report".
+type Facts struct {
+	// Refreshed is true if the run has refreshed a resource, so that it is certainly a plan.
+	Refreshed bool
+	Version   Fact[string]
+	// Queues has those of the resource's queues that exist, by name.
+	Queues Fact[map[string]LiveQueue]
+	// Policies are the vhost's policies after the changes planned so far.
+	Policies Fact[[]rmqtopology.Policy]
+
+	VHost Fact[VHost]
+	// ClusterSize counts the nodes that can have a replica. It is needed if the vhost's own nodes fail
+	// [Resource.FitsCluster].
+	ClusterSize int
+	NodeNames   []string
+	// TrialRefusal is RabbitMQ's reason for rejecting the queue of the trial.
+	TrialRefusal string
+	// Exchanges has the exchanges that exist and stay, by name, in the form that [CheckExchange] takes.
+	Exchanges map[string]string
+	// HoldConsumers describes the consumers of each hold queue.
+	HoldConsumers map[string][]string
+	// ManagedPolicies names the policies that a resource of this run manages.
+	ManagedPolicies []string
+	DeadLetterType  topology.QueueType
+	QueueLimit      Fact[QueueLimit]
+}
+
+// LiveQueue is a queue on the broker.
+type LiveQueue struct {
+	// Arguments are in the form that the state stores.
+	Arguments map[string]string
+	// Policy names the policy that applies. Members are the nodes with a replica.
+	Policy  string
+	Members []string
+	// InState is true if any resource has the queue in its state.
+	InState bool
+}
+
+// VHost has the settings of a vhost.
+type VHost struct {
+	Nodes            int
+	DefaultQueueType topology.QueueType
+}
+
+// QueueLimit is a vhost's limit max-queues, the number of its queues, and how many more the run needs so far.
+type QueueLimit struct{ Max, Live, Demand int }
+
+// Trial is a queue to declare under a temporary name, to find out whether RabbitMQ accepts its arguments.
+type Trial struct {
+	Queue rmqtopology.Queue
+	// Replaces is true if the real queue replaces an existing one.
+	Replaces bool
+}
+
+// Needs lists the costly [Facts] that a resource's checks need.
+type Needs struct {
+	VHost, NodeNames, QueueLimit bool
+	// Routes is true if [Resource.CheckCycles] may find something.
+	Routes bool
+	Trial  *Trial
+	// Exchanges are needed only for new queues. For existing queues, a wrong exchange is drift.
+	Exchanges     []rmqtopology.Exchange
+	HoldConsumers []string
+	// ManagedPolicies names the policies whose effects are intended if a resource manages them.
+	ManagedPolicies []string
+	// DeadLetterType names the queue whose type is needed.
+	DeadLetterType string
+}
+
+// Needs returns the facts to gather, given the cheap ones.
+func (r Resource) Needs(f Facts) Needs {
+	created, temporary := r.queueDemand()
+	n := Needs{
+		Trial: r.trial(), Routes: len(r.cycleStarts(f)) > 0, QueueLimit: len(created)+temporary > 0,
+		DeadLetterType: r.libraryDeadLetterQueue(), VHost: len(f.Policies.Value) > 0 || r.untypedQueue() != "",
+	}
+	if !r.IsReplacementCreate && slices.ContainsFunc(r.Objects.Queues, r.isNew) {
+		n.Exchanges = r.Objects.Exchanges
+	}
+	for _, q := range r.Objects.Queues {
+		if q.Arguments[rmqtopology.ArgQuorumGroupSize] != nil || q.Arguments[rmqtopology.ArgQuorumTargetSize] != nil {
+			n.VHost = true
+		}
+		if q.Role == topology.RoleHold && (r.Exists || r.Adopt) {
+			n.HoldConsumers = append(n.HoldConsumers, q.Name)
+		}
+		live := f.Queues.Value[q.Name]
+		if len(live.Members) == 1 && r.keptQueue(q, live).HasOneReplica(live.Members) {
+			n.NodeNames = true
+		}
+		for _, e := range q.Contradictions(q.Effects(f.Policies.Value, live.Policy)) {
+			if r.mayBeIntended(e) && !r.acknowledges(WarningPolicy) {
+				n.ManagedPolicies = append(n.ManagedPolicies, e.Policy.Name)
+			}
+		}
+	}
+	return n
+}

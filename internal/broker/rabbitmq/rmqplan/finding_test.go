@@ -1,0 +1,33 @@
+package rmqplan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// expect checks that there is one finding, whose text begins with want, or none if want is "". The text is "Error" or
+// "Warning", the attribute in brackets if there is one, and the summary. The detail must contain each part of want that
+// follows a "|".
+func expect(t *testing.T, name string, found Findings, want string) {
+	t.Helper()
+	if want == "" || len(found) != 1 {
+		if want != "" || len(found) > 0 {
+			t.Errorf("%s: found %+v, want %q", name, found, want)
+		}
+		return
+	}
+	f, head := found[0], "Warning"
+	if f.Refuses {
+		head = "Error"
+	}
+	if f.Attribute != "" {
+		head += "[" + f.Attribute + "]"
+	}
+	parts, detail := strings.Split(want, "|"), fmt.Sprint(f.Cause, f.Detail)
+	if !strings.HasPrefix(head+": "+f.Summary, parts[0]) || strings.Contains(detail, "%!") ||
+		slices.ContainsFunc(parts[1:], func(part string) bool { return !strings.Contains(detail, part) }) {
+		t.Errorf("%s: found %+v, want %q", name, f, want)
+	}
+}

@@ -1,0 +1,48 @@
+package rmqplan
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestLoss(t *testing.T) {
+	t.Parallel()
+	const holds, mayHold = `: Queue "q" holds messages|`, `Warning: Queue "q" may hold messages|`
+	for _, test := range []struct {
+		loss           Loss
+		known, unknown string
+	}{
+		{Loss{Action: ActionDestroy}, "Error" + holds + "moved block", mayHold + "Apply refuses"},
+		{Loss{Action: ActionReplace}, "Error" + holds + "replaces it. Drain", mayHold + "Apply refuses"},
+		{Loss{Action: ActionRecreate}, "Error" + holds + "on_argument_change", ""},
+		{Loss{Action: ActionRecreate, Accepted: true}, "Warning" + holds + "will be lost", mayHold + "will be lost"},
+		{Loss{Action: ActionReplace, MayBeAdopted: true}, "Warning" + holds + "adopts", mayHold + "adopts"},
+	} {
+		name := fmt.Sprint(test.loss)
+		expect(t, name, test.loss.Check([]Depth{{Queue: "q", Known: true}}), test.known)
+		expect(t, name, test.loss.Check([]Depth{{Queue: "q"}}), test.unknown)
+		expect(t, name, test.loss.Check(nil), "")
+	}
+}
+
+func TestTarget(t *testing.T) {
+	t.Parallel()
+	sources := []string{"t"}
+	for _, test := range []struct {
+		target   Target
+		want     string
+		mayLeave bool
+	}{
+		{Target{Sources: sources, HasOtherSources: true, BlocksDestroy: true}, "Error|destroy them first", false},
+		{Target{Sources: sources, HasOtherSources: true}, "Warning|left on the broker", true},
+		{Target{Sources: sources}, "Warning|Apply fails unless", false},
+		{Target{Sources: sources, IsUpdatePlan: true}, "", true},
+		{Target{}, "", false},
+	} {
+		found, mayLeave := test.target.Check()
+		expect(t, fmt.Sprint(test.target), found, test.want)
+		if mayLeave != test.mayLeave {
+			t.Errorf("%+v: may leave is %t", test.target, mayLeave)
+		}
+	}
+}

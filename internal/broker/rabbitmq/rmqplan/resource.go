@@ -1,0 +1,161 @@
+package rmqplan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Resource is the planned form of one queue resource, for comparison with the live broker.
+type Resource struct {
+	VHost      string
+	Convention topology.Convention
+	Objects    rmqtopology.Objects
+	// Spec is nil unless the resource is a topic.
+	Spec *rmqtopology.Spec
+	// Exists is true if the state has the resource. IsReplacementCreate marks the create half of a replacement.
+	Exists, IsReplacementCreate bool
+	// Adopt, Ignore and Acknowledged are the values of adopt_existing, ignore_arguments and acknowledge_warnings.
+	Adopt bool
+	// Extra is the value of extra_arguments. StateArguments holds the arguments in the state, by queue name.
+	Extra                topology.Arguments
+	StateArguments       map[string]map[string]string
+	Ignore, Acknowledged []string
+	// Merge is the value of merge_policy: the policy that the provider creates for each queue also gets the keys of
+	// another policy that matches the queue.
+	Merge bool
+	// ImportBlock is the code that imports the resource. ExistsAdvice says why its queues may exist already.
+	ImportBlock, ExistsAdvice string
+}
+
+// Check compares the resource with the broker. It refuses settings that the broker does not support, and warns of
+// behaviour that would differ from the configuration. A rule that lacks a fact finds nothing.
+func (r Resource) Check(f Facts) Findings {
+	return slices.Concat(
+		r.checkReplicas(f), r.checkTrial(f), r.checkExisting(f), r.checkExchanges(f), r.checkPolicyConflicts(f),
+		r.checkPolicies(f), r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.checkDeliveryLimit(f),
+		r.checkQueueLimit(f), r.checkOneReplica(f),
+	)
+}
+
+func (r Resource) acknowledges(warning string) bool { return slices.Contains(r.Acknowledged, warning) }
+
+func (r Resource) isNew(q rmqtopology.Queue) bool { return r.StateArguments[q.Name] == nil }
+
+// isDeclared reports whether the apply creates or recreates a queue.
+func (r Resource) isDeclared(q rmqtopology.Queue) bool {
+	return r.isNew(q) || len(QueueDifferences(q, r.StateArguments[q.Name], r.Ignore)) > 0
+}
+
+// CheckArguments refuses arguments that this version would reject or silently ignore. Only extra arguments can fail
+// here: max_priority, delivery_limit and the strategy were already checked against the queue's type and the broker.
+func (r Resource) CheckArguments(version string) Findings {
+	for _, q := range r.Objects.Queues {
+		if q.Custom && !r.isDeclared(q) {
+			continue // with convention = "custom", accept an existing queue that already has these arguments
+		}
+		if err := q.CheckArguments(version); err != nil {
+			return Findings{newRefusal("The broker does not support an argument", "").because(err).at("extra_arguments")}
+		}
+	}
+	return nil
+}
+
+// trial returns the queue to try, or nil. The valid arguments depend on the broker's version, and a replacement would
+// fail only after the old queue is deleted.
+func (r Resource) trial() *Trial {
+	index := slices.IndexFunc(r.Objects.Queues, r.isDeclared)
+	if index < 0 || len(r.Extra) == 0 {
+		return nil
+	}
+	q := r.Objects.Queues[index]
+	q.Arguments = maps.Clone(q.Arguments)
+	// Try all extra arguments, even those that will go into a policy, because RabbitMQ validates both the same way.
+	maps.Copy(q.Arguments, r.Extra)
+	// A new hold queue in a ladder that grows replaces nothing.
+	return &Trial{Queue: q, Replaces: r.Exists && (!r.isNew(q) || len(r.Objects.Queues) <= len(r.StateArguments))}
+}
+
+// checkTrial refuses arguments that RabbitMQ has rejected in a trial.
+func (r Resource) checkTrial(f Facts) Findings {
+	if f.TrialRefusal == "" {
+		return nil
+	}
+	return Findings{newRefusal("RabbitMQ refuses an argument",
+		fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or "+
+			"leave it out.", r.trial().Queue.Name, r.VHost, f.TrialRefusal)).at("extra_arguments")}
+}
+
+// checkExisting reports queues that the plan creates but that already exist.
+func (r Resource) checkExisting(f Facts) Findings {
+	var names, texts []string
+	hasDifferences := false
+	for _, q := range r.Objects.Queues {
+		// A queue in the state is managed by this resource, or by another that may be destroyed first.
+		if live, found := f.Queues.Value[q.Name]; found && r.isNew(q) && !live.InState {
+			names = append(names, q.Name)
+			subject := fmt.Sprintf("The arguments of queue %q", q.Name)
+			texts = append(texts, DescribeComparison(subject, q, live.Arguments, r.Ignore))
+			hasDifferences = hasDifferences || len(QueueDifferences(q, live.Arguments, r.Ignore)) > 0
+		}
+	}
+	isPlan := r.Exists || f.Refreshed
+	switch {
+	case len(names) == 0 || r.IsReplacementCreate:
+		return nil
+	case !r.Adopt:
+		return Findings{RefuseExisting(isPlan, fmt.Sprintf("Queue %q already exists", names[0]),
+			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing "+
+				"= true.", r.VHost, strings.Join(texts, "\n"), r.ExistsAdvice, r.ImportBlock))}
+	case hasDifferences:
+		return Findings{RefuseExisting(isPlan, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
+			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a "+
+				"difference with ignore_arguments, or import the queue to replace it:\n%s",
+				r.VHost, strings.Join(texts, "\n"), r.ImportBlock))}
+	default:
+		return Findings{newWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
+			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and "+
+				"consumers, and creates any missing objects.", QuoteNames(names), r.VHost))}
+	}
+}
+
+// checkExchanges refuses new queues whose exchanges exist with another type or other properties.
+func (r Resource) checkExchanges(f Facts) (found Findings) {
+	for _, e := range r.Objects.Exchanges {
+		if live, exists := f.Exchanges[e.Name]; exists {
+			if err := CheckExchange(r.VHost, e, live); err != nil {
+				found = append(found, newRefusal("An exchange has the wrong type", "").because(err))
+			}
+		}
+	}
+	return found
+}
+
+// CheckExchange refuses a live exchange that differs from the convention's exchange of that name. The parameter live is
+// the exchange as the state stores it: its name, and any differences.
+func CheckExchange(vhost string, e rmqtopology.Exchange, live string) error {
+	if live == e.Name {
+		return nil
+	}
+	return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ "+
+		"cannot change an exchange. Delete it if nothing else uses it, or rename the topic", e.Name, vhost, live, e.Type)
+}
+
+// checkConsumers warns of consumers on hold queues.
+func (r Resource) checkConsumers(f Facts) (found Findings) {
+	for _, q := range r.Objects.Queues {
+		if consumers := f.HoldConsumers[q.Name]; len(consumers) > 0 {
+			found = append(found, newWarning(fmt.Sprintf("Hold queue %q has consumers", q.Name),
+				fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, "+
+					"and acknowledged ones never return to the work queue. Consume from the work queue instead.", r.VHost, q.Name,
+					len(consumers), plural.Of(len(consumers), "consumer", "consumers"), strings.Join(consumers, ", "),
+					topology.FormatDuration(q.Delay))))
+		}
+	}
+	return found
+}

@@ -1,0 +1,123 @@
+package rmqplan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// SameRoute reports whether the planned arguments give a queue its computed dead-letter route. An argument overrides
+// every policy, and the policy that the provider creates for a queue overrides other policies. If consumers publish the
+// dead letters, there is no route to compare.
+func SameRoute(want rmqtopology.Queue, plannedArgs map[string]string) bool {
+	computedSettings := want.Settings()
+	if _, hasRoute := computedSettings[rmqtopology.ArgDeadLetterExchange]; !hasRoute || plannedArgs == nil {
+		return true
+	}
+	want.Arguments = ParseStateArguments(want.Name, plannedArgs).Arguments
+	settings := want.Settings()
+	return settings[rmqtopology.ArgDeadLetterExchange] == computedSettings[rmqtopology.ArgDeadLetterExchange] &&
+		settings[rmqtopology.ArgDeadLetterKey] == computedSettings[rmqtopology.ArgDeadLetterKey]
+}
+
+// CheckRoute refuses a queue whose dead letters miss their target because ignore_arguments keeps another route. The
+// target is deadLetterQueue for a work queue, and the topic for a hold queue. It reports whether they certainly arrive.
+func CheckRoute(
+	vhost, deadLetterQueue string, q rmqtopology.Queue, acknowledged []string, m *routes.Map, settings routes.SettingsOf,
+) (found Findings, arrives bool) {
+	subject, target := fmt.Sprintf("Dead letters of queue %q", q.Name), deadLetterQueue
+	if q.Role == topology.RoleHold {
+		subject = fmt.Sprintf("Messages of hold queue %q", q.Name)
+		target, _ = q.Settings()[rmqtopology.ArgDeadLetterKey].(string)
+	}
+	var destinations routes.Reached
+	routeText := "has no dead-letter exchange, by argument or by policy"
+	if route, hasRoute := routes.RouteOf(settings(q.Name)); hasRoute {
+		destinations = m.DeadLetters(q.Name, route)
+		routeText = fmt.Sprintf("dead-letters to %s, which routes to %s", route, destinations)
+	}
+	switch {
+	case slices.Contains(destinations.Certain, target):
+		return nil, true
+	case !slices.Contains(destinations.Possible, target):
+		detail := fmt.Sprintf("In vhost %q they do not reach queue %q: queue %q %s, and ignore_arguments keeps it that "+
+			"way. Remove %s and %s from ignore_arguments, or add a route with a policy or a binding (list a binding "+
+			"resource in depends_on). To accept the loss, set allow_message_loss = true.",
+			vhost, target, q.Name, routeText, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey)
+		found = Findings{newRefusal(subject+" are lost", detail).at("ignore_arguments")}
+	case !slices.Contains(acknowledged, WarningRoute):
+		detail := fmt.Sprintf("In vhost %q they may not all reach queue %q: queue %q %s, and %s. If they do, set "+
+			"acknowledge_warnings = [%q].", vhost, target, q.Name, routeText, destinations.Unknown, WarningRoute)
+		found = Findings{newWarning(subject+" may be lost", detail).at("ignore_arguments")}
+	}
+	return found, false
+}
+
+// CheckBreaks refuses a topic with convention = "custom" whose rejected or retried messages do not reach their queues.
+func CheckBreaks(spec rmqtopology.Spec, breaks []routes.Break, acknowledged []string) (found Findings) {
+	for _, b := range breaks {
+		problem := fmt.Sprintf("In vhost %q, %s. Route these messages to queue %q with %s in extra_arguments, a policy or "+
+			"bindings. An exchange or binding of this configuration counts only if the topic depends on it.",
+			spec.VHost, b.Why, b.To, rmqtopology.ArgDeadLetterExchange)
+		switch {
+		case b.Unpublishable:
+			found = append(found, newRefusal(fmt.Sprintf("Retries do not reach hold queue %q", b.To),
+				fmt.Sprintf("In vhost %q, %s. Take the name from the hold queue's resource, and check exchange and "+
+					"routing_key against its bindings.", spec.VHost, b.Why)).at("hold_queues"))
+		case b.Certain && b.To != spec.DeadLetterQueue:
+			// A broken retry route is always an error. allow_message_loss covers only messages that failed permanently.
+			found = append(found, newRefusal(fmt.Sprintf("Dead letters of queue %q are lost", b.From),
+				problem+" Until then every retry would be dropped."))
+		case b.Certain && !spec.AllowMessageLoss:
+			found = append(found, newRefusal(fmt.Sprintf("Dead letters of queue %q are lost", b.From),
+				fmt.Sprintf("%s If consumers publish their failures, set dead_letter_via = %q. To accept the loss, set "+
+					"allow_message_loss = true.", problem, rmqtopology.ViaPublish)))
+		case !slices.Contains(acknowledged, WarningRoute):
+			found = append(found, newWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
+				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute)))
+		}
+	}
+	return found
+}
+
+// cycleStarts returns the queues whose dead letters may return to them. The check of a work queue also finds the cycles
+// of its hold queues.
+func (r Resource) cycleStarts(f Facts) []rmqtopology.Queue {
+	if !f.Policies.Known || r.acknowledges(WarningCycle) {
+		return nil
+	}
+	policyDeadLetters := slices.ContainsFunc(f.Policies.Value, func(p rmqtopology.Policy) bool {
+		return p.MergeWithArguments(nil)[rmqtopology.ArgDeadLetterExchange] != nil
+	})
+	return slices.DeleteFunc(slices.Clone(r.Objects.Queues), func(q rmqtopology.Queue) bool {
+		return q.Role == topology.RoleHold || !policyDeadLetters && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil
+	})
+}
+
+// CheckCycles warns if dead letters can return to their queue.
+func (r Resource) CheckCycles(f Facts, m *routes.Map, settings routes.SettingsOf) (found Findings) {
+	for _, q := range r.cycleStarts(f) {
+		// The dead_letter_loop strategy forms a cycle on purpose, which is safe while only consumers send messages
+		// into it. Report that cycle only if the broker can also dead-letter without a rejection.
+		if r.Spec != nil && r.Spec.Retry.Strategy == topology.DeadLetterLoop &&
+			!rmqtopology.DeadLettersWithoutReject(q.Type, settings(q.Name)) {
+			continue
+		}
+		cycle := m.Cycle(settings, q.Name)
+		if len(cycle) == 0 {
+			continue
+		}
+		warning := newWarning("Dead-lettering forms a cycle",
+			fmt.Sprintf("In vhost %q dead letters of queue %q can return to it: %s -> %[2]s. "+
+				"RabbitMQ silently drops a message that completes the cycle without a rejection, and a rejected message can "+
+				"loop forever. Change or remove the dead-letter route of one of these queues. If the cycle is intended, set "+
+				"acknowledge_warnings = [%[4]q].", r.VHost, q.Name, strings.Join(cycle, " -> "), WarningCycle))
+		warning.Key = fmt.Sprintf("cycle %q %q", r.VHost, slices.Sorted(slices.Values(cycle)))
+		found = append(found, warning)
+	}
+	return found
+}

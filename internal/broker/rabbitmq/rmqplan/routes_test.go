@@ -1,0 +1,80 @@
+package rmqplan
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+func deadLettering(name, exchange, key string) rmqtopology.Queue {
+	q := quorum(topology.Arguments{"x-dead-letter-exchange": exchange, "x-dead-letter-routing-key": key})
+	q.Name, q.Role = name, topology.RoleWork
+	return q
+}
+
+// routesOf returns a vhost with the queues, and a hash exchange that routes to the queue "dlq".
+func routesOf(queues ...rmqtopology.Queue) (*routes.Map, routes.SettingsOf) {
+	m := routes.New(routes.VHost{
+		Queues: queues, Exchanges: []routes.Exchange{{Name: "hash", Type: "x-consistent-hash"}},
+		Bindings: []rmqtopology.Binding{{Source: "hash", Destination: "dlq", RoutingKey: "1"}},
+	})
+	return m, func(name string) topology.Arguments {
+		return queues[slices.Index(QueueNames(queues), name)].Arguments
+	}
+}
+
+func TestRoute(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ exchange, key, acknowledged, want string }{
+		{"", "dlq", "", ""},
+		{"", "other", WarningRoute, `Error[ignore_arguments]: Dead letters of queue "q" are lost|routes to no queue`},
+		{"hash", "k", "", `Warning[ignore_arguments]: Dead letters of queue "q" may be lost|x-consistent-hash`},
+		{"hash", "k", WarningRoute, ""},
+	} {
+		q := deadLettering("q", test.exchange, test.key)
+		m, settings := routesOf(q, rmqtopology.Queue{Name: "dlq"})
+		found, _ := CheckRoute("/", "dlq", q, []string{test.acknowledged}, m, settings)
+		expect(t, test.key, found, test.want)
+	}
+}
+
+func TestBreaks(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		broken  routes.Break
+		accepts bool
+		want    string
+	}{
+		{routes.Break{To: "hold", Unpublishable: true}, true, `Error[hold_queues]: Retries do not reach hold queue "hold"`},
+		{routes.Break{To: "hold", Certain: true}, true, "Error: Dead letters of queue|every retry"},
+		{routes.Break{To: "dlq", Certain: true}, false, "Error: Dead letters of queue|allow_message_loss"},
+		{routes.Break{To: "dlq", Certain: true}, true, ""},
+		{routes.Break{To: "hold"}, false, "Warning: Dead letters of queue|accept the risk"},
+		{routes.Break{To: "hold"}, true, ""},
+	} {
+		var acknowledged []string
+		if test.accepts {
+			acknowledged = []string{WarningRoute}
+		}
+		spec := rmqtopology.Spec{DeadLetterQueue: "dlq", AllowMessageLoss: test.accepts}
+		expect(t, fmt.Sprint(test), CheckBreaks(spec, []routes.Break{test.broken}, acknowledged), test.want)
+	}
+}
+
+func TestCycles(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ key, acknowledged, want string }{
+		{"q", "", `Warning: Dead-lettering forms a cycle|: q -> dlq -> q. |["dead_letter_cycle"]`},
+		{"q", WarningCycle, ""},
+		{"other", "", ""},
+	} {
+		queues := []rmqtopology.Queue{deadLettering("q", "", "dlq"), deadLettering("dlq", "", test.key)}
+		r := Resource{Objects: rmqtopology.Objects{Queues: queues[:1]}, Acknowledged: []string{test.acknowledged}}
+		m, settings := routesOf(queues...)
+		expect(t, test.key, r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings), test.want)
+	}
+}
