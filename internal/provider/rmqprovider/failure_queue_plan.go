@@ -29,15 +29,9 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		planTargetDestroy(ctx, r.Runtime, &state.partModel, &state.sideQueueModel, resp)
 		return
 	}
-	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Name = config.VHost, config.Convention, config.ConsumerGroup, config.Name
-	plan.Bindings, plan.Migrating = config.Bindings, types.BoolNull()
-	var statePart *partModel
+	plan.Name, plan.Bindings = config.Name, config.Bindings
 	isSecondPlan := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
-	if state != nil {
-		statePart = &state.partModel
-	}
-	plan.planSettingsVia(&config.partModel, statePart, defaultSettingsVia())
-	identityKnown := planIdentity(ctx, r.Runtime, &plan.partModel, statePart, resp)
+	identityKnown := r.lifecycle().beginPlan(ctx, &config.partModel, plan, orNil(state), defaultSettingsVia(), resp)
 	plan.refuseUnsupported(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType},
 		&resp.Diagnostics)
 	extra, extraKnown := plan.extraArguments(&resp.Diagnostics)
@@ -68,11 +62,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		}
 		refuseRecreateOnImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
 	}
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesAtApply(ctx, req, resp) {
-		plan.Policy = plan.unknownPolicyValue(types.StringType)
-		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	}
+	savePlan(ctx, plan, req, resp)
 }
 
 // planKnown plans a queue whose configuration is known. The parameter state is nil if the queue is created.
@@ -87,40 +77,21 @@ func (r *failureQueueResource) planKnown(
 		return
 	}
 	r.setComputed(plan, objects, diags)
-	name := plan.Name.ValueString()
-	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, r.typeName())
-	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
-	r.warnOfDrops(ctx, plan, objects.Queues[0].Settings(), diags)
-	var statePolicy map[string]map[string]string
 	p.Objects = objects
-	if state != nil {
-		p.StateArguments = state.queueArguments(ctx)
-	}
-	if p.StateArguments[name] != nil && plan.usesPolicy() == state.usesPolicy() {
-		statePolicy = map[string]map[string]string{name: tfutil.MapOf(ctx, state.Policy)}
-	}
-	if !r.Runtime.CheckPlan(ctx, p, diags) {
+	objects, ok := r.lifecycle().planKnown(ctx, plan, orNil(state), p, diags)
+	r.warnOfDrops(ctx, plan, objects.Queues[0].Settings(), diags)
+	if !ok {
 		return
 	}
-	queues := objects.Queues
-	if state == nil {
-		queues = r.Runtime.WithLiveIgnoredArguments(ctx, p.VHost, queues, p.Ignore)
-	}
-	plan.Arguments = tfutil.StringMap(rmqplan.PlanArguments(queues, p.StateArguments, p.Ignore)[name])
-	plan.Policy = plan.unknownPolicyValue(types.StringType)
-	if mergeErr == nil {
-		plan.Policy = plan.policyOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicy, diags), name)
-	} else {
-		r.Runtime.WarnUnchecked(diags, mergeErr)
-	}
-	c := rmqplan.Change{VHost: p.VHost, After: objects}
+	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
+	c := rmqplan.Change{VHost: vhost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		if r.Runtime.PlanChange(ctx, c, diags) && !plan.migrates() {
-			refuseRecreateOnImport(ctx, p.VHost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
+			refuseRecreateOnImport(ctx, vhost, state.Name.ValueString(), plan.AdoptExisting, req, resp)
 		}
 		if plan.isCustom() {
-			warnOfKeptBindings(ctx, "Queue", p.VHost, name, state.Bindings, plan.Bindings, req.Private, diags)
+			warnOfKeptBindings(ctx, "Queue", vhost, name, state.Bindings, plan.Bindings, req.Private, diags)
 		}
 	}
 	if plan.isCustom() {
@@ -143,28 +114,15 @@ func (r *failureQueueResource) planUnknown(ctx context.Context, plan, state *fai
 	plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 	plan.Arguments = types.MapUnknown(types.StringType)
 	plan.markBindingsUnknown()
-	plan.Policy = plan.unknownPolicyValue(types.StringType)
-}
-
-// queueArguments returns the queue's arguments in the state, by its name.
-func (m *failureQueueModel) queueArguments(ctx context.Context) map[string]map[string]string {
-	return map[string]map[string]string{m.Name.ValueString(): tfutil.MapOf(ctx, m.Arguments)}
+	plan.markPoliciesUnknown()
 }
 
 // change returns the change from state to the planned objects.
 func (r *failureQueueResource) change(
 	ctx context.Context, plan, state *failureQueueModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqplan.Change {
-	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, plan.migrates())
-	c.After, c.LiveArguments = after, state.queueArguments(ctx)
-	c.Before, _ = r.objects(state, nil)
-	// If the state is invalid, fall back to the queue's name alone. Read reports the error.
-	if len(c.Before.Queues) == 0 {
-		c.Before.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
-	}
-	if tfutil.WasImported(ctx, private) || plan.isCustom() && !state.isCustom() {
-		c.KeepRoutes()
-	}
+	before, _ := r.objects(state, nil)
+	c := newChange(ctx, plan, state, before, after, plan.migrates(), private)
 	if !state.Topic.IsNull() {
 		c.Options.Feeders = []string{state.Topic.ValueString()}
 	}

@@ -16,15 +16,14 @@ type holdLadderModel struct {
 	partModel
 	sideQueueModel
 	changeModel
-	AcknowledgeWarnings types.Set     `tfsdk:"acknowledge_warnings"`
-	AllowMessageLoss    types.Bool    `tfsdk:"allow_message_loss"`
-	Delays              types.List    `tfsdk:"delays"`
-	JitterShards        types.Int64   `tfsdk:"jitter_shards"`
-	JitterFactor        types.Float64 `tfsdk:"jitter_factor"`
-	SequenceShards      types.Int64   `tfsdk:"sequence_shards"`
-	Queues              types.List    `tfsdk:"queues"`
-	Arguments           types.Map     `tfsdk:"arguments"`
-	Policies            types.Map     `tfsdk:"policies"`
+	AllowMessageLoss types.Bool    `tfsdk:"allow_message_loss"`
+	Delays           types.List    `tfsdk:"delays"`
+	JitterShards     types.Int64   `tfsdk:"jitter_shards"`
+	JitterFactor     types.Float64 `tfsdk:"jitter_factor"`
+	SequenceShards   types.Int64   `tfsdk:"sequence_shards"`
+	Queues           types.List    `tfsdk:"queues"`
+	Arguments        types.Map     `tfsdk:"arguments"`
+	Policies         types.Map     `tfsdk:"policies"`
 }
 
 var holdRefType = types.ObjectType{AttrTypes: map[string]attr.Type{
@@ -41,13 +40,25 @@ func holdRefList(refs []rmqtopology.HoldRef) types.List {
 	return types.ListValueMust(holdRefType, elements)
 }
 
-func ladderArguments(m *holdLadderModel) map[string]map[string]string {
-	return argumentsByQueue(context.Background(), m.Arguments)
+func (m *holdLadderModel) queueArguments(ctx context.Context) byQueue {
+	return argumentsByQueue(ctx, m.Arguments)
 }
 
-// ownedQueues returns the sorted names of the ladder's hold queues. It combines the arguments attribute, which has the
+func (m *holdLadderModel) queuePolicies(ctx context.Context) byQueue {
+	return argumentsByQueue(ctx, m.Policies)
+}
+
+func (m *holdLadderModel) setQueueArguments(arguments byQueue) { m.Arguments = argumentsMap(arguments) }
+
+func (m *holdLadderModel) setQueuePolicies(policies byQueue) { m.Policies = m.policiesOf(policies) }
+
+func (m *holdLadderModel) markPoliciesUnknown() {
+	m.Policies = m.unknownPolicyValue(queueArgumentsType)
+}
+
+// queueNames returns the sorted names of the ladder's hold queues. It combines the arguments attribute, which has the
 // queues that the last refresh found, with the computed queues attribute.
-func ownedQueues(m *holdLadderModel) []string {
+func (m *holdLadderModel) queueNames() []string {
 	names := map[string]bool{}
 	for name := range m.Arguments.Elements() {
 		names[name] = true

@@ -26,15 +26,9 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		}
 		return
 	}
-	plan.VHost, plan.Convention, plan.ConsumerGroup, plan.Bindings = config.VHost, config.Convention, config.ConsumerGroup, config.Bindings
-	var statePart *partModel
+	plan.Bindings = config.Bindings
 	isSecondPlan := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
-	if state != nil {
-		statePart = &state.partModel
-	}
-	plan.Migrating = types.BoolNull()
-	plan.planSettingsVia(&config.partModel, statePart, defaultSettingsVia())
-	identityKnown := planIdentity(ctx, r.Runtime, &plan.partModel, statePart, resp)
+	identityKnown := r.lifecycle().beginPlan(ctx, &config.partModel, plan, orNil(state), defaultSettingsVia(), resp)
 	plan.refuseUnsupported(&plan.partModel, map[string]attr.Value{"name": plan.Name}, map[string]attr.Value{
 		"jitter_shards": plan.JitterShards, "jitter_factor": plan.JitterFactor, "sequence_shards": plan.SequenceShards,
 	}, &resp.Diagnostics)
@@ -57,7 +51,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 		plan.ID, plan.Exchanges = types.StringUnknown(), types.SetUnknown(types.StringType)
 		plan.Queues, plan.Arguments = types.ListUnknown(holdRefType), types.MapUnknown(queueArgumentsType)
 		plan.markBindingsUnknown()
-		plan.Policies = plan.unknownPolicyValue(queueArgumentsType)
+		plan.markPoliciesUnknown()
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -68,11 +62,7 @@ func (r *holdLadderResource) ModifyPlan(ctx context.Context, req resource.Modify
 	queues := plan.queuePlan(state, plan)
 	queues.Replaced, queues.IsReplacementCreate = requiresReplace, isSecondPlan
 	r.Runtime.CheckQueues(ctx, queues, &resp.Diagnostics)
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesAtApply(ctx, req, resp) {
-		plan.Policies = plan.unknownPolicyValue(queueArgumentsType)
-		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	}
+	savePlan(ctx, plan, req, resp)
 }
 
 // planKnown plans a ladder whose configuration is known. The parameter state is nil if the ladder is created.
@@ -86,40 +76,21 @@ func (r *holdLadderResource) planKnown(
 		return
 	}
 	r.setComputed(plan, objects, diags)
-	plan.fillPlanned(ctx, &p, plan.AcknowledgeWarnings, ladderTypeName)
-	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, p.Acknowledged, objects, diags)
-	var statePolicies map[string]map[string]string
 	p.Objects = objects
-	if state != nil {
-		p.StateArguments = ladderArguments(state)
-		if plan.usesPolicy() == state.usesPolicy() {
-			statePolicies = argumentsByQueue(ctx, state.Policies)
-		}
-	}
-	if !r.Runtime.CheckPlan(ctx, p, diags) {
+	objects, ok := r.lifecycle().planKnown(ctx, plan, orNil(state), p, diags)
+	if !ok {
 		return
 	}
-	queues := objects.Queues
-	if state == nil {
-		queues = r.Runtime.WithLiveIgnoredArguments(ctx, p.VHost, queues, p.Ignore)
-	}
-	arguments := rmqplan.PlanArguments(queues, p.StateArguments, p.Ignore)
-	plan.Arguments = argumentsMap(arguments)
+	vhost := plan.VHost.ValueString()
 	if !plan.AllowMessageLoss.ValueBool() {
-		r.Runtime.CheckRoutes(ctx, p.VHost, "", objects.Queues, arguments, p.Acknowledged, diags)
+		r.Runtime.CheckRoutes(ctx, vhost, "", objects.Queues, plan.queueArguments(ctx), plan.acknowledged(ctx), diags)
 	}
-	plan.Policies = plan.unknownPolicyValue(queueArgumentsType)
-	if mergeErr == nil {
-		plan.Policies = plan.policiesOf(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicies, diags))
-	} else {
-		r.Runtime.WarnUnchecked(diags, mergeErr)
-	}
-	c := rmqplan.Change{VHost: p.VHost, After: objects}
+	c := rmqplan.Change{VHost: vhost, After: objects}
 	if state != nil {
 		c = r.change(ctx, plan, state, objects, req.Private)
 		r.Runtime.PlanChange(ctx, c, diags)
 		if plan.isCustom() {
-			warnOfKeptBindings(ctx, "Queue", p.VHost, plan.Name.ValueString(), state.Bindings, plan.Bindings, req.Private, diags)
+			warnOfKeptBindings(ctx, "Queue", vhost, plan.Name.ValueString(), state.Bindings, plan.Bindings, req.Private, diags)
 		}
 	}
 	if plan.isCustom() {
@@ -131,18 +102,9 @@ func (r *holdLadderResource) planKnown(
 func (r *holdLadderResource) change(
 	ctx context.Context, plan, state *holdLadderModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqplan.Change {
-	c := newChange(ctx, &plan.partModel, &plan.changeModel, &state.changeModel, true)
-	c.After, c.LiveArguments = after, ladderArguments(state)
-	c.Options.AllowMessageLoss = plan.AllowMessageLoss.ValueBool()
-	c.Options.Discard = plan.DeleteNonEmpty.ValueBool()
-	c.Before, _ = r.objects(ctx, state, nil)
-	// If the state is invalid, fall back to the queues' names alone. Read reports the error.
-	if len(c.Before.Queues) == 0 {
-		c.Before.Queues = rmqchange.NamedQueues(ownedQueues(state))
-	}
-	if tfutil.WasImported(ctx, private) || plan.isCustom() && !state.isCustom() {
-		c.KeepRoutes()
-	}
+	before, _ := r.objects(ctx, state, nil)
+	c := newChange(ctx, plan, state, before, after, true, private)
+	c.Options.AllowMessageLoss, c.Options.Discard = plan.AllowMessageLoss.ValueBool(), plan.DeleteNonEmpty.ValueBool()
 	return c
 }
 
@@ -153,10 +115,10 @@ func (m *holdLadderModel) queuePlan(before, after *holdLadderModel) rmqchange.Qu
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
 	}
 	if before != nil {
-		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), ownedQueues(before))
+		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), before.queueNames())
 	}
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Queues}) {
-		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), ownedQueues(after))
+		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.queueNames())
 	}
 	return p
 }

@@ -18,6 +18,7 @@ const defaultChangeTimeout = time.Hour
 // changeModel has the attributes of every resource whose queues can be migrated: recreated with new arguments or a new
 // name, while their messages are kept.
 type changeModel struct {
+	AcknowledgeWarnings      types.Set      `tfsdk:"acknowledge_warnings"`
 	AllowDefaultExchangeLoss types.Bool     `tfsdk:"allow_default_exchange_loss"`
 	Migrating                types.Bool     `tfsdk:"migrating"`
 	Timeouts                 timeouts.Value `tfsdk:"timeouts"`
@@ -35,7 +36,9 @@ func nullChangeModel(operations ...string) changeModel {
 	for _, operation := range operations {
 		attributes[operation] = types.StringType
 	}
-	return changeModel{Timeouts: timeouts.Value{Object: types.ObjectNull(attributes)}}
+	return changeModel{
+		AcknowledgeWarnings: types.SetNull(types.StringType), Timeouts: timeouts.Value{Object: types.ObjectNull(attributes)},
+	}
 }
 
 func nullMigrateModel() migrateModel {
@@ -85,4 +88,8 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 				"Defaults to an hour.",
 		}),
 	}
+}
+
+func (m *changeModel) acknowledged(ctx context.Context) []string {
+	return tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -218,27 +217,6 @@ func argumentsByQueue(ctx context.Context, arguments types.Map) map[string]map[s
 		}
 	}
 	return out
-}
-
-func (m *partModel) createRequest(
-	ctx context.Context, resourceType string, objects rmqtopology.Objects, diags *diag.Diagnostics,
-) rmqchange.CreateRequest {
-	return rmqchange.CreateRequest{
-		VHost: m.VHost.ValueString(), Objects: objects, Adopt: m.AdoptExisting.ValueBool(), Merge: m.MergePolicy.ValueBool(),
-		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: resourceType, ImportID: m.ID.ValueString(),
-		Diags: diags,
-	}
-}
-
-// fillPlanned fills in the settings that all queue resources share.
-func (m *partModel) fillPlanned(
-	ctx context.Context, p *rmqplan.Resource, acknowledged types.Set, resourceType string,
-) {
-	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
-	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
-	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), tfutil.StringsOf(ctx, acknowledged)
-	p.ImportBlock = tfutil.ImportBlock(resourceType, m.ID.ValueString())
-	p.ExistsAdvice = tfutil.ExistsCause + "\n" + tfutil.AddressChangeAdvice
 }
 
 // resolveIdentity returns the vhost, convention and consumer group from m, or else from the provider's defaults. If a

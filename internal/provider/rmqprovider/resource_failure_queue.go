@@ -2,7 +2,6 @@ package rmqprovider
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"strings"
 
@@ -48,10 +47,33 @@ type failureQueueModel struct {
 	partModel
 	migrateModel
 	sideQueueModel
-	WorkQueueType       types.String `tfsdk:"work_queue_type"`
-	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
-	Arguments           types.Map    `tfsdk:"arguments"`
-	Policy              types.Map    `tfsdk:"policy"`
+	WorkQueueType types.String `tfsdk:"work_queue_type"`
+	Arguments     types.Map    `tfsdk:"arguments"`
+	Policy        types.Map    `tfsdk:"policy"`
+}
+
+func (m *failureQueueModel) queueNames() []string { return []string{m.Name.ValueString()} }
+
+func (m *failureQueueModel) queueArguments(ctx context.Context) byQueue {
+	return byQueue{m.Name.ValueString(): tfutil.MapOf(ctx, m.Arguments)}
+}
+
+func (m *failureQueueModel) queuePolicies(ctx context.Context) byQueue {
+	return byQueue{m.Name.ValueString(): tfutil.MapOf(ctx, m.Policy)}
+}
+
+func (m *failureQueueModel) setQueueArguments(arguments byQueue) {
+	m.Arguments = tfutil.StringMap(arguments[m.Name.ValueString()])
+}
+
+func (m *failureQueueModel) setQueuePolicies(policies byQueue) {
+	m.Policy = m.policyOf(policies, m.Name.ValueString())
+}
+
+func (m *failureQueueModel) markPoliciesUnknown() { m.Policy = m.unknownPolicyValue(types.StringType) }
+
+func (r *failureQueueResource) lifecycle() lifecycle {
+	return lifecycle{rt: r.Runtime, typeName: r.typeName(), noun: r.noun(), policies: "the policy of the " + r.noun()}
 }
 
 // noun returns the queue's role, as diagnostics and documentation name it.
@@ -146,9 +168,7 @@ func (r *failureQueueResource) setComputed(m *failureQueueModel, objects rmqtopo
 func (r *failureQueueResource) completePlan(
 	ctx context.Context, plan *failureQueueModel, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
-	plan.resolveSettingsVia(defaultSettingsVia())
-	if !plan.resolveForApply(r.Runtime) {
-		AddBrokerError(diags, "Could not apply the "+r.noun(), rmqchange.ErrConfigUnknown)
+	if !r.lifecycle().resolve(&plan.partModel, defaultSettingsVia(), diags) {
 		return rmqtopology.Objects{}, false
 	}
 	if plan.Name.IsUnknown() {
@@ -161,20 +181,7 @@ func (r *failureQueueResource) completePlan(
 		return objects, false
 	}
 	r.setComputed(plan, objects, diags)
-	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
-		diags)
-	AddBrokerError(diags, "Could not read the policies to merge", err)
-	if diags.HasError() {
-		return objects, false
-	}
-	plannedArgs := map[string]map[string]string{plan.Name.ValueString(): tfutil.MapOf(ctx, plan.Arguments)}
-	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
-		tfutil.StringsOf(ctx, plan.IgnoreArguments))
-	if plan.Arguments.IsUnknown() {
-		plan.Arguments = tfutil.StringMap(objects.Queues[0].Arguments.Canonical())
-	}
-	plan.Policy = plan.policyOf(plannedPolicies(objects.Queues), plan.Name.ValueString())
-	return objects, true
+	return r.lifecycle().completeQueues(ctx, plan, objects, diags)
 }
 
 func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -185,14 +192,9 @@ func (r *failureQueueResource) Create(ctx context.Context, req resource.CreateRe
 		return
 	}
 	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
+	if ok {
+		r.lifecycle().create(ctx, &plan, objects, nil, resp, nil)
 	}
-	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics), nil,
-		func([]string) {
-			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		})
-	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the "+r.noun(), err)
 }
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -206,47 +208,14 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 	if !ok {
 		return
 	}
-	vhost := state.VHost.ValueString()
-	r.Runtime.NoteInState(tfutil.ObjectKey("queue", vhost, state.Name.ValueString()))
-	tfutil.NoteImported(ctx, state.Arguments.IsNull(), resp)
-	live, err := admin.Queue(ctx, vhost, state.Name.ValueString())
-	isGone, isUnfinished := errors.Is(err, rmqadmin.ErrNotFound), false
-	if err == nil || isGone {
-		ownedObjects, _ := r.objects(&state, nil) // an error is reported below
-		ownedObjects.Queues = rmqchange.NamedQueues([]string{state.Name.ValueString()})
-		isUnfinished, err = r.Runtime.ReadQueueProgress(ctx, vhost, ownedObjects, state.Arguments.IsNull(), &resp.Diagnostics)
-	}
-	AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun(), err)
-	if err != nil {
+	vhost, isImport := state.VHost.ValueString(), state.Arguments.IsNull()
+	tfutil.NoteImported(ctx, isImport, resp)
+	owned, _ := r.objects(&state, nil) // an error is reported below
+	if !r.lifecycle().readQueues(ctx, admin, &state, owned, isImport, resp, func(liveArgs byQueue) error {
+		return r.importAttributes(ctx, admin, &state, liveArgs)
+	}) {
 		return
 	}
-	// Keep the old state while an earlier update is unfinished. That update may have deleted the queue in order to
-	// recreate or rename it, and moved its bindings elsewhere.
-	state.Migrating = migratingValue(isUnfinished)
-	if isUnfinished && !state.Arguments.IsNull() {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
-		return
-	}
-	if isGone {
-		if orphanedPolicies, err := state.readPolicies(ctx, admin, []string{state.Name.ValueString()}); err == nil {
-			warnOfOrphanedPolicies(&resp.Diagnostics, vhost, orphanedPolicies)
-		}
-		resp.State.RemoveResource(ctx)
-		return
-	}
-	if state.Arguments.IsNull() { // it is being imported
-		err := r.importAttributes(ctx, admin, &state, live)
-		AddBrokerError(&resp.Diagnostics, "Could not import the "+r.noun(), err)
-		if err != nil {
-			return
-		}
-	}
-	policies, err := state.readPolicies(ctx, admin, []string{live.Name})
-	AddBrokerError(&resp.Diagnostics, "Could not read the policy of the "+r.noun(), err)
-	if err != nil {
-		return
-	}
-	state.Arguments, state.Policy = tfutil.StringMap(rmqchange.StateArguments(live)), state.policyOf(policies, live.Name)
 	objects, err := r.objects(&state, nil)
 	AddBrokerError(&resp.Diagnostics, "Invalid "+r.noun(), err)
 	if err != nil {
@@ -264,18 +233,18 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 
 // importAttributes fills in an imported queue's attributes from the broker.
 func (r *failureQueueResource) importAttributes(
-	ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, live rmqadmin.LiveQueue,
+	ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, liveArgs byQueue,
 ) error {
 	if state.isCustom() {
 		_, err := state.importCustom(ctx, r.Runtime, &state.partModel, r.role)
 		return err
 	}
-	settings, mergedSettings, err := state.importSettingsVia(ctx, admin,
-		map[string]map[string]string{live.Name: rmqchange.StateArguments(live)})
+	settings, mergedSettings, err := state.importSettingsVia(ctx, admin, liveArgs)
 	if err != nil {
 		return err
 	}
 	// If the convention allows several types, assume that the live type was configured.
+	live := rmqplan.ParseStateArguments(state.Name.ValueString(), liveArgs[state.Name.ValueString()])
 	if rmqtopology.NeedsWorkQueueType(topology.Convention(state.Convention.ValueString()), live.Type) {
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}
@@ -299,13 +268,7 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultChangeTimeout))
 	defer cancel()
-	c := r.change(ctx, &plan, &state, objects, req.Private)
-	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, r.typeName(), objects, &resp.Diagnostics))
-	if err == nil {
-		tfutil.SaveUpdate(ctx, &plan, resp)
-		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
-	}
-	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the "+r.noun(), err)
+	r.lifecycle().update(ctx, &plan, r.change(ctx, &plan, &state, objects, req.Private), resp)
 }
 
 func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
@@ -335,7 +298,7 @@ func (r *failureQueueResource) ImportState(ctx context.Context, req resource.Imp
 		return
 	}
 	m := failureQueueModel{
-		partModel: nullPart(), migrateModel: nullMigrateModel(), AcknowledgeWarnings: types.SetNull(types.StringType),
+		partModel: nullPart(), migrateModel: nullMigrateModel(),
 		Arguments: types.MapNull(types.StringType), Policy: types.MapNull(types.StringType),
 	}
 	id, topic, err := m.importPart(failureQueueIdentity.ImportText(ctx, req, &resp.Diagnostics), "name")

@@ -134,6 +134,12 @@ func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, ex
 	}.BuildLadder()
 }
 
+func (r *holdLadderResource) lifecycle() lifecycle {
+	return lifecycle{
+		rt: r.Runtime, typeName: ladderTypeName, noun: "hold ladder", policies: "the policies of the hold ladder",
+	}
+}
+
 func (r *holdLadderResource) importID(m *holdLadderModel) string {
 	return tfutil.ImportID{
 		Segments: []string{m.VHost.ValueString(), m.idName(&m.partModel)}, Params: m.importParams(),
@@ -152,9 +158,7 @@ func (r *holdLadderResource) setComputed(m *holdLadderModel, objects rmqtopology
 func (r *holdLadderResource) completePlan(
 	ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
-	plan.resolveSettingsVia(defaultSettingsVia())
-	if !plan.resolveForApply(r.Runtime) {
-		AddBrokerError(diags, "Could not apply the hold ladder", rmqchange.ErrConfigUnknown)
+	if !r.lifecycle().resolve(&plan.partModel, defaultSettingsVia(), diags) {
 		return rmqtopology.Objects{}, false
 	}
 	extra, _ := plan.extraArguments(diags)
@@ -164,24 +168,7 @@ func (r *holdLadderResource) completePlan(
 		return objects, false
 	}
 	r.setComputed(plan, objects, diags)
-	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
-		diags)
-	AddBrokerError(diags, "Could not read the policies to merge", err)
-	if diags.HasError() {
-		return objects, false
-	}
-	plan.Policies = plan.policiesOf(plannedPolicies(objects.Queues))
-	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues,
-		ladderArguments(plan),
-		tfutil.StringsOf(ctx, plan.IgnoreArguments))
-	if plan.Arguments.IsUnknown() {
-		computedArgs := map[string]map[string]string{}
-		for _, q := range objects.Queues {
-			computedArgs[q.Name] = q.Arguments.Canonical()
-		}
-		plan.Arguments = argumentsMap(computedArgs)
-	}
-	return objects, true
+	return r.lifecycle().completeQueues(ctx, plan, objects, diags)
 }
 
 func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -195,20 +182,17 @@ func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequ
 	if !ok {
 		return
 	}
-	err := r.Runtime.CreateResource(ctx, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics), nil,
-		func(leftoverQueues []string) {
-			if len(leftoverQueues) > 0 {
-				plan.keepOnly(ctx, objects, leftoverQueues)
-			}
-			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		})
-	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the hold ladder", err)
+	r.lifecycle().create(ctx, &plan, objects, nil, resp, func(leftoverQueues []string) {
+		if len(leftoverQueues) > 0 {
+			plan.keepOnly(ctx, objects, leftoverQueues)
+		}
+	})
 }
 
 // keepOnly reduces the state of a failed create to the queues that it left on the broker.
 func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Objects, leftoverQueues []string) {
 	isAbsent := func(name string, _ map[string]string) bool { return !slices.Contains(leftoverQueues, name) }
-	arguments, policies := ladderArguments(m), argumentsByQueue(ctx, m.Policies)
+	arguments, policies := m.queueArguments(ctx), argumentsByQueue(ctx, m.Policies)
 	maps.DeleteFunc(arguments, isAbsent)
 	maps.DeleteFunc(policies, isAbsent)
 	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return isAbsent(ref.Name, nil) })
@@ -234,12 +218,7 @@ func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequ
 	}
 	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultTimeout))
 	defer cancel()
-	err := r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, ladderTypeName, objects, &resp.Diagnostics))
-	if err == nil {
-		tfutil.SaveUpdate(ctx, &plan, resp)
-		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
-	}
-	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the hold ladder", err)
+	r.lifecycle().update(ctx, &plan, c, resp)
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -267,51 +246,22 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 			return
 		}
 	}
-	ownedObjects, _ := r.objects(ctx, &state, nil) // an error is reported below
-	ownedObjects.Queues = rmqchange.NamedQueues(ownedQueues(&state))
-	isUnfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, ownedObjects, isImport, &resp.Diagnostics)
-	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
-	if err != nil {
-		return
-	}
-	// Keep the old state while an earlier update is unfinished. That update may have deleted a queue in order to
-	// recreate or rename it, and moved its bindings elsewhere.
-	state.Migrating = migratingValue(isUnfinished)
-	if isUnfinished && !isImport {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
-		return
-	}
-	liveArgs, err := rmqchange.ReadArguments(ctx, admin, vhost, ownedQueues(&state))
-	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
-	if err != nil {
-		return
-	}
-	settings, mergedSettings := liveArgs, topology.Arguments(nil)
-	if isImport && !state.isCustom() {
-		settings, mergedSettings, err = state.importSettingsVia(ctx, admin, liveArgs)
-		AddBrokerError(&resp.Diagnostics, "Could not import the hold ladder", err)
-		if err != nil {
-			return
+	objects, err := r.objects(ctx, &state, nil) // an error is reported below
+	if !r.lifecycle().readQueues(ctx, admin, &state, objects, isImport, resp, func(liveArgs byQueue) error {
+		if state.isCustom() {
+			return nil
 		}
-	}
-	policies, err := state.readPolicies(ctx, admin, ownedQueues(&state))
-	if len(liveArgs) == 0 {
-		warnOfOrphanedPolicies(&resp.Diagnostics, vhost, policies)
-		resp.State.RemoveResource(ctx)
+		settings, mergedSettings, err := state.importSettingsVia(ctx, admin, liveArgs)
+		if err == nil {
+			state.importExtraArguments(objects.Queues, settings, mergedSettings)
+		}
+		return err
+	}) {
 		return
 	}
-	AddBrokerError(&resp.Diagnostics, "Could not read the policies of the hold ladder", err)
-	if err != nil {
-		return
-	}
-	state.Arguments, state.Policies = argumentsMap(liveArgs), state.policiesOf(policies)
-	objects, err := r.objects(ctx, &state, nil)
 	AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
 	if err != nil {
 		return
-	}
-	if isImport && !state.isCustom() {
-		state.importExtraArguments(objects.Queues, settings, mergedSettings)
 	}
 	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, admin, vhost, objects)
 	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
@@ -369,8 +319,8 @@ func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequ
 	if err != nil {
 		return
 	}
-	queues := ownedQueues(&state)
-	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), ladderArguments(&state))
+	queues := state.queueNames()
+	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	request := rmqadmin.SafeDelete{
 		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: rmqchange.BindingsTo(objects.Bindings, queues...),
 		RefuseDeadLetterTarget: state.isCustom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
@@ -387,7 +337,7 @@ func (r *holdLadderResource) ImportState(ctx context.Context, req resource.Impor
 	}
 	m := holdLadderModel{
 		partModel: nullPart(), Delays: types.ListNull(types.StringType), Queues: types.ListNull(holdRefType),
-		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType), AcknowledgeWarnings: types.SetNull(types.StringType),
+		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType),
 		changeModel: nullChangeModel("update"),
 	}
 	id, topic, err := m.importPart(ladderIdentity.ImportText(ctx, req, &resp.Diagnostics), "delays")

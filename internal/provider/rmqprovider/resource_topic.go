@@ -51,6 +51,10 @@ func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureReq
 	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
+func (r *topicResource) lifecycle() lifecycle {
+	return lifecycle{rt: r.Runtime, typeName: TopicTypeName, noun: "topic", policies: "the topic's policies"}
+}
+
 // ValidateConfig runs the checks that do not depend on the provider's defaults.
 func (r *topicResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	var config topicModel
@@ -62,7 +66,7 @@ func (r *topicResource) ValidateConfig(ctx context.Context, req resource.Validat
 
 // topicQueues returns the topic's work queues, and then its hold queues.
 func topicQueues(ctx context.Context, m *topicModel) []string {
-	queues := m.workQueues()
+	queues := m.queueNames()
 	for _, ref := range m.holdRefs(ctx) {
 		queues = append(queues, ref.Name.ValueString())
 	}
@@ -102,11 +106,8 @@ func (r *topicResource) setComputed(
 func (r *topicResource) completePlan(
 	ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
-	arguments, shardArguments, plannedArgs := plan.Arguments, plan.ShardArguments, plan.queueArguments(ctx)
 	plan.resetToConfig(config)
-	plan.resolveSettingsVia(plan.defaultSettingsVia(ctx))
-	if !plan.resolveForApply(r.Runtime) {
-		AddBrokerError(diags, "Could not apply the topic", rmqchange.ErrConfigUnknown)
+	if !r.lifecycle().resolve(&plan.partModel, plan.defaultSettingsVia(ctx), diags) {
 		return rmqtopology.Objects{}, false
 	}
 	spec, _ := plan.spec(ctx, diags)
@@ -119,27 +120,7 @@ func (r *topicResource) completePlan(
 	if !ok || !checkSupport(ctx, admin, spec, true, diags) {
 		return objects, false
 	}
-	objects, err = withPolicies(ctx, r.Runtime, &plan.partModel, tfutil.StringsOf(ctx, plan.AcknowledgeWarnings), objects,
-		diags)
-	AddBrokerError(diags, "Could not read the policies to merge", err)
-	if diags.HasError() {
-		return objects, false
-	}
-	objects.Queues = r.Runtime.WithPlannedIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, plannedArgs,
-		tfutil.StringsOf(ctx, plan.IgnoreArguments))
-	computedArgs := map[string]map[string]string{}
-	for _, q := range objects.Queues {
-		computedArgs[q.Name] = q.Arguments.Canonical()
-	}
-	plan.setQueueArguments(computedArgs)
-	plan.setQueuePolicies(plannedPolicies(objects.Queues))
-	if !arguments.IsUnknown() {
-		plan.Arguments = arguments
-	}
-	if !shardArguments.IsUnknown() {
-		plan.ShardArguments = shardArguments
-	}
-	return objects, true
+	return r.lifecycle().completeQueues(ctx, plan, objects, diags)
 }
 
 // checkSupport refuses a topic that the broker does not support. An unreachable broker is an error only if
@@ -178,13 +159,9 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
-	objects = withRoutes(objects, ownRoutes)
-	err = r.Runtime.CreateResource(ctx, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics),
-		plan.referencedQueues(ctx), func([]string) {
-			resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-			setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
-		})
-	r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
+	r.lifecycle().create(ctx, &plan, withRoutes(objects, ownRoutes), plan.referencedQueues(ctx), resp, func([]string) {
+		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
+	})
 }
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -199,7 +176,6 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	vhost, isImport := state.VHost.ValueString(), state.Arguments.IsNull()
-	r.Runtime.NoteInState(rmqchange.QueueKeys(vhost, state.workQueues())...)
 	tfutil.NoteImported(ctx, isImport, resp)
 	if isImport {
 		err := r.importShards(ctx, admin, &state)
@@ -208,44 +184,12 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 			return
 		}
 	}
-	liveArgs, err := rmqchange.ReadArguments(ctx, admin, vhost, state.workQueues())
-	AddBrokerError(&resp.Diagnostics, "Could not read the topic", err)
-	if err != nil {
+	owned, _ := state.baseObjects(ctx) // an imported state may be incomplete; an error is reported below
+	if !r.lifecycle().readQueues(ctx, admin, &state, owned, isImport, resp, func(liveArgs byQueue) error {
+		return r.importAttributes(ctx, admin, &state, liveArgs)
+	}) {
 		return
 	}
-	ownedObjects, _ := state.baseObjects(ctx) // an imported state may be incomplete; an error is reported below
-	ownedObjects.Queues = rmqchange.NamedQueues(state.workQueues())
-	isUnfinished, err := r.Runtime.ReadQueueProgress(ctx, vhost, ownedObjects, isImport, &resp.Diagnostics)
-	AddBrokerError(&resp.Diagnostics, "Could not read the topic", err)
-	if err != nil {
-		return
-	}
-	// Keep the old state while an earlier update is unfinished. That update may have deleted the queue in order to
-	// recreate or rename it, and moved its bindings elsewhere.
-	state.Migrating = migratingValue(isUnfinished)
-	if isUnfinished && !isImport {
-		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
-		return
-	}
-	policies, err := state.readPolicies(ctx, admin, state.workQueues())
-	if len(liveArgs) == 0 {
-		warnOfOrphanedPolicies(&resp.Diagnostics, vhost, policies)
-		resp.State.RemoveResource(ctx)
-		return
-	}
-	AddBrokerError(&resp.Diagnostics, "Could not read the topic's policies", err)
-	if err != nil {
-		return
-	}
-	if isImport {
-		err := r.importAttributes(ctx, admin, &state, liveArgs)
-		AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
-		if err != nil {
-			return
-		}
-	}
-	state.setQueueArguments(liveArgs)
-	state.setQueuePolicies(policies)
 	objects, err := state.baseObjects(ctx)
 	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
@@ -314,37 +258,22 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	if err == nil {
 		ownRoutes, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
 	}
-	if err == nil {
-		err = r.Runtime.ApplyChange(ctx, c, plan.createRequest(ctx, TopicTypeName, objects, &resp.Diagnostics))
-	}
-	if err == nil {
-		tfutil.SaveUpdate(ctx, &plan, resp)
-		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
-		err = r.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
-	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
+	if err == nil && r.lifecycle().update(ctx, &plan, c, resp) {
+		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
+	}
 }
 
 // change returns the change from state to the planned objects.
 func (m *topicModel) change(
 	ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqplan.Change {
-	c := newChange(ctx, &m.partModel, &m.changeModel, &state.changeModel, m.migrates())
-	c.After, c.LiveArguments, c.ReferencedQueues = after, state.queueArguments(ctx),
-		slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
-	c.Before, _ = state.baseObjects(ctx)
-	// If the state is invalid, fall back to the queues' names alone. Read reports the error.
-	if len(c.Before.Queues) == 0 {
-		c.Before.Queues = rmqchange.NamedQueues(state.workQueues())
-	}
-	// An update removes only the routes in c.Before. After a switch to convention = "custom", which implies no routes,
-	// leave out the old convention's routes, so that they stay. After an import, keep all routes, because their owner
-	// is unknown.
-	if tfutil.WasImported(ctx, private) || m.isCustom() && !state.isCustom() {
-		c.Before.Exchanges, c.Before.Bindings = nil, state.bindings()
-		if tfutil.WasImported(ctx, private) {
-			c.KeepRoutes()
-		}
+	before, _ := state.baseObjects(ctx)
+	c := newChange(ctx, m, state, before, after, m.migrates(), private)
+	c.ReferencedQueues = slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
+	// A switch to convention = "custom" keeps the convention's routes, but can still remove configured bindings.
+	if m.isCustom() && !state.isCustom() && !tfutil.WasImported(ctx, private) {
+		c.Before.Bindings = state.bindings()
 	}
 	if m.ExclusiveBindings.ValueBool() {
 		c.Before.Bindings = slices.Concat(c.Before.Bindings, state.bindingsIn(state.UnmanagedBindings))
@@ -373,7 +302,8 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	sources, err := deadLetterSources(ctx, r.Runtime, &state)
 	if err == nil {
 		err = deleteQueues(ctx, r.Runtime, &state.migrateModel, rmqadmin.SafeDelete{
-			VHost: state.VHost.ValueString(), Queues: state.workQueues(), AlsoEmpty: append(topicQueues(ctx, &state)[len(state.workQueues()):], sources...),
+			VHost: state.VHost.ValueString(), Queues: state.queueNames(),
+			AlsoEmpty:   append(topicQueues(ctx, &state)[len(state.queueNames()):], sources...),
 			OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 		}, objects.Exchanges, &resp.Diagnostics)
 	}

@@ -145,9 +145,10 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 	m := topicModel{
 		partModel: nullPart(), migrateModel: nullMigrateModel(), HoldQueues: types.ListNull(topicHoldType),
 		Retry: types.ObjectNull(retryAttrTypes), Bindings: types.SetNull(bindingType),
-		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
-		Sequenced: types.BoolValue(false), Arguments: types.MapNull(types.StringType), ShardArguments: types.MapNull(queueArgumentsType),
-		Policy: types.MapNull(types.StringType), ShardPolicies: types.MapNull(queueArgumentsType),
+		AllowMessageLoss: types.BoolValue(false),
+		Sequenced:        types.BoolValue(false), Arguments: types.MapNull(types.StringType),
+		ShardArguments: types.MapNull(queueArgumentsType),
+		Policy:         types.MapNull(types.StringType), ShardPolicies: types.MapNull(queueArgumentsType),
 		HomeBindings: types.SetNull(bindingType), UnmanagedBindings: types.SetNull(bindingType),
 	}
 	_, topic, err := m.importPart(topicIdentity.ImportText(ctx, req, &resp.Diagnostics))

@@ -21,30 +21,29 @@ import (
 type topicModel struct {
 	partModel
 	migrateModel
-	Name                types.String `tfsdk:"name"`
-	QueueType           types.String `tfsdk:"queue_type"`
-	DeadLetterQueue     types.String `tfsdk:"dead_letter_queue"`
-	DeadLetterVia       types.String `tfsdk:"dead_letter_via"`
-	ParkedQueue         types.String `tfsdk:"parked_queue"`
-	HoldQueues          types.List   `tfsdk:"hold_queues"`
-	Retry               types.Object `tfsdk:"retry"`
-	Sequenced           types.Bool   `tfsdk:"sequenced"`
-	SequenceShards      types.Int64  `tfsdk:"sequence_shards"`
-	Park                types.String `tfsdk:"park"`
-	DeliveryLimit       types.Int64  `tfsdk:"delivery_limit"`
-	MaxPriority         types.Int64  `tfsdk:"max_priority"`
-	AllowMessageLoss    types.Bool   `tfsdk:"allow_message_loss"`
-	Paused              types.Bool   `tfsdk:"paused"`
-	Bindings            types.Set    `tfsdk:"bindings"`
-	ExclusiveBindings   types.Bool   `tfsdk:"exclusive_bindings"`
-	UnmanagedBindings   types.Set    `tfsdk:"unmanaged_bindings"`
-	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
-	Arguments           types.Map    `tfsdk:"arguments"`
-	ShardArguments      types.Map    `tfsdk:"shard_arguments"`
-	Policy              types.Map    `tfsdk:"policy"`
-	ShardPolicies       types.Map    `tfsdk:"shard_policies"`
-	HomeBindings        types.Set    `tfsdk:"home_bindings"`
-	Manifest            types.String `tfsdk:"manifest"`
+	Name              types.String `tfsdk:"name"`
+	QueueType         types.String `tfsdk:"queue_type"`
+	DeadLetterQueue   types.String `tfsdk:"dead_letter_queue"`
+	DeadLetterVia     types.String `tfsdk:"dead_letter_via"`
+	ParkedQueue       types.String `tfsdk:"parked_queue"`
+	HoldQueues        types.List   `tfsdk:"hold_queues"`
+	Retry             types.Object `tfsdk:"retry"`
+	Sequenced         types.Bool   `tfsdk:"sequenced"`
+	SequenceShards    types.Int64  `tfsdk:"sequence_shards"`
+	Park              types.String `tfsdk:"park"`
+	DeliveryLimit     types.Int64  `tfsdk:"delivery_limit"`
+	MaxPriority       types.Int64  `tfsdk:"max_priority"`
+	AllowMessageLoss  types.Bool   `tfsdk:"allow_message_loss"`
+	Paused            types.Bool   `tfsdk:"paused"`
+	Bindings          types.Set    `tfsdk:"bindings"`
+	ExclusiveBindings types.Bool   `tfsdk:"exclusive_bindings"`
+	UnmanagedBindings types.Set    `tfsdk:"unmanaged_bindings"`
+	Arguments         types.Map    `tfsdk:"arguments"`
+	ShardArguments    types.Map    `tfsdk:"shard_arguments"`
+	Policy            types.Map    `tfsdk:"policy"`
+	ShardPolicies     types.Map    `tfsdk:"shard_policies"`
+	HomeBindings      types.Set    `tfsdk:"home_bindings"`
+	Manifest          types.String `tfsdk:"manifest"`
 }
 
 type retryModel struct {
@@ -180,8 +179,8 @@ func (m *topicModel) inbound() rmqtopology.Binding {
 	return rmqtopology.Binding{Destination: m.Name.ValueString(), DestinationType: rmqtopology.BindingToQueue}
 }
 
-// workQueues returns the topic's shards, or else the queue that has the topic's name.
-func (m *topicModel) workQueues() []string {
+// queueNames returns the topic's shards, or else the queue that has the topic's name.
+func (m *topicModel) queueNames() []string {
 	if m.SequenceShards.ValueInt64() == 0 {
 		return []string{m.Name.ValueString()}
 	}
@@ -243,6 +242,17 @@ func (m *topicModel) defaultSettingsVia(ctx context.Context) types.String {
 	return types.StringValue(string(rmqtopology.DefaultSettingsVia(topology.Strategy(r.Strategy.ValueString()))))
 }
 
+// baseSpec reads the plain attributes that define the work queue. The spec is valid without a dead-letter queue.
+func (m *topicModel) baseSpec(extra topology.Arguments) rmqtopology.Spec {
+	return rmqtopology.Spec{
+		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
+		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true,
+		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
+		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
+		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
+	}
+}
+
 // spec converts the model to a spec. The result known is false if names or arguments depend on an unknown value.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extraArguments(diags)
@@ -255,14 +265,10 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 	if diags.HasError() || !known || !tfutil.FullyKnown(m.Retry) {
 		return rmqtopology.Spec{}, false
 	}
-	spec = rmqtopology.Spec{
-		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
-		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(),
-		AllowMessageLoss: m.AllowMessageLoss.ValueBool(), DeliveryLimit: int(m.DeliveryLimit.ValueInt64()),
-		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		Park: topology.ParkMode(m.Park.ValueString()), DeadLetterVia: rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString()), Bindings: m.bindings(),
-		MaxPriority: m.maxPriority(), Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
-	}
+	spec = m.baseSpec(extra)
+	spec.ParkedQueue, spec.Park = m.ParkedQueue.ValueString(), topology.ParkMode(m.Park.ValueString())
+	spec.DeadLetterVia = rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString())
+	spec.AllowMessageLoss, spec.Bindings = m.AllowMessageLoss.ValueBool(), m.bindings()
 	var refs []rmqtopology.HoldRef
 	for i, ref := range m.holdRefs(ctx) {
 		delay, err := topology.ParseDuration(ref.Delay.ValueString())
@@ -308,12 +314,9 @@ func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (sp
 		// Use a placeholder delay to make the spec valid. The work queue's arguments do not depend on it.
 		policy.Delays = []time.Duration{time.Millisecond}
 	}
-	return rmqtopology.Spec{
-		Identity: m.identityOf(m.Name), QueueType: kind, DeadLetterQueue: m.DeadLetterQueue.ValueString(),
-		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		AllowMessageLoss: true, DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
-		Retry: policy, Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
-	}, true
+	spec = m.baseSpec(extra)
+	spec.QueueType, spec.Retry = kind, policy
+	return spec, true
 }
 
 // retryPolicyForQueue reads the parts of retry that the work queue's arguments depend on: max_retries, which may set
@@ -435,12 +438,8 @@ func homeBindings(requiredBindings, liveBindings []rmqtopology.Binding) types.Se
 // baseObjects computes the topic's objects as far as they do not depend on its retry policy: exchanges, bindings, and
 // most queue arguments. It does include the arguments of broker_delayed.
 func (m *topicModel) baseObjects(ctx context.Context) (rmqtopology.Objects, error) {
-	spec := rmqtopology.Spec{
-		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
-		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true, Bindings: m.bindings(),
-		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
-	}
+	spec := m.baseSpec(nil)
+	spec.Bindings = m.bindings()
 	if policy, ok := m.retryPolicyForQueue(ctx); ok && policy.Strategy == topology.BrokerDelayed {
 		spec.Retry = topology.RetryPolicy{Strategy: policy.Strategy, DelayMin: policy.DelayMin, DelayMax: policy.DelayMax}
 	}

@@ -49,20 +49,13 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
 		return
 	}
-	// Computed attributes start from the configuration, so that removing an attribute unsets it.
-	plan.VHost, plan.Convention, plan.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
 	plan.resetToConfig(config)
-	plan.Migrating = types.BoolNull()
 	plan.refuseConflictingDelays(ctx, &resp.Diagnostics)
 	p := topicPlan{
 		plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private),
 	}
-	var statePart *partModel
-	if state != nil {
-		statePart = &state.partModel
-	}
-	plan.planSettingsVia(&config.partModel, statePart, plan.defaultSettingsVia(ctx))
-	identityKnown := planIdentity(ctx, r.Runtime, &plan.partModel, statePart, resp)
+	defaultVia := plan.defaultSettingsVia(ctx)
+	identityKnown := r.lifecycle().beginPlan(ctx, &config.partModel, plan, orNil(state), defaultVia, resp)
 	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -95,11 +88,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if state != nil {
 		tfutil.WarnOfRedeploy(ctx, req.Private, rmqtopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)
 	}
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.mergesAtApply(ctx, req, resp) {
-		plan.markPoliciesUnknown()
-		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	}
+	savePlan(ctx, plan, req, resp)
 }
 
 // topicPlan holds the inputs of one ModifyPlan call.
@@ -122,20 +111,15 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 		return
 	}
 	plan.warnOfRiskySettings(ctx, spec, diags)
-	acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-	objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, diags)
-	plannedTopic := rmqplan.Resource{
+	objects, ok = r.lifecycle().planKnown(ctx, plan, orNil(p.state), rmqplan.Resource{
 		Objects: objects, Spec: &spec, Exists: exists, IsReplacementCreate: p.isSecondPlan,
 		Extra: spec.Extra[topology.RoleWork],
-	}
-	plan.fillPlanned(ctx, &plannedTopic, plan.AcknowledgeWarnings, TopicTypeName)
-	if p.state != nil {
-		plannedTopic.StateArguments = p.state.queueArguments(ctx)
-	}
-	if !r.Runtime.CheckPlan(ctx, plannedTopic, diags) {
+	}, diags)
+	if !ok {
 		return
 	}
-	r.planWorkQueues(ctx, p, objects, mergeErr, resp)
+	r.planChange(ctx, p, objects, resp)
+	acknowledged := plan.acknowledged(ctx)
 	if plan.isCustom() {
 		r.Runtime.CheckCustomRoutes(ctx, spec, objects.Queues[0], plan.queueArguments(ctx)[spec.Topic], acknowledged, diags)
 	} else if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
@@ -173,7 +157,7 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 		return
 	}
 	var lostBindings []rmqtopology.Binding
-	for _, queue := range state.workQueues() {
+	for _, queue := range state.queueNames() {
 		live, err := view.QueueBindings(ctx, state.VHost.ValueString(), queue)
 		if err != nil {
 			r.Runtime.WarnUnchecked(diags, err)
@@ -196,39 +180,22 @@ func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) r
 		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
 	}
 	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Convention, after.Name, after.SequenceShards}) {
-		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.workQueues())
+		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.queueNames())
 	}
 	topic := after
 	if before != nil {
 		topic = before
-		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), before.workQueues())
+		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), before.queueNames())
 	}
-	p.AlsoEmpty = topicQueues(ctx, topic)[len(topic.workQueues()):]
+	p.AlsoEmpty = topicQueues(ctx, topic)[len(topic.queueNames()):]
 	return p
 }
 
-// planWorkQueues plans the arguments and policies of the work queue or the shards, and checks the broker changes that
-// they require. mergeErr is set if the policies to merge could not be read, which leaves the planned policies unknown.
-func (r *topicResource) planWorkQueues(
-	ctx context.Context, p topicPlan, objects rmqtopology.Objects, mergeErr error, resp *resource.ModifyPlanResponse,
+// planChange checks the broker changes that the planned work queue or shards require.
+func (r *topicResource) planChange(
+	ctx context.Context, p topicPlan, objects rmqtopology.Objects, resp *resource.ModifyPlanResponse,
 ) {
-	plan, ignore := p.plan, tfutil.StringsOf(ctx, p.plan.IgnoreArguments)
-	var stateArgs, statePolicies map[string]map[string]string
-	if p.state == nil {
-		objects.Queues = r.Runtime.WithLiveIgnoredArguments(ctx, plan.VHost.ValueString(), objects.Queues, ignore)
-	} else {
-		stateArgs = p.state.queueArguments(ctx)
-		if stateArgs[objects.Queues[0].Name] != nil && plan.usesPolicy() == p.state.usesPolicy() {
-			statePolicies = p.state.queuePolicies(ctx)
-		}
-	}
-	plan.setQueueArguments(rmqplan.PlanArguments(objects.Queues, stateArgs, ignore))
-	if mergeErr == nil {
-		plan.setQueuePolicies(planPolicies(ctx, r.Runtime, &plan.partModel, objects.Queues, statePolicies, &resp.Diagnostics))
-	} else {
-		plan.markPoliciesUnknown()
-		r.Runtime.WarnUnchecked(&resp.Diagnostics, mergeErr)
-	}
+	plan := p.plan
 	if p.state == nil {
 		return
 	}
@@ -299,9 +266,9 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 		if err != nil {
 			return
 		}
-		acknowledged := tfutil.StringsOf(ctx, plan.AcknowledgeWarnings)
-		objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, acknowledged, objects, &resp.Diagnostics)
-		r.planWorkQueues(ctx, p, objects, mergeErr, resp)
+		objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, plan.acknowledged(ctx), objects, &resp.Diagnostics)
+		r.lifecycle().planQueues(ctx, plan, orNil(p.state), objects.Queues, mergeErr, &resp.Diagnostics)
+		r.planChange(ctx, p, objects, resp)
 	case p.state != nil:
 		inputs := map[string]attr.Value{
 			"name": plan.Name, "convention": plan.Convention, "extra_arguments": plan.ExtraArguments,

@@ -74,7 +74,7 @@ func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags 
 		return
 	}
 	vhost := topic.VHost.ValueString()
-	for _, queue := range topic.workQueues() {
+	for _, queue := range topic.queueNames() {
 		// Ignore an error here. The plan's check of the queue's depth already reports a broker that cannot be read.
 		if n, _ := client.ConsumerCount(ctx, vhost, queue); n > 0 {
 			diags.AddWarning(fmt.Sprintf("Topic %q is in use", topic.Name.ValueString()), fmt.Sprintf("This plan deletes "+

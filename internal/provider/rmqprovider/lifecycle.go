@@ -1,0 +1,279 @@
+package rmqprovider
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// byQueue holds arguments or policies in the form of the state, by queue name.
+type byQueue = map[string]map[string]string
+
+// queueModel is the plan or the state of a topic, a ladder, or a dead-letter or parked queue.
+type queueModel interface {
+	part() *partModel
+	changes() *changeModel
+	queueNames() []string
+	queueArguments(ctx context.Context) byQueue
+	queuePolicies(ctx context.Context) byQueue
+	setQueueArguments(arguments byQueue)
+	setQueuePolicies(policies byQueue)
+	markPoliciesUnknown()
+}
+
+func (m *partModel) part() *partModel        { return m }
+func (m *changeModel) changes() *changeModel { return m }
+
+// orNil turns a nil pointer into a nil [queueModel].
+func orNil[M interface {
+	comparable
+	queueModel
+}](m M) queueModel {
+	var none M
+	if m == none {
+		return nil
+	}
+	return m
+}
+
+// lifecycle has the parts of plan, create, read and update that all queue resources share.
+type lifecycle struct {
+	rt       *Runtime
+	typeName string
+	// noun and policies name the resource and its policies in errors.
+	noun, policies string
+}
+
+// beginPlan fills in settings_via and the provider's defaults for the vhost, convention and consumer group, and reports
+// whether those three are known. Only a change of the vhost replaces a resource, because messages cannot be routed
+// between vhosts. The parameter state is nil for a create.
+func (l lifecycle) beginPlan(
+	ctx context.Context, config *partModel, plan, state queueModel, defaultVia types.String,
+	resp *resource.ModifyPlanResponse,
+) (known bool) {
+	m := plan.part()
+	var statePart *partModel
+	if state != nil {
+		statePart = state.part()
+	}
+	// Computed attributes start from the configuration, so that removing an attribute unsets it.
+	m.VHost, m.Convention, m.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
+	plan.changes().Migrating = types.BoolNull()
+	m.planSettingsVia(config, statePart, defaultVia)
+	l.rt.RefuseUnconfigured(&resp.Diagnostics)
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
+	known = m.resolveDefaults(l.rt, statePart)
+	if state != nil {
+		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {statePart.VHost, m.VHost}})
+	}
+	return known
+}
+
+// planKnown checks a resource whose configuration is known, and plans its queues. It returns the objects with their
+// policies. The parameter state is nil if the resource is created, or replaced in another vhost.
+func (l lifecycle) planKnown(
+	ctx context.Context, plan, state queueModel, p rmqplan.Resource, diags *diag.Diagnostics,
+) (objects rmqtopology.Objects, ok bool) {
+	m := plan.part()
+	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
+	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
+	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), plan.changes().acknowledged(ctx)
+	p.ImportBlock = tfutil.ImportBlock(l.typeName, m.ID.ValueString())
+	p.ExistsAdvice = tfutil.ExistsCause + "\n" + tfutil.AddressChangeAdvice
+	if state != nil {
+		p.StateArguments = state.queueArguments(ctx)
+	}
+	var mergeErr error
+	p.Objects, mergeErr = withPolicies(ctx, l.rt, m, p.Acknowledged, p.Objects, diags)
+	if ok = l.rt.CheckPlan(ctx, p, diags); ok {
+		l.planQueues(ctx, plan, state, p.Objects.Queues, mergeErr, diags)
+	}
+	return p.Objects, ok
+}
+
+// planQueues plans the queues' arguments and policies. mergeErr is set if the policies to merge could not be read,
+// which leaves the planned policies unknown.
+func (l lifecycle) planQueues(
+	ctx context.Context, plan, state queueModel, queues []rmqtopology.Queue, mergeErr error, diags *diag.Diagnostics,
+) {
+	m := plan.part()
+	ignore := tfutil.StringsOf(ctx, m.IgnoreArguments)
+	var stateArgs, statePolicies byQueue
+	if state == nil {
+		queues = l.rt.WithLiveIgnoredArguments(ctx, m.VHost.ValueString(), queues, ignore)
+	} else {
+		stateArgs = state.queueArguments(ctx)
+		// A ladder can keep some queues although its first one is new.
+		keepsQueues := queues[0].Role == topology.RoleHold || stateArgs[queues[0].Name] != nil
+		if keepsQueues && m.usesPolicy() == state.part().usesPolicy() {
+			statePolicies = state.queuePolicies(ctx)
+		}
+	}
+	plan.setQueueArguments(rmqplan.PlanArguments(queues, stateArgs, ignore))
+	if mergeErr != nil {
+		plan.markPoliciesUnknown()
+		l.rt.WarnUnchecked(diags, mergeErr)
+		return
+	}
+	plan.setQueuePolicies(planPolicies(ctx, l.rt, m, queues, statePolicies, diags))
+}
+
+// savePlan ends a ModifyPlan.
+func savePlan(ctx context.Context, plan queueModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+	if plan.part().mergesAtApply(ctx, req, resp) {
+		plan.markPoliciesUnknown()
+		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+	}
+}
+
+// newChange returns the change from the state's objects to the plan's.
+func newChange(
+	ctx context.Context, plan, state queueModel, before, after rmqtopology.Objects, keepsBacklog bool,
+	private tfutil.PrivateState,
+) rmqplan.Change {
+	m := plan.part()
+	acceptsLoss := m.DeleteNonEmpty.ValueBool()
+	c := rmqplan.Change{
+		VHost: m.VHost.ValueString(), Before: before, After: after, LiveArguments: state.queueArguments(ctx),
+		Unfinished: state.changes().Migrating.ValueBool(), KeepsBacklog: keepsBacklog,
+		Options: rmqplan.Options{
+			Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), MergePolicy: m.MergePolicy.ValueBool(),
+			Discard: acceptsLoss && !keepsBacklog, AllowOverflow: acceptsLoss,
+			AllowDefaultExchangeLoss: plan.changes().AllowDefaultExchangeLoss.ValueBool(),
+		},
+	}
+	// If the state is invalid, fall back to the queues' names alone. Read reports the error.
+	if len(before.Queues) == 0 {
+		c.Before.Queues = rmqchange.NamedQueues(state.queueNames())
+	}
+	// After an import, the owner of the routes is unknown. After a switch to convention = "custom", which implies no
+	// routes, the old convention's routes stay.
+	if tfutil.WasImported(ctx, private) || m.isCustom() && !state.part().isCustom() {
+		c.KeepRoutes()
+	}
+	return c
+}
+
+// resolve fills in the defaults that the plan left unknown.
+func (l lifecycle) resolve(m *partModel, defaultVia types.String, diags *diag.Diagnostics) (known bool) {
+	m.resolveSettingsVia(defaultVia)
+	if known = m.resolveForApply(l.rt); !known {
+		AddBrokerError(diags, "Could not apply the "+l.noun, rmqchange.ErrConfigUnknown)
+	}
+	return known
+}
+
+// completeQueues returns the objects with their policies and ignored arguments. It sets the arguments and policies that
+// the plan left unknown.
+func (l lifecycle) completeQueues(
+	ctx context.Context, plan queueModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
+) (rmqtopology.Objects, bool) {
+	m, plannedArgs := plan.part(), plan.queueArguments(ctx)
+	objects, err := withPolicies(ctx, l.rt, m, plan.changes().acknowledged(ctx), objects, diags)
+	AddBrokerError(diags, "Could not read the policies to merge", err)
+	if diags.HasError() {
+		return objects, false
+	}
+	objects.Queues = l.rt.WithPlannedIgnoredArguments(ctx, m.VHost.ValueString(), objects.Queues, plannedArgs,
+		tfutil.StringsOf(ctx, m.IgnoreArguments))
+	for _, q := range objects.Queues {
+		if plannedArgs[q.Name] == nil {
+			plannedArgs[q.Name] = q.Arguments.Canonical()
+		}
+	}
+	plan.setQueueArguments(plannedArgs)
+	plan.setQueuePolicies(plannedPolicies(objects.Queues))
+	return objects, true
+}
+
+func (l lifecycle) createRequest(
+	ctx context.Context, m *partModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
+) rmqchange.CreateRequest {
+	return rmqchange.CreateRequest{
+		VHost: m.VHost.ValueString(), Objects: objects, Adopt: m.AdoptExisting.ValueBool(), Merge: m.MergePolicy.ValueBool(),
+		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: l.typeName, ImportID: m.ID.ValueString(),
+		Diags: diags,
+	}
+}
+
+// create creates the objects. If the resource exists afterwards, it calls onSave, unless that is nil, and saves the
+// plan as the state. leftoverQueues lists the queues that a failed create could not remove.
+func (l lifecycle) create(
+	ctx context.Context, plan queueModel, objects rmqtopology.Objects, referencedQueues []string,
+	resp *resource.CreateResponse, onSave func(leftoverQueues []string),
+) {
+	request := l.createRequest(ctx, plan.part(), objects, &resp.Diagnostics)
+	err := l.rt.CreateResource(ctx, request, referencedQueues, func(leftoverQueues []string) {
+		if onSave != nil {
+			onSave(leftoverQueues)
+		}
+		resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
+	})
+	l.rt.AddFailure(&resp.Diagnostics, "Could not create the "+l.noun, err)
+}
+
+// update applies a change. It saves the plan as the state as soon as that is valid, and reports whether it did.
+func (l lifecycle) update(
+	ctx context.Context, plan queueModel, c rmqplan.Change, resp *resource.UpdateResponse,
+) (isSaved bool) {
+	err := l.rt.ApplyChange(ctx, c, l.createRequest(ctx, plan.part(), c.After, &resp.Diagnostics))
+	if isSaved = err == nil; isSaved {
+		tfutil.SaveUpdate(ctx, plan, resp)
+		err = l.rt.FinishChange(ctx, c, &resp.Diagnostics)
+	}
+	l.rt.AddFailure(&resp.Diagnostics, "Could not update the "+l.noun, err)
+	return isSaved
+}
+
+// readQueues refreshes the state's arguments and policies. The parameter owned has the resource's routes, as far as
+// the state tells them. For an import it calls importAttributes with the live arguments. It returns false if the Read
+// is over: it has failed, the queues are gone, or the state stays as it is.
+func (l lifecycle) readQueues(
+	ctx context.Context, view *rmqadmin.View, state queueModel, owned rmqtopology.Objects, isImport bool,
+	resp *resource.ReadResponse, importAttributes func(liveArgs byQueue) error,
+) bool {
+	m, names, diags := state.part(), state.queueNames(), &resp.Diagnostics
+	vhost, isUnfinished := m.VHost.ValueString(), false
+	l.rt.NoteInState(rmqchange.QueueKeys(vhost, names)...)
+	owned.Queues = rmqchange.NamedQueues(names)
+	liveArgs, err := rmqchange.ReadArguments(ctx, view, vhost, names)
+	if err == nil {
+		isUnfinished, err = l.rt.ReadQueueProgress(ctx, vhost, owned, isImport, diags)
+	}
+	if err != nil {
+		AddBrokerError(diags, "Could not read the "+l.noun, err)
+		return false
+	}
+	// Keep the old state while an earlier update is unfinished. That update may have deleted a queue in order to
+	// recreate or rename it, and moved its bindings elsewhere.
+	state.changes().Migrating = migratingValue(isUnfinished)
+	if isUnfinished && !isImport {
+		diags.Append(resp.State.Set(ctx, state)...)
+		return false
+	}
+	policies, err := m.readPolicies(ctx, view, names)
+	if len(liveArgs) == 0 {
+		warnOfOrphanedPolicies(diags, vhost, policies)
+		resp.State.RemoveResource(ctx)
+		return false
+	}
+	AddBrokerError(diags, "Could not read "+l.policies, err)
+	if err == nil && isImport {
+		err = importAttributes(liveArgs)
+		AddBrokerError(diags, "Could not import the "+l.noun, err)
+	}
+	state.setQueueArguments(liveArgs)
+	state.setQueuePolicies(policies)
+	return err == nil
+}
