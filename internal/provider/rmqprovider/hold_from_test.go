@@ -26,7 +26,7 @@ func TestPlanSaysThatNoRetryWaitsInAHoldQueue(t *testing.T) {
 func TestPlanSaysThatNoDeliveryIsSpare(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
-	const summary, retry = "No delivery is spare for a crash", "\nretry = { max_retries = 3, delays = [\"5s\"] }"
+	const summary, retry = "No delivery is spare for a crash", "\nretry = { max_retries = 3 }"
 	c := b.commandLine(b.provider + orders("delivery_limit = 3"+retry))
 	tftest.Expect(t, c.Plan(), "Warning: "+summary, "Set delivery_limit to 13 or more")
 	for _, fine := range []string{

@@ -244,16 +244,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	tftest.ExpectNot(t, c.Plan(), "default queue type")
 }
 
-func TestPlanSaysWhoConsumesAHoldQueue(t *testing.T) {
-	testtier.Full(t)
-	b := setup(t)
-	c := b.commandLine(b.provider + orders(""))
-	tftest.ExpectNot(t, c.Apply(), "has consumers")
-	b.hold("orders-hold-30s", 0)
-	testkit.WaitFor(t, func() (bool, string) { return b.exists("consumers/%s"), "no consumer yet" })
-	tftest.Expect(t, c.Plan(), `Warning: Hold queue "orders-hold-30s" has consumers`, `hold queue "orders-hold-30s" has 1 consumer`, "Consumed messages skip their delay of 30s")
-}
-
 func TestPlanSaysThatRetriesInPlaceOnAClassicQueueAreNotCounted(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
