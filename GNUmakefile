@@ -237,8 +237,12 @@ soak: withbroker ## deploy, pause and edit under traffic, and look for losses an
 BENCHFLAGS ?=
 LONG ?=
 
+.PHONY: bench-all
+bench-all: ## everything in docs/performance.md, in about an hour; rewrites bench/*.json, or OUT=dir; ONLY=regexp selects steps
+	scripts/bench-all.sh '$(or $(OUT),bench)' '$(ONLY)'
+
 .PHONY: bench
-bench: withbroker ## consumer and publisher beside bare amqp091-go loops, in 5 minutes; LONG=1: an hour, and bench/results.json
+bench: withbroker ## consumer and publisher beside bare amqp091-go loops and Watermill, in 5 minutes; LONG=1: an hour, and bench/results.json
 	@go build -C bench -o ../bin/bench .
 	bin/withbroker -version $(RABBITMQ) -- bin/bench $(if $(LONG),-runs 15 -messages 200000 -o bench/results.json) $(BENCHFLAGS)
 

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
 )
 
 // errClosed is returned if the deliveries of a bare loop end early. A bare loop is a baseline that uses amqp091-go
@@ -20,23 +22,11 @@ const idleFlushInterval = 2 * time.Millisecond
 // consume subscribes a bare loop. Its connection is closed when ctx is done, and
 // with it the deliveries.
 func (t *topic) consume(ctx context.Context, prefetch int) (*amqp091.Channel, <-chan amqp091.Delivery, error) {
-	conn, err := t.testbed.dial("bare consumer")
+	conn, err := t.testbed.dial(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	ch, err := conn.Channel()
-	if err != nil {
-		return nil, nil, fmt.Errorf("opening a channel: %w", err)
-	}
-	if err := ch.Qos(prefetch, 0, false); err != nil {
-		return nil, nil, fmt.Errorf("setting the prefetch: %w", err)
-	}
-	deliveries, err := ch.Consume(t.doc.WorkQueue.Name, "", false, false, false, false, nil)
-	if err != nil {
-		return nil, nil, fmt.Errorf("consuming queue %q: %w", t.doc.WorkQueue.Name, err)
-	}
-	return ch, deliveries, nil
+	return rabbit.Consume(conn, t.Doc.WorkQueue.Name, prefetch)
 }
 
 // unlessDone returns err, or nil if ctx is done, because the loop was asked to end.
@@ -120,23 +110,19 @@ func ackEach(prefetch int) loop {
 		if err != nil {
 			return err
 		}
-		workerErrs := make(chan error, bareHandlers)
+		var workers errgroup.Group
 		for range bareHandlers {
-			go func() {
+			workers.Go(func() error {
 				for d := range deliveries {
 					m.countDelivery()
 					if err := d.Ack(false); err != nil {
-						workerErrs <- err
-						return
+						return err
 					}
 				}
-				workerErrs <- errClosed
-			}()
+				return errClosed
+			})
 		}
-		for range bareHandlers {
-			err = errors.Join(err, <-workerErrs)
-		}
-		return unlessDone(ctx, err)
+		return unlessDone(ctx, workers.Wait())
 	}
 }
 
@@ -149,24 +135,20 @@ func publishThenAck(prefetch int) loop {
 		if err != nil {
 			return err
 		}
-		conn, err := t.testbed.dial("bare publisher")
+		publishCh, closeConn, err := rabbit.Dial(t.testbed.url)
 		if err != nil {
 			return err
 		}
-		defer conn.Close()
-		publishCh, err := conn.Channel()
-		if err != nil {
-			return fmt.Errorf("opening a channel: %w", err)
-		}
+		defer closeConn()
 		pending, err := newConfirms(publishCh, publishWindow)
 		if err != nil {
 			return err
 		}
-		exchange, holdQueue := t.doc.RetryExchange, t.doc.HoldQueues[0].Name
+		exchange, holdQueue := t.Doc.RetryExchange, t.Doc.HoldQueues[0].Name
 		for d := range deliveries {
 			m.countDelivery()
 			c, err := publishCh.PublishWithDeferredConfirm(exchange, holdQueue, true, false, amqp091.Publishing{
-				Headers: retryHeaders(t.doc.Headers), DeliveryMode: d.DeliveryMode, Body: d.Body,
+				Headers: retryHeaders(t.Doc.Headers), DeliveryMode: d.DeliveryMode, Body: d.Body,
 			})
 			if err == nil {
 				err = pending.add(ctx, c)
@@ -188,20 +170,12 @@ func publishThenAck(prefetch int) loop {
 // fill most of the newest channel's prefetch, because RabbitMQ searches a channel's unacked messages for every ack.
 func leaveSomeUnacked(ctx context.Context, t *topic, m *meter) error {
 	const prefetch, maxUnacked = 200, 128
-	conn, err := t.testbed.dial("bare consumer")
+	conn, err := t.testbed.dial(ctx)
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	for needChannel := make(chan struct{}, 1); ; {
-		ch, err := conn.Channel()
-		if err == nil {
-			err = ch.Qos(prefetch, 0, false)
-		}
-		var deliveries <-chan amqp091.Delivery
-		if err == nil {
-			deliveries, err = ch.Consume(t.doc.WorkQueue.Name, "", false, false, false, false, nil)
-		}
+		_, deliveries, err := rabbit.Consume(conn, t.Doc.WorkQueue.Name, prefetch)
 		if err != nil {
 			return unlessDone(ctx, err)
 		}

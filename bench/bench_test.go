@@ -1,15 +1,11 @@
 package main
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
@@ -21,30 +17,17 @@ func TestSmoke(t *testing.T) {
 	testtier.Full(t)
 	b := rmqtest.Shared(t)
 	o := options{
-		url: b.AMQPURL(rmqtest.VHost(t, b)), messages: 200, heldCount: 1000, runs: 1,
-		output: filepath.Join(t.TempDir(), "results.json"),
+		Options: harness.Options{Messages: 200, Runs: 1}, url: b.AMQPURL(rmqtest.VHost(t, b)), heldCount: 1000,
 	}
-	var table, messages strings.Builder
-	if err := run(t.Context(), o, &table, &messages); err != nil {
-		t.Fatalf("%v\n%s", err, &messages)
-	}
-	t.Logf("%s", &table)
-	text, err := os.ReadFile(o.output)
+	report, err := o.measure(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	var figures []results.Figure
-	if err := json.Unmarshal(text, &figures); err != nil {
-		t.Fatal(err)
-	}
 	var names []string
-	for _, r := range figures {
+	for _, r := range report.Figures {
 		names = append(names, r.Name)
 		if r.Unit == "" || r.Baseline <= 0 || r.Ratio <= 0 {
 			t.Errorf("%s was not measured: %+v", r.Name, r)
-		}
-		if !strings.Contains(table.String(), r.Name) {
-			t.Errorf("%s is not in the table", r.Name)
 		}
 	}
 	// Others read these.
@@ -76,20 +59,5 @@ func TestOnly(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("-only %s measures %q, want %q", only, got, want)
 		}
-	}
-}
-
-func TestFigures(t *testing.T) {
-	t.Parallel()
-	r := row{figure: figure{goal: 0.95}, ours: []float64{90, 99, 40}, bare: []float64{100, 100, 50}}
-	if r.value() != 90 || median(r.ratios()) != 0.9 || !strings.HasSuffix(r.verdict(), "MISSED") {
-		t.Errorf("value %g, ratios %v, %s", r.value(), r.ratios(), r.verdict())
-	}
-	r = row{figure: figure{isDifference: true, goal: 3}, ours: []float64{28, 30, 29}, bare: []float64{27, 27, 26}}
-	if r.value() != 3 || !strings.HasSuffix(r.verdict(), "reached") {
-		t.Errorf("value %g, %s", r.value(), r.verdict())
-	}
-	if m := median([]float64{4, 1, 3, 2}); m != 2.5 {
-		t.Errorf("the median of 1, 2, 3, 4 is %g", m)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -29,18 +30,23 @@ type figure struct {
 }
 
 func rateFigure(name string, goal float64) figure {
-	return figure{name: name, unit: "messages/s", valueOf: func(s sample) float64 { return s.rate }, goal: goal}
-}
-
-func allocsFigure(name string, goal float64) figure {
 	return figure{
-		name: name, unit: "allocations/message above the bare loop", valueOf: func(s sample) float64 { return s.allocs },
-		isDifference: true, goal: goal,
+		name: name, unit: harness.MessagesPerSecond, valueOf: func(s sample) float64 { return s.rate }, goal: goal,
 	}
 }
 
-func cpuFigure(name string) figure {
-	return figure{name: name, unit: "µs of CPU/message, client", valueOf: func(s sample) float64 { return s.cpu }}
+// costFigures returns the allocations of a message, with their goal, and its CPU time.
+func costFigures(suffix string, allocsGoal float64) []figure {
+	return []figure{{
+		name: "allocs_per_message" + suffix, unit: "allocations/message above the bare loop",
+		valueOf: func(s sample) float64 { return s.allocs }, isDifference: true, goal: allocsGoal,
+	}, cpuFigure(suffix)}
+}
+
+func cpuFigure(suffix string) figure {
+	return figure{
+		name: "cpu_per_message" + suffix, unit: "µs of CPU/message, client", valueOf: func(s sample) float64 { return s.cpu },
+	}
 }
 
 const (
@@ -48,8 +54,6 @@ const (
 	bareHandlers = 8
 	// publishWindow is how many publishings the bare loops have in flight.
 	publishWindow = 256
-	// retryPrefetch and retryWorkers configure the consumer that retries every message.
-	retryPrefetch, retryWorkers = 1000, 8
 	// One in failingEvery messages always fails and waits for a retry. failingWindow is passed to settleRunner in place
 	// of the prefetch. It exceeds the number of unacked messages that a consumer has, apart from the failing messages.
 	failingEvery, failingWindow = 20, 300
@@ -68,95 +72,68 @@ func retryByRepublish(s *rmqtopology.Spec) {
 	s.HoldDelays = []time.Duration{longHold}
 }
 
-// comparisons returns all comparisons, in the order in which they run.
-func comparisons() []comparison {
-	list := []comparison{{
-		ours:    settleRunner(retryInPlace, failingWindow, consumer(redeliver.Config{}, redeliver.Ack())),
-		bare:    settleRunner(retryInPlace, failingWindow, ackMultiple(redeliver.DefaultWorkers+redeliver.DefaultMaxHeld)),
-		figures: []figure{rateFigure("default_settings", 0.95)},
-	}}
-	for _, prefetch := range []int{100, 1000} {
-		for _, workers := range []int{1, 8, 64} {
-			list = append(list, compareCoalescedAcks(prefetch, workers))
-		}
-	}
-	for _, prefetch := range []int{100, 1000} {
-		cfg := redeliver.Config{Workers: 8, Prefetch: prefetch, AckEach: true}
-		ackEachCase := comparison{
-			ours:    settleRunner(retryInPlace, prefetch, consumer(cfg, redeliver.Ack())),
-			bare:    settleRunner(retryInPlace, prefetch, ackEach(prefetch)),
-			figures: []figure{rateFigure(fmt.Sprintf("ack_each_p%d_w8", prefetch), 0.95)},
-		}
-		if prefetch == 1000 {
-			ackEachCase.figures = append(ackEachCase.figures, allocsFigure("allocs_per_message_ack_each", 3),
-				cpuFigure("cpu_per_message_ack_each"))
-		}
-		list = append(list, ackEachCase)
-	}
-	list = append(list, comparison{
-		ours: settleRunner(retryInPlace, 1000, consumerWithTelemetry(redeliver.Config{Workers: 8, Prefetch: 1000})),
-		bare: settleRunner(retryInPlace, 1000, ackMultiple(1000)),
-		figures: []figure{
-			rateFigure("ack_coalesced_p1000_w8_telemetry", 0), allocsFigure("allocs_per_message_telemetry", 8),
-			cpuFigure("cpu_per_message_telemetry"),
-		},
-	})
-	list = append(list, comparison{
-		ours:    settleRunner(retryInPlace, failingWindow, consumerOf(redeliver.Config{}, someFail)),
-		bare:    settleRunner(retryInPlace, failingWindow, consumer(redeliver.Config{}, redeliver.Ack())),
-		figures: []figure{rateFigure("healthy_among_failing", 0.7)},
-	}, comparison{
-		ours:    settleRunner(retryInPlace, failingWindow, leaveSomeUnacked),
-		bare:    settleRunner(retryInPlace, failingWindow, ackMultiple(redeliver.DefaultWorkers+redeliver.DefaultMaxHeld)),
-		figures: []figure{rateFigure("bare_among_failing", 0)},
-	}, comparison{
-		ours:    settleRunner(retryInPlace, failingWindow, consumerOf(redeliver.Config{}, someFail)),
-		bare:    settleRunner(retryInPlace, failingWindow, leaveSomeUnacked),
-		figures: []figure{rateFigure("both_among_failing", 0)},
-	})
-	retry := settleRunner(retryByRepublish, retryPrefetch, consumer(
-		redeliver.Config{Workers: retryWorkers, Prefetch: retryPrefetch}, redeliver.Retry(nil)))
-	return append(list,
-		comparison{
-			ours: retry, bare: holdPublishRunner(retryByRepublish), figures: []figure{rateFigure("republish_retry", 0.85)},
-		},
-		comparison{
-			ours: retry, bare: settleRunner(retryByRepublish, retryPrefetch, publishThenAck(retryPrefetch)),
-			figures: []figure{rateFigure("republish_retry_same_work", 0), cpuFigure("cpu_per_message_republish")},
-		},
-		comparison{
-			ours:    settleRunner(retryInPlace, guardPrefetch, consumerWithGuard(guardConfig)),
-			bare:    settleRunner(retryInPlace, guardPrefetch, consumer(guardConfig, redeliver.Ack())),
-			figures: []figure{rateFigure("duplicate_guard", 0), cpuFigure("cpu_per_message_duplicate_guard")},
-		},
-		comparison{ours: publisherRunner(1), bare: runBarePublisher, figures: []figure{rateFigure("publish_batch", 0.9)}},
-		comparison{
-			ours: publisherRunner(publishWindow), bare: runBarePublisher,
-			figures: []figure{rateFigure("publish_concurrent", 0.9), cpuFigure("cpu_per_message_publish")},
-		},
-		comparison{ours: holdRunner(holdOurs), bare: holdRunner(holdBare), figures: []figure{
-			{
-				name: "held_10000_bytes", unit: "bytes above the bare loop", valueOf: func(s sample) float64 { return s.memory },
-				isDifference: true, goal: 10 << 20,
-			},
-			{name: "held_10000_goroutines", unit: "goroutines", valueOf: func(s sample) float64 { return s.goroutines }},
-		}},
-	)
+// inPlace measures a loop on a topic that retries in place.
+func inPlace(prefetch int, l loop) runner { return settleRunner(retryInPlace, prefetch, l) }
+
+// acking measures our consumer with a fixed prefetch and a handler that acks.
+func acking(cfg redeliver.Config) runner {
+	return inPlace(cfg.Prefetch, consumer(cfg, redeliver.Ack()))
 }
 
-// compareCoalescedAcks compares the consumer's default, which combines many acks into one multiple ack, with the bare
-// loop that does the same in one goroutine.
-func compareCoalescedAcks(prefetch, workers int) comparison {
-	cfg := redeliver.Config{Workers: workers, Prefetch: prefetch}
-	c := comparison{
-		ours:    settleRunner(retryInPlace, prefetch, consumer(cfg, redeliver.Ack())),
-		bare:    settleRunner(retryInPlace, prefetch, ackMultiple(prefetch)),
-		figures: []figure{rateFigure(fmt.Sprintf("ack_coalesced_p%d_w%d", prefetch, workers), 0.95)},
+// comparisons returns all comparisons, in the order in which they run.
+func comparisons() (list []comparison) {
+	// add compares two rates.
+	add := func(name string, goal float64, ours, bare runner, others ...figure) {
+		list = append(list, comparison{ours, bare, append([]figure{rateFigure(name, goal)}, others...)})
 	}
-	if prefetch == 1000 && workers == 8 {
-		c.figures = append(c.figures, allocsFigure("allocs_per_message", 3), cpuFigure("cpu_per_message"))
+	defaults := inPlace(failingWindow, consumer(redeliver.Config{}, redeliver.Ack()))
+	bareDefaults := inPlace(failingWindow, ackMultiple(redeliver.DefaultWorkers+redeliver.DefaultMaxHeld))
+	add("default_settings", 0.95, defaults, bareDefaults)
+	add("watermill_default_settings", 0, defaults, shortened(inPlace(watermillPrefetch, watermillLoop(watermillPrefetch))))
+	add("watermill_equal_prefetch", 0, acking(redeliver.Config{Prefetch: equalPrefetch}),
+		inPlace(equalPrefetch, watermillLoop(equalPrefetch)))
+
+	// By default, the consumer combines many acks into one multiple ack. The bare loop does that in one goroutine.
+	for _, prefetch := range []int{100, 1000} {
+		for _, workers := range []int{1, 8, 64} {
+			var costs []figure
+			if prefetch == 1000 && workers == 8 {
+				costs = costFigures("", 3)
+			}
+			add(fmt.Sprintf("ack_coalesced_p%d_w%d", prefetch, workers), 0.95,
+				acking(redeliver.Config{Workers: workers, Prefetch: prefetch}), inPlace(prefetch, ackMultiple(prefetch)), costs...)
+		}
 	}
-	return c
+	add("ack_each_p100_w8", 0.95, acking(redeliver.Config{Workers: 8, Prefetch: 100, AckEach: true}),
+		inPlace(100, ackEach(100)))
+	add("ack_each_p1000_w8", 0.95, acking(redeliver.Config{Workers: 8, Prefetch: 1000, AckEach: true}),
+		inPlace(1000, ackEach(1000)), costFigures("_ack_each", 3)...)
+	wide := redeliver.Config{Workers: 8, Prefetch: 1000}
+	add("ack_coalesced_p1000_w8_telemetry", 0, inPlace(wide.Prefetch, consumerWithTelemetry(wide)),
+		inPlace(wide.Prefetch, ackMultiple(wide.Prefetch)), costFigures("_telemetry", 8)...)
+
+	failing := inPlace(failingWindow, consumerOf(redeliver.Config{}, someFail))
+	bareFailing := inPlace(failingWindow, leaveSomeUnacked)
+	add("healthy_among_failing", 0.7, failing, defaults)
+	add("bare_among_failing", 0, bareFailing, bareDefaults)
+	add("both_among_failing", 0, failing, bareFailing)
+
+	retry := settleRunner(retryByRepublish, wide.Prefetch, consumer(wide, redeliver.Retry(nil)))
+	add("republish_retry", 0.85, retry, onTopic(retryByRepublish, runHoldPublisher))
+	add("republish_retry_same_work", 0, retry,
+		settleRunner(retryByRepublish, wide.Prefetch, publishThenAck(wide.Prefetch)), cpuFigure("_republish"))
+	add("duplicate_guard", 0, inPlace(wide.Prefetch, consumerWithGuard(wide)), acking(wide), cpuFigure("_duplicate_guard"))
+
+	barePublisher := onTopic(retryInPlace, runBarePublisher)
+	add("publish_batch", 0.9, publisherRunner(1), barePublisher)
+	add("publish_concurrent", 0.9, publisherRunner(publishWindow), barePublisher, cpuFigure("_publish"))
+	return append(list, comparison{ours: holdRunner(holdOurs), bare: holdRunner(holdBare), figures: []figure{
+		{
+			name: "held_10000_bytes", unit: "bytes above the bare loop", valueOf: func(s sample) float64 { return s.memory },
+			isDifference: true, goal: 10 << 20,
+		},
+		{name: "held_10000_goroutines", unit: "goroutines", valueOf: func(s sample) float64 { return s.goroutines }},
+	}})
 }
 
 // selectCases returns the comparisons, with only the figures whose names match filter. A nil filter matches all.

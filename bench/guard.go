@@ -12,11 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-const guardPrefetch = 1000
-
-// guardConfig configures the consumer with the duplicate guard, and the baseline consumer without it.
-var guardConfig = redeliver.Config{Workers: 8, Prefetch: guardPrefetch}
-
 // consumerWithGuard is the consumer with a duplicate guard on a private Redis server. Every message is new.
 func consumerWithGuard(cfg redeliver.Config) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {

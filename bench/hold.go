@@ -8,6 +8,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -18,16 +19,11 @@ type holder func(ctx context.Context, t *topic, allHeld chan<- struct{}) error
 
 // holdRunner returns a runner that measures the memory and goroutines needed to hold many deliveries at a time.
 func holdRunner(h holder) runner {
-	return func(ctx context.Context, p *testbed) (s sample, err error) {
-		t, err := p.topic(retryInPlace)
-		if err != nil {
-			return sample{}, err
-		}
-		defer func() { err = errors.Join(err, t.remove()) }()
+	return onTopic(retryInPlace, func(ctx context.Context, p *testbed, t *topic) (s sample, err error) {
 		if err := t.fill(ctx, p.heldCount); err != nil {
 			return sample{}, err
 		}
-		ctx, cancel := context.WithTimeout(ctx, runTimeout)
+		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		baseline := memoryInUse()
 		allHeld, loopErr := make(chan struct{}), make(chan error, 1)
@@ -40,7 +36,7 @@ func holdRunner(h holder) runner {
 		}
 		cancel()
 		return s, <-loopErr
-	}
+	})
 }
 
 // holdOurs holds the deliveries in our consumer, as messages that wait for an in-place retry.
@@ -50,16 +46,9 @@ func holdOurs(ctx context.Context, t *topic, allHeld chan<- struct{}) error {
 	fail := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Retry(nil) }
 	return t.consumeWith(ctx, cfg, fail, func(c *rabbitmq.Consumer) {
 		go func() {
-			ticker := time.NewTicker(10 * time.Millisecond)
-			defer ticker.Stop()
-			for c.Stats().Held < n {
-				select {
-				case <-ticker.C:
-				case <-ctx.Done():
-					return
-				}
+			if harness.Until(ctx, 10*time.Millisecond, func() bool { return c.Stats().Held >= n }) == nil {
+				close(allHeld)
 			}
-			close(allHeld)
 		}()
 	})
 }

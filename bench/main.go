@@ -1,5 +1,5 @@
 // Command bench compares this module's consumer and publisher with bare amqp091-go loops
-// that do the same work, on one broker, in one run.
+// that do the same work, and with Watermill's subscriber, on one broker, in one run.
 //
 //	make bench
 //	bin/withbroker -- bin/bench -only ack_coalesced_p1000_w8 -messages 50000 -runs 3 -cpuprofile bin/cpu
@@ -17,118 +17,76 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
-	"os/signal"
 	"regexp"
 	"runtime"
 	"runtime/pprof"
-	"syscall"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-const exitUsage = 64
-
-// options say how much is measured, and where the results go.
+// options say how much is measured.
 type options struct {
+	harness.Options
 	url        string
-	messages   int            // timed in each run
 	heldCount  int            // deliveries that the memory comparison keeps unacked
-	runs       int            // of each loop
 	filter     *regexp.Regexp // the figures to measure; nil is all of them
-	output     string         // the file for the results; "" is none
 	cpuProfile string
 	memProfile string
 }
 
 func main() {
-	o := options{heldCount: heldDeliveries}
-	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.StringVar(&o.url, "url", "", "the broker's AMQP `URL`, with the vhost to use (default: that of withbroker)")
-	flags.IntVar(&o.messages, "messages", 25_000, "how many messages a run settles")
-	flags.IntVar(&o.runs, "runs", 3, "how many runs each loop has where a rate has a goal (5 at most elsewhere): on a shared machine even the median of 5 moves by 0.1, and 15 are good")
-	flags.StringVar(&o.output, "o", "", "write the results to this `file`, as JSON")
-	flags.StringVar(&o.cpuProfile, "cpuprofile", "", "write CPU profiles of the last run of each loop to files whose names begin with this `prefix`")
-	flags.StringVar(&o.memProfile, "memprofile", "", "write a profile of all allocations to this `file`")
-	flags.Func("only", "measure the figures whose name matches this `regexp`", func(s string) (err error) {
+	o := options{Options: harness.Options{Messages: 25_000, Runs: 3}, heldCount: heldDeliveries}
+	flag.StringVar(&o.url, "url", "", "the broker's AMQP `URL`, with the vhost to use (default: that of withbroker)")
+	flag.StringVar(&o.cpuProfile, "cpuprofile", "", "write the last CPU profile of each loop to a file with this `prefix`")
+	flag.StringVar(&o.memProfile, "memprofile", "", "write a profile of all allocations to this `file`")
+	flag.Func("only", "measure the figures whose name matches this `regexp`", func(s string) (err error) {
 		o.filter, err = regexp.Compile(s)
 		return err
 	})
-	if err := flags.Parse(os.Args[1:]); err != nil {
-		os.Exit(exitUsage)
+	harness.Main(&o.Options, o.measure)
+}
+
+func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
+	// The variable is not the flag's default, because -help would print the password.
+	if o.url = cmp.Or(o.url, os.Getenv(rmqtest.EnvAMQPURL)); o.url == "" {
+		return r, harness.UsageError("no broker: run it with bin/withbroker, or name one with -url")
 	}
-	if o.url == "" { // not a default of the flag, which would print the password
-		o.url = os.Getenv(rmqtest.EnvAMQPURL)
-	}
-	if err := o.validate(); err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(exitUsage)
+	cases := selectCases(o.filter)
+	if len(cases) == 0 {
+		return r, fmt.Errorf("no figure's name matches %q", o.filter)
 	}
 	if o.memProfile != "" {
 		runtime.MemProfileRate = 4 << 10
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, o, os.Stdout, os.Stderr)
-	stop()
+	p, err := openTestbed(ctx, *o)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
+		return r, err
 	}
-}
-
-func (o options) validate() error {
-	switch {
-	case o.url == "":
-		return fmt.Errorf("no broker: run it with bin/withbroker, or name one with -url or in %s", rmqtest.EnvAMQPURL)
-	case o.messages < 1 || o.heldCount < 1 || o.runs < 1:
-		return errors.New("-messages and -runs are at least 1")
-	default:
-		return nil
-	}
-}
-
-// run measures, prints the table to out and reports each step to progress.
-func run(ctx context.Context, o options, out, progress io.Writer) error {
-	cases := selectCases(o.filter)
-	if len(cases) == 0 {
-		return fmt.Errorf("no figure's name matches %q", o.filter)
-	}
-	p, err := openTestbed(o)
-	if err != nil {
-		return err
-	}
-	defer p.close()
-	loadBefore := results.LoadAverage()
-	fmt.Fprintf(progress, "bench: RabbitMQ %s, load average %s; warming up\n", p.version, loadBefore)
+	defer p.conn.Close()
+	r.Setting = fmt.Sprintf("RabbitMQ %s, runs of %d persistent messages of %d bytes in a quorum queue",
+		p.conn.Properties["version"], o.Messages, topics.BodySize)
 	if err := warmUp(ctx, p); err != nil {
-		return err
+		return r, err
 	}
-	var rows []row
 	for _, c := range cases {
-		caseRows, err := c.measure(ctx, p, progress)
+		figures, err := c.measure(ctx, p)
 		if err != nil {
-			return err
+			return r, err
 		}
-		rows = append(rows, caseRows...)
+		r.Figures = append(r.Figures, figures...)
 	}
 	if o.memProfile != "" {
-		if err := writeAllocs(o.memProfile); err != nil {
-			return err
-		}
+		err = writeAllocs(o.memProfile)
 	}
-	if err := printTable(out, p, loadBefore, rows); err != nil {
-		return err
-	}
-	if o.output == "" {
-		return nil
-	}
-	return writeResults(o.output, rows)
+	return r, err
 }
 
 func writeAllocs(path string) error {

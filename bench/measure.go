@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"runtime/pprof"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"syscall"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // runner runs one workload once, on a newly declared topic, and returns its measurements.
@@ -32,50 +31,66 @@ type sample struct {
 // fewRuns is the number of runs if no rate is compared with a goal. Allocations and memory vary little.
 const fewRuns = 5
 
-// measure runs the code under test (c.ours) and its baseline (c.bare) in pairs. The order alternates, because the
-// broker's leftover work from one run slows down the next.
-func (c comparison) measure(ctx context.Context, p *testbed, progress io.Writer) ([]row, error) {
-	rows := make([]row, len(c.figures))
-	for i, f := range c.figures {
-		rows[i] = row{figure: f, load: results.LoadAverage()}
+// measure runs the code under test (c.ours) and its baseline (c.bare) in turns.
+func (c comparison) measure(ctx context.Context, p *testbed) ([]harness.Figure, error) {
+	o := p.Options
+	if !slices.ContainsFunc(c.figures, func(f figure) bool { return f.goal > 0 && !f.isDifference }) {
+		o.Runs = min(o.Runs, fewRuns)
 	}
 	name := c.figures[0].name
-	runs := p.runs
-	if !slices.ContainsFunc(c.figures, func(f figure) bool { return f.goal > 0 && !f.isDifference }) {
-		runs = min(runs, fewRuns)
+	samples, err := harness.Rounds(ctx, o, p.caseOf(name+".ours", c.ours), p.caseOf(name+".bare", c.bare))
+	if err != nil {
+		return nil, err
 	}
-	for n := range runs {
-		var ours, bare sample
-		turns := []struct {
-			label  string
-			run    runner
-			result *sample
-		}{{"ours", c.ours, &ours}, {"bare", c.bare, &bare}}
-		if n%2 == 1 {
-			slices.Reverse(turns)
-		}
-		for _, turn := range turns {
-			p.setProfilePath(n == runs-1, name, turn.label)
-			var err error
-			if *turn.result, err = turn.run(ctx, p); err != nil {
-				return nil, fmt.Errorf("measuring %s (%s): %w", name, turn.label, err)
-			}
-		}
-		for i := range rows {
-			a, b := rows[i].valueOf(ours), rows[i].valueOf(bare)
-			rows[i].ours, rows[i].bare = append(rows[i].ours, a), append(rows[i].bare, b)
-			fmt.Fprintf(progress, "bench: %s, %d of %d: ours %s, bare %s, ratio %.3f; load average %s\n",
-				rows[i].name, n+1, runs, formatNumber(a), formatNumber(b), a/b, results.LoadAverage())
+	figures := make([]harness.Figure, len(c.figures))
+	for i, f := range c.figures {
+		if ours, bare := f.values(samples[0]), f.values(samples[1]); f.isDifference {
+			figures[i] = harness.Difference(f.name, f.unit, ours, bare).AtMost(f.goal)
+		} else {
+			figures[i] = harness.Compare(f.name, f.unit, ours, bare).RatioAtLeast(f.goal)
 		}
 	}
-	return rows, nil
+	return figures, nil
 }
 
-// setProfilePath sets the file for the next run's CPU profile, if a profile is wanted.
-func (p *testbed) setProfilePath(isWanted bool, figure, loop string) {
-	p.profilePath = ""
-	if isWanted && p.cpuProfile != "" {
-		p.profilePath = p.cpuProfile + "." + figure + "." + loop
+func (f figure) values(samples []sample) (values []float64) {
+	for _, s := range samples {
+		values = append(values, f.valueOf(s))
+	}
+	return values
+}
+
+// caseOf binds a runner to the testbed. Each run overwrites the CPU profile of the previous run.
+func (p *testbed) caseOf(name string, run runner) harness.Case[sample] {
+	return harness.Case[sample]{Name: name, Run: func(ctx context.Context) (sample, error) {
+		if p.cpuProfile != "" {
+			p.profilePath = p.cpuProfile + "." + name
+		}
+		return run(ctx, p)
+	}}
+}
+
+// onTopic returns a runner that declares a topic for each run. Afterwards it ends the run's context, which closes
+// its connections, and removes the topic.
+func onTopic(schedule func(*rmqtopology.Spec), run func(context.Context, *testbed, *topic) (sample, error)) runner {
+	return func(ctx context.Context, p *testbed) (sample, error) {
+		t, err := p.topic(schedule)
+		if err != nil {
+			return sample{}, err
+		}
+		ctx, cancel := context.WithTimeoutCause(ctx, runTimeout, errors.New("it stands still"))
+		s, err := run(ctx, p, t)
+		cancel()
+		return s, errors.Join(err, t.remove())
+	}
+}
+
+// shortened returns a runner for a slow loop, which gets a tenth of the messages.
+func shortened(run runner) runner {
+	return func(ctx context.Context, p *testbed) (sample, error) {
+		defer func(messages int) { p.Messages = messages }(p.Messages)
+		p.Messages = max(1, p.Messages/10)
+		return run(ctx, p)
 	}
 }
 
@@ -152,10 +167,4 @@ func (m *meter) countDelivery() {
 	case m.totalCount:
 		close(m.allDone)
 	}
-}
-
-// isBusy says whether a load average means that other processes were using the machine.
-func isBusy(load string) bool {
-	n, err := strconv.ParseFloat(load, 64)
-	return err == nil && n > 3
 }

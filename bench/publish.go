@@ -10,18 +10,16 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-const (
-	bodySize = 256
-	// fillWindow is how many publishings are in flight while a queue is filled.
-	fillWindow = 2000
-)
+// fillWindow is how many publishings are in flight while a queue is filled.
+const fillWindow = 2000
 
 func message(headers amqp091.Table) amqp091.Publishing {
-	return amqp091.Publishing{Headers: headers, DeliveryMode: amqp091.Persistent, Body: bytes.Repeat([]byte("m"), bodySize)}
+	body := bytes.Repeat([]byte("m"), topics.BodySize)
+	return amqp091.Publishing{Headers: headers, DeliveryMode: amqp091.Persistent, Body: body}
 }
 
 // confirms are a channel's publishings that are not confirmed yet, in order.
@@ -108,33 +106,4 @@ func publish(ctx context.Context, conn *amqp091.Connection, exchange, key string
 // retryHeaders returns the headers that a failed message gets when it is republished for its first retry.
 func retryHeaders(h topology.Headers) amqp091.Table {
 	return amqp091.Table{h.RetryCount: int64(1), h.FirstSeen: time.Now().UnixMilli(), h.Error: errBusy.Error()}
-}
-
-// holdPublishRunner returns a runner that measures plain amqp091-go publishing along the route of a retry: through the
-// topic's retry exchange into its hold queue.
-func holdPublishRunner(schedule func(*rmqtopology.Spec)) runner {
-	return func(ctx context.Context, p *testbed) (s sample, err error) {
-		t, err := p.topic(schedule)
-		if err != nil {
-			return sample{}, err
-		}
-		defer func() { err = errors.Join(err, t.remove()) }()
-		conn, err := p.dial("bare publisher")
-		if err != nil {
-			return sample{}, err
-		}
-		defer conn.Close()
-		holdQueue := t.doc.HoldQueues[0].Name
-		msg := message(retryHeaders(t.doc.Headers))
-		err = p.withProfile(func() error {
-			begin := readUsage()
-			err := publish(ctx, conn, t.doc.RetryExchange, holdQueue, msg, p.messages, publishWindow)
-			s = sampleBetween(begin, readUsage(), p.messages, p.messages)
-			return err
-		})
-		if err != nil {
-			return sample{}, err
-		}
-		return s, t.checkMinDepth(holdQueue, p.messages)
-	}
 }

@@ -3,75 +3,71 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"sync"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
 // publisherRunner returns a runner that measures our publisher. A single caller passes all messages to one call.
 // Several callers publish one message per call each, so as many messages are in flight as there are callers.
 func publisherRunner(callers int) runner {
-	return func(ctx context.Context, p *testbed) (s sample, err error) {
-		t, err := p.topic(retryInPlace)
-		if err != nil {
-			return sample{}, err
-		}
-		defer func() { err = errors.Join(err, t.remove()) }()
-		publisher, err := rabbitmq.OpenPublisher(ctx, rabbitmq.Config{URL: p.url, Manifest: t.manifest})
+	return onTopic(retryInPlace, func(ctx context.Context, p *testbed, t *topic) (s sample, err error) {
+		publisher, err := t.OpenPublisher(ctx)
 		if err != nil {
 			return sample{}, err
 		}
 		defer publisher.Close()
-		msgs, body := make([]redeliver.Outgoing, p.messages), message(nil).Body
+		msgs, body := make([]redeliver.Outgoing, p.Messages), message(nil).Body
 		for i := range msgs {
 			msgs[i].Body = body
 		}
-		return t.timePublishing(func() error {
+		return t.timePublishing(t.Doc.WorkQueue.Name, func() error {
 			if callers == 1 {
 				return publisher.Publish(ctx, msgs...)
 			}
-			var wg sync.WaitGroup
-			errs := make([]error, callers)
+			var group errgroup.Group
 			for caller := range callers {
-				wg.Go(func() {
-					for i := caller; i < len(msgs) && errs[caller] == nil; i += callers {
-						errs[caller] = publisher.Publish(ctx, msgs[i])
+				group.Go(func() (err error) {
+					for i := caller; i < len(msgs) && err == nil; i += callers {
+						err = publisher.Publish(ctx, msgs[i])
 					}
+					return err
 				})
 			}
-			wg.Wait()
-			return errors.Join(errs...)
+			return group.Wait()
 		})
-	}
-}
-
-// runBarePublisher measures a pipelined, confirmed loop. It repeats one message that is as large as the publisher's.
-func runBarePublisher(ctx context.Context, p *testbed) (s sample, err error) {
-	t, err := p.topic(retryInPlace)
-	if err != nil {
-		return sample{}, err
-	}
-	defer func() { err = errors.Join(err, t.remove()) }()
-	conn, err := p.dial("bare publisher")
-	if err != nil {
-		return sample{}, err
-	}
-	defer conn.Close()
-	msg := message(amqp091.Table{t.doc.Headers.FirstSeen: time.Now().UnixMilli()})
-	msg.MessageId, msg.Timestamp = rand.Text(), time.Now()
-	return t.timePublishing(func() error {
-		return publish(ctx, conn, "", t.doc.WorkQueue.Name, msg, p.messages, publishWindow)
 	})
 }
 
-// timePublishing measures a function that fills the work queue, and checks that all messages are there.
-func (t *topic) timePublishing(fill func() error) (s sample, err error) {
-	n := t.testbed.messages
+// runBarePublisher repeats one message that is as large as the publisher's.
+func runBarePublisher(ctx context.Context, _ *testbed, t *topic) (sample, error) {
+	msg := message(amqp091.Table{t.Doc.Headers.FirstSeen: time.Now().UnixMilli()})
+	msg.MessageId, msg.Timestamp = rand.Text(), time.Now()
+	return t.timeBarePublishing(ctx, "", t.Doc.WorkQueue.Name, msg)
+}
+
+// runHoldPublisher publishes along the route of a retry: through the topic's retry exchange into its hold queue.
+func runHoldPublisher(ctx context.Context, _ *testbed, t *topic) (sample, error) {
+	return t.timeBarePublishing(ctx, t.Doc.RetryExchange, t.Doc.HoldQueues[0].Name, message(retryHeaders(t.Doc.Headers)))
+}
+
+// timeBarePublishing measures a pipelined, confirmed loop that uses amqp091-go directly.
+func (t *topic) timeBarePublishing(ctx context.Context, exchange, queue string, m amqp091.Publishing) (sample, error) {
+	conn, err := t.testbed.dial(ctx)
+	if err != nil {
+		return sample{}, err
+	}
+	return t.timePublishing(queue, func() error {
+		return publish(ctx, conn, exchange, queue, m, t.testbed.Messages, publishWindow)
+	})
+}
+
+// timePublishing measures a function that fills a queue, and checks that all messages are there.
+func (t *topic) timePublishing(queue string, fill func() error) (s sample, err error) {
+	n := t.testbed.Messages
 	err = t.testbed.withProfile(func() error {
 		begin := readUsage()
 		err := fill()
@@ -81,5 +77,5 @@ func (t *topic) timePublishing(fill func() error) (s sample, err error) {
 	if err != nil {
 		return sample{}, err
 	}
-	return s, t.checkMinDepth(t.doc.WorkQueue.Name, n)
+	return s, t.checkMinDepth(queue, n)
 }

@@ -31,13 +31,8 @@ type loop func(ctx context.Context, t *topic, m *meter) error
 // window of extra messages. The broker delivers the last of them only after it has processed the measured settlements,
 // so that delivery ends the timing.
 func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
-	return func(ctx context.Context, p *testbed) (s sample, err error) {
-		t, err := p.topic(schedule)
-		if err != nil {
-			return sample{}, err
-		}
-		defer func() { err = errors.Join(err, t.remove()) }()
-		timedCount := p.messages + prefetch
+	return onTopic(schedule, func(ctx context.Context, p *testbed, t *topic) (s sample, err error) {
+		timedCount := p.Messages + prefetch
 		if err := t.fill(ctx, timedCount); err != nil {
 			return sample{}, err
 		}
@@ -45,20 +40,18 @@ func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner
 		if err := p.withProfile(func() error { return t.run(ctx, l, m, prefetch) }); err != nil {
 			return sample{}, err
 		}
-		for _, q := range t.doc.HoldQueues {
+		for _, q := range t.Doc.HoldQueues {
 			if err := t.checkMinDepth(q.Name, timedCount); err != nil {
 				return sample{}, err
 			}
 		}
-		return sampleBetween(m.begin, m.end, p.messages, timedCount), nil
-	}
+		return sampleBetween(m.begin, m.end, p.Messages, timedCount), nil
+	})
 }
 
 // run runs a loop until the meter has counted all messages. The parameter tail is how many more messages it publishes
 // after the timing ends. Their arrival proves that the earlier messages were settled.
 func (t *topic) run(ctx context.Context, l loop, m *meter, tail int) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, runTimeout, errors.New("it stands still"))
-	defer cancel()
 	loopCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	loopErr := make(chan error, 1)
@@ -121,7 +114,7 @@ func (t *topic) consumeWith(
 ) error {
 	// Log only warnings and errors, so that logging does not distort the measurement.
 	cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	c, err := rabbitmq.Open(ctx, rabbitmq.Config{URL: t.testbed.url, Manifest: t.manifest, Handler: handle, Consumer: cfg})
+	c, err := rabbitmq.Open(ctx, rabbitmq.Config{URL: t.testbed.url, Manifest: t.Manifest, Handler: handle, Consumer: cfg})
 	if err != nil {
 		return err
 	}

@@ -11,10 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 )
-
-const bodySize = 256
 
 // backlog is a topic with records. Each body starts with the record's number, from 0.
 type backlog struct {
@@ -40,7 +39,7 @@ func newBacklog(
 	defer client.Close()
 	firstErr := kgo.AbortingFirstErrPromise(client)
 	for i := range records {
-		body := make([]byte, bodySize)
+		body := make([]byte, topics.BodySize)
 		binary.BigEndian.PutUint64(body, uint64(i))
 		// One in failingEvery records may be made to fail. Assign partitions in blocks of that size, so that every
 		// partition gets its share of the failing records.

@@ -7,13 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // bareLoop returns a baseline loop that uses franz-go directly. Each poll takes up to maxRecords records, or all
 // fetched records if that is 0. The loop hands them to as many workers as our consumer has by default, and commits when
 // they are handled. The measured time includes leaving the group, as it does for our consumer.
-func (b backlog) bareLoop(maxRecords int) loop {
+func (b backlog) bareLoop(maxRecords int) harness.Rate {
 	return func(ctx context.Context) (float64, error) {
 		group := newGroup()
 		client, err := b.cluster.Dial(ctx, kgo.ConsumerGroup(group), kgo.ConsumeTopics(b.topic), kgo.DisableAutoCommit())

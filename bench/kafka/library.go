@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 )
 
 const (
@@ -42,11 +41,7 @@ func (b backlog) consume(ctx context.Context, s topology.Strategy, n int, fail f
 	}
 	spec.DeadLetterQueue = spec.FailureTopic(topology.RoleDeadLetter)
 	t := timing{group: spec.Group()}
-	doc, err := b.cluster.Apply(ctx, spec)
-	if err != nil {
-		return t, err
-	}
-	m, err := redeliver.ParseManifest(doc.Encode())
+	topic, err := topics.Kafka(ctx, b.cluster, spec)
 	if err != nil {
 		return t, err
 	}
@@ -67,13 +62,7 @@ func (b backlog) consume(ctx context.Context, s topology.Strategy, n int, fail f
 		}
 		return redeliver.Ack()
 	}
-	c, err := kafka.Open(ctx, kafka.Config{
-		Brokers: b.cluster.Addresses(kafkatest.Plaintext), Manifest: m, Handler: redeliver.HandlerFunc(handler),
-		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
-	})
-	if err == nil {
-		err = c.Run(runCtx)
-	}
+	err = topic.Consume(runCtx, topics.Quiet(), redeliver.HandlerFunc(handler))
 	t.end = time.Now()
 	if err == nil && acked.Load() < int64(n) {
 		err = fmt.Errorf("only %d of %d records were acked: %w", acked.Load(), n, runCtx.Err())
@@ -94,7 +83,7 @@ func (b backlog) libraryLoop(ctx context.Context) (float64, error) {
 }
 
 // healthyRateLoop returns a loop that counts only the records that succeed, until the last of them is handled.
-func (b backlog) healthyRateLoop(s topology.Strategy, someFail bool) loop {
+func (b backlog) healthyRateLoop(s topology.Strategy, someFail bool) harness.Rate {
 	n := b.records
 	if someFail {
 		n -= b.records / failingEvery

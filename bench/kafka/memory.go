@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -19,7 +19,7 @@ const samples = 20
 // measureMemory measures the live heap while a partition's first record waits an hour for its retry, and the later
 // records are handled. The heap is bounded if it is no larger than without that wait, and no larger at the end than at
 // the start.
-func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int) ([]results.Figure, error) {
+func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int) ([]harness.Figure, error) {
 	b, err := newBacklog(ctx, cluster, "passing", 1, 1+records)
 	if err != nil {
 		return nil, err
@@ -32,11 +32,10 @@ func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int)
 	if err != nil {
 		return nil, err
 	}
-	comparePeaks := func(name string, values, baselines []float64) results.Figure {
-		value, baseline := slices.Max(values), slices.Max(baselines)
-		return results.Figure{Name: name, Unit: "KiB", Value: value, Baseline: baseline, Ratio: value / baseline}
+	comparePeaks := func(name string, values, baselines []float64) harness.Figure {
+		return harness.Single(name, "KiB", slices.Max(values), slices.Max(baselines))
 	}
-	return []results.Figure{
+	return []harness.Figure{
 		comparePeaks(fmt.Sprintf("peak heap, %d records: one waiting / none", records), withWait, withoutWait),
 		comparePeaks("peak heap behind the waiting record: second half / first half", withWait[samples/2:],
 			withWait[:samples/2]),

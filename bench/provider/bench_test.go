@@ -1,15 +1,12 @@
 package main
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
@@ -38,7 +35,6 @@ func TestSmoke(t *testing.T) {
 	o := options{
 		provider: filepath.Join(dir, "terraform-provider-redeliver"), terraform: os.Getenv("TF_ACC_TERRAFORM_PATH"),
 		topics: 5, parallelism: 10, withoutAMQP: true, retryDelay: 5 * time.Second,
-		output: filepath.Join(dir, "provider.json"),
 	}
 	if o.terraform == "" {
 		o.terraform = "terraform"
@@ -47,21 +43,12 @@ func TestSmoke(t *testing.T) {
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	var table, messages strings.Builder
-	if err := run(t.Context(), o, &table, &messages); err != nil {
-		t.Fatalf("%v\n%s", err, &messages)
-	}
-	t.Logf("%s\n%s", &messages, &table)
-	text, err := os.ReadFile(o.output)
+	report, err := run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var figures []results.Figure
-	if err := json.Unmarshal(text, &figures); err != nil {
-		t.Fatal(err)
-	}
 	got := map[string]float64{}
-	for _, f := range figures {
+	for _, f := range report.Figures {
 		if got[f.Name] = f.Value; f.Unit == "" || f.Value <= 0 || f.Baseline <= 0 {
 			t.Errorf("%s was not measured: %+v", f.Name, f)
 		}
@@ -75,7 +62,7 @@ func TestSmoke(t *testing.T) {
 		t.Errorf("a plan without changes sent %.0f requests, want at most %d", got["plan_requests"], goalRequests)
 	}
 	o.planOnly = true // it fails if the replicated state or objects differ from the configuration
-	if err := run(t.Context(), o, &table, &messages); err != nil {
-		t.Fatalf("-plan-only: %v\n%s", err, &messages)
+	if _, err := run(t.Context(), o); err != nil {
+		t.Fatalf("-plan-only: %v", err)
 	}
 }

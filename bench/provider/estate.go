@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -14,6 +13,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
 )
 
 // tiers is the number of hold queues of a topic. queuesPerTopic adds the work, dead-letter and parked queues.
@@ -86,13 +88,13 @@ type measurement struct {
 	apply, plan, destroy phase
 	// destroyWithoutAMQP is a destroy for which no AMQP endpoint is configured.
 	destroyWithoutAMQP phase
-	peakMemory         int64 // the largest resident memory of a provider process, in bytes
+	peakMemory         float64 // the largest resident memory of a provider process, in bytes
 }
 
 // phase is one run of terraform.
 type phase struct {
 	elapsed, cpu time.Duration // cpu is the CPU time of terraform and its providers
-	requests     []request
+	requests     []rabbit.Request
 }
 
 // envAMQP is where the provider reads its AMQP endpoints.
@@ -102,9 +104,9 @@ const envAMQP = "REDELIVER_RABBITMQ_AMQP_ENDPOINTS"
 func (p phase) requestSummary() string {
 	counts := map[string]int{}
 	for _, r := range p.requests {
-		path, _, _ := strings.Cut(r.path, "?")
+		path, _, _ := strings.Cut(r.Path, "?")
 		parts := strings.Split(strings.TrimPrefix(path, "/api/"), "/")
-		kind := r.method + " " + parts[0]
+		kind := r.Method + " " + parts[0]
 		if len(parts) > 2 { // the segments after an object's name distinguish its bindings from the object
 			kind += "/VHOST/NAME"
 			for _, part := range parts[3:] {
@@ -128,7 +130,7 @@ func (p phase) requestSummary() string {
 // If recorder is nil, program must be the idle provider, a stub that only returns the resources that an earlier call
 // saved to stateFile. No broker is used then, and the destroy is skipped.
 func measure(
-	ctx context.Context, o options, progress io.Writer, b *broker, dir, program, stateFile string, recorder *proxy,
+	ctx context.Context, o options, b *rabbit.Broker, dir, program, stateFile string, recorder *rabbit.Proxy,
 ) (_ *measurement, err error) {
 	m := &measurement{vhost: vhostPrefix + filepath.Base(dir)}
 	t, err := newTerraform(o, b, dir, program, m.vhost, recorder)
@@ -136,10 +138,10 @@ func measure(
 		return nil, err
 	}
 	if recorder != nil {
-		if err := b.makeVHost(ctx, m.vhost); err != nil {
+		if err := b.MakeVHost(ctx, m.vhost); err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, b.deleteVHost(ctx, m.vhost)) }()
+		defer func() { err = errors.Join(err, b.DeleteVHost(ctx, m.vhost)) }()
 	} else {
 		t.env = append(t.env, envStates+"="+stateFile)
 	}
@@ -165,7 +167,7 @@ func measure(
 		if *p.result, err = t.run(ctx, p.args...); err != nil {
 			return nil, err
 		}
-		fmt.Fprintf(progress, "bench-provider: %s: %.1f s (%.1f s of CPU), %d requests%s\n",
+		harness.Logf("%s: %.1f s (%.1f s of CPU), %d requests%s",
 			p.args[0], p.result.elapsed.Seconds(), p.result.cpu.Seconds(), len(p.result.requests), p.result.requestSummary())
 		if p.result == &m.apply && recorder != nil {
 			if err := copyFile(stateFile, t.statePath()); err != nil {
@@ -190,11 +192,11 @@ type terraform struct {
 	program, dir, plugin string
 	parallelism          int
 	env                  []string
-	recorder             *proxy
-	peakMemory           int64
+	recorder             *rabbit.Proxy
+	peakMemory           float64
 }
 
-func newTerraform(o options, b *broker, dir, program, vhost string, recorder *proxy) (*terraform, error) {
+func newTerraform(o options, b *rabbit.Broker, dir, program, vhost string, recorder *rabbit.Proxy) (*terraform, error) {
 	t := &terraform{
 		program: o.terraform, dir: dir, plugin: filepath.Join(dir, "plugins", "terraform-provider-redeliver"),
 		parallelism: o.parallelism, recorder: recorder,
@@ -217,17 +219,16 @@ func newTerraform(o options, b *broker, dir, program, vhost string, recorder *pr
 			return nil, fmt.Errorf("writing the configuration: %w", err)
 		}
 	}
-	password, _ := b.user.Password()
 	t.env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+rc, "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1",
-		"REDELIVER_RABBITMQ_USERNAME="+b.user.Username(), "REDELIVER_RABBITMQ_PASSWORD="+password, envAMQP+"="+b.amqp)
+		"REDELIVER_RABBITMQ_USERNAME="+b.Username, "REDELIVER_RABBITMQ_PASSWORD="+b.Password, envAMQP+"="+b.AMQP)
 	if recorder != nil {
-		t.env = append(t.env, "REDELIVER_RABBITMQ_ENDPOINTS="+recorder.url.String())
+		t.env = append(t.env, "REDELIVER_RABBITMQ_ENDPOINTS="+recorder.URL)
 	}
 	return t, nil
 }
 
 func (t *terraform) run(ctx context.Context, args ...string) (phase, error) {
-	t.recorder.takeRequests()
+	t.recorder.TakeRequests()
 	args = append(args, "-no-color")
 	if args[0] != "get" {
 		args = append(args, "-input=false", "-compact-warnings", "-parallelism="+strconv.Itoa(t.parallelism))
@@ -244,7 +245,7 @@ func (t *terraform) run(ctx context.Context, args ...string) (phase, error) {
 	}()
 	start := time.Now()
 	err := cmd.Run()
-	p := phase{elapsed: time.Since(start), requests: t.recorder.takeRequests()}
+	p := phase{elapsed: time.Since(start), requests: t.recorder.TakeRequests()}
 	if state := cmd.ProcessState; state != nil {
 		p.cpu = state.UserTime() + state.SystemTime()
 	}
@@ -272,22 +273,15 @@ func (t *terraform) watchMemory(stop <-chan struct{}) {
 }
 
 // residentMemory is the largest high-water mark of the processes that run this program, in bytes.
-func residentMemory(program string) (peak int64) {
+func residentMemory(program string) (peak float64) {
 	cmdlineFiles, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 	for _, path := range cmdlineFiles {
 		line, err := os.ReadFile(path)
 		if err != nil || !strings.HasPrefix(string(line), program+"\x00") && string(line) != program {
 			continue
 		}
-		status, err := os.ReadFile(filepath.Join(filepath.Dir(path), "status"))
-		if err != nil {
-			continue // it has ended
-		}
-		_, after, _ := strings.Cut(string(status), "VmHWM:")
-		if fields := strings.Fields(after); len(fields) > 0 {
-			kib, _ := strconv.ParseInt(fields[0], 10, 64)
-			peak = max(peak, kib<<10)
-		}
+		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path))) // the pattern matches only numbers
+		peak = max(peak, harness.PeakMemory(pid))
 	}
 	return peak
 }

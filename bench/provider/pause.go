@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +14,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -64,13 +64,13 @@ const (
 
 // measurePause adds a length limit to a busy topic while one message waits for its retry.
 func measurePause(
-	ctx context.Context, o options, b *broker, dir string, recorder *proxy,
-) (_ []results.Figure, err error) {
+	ctx context.Context, o options, b *rabbit.Broker, dir string, recorder *rabbit.Proxy,
+) (_ []harness.Figure, err error) {
 	vhost := vhostPrefix + "pause"
-	if err := b.makeVHost(ctx, vhost); err != nil {
+	if err := b.MakeVHost(ctx, vhost); err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
+	defer func() { err = errors.Join(err, b.DeleteVHost(ctx, vhost)) }()
 	t, err := newTerraform(o, b, dir, o.provider, vhost, recorder)
 	if err != nil {
 		return nil, err
@@ -79,23 +79,18 @@ func measurePause(
 	if err != nil {
 		return nil, err
 	}
-	address, err := url.Parse(b.amqp + "/" + vhost)
-	if err != nil {
-		return nil, err
-	}
-	address.User = b.user
 	var apply phase
 	load := &traffic{publishedAt: map[string]time.Time{}}
-	err = load.runDuring(ctx, address.String(), manifest, func(ctx context.Context) (err error) {
+	err = load.runDuring(ctx, b.AMQPURL(vhost), manifest, func(ctx context.Context) (err error) {
 		apply, err = t.run(ctx, "apply", "-auto-approve", "-var=arguments={ x-max-length = 100000 }")
 		return err
 	})
 	delay := o.retryDelay.Seconds()
-	return []results.Figure{
-		figure("migration_pause", load.maxGap.Seconds(), "s without a healthy message; baseline: the retry's delay", delay),
-		figure("migration_latency", load.maxLatency.Seconds(), "s from publish to handler; baseline: the retry's delay",
-			delay),
-		figure("migration_wall", apply.elapsed.Seconds(), "s; baseline: the retry's delay", delay),
+	const baseline = "; baseline: the retry's delay"
+	return []harness.Figure{
+		harness.Single("migration_pause", "s without a healthy message"+baseline, load.maxGap.Seconds(), delay),
+		harness.Single("migration_latency", "s from publish to handler"+baseline, load.maxLatency.Seconds(), delay),
+		harness.Single("migration_wall", "s"+baseline, apply.elapsed.Seconds(), delay),
 	}, err
 }
 
@@ -209,15 +204,14 @@ func (l *traffic) handle(_ context.Context, msg *redeliver.Message) redeliver.Ou
 func (l *traffic) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	for {
+	var remaining int
+	if err := harness.Until(ctx, publishEvery, func() bool {
 		l.mu.Lock()
-		remaining := len(l.publishedAt)
-		l.mu.Unlock()
-		if remaining == 0 {
-			return nil
-		}
-		if err := sleep.For(ctx, publishEvery); err != nil {
-			return fmt.Errorf("%d confirmed messages did not reach the handler: %w", remaining, err)
-		}
+		defer l.mu.Unlock()
+		remaining = len(l.publishedAt)
+		return remaining == 0
+	}); err != nil {
+		return fmt.Errorf("%d confirmed messages did not reach the handler: %w", remaining, err)
 	}
+	return nil
 }

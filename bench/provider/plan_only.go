@@ -2,15 +2,17 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -23,62 +25,59 @@ func topicName(i int) string { return fmt.Sprintf("topic-%04d", i) }
 // comparePlans measures only a plan without changes, with the real provider and with the idle provider, which does
 // nothing.
 func comparePlans(
-	ctx context.Context, o options, out, progress io.Writer, b *broker, dir, idleProgram string, recorder *proxy,
-) (err error) {
+	ctx context.Context, o options, b *rabbit.Broker, dir, idleProgram string, recorder *rabbit.Proxy,
+) (_ []harness.Figure, err error) {
 	vhost := vhostPrefix + "plan"
-	if err := b.makeVHost(ctx, vhost); err != nil {
-		return err
+	if err := b.MakeVHost(ctx, vhost); err != nil {
+		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.deleteVHost(ctx, vhost)) }()
+	defer func() { err = errors.Join(err, b.DeleteVHost(ctx, vhost)) }()
 	state, err := seed(ctx, o, b, filepath.Join(dir, "seed"), vhost, recorder)
 	if err != nil {
-		return fmt.Errorf("creating the topics: %w", err)
+		return nil, fmt.Errorf("creating the topics: %w", err)
 	}
 	withProvider, err := newTerraform(o, b, filepath.Join(dir, "real"), o.provider, vhost, recorder)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	idle, err := newTerraform(o, b, filepath.Join(dir, "idle"), idleProgram, vhost, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	idle.env = append(idle.env, envStates+"="+idle.statePath())
-	runners := []*terraform{withProvider, idle}
-	for _, t := range runners {
+	var cases []harness.Case[phase]
+	for _, t := range []*terraform{withProvider, idle} {
 		if err := os.WriteFile(t.statePath(), state, 0o600); err != nil {
-			return fmt.Errorf("writing the state: %w", err)
+			return nil, fmt.Errorf("writing the state: %w", err)
 		}
 		if _, err := t.run(ctx, "get"); err != nil {
-			return err
+			return nil, err
 		}
+		cases = append(cases, harness.Case[phase]{Name: "a plan", Run: func(ctx context.Context) (phase, error) {
+			return t.run(ctx, "plan", "-detailed-exitcode") // a change is an error
+		}})
 	}
-	fastest := map[*terraform]phase{}
-	for round := range planRounds {
-		for _, t := range runners {
-			p, err := t.run(ctx, "plan", "-detailed-exitcode") // a change is an error
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(progress, "bench-provider: plan, %s: %.1f s (%.1f s of CPU), load average %s\n",
-				filepath.Base(t.dir), p.elapsed.Seconds(), p.cpu.Seconds(), results.LoadAverage())
-			if round == 0 || p.elapsed < fastest[t].elapsed {
-				fastest[t] = p
-			}
-		}
+	plans, err := harness.Rounds(ctx, harness.Options{Runs: planRounds}, cases...)
+	if err != nil {
+		return nil, err
 	}
-	realSeconds, idleSeconds := fastest[withProvider].elapsed.Seconds(), fastest[idle].elapsed.Seconds()
-	_, err = fmt.Fprintf(out, "\nRabbitMQ %s, %d topics: the plan takes %.1f s, %d requests and %d MiB.\n"+
-		"That is %.2f times terraform's own %.1f s (%s).\n",
-		b.version, o.topics, realSeconds, len(fastest[withProvider].requests), withProvider.peakMemory>>20,
-		realSeconds/idleSeconds, idleSeconds, verdict(realSeconds/idleSeconds, goalRatio, "%.1f"))
-	return err
+	byTime := func(a, b phase) int { return cmp.Compare(a.elapsed, b.elapsed) }
+	plan, idleSeconds := slices.MinFunc(plans[0], byTime), slices.MinFunc(plans[1], byTime).elapsed.Seconds()
+	return []harness.Figure{
+		harness.Single("plan_wall", "s; baseline: terraform's own time", plan.elapsed.Seconds(), idleSeconds).
+			AtMost(goalRatio * idleSeconds),
+		harness.Single("plan_requests", "requests", float64(len(plan.requests)), 0).AtMost(goalRequests),
+		harness.Single("peak_memory", "bytes", withProvider.peakMemory, idle.peakMemory),
+	}, nil
 }
 
 func (t *terraform) statePath() string { return filepath.Join(t.dir, "terraform.tfstate") }
 
 // seed applies the first topic and creates the others with copies of its requests. It returns the Terraform state of
 // all topics.
-func seed(ctx context.Context, o options, b *broker, dir, vhost string, recorder *proxy) ([]byte, error) {
+func seed(
+	ctx context.Context, o options, b *rabbit.Broker, dir, vhost string, recorder *rabbit.Proxy,
+) ([]byte, error) {
 	oneTopic := o
 	oneTopic.topics = 1
 	t, err := newTerraform(oneTopic, b, dir, o.provider, vhost, recorder)
@@ -95,11 +94,11 @@ func seed(ctx context.Context, o options, b *broker, dir, vhost string, recorder
 	var copies phase
 	for i := 1; i < o.topics; i++ {
 		for _, r := range firstApply.requests {
-			r.path, r.body = string(renameTopic([]byte(r.path), i)), renameTopic(r.body, i)
+			r.Path, r.Body = string(renameTopic([]byte(r.Path), i)), renameTopic(r.Body, i)
 			copies.requests = append(copies.requests, r)
 		}
 	}
-	_, err = b.sendWrites(ctx, o.parallelism, vhost, vhost, copies, "exchanges", "queues", "bindings", "policies")
+	_, err = sendWrites(ctx, b, o.parallelism, vhost, vhost, copies, "exchanges", "queues", "bindings", "policies")
 	if err != nil {
 		return nil, err
 	}

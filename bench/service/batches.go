@@ -2,16 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -37,61 +36,46 @@ func (s *sink) write(n int) bool {
 }
 
 // batchLoop writes a topic's backlog to a sink.
-type batchLoop func(context.Context, redeliver.Manifest, *sink) error
+type batchLoop func(context.Context, topics.Topic, *sink) error
 
-func runBatches(ctx context.Context, o options, out io.Writer) error {
-	var figures []results.Figure
+func measureBatches(ctx context.Context, o options) (r harness.Report, _ error) {
+	r.Setting = fmt.Sprintf("runs of %d messages", batchBacklog)
 	for _, name := range []string{"rabbitmq", "kafka"} {
 		b, err := starters[name](ctx, o)
 		if err != nil {
-			return fmt.Errorf("starting %s: %w", name, err)
+			return r, fmt.Errorf("starting %s: %w", name, err)
 		}
-		var rates [2][]float64
-		for i := 0; i < 2*batchRounds && err == nil; i++ {
-			var rate float64
-			rate, err = b.batchRate(ctx, fmt.Sprint("batches", i), []batchLoop{b.libraryBatches, b.bareBatches}[i%2])
-			rates[i%2] = append(rates[i%2], rate)
-		}
+		figures, err := harness.CompareRates(ctx, harness.Options{Runs: batchRounds}, harness.Pair{
+			Name: name + ": batches of 100, 5 ms a call", Ours: b.rate(libraryBatches), Baseline: b.rate(b.bareBatches),
+		})
 		b.stop()
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			return r, err
 		}
-		f := results.Compare(name+": batches of 100, 5 ms a call", rates[0], rates[1])
-		figures = append(figures, f)
-		fmt.Fprintf(out, "%s: %.0f messages/s, bare %.0f, ratio %.2f (load average %s)\n",
-			f.Name, f.Value, f.Baseline, f.Ratio, results.LoadAverage())
+		r.Figures = append(r.Figures, figures...)
 	}
-	if o.output == "" {
-		return nil
-	}
-	return results.Write(o.output, figures)
+	return r, nil
 }
 
-func (b broker) batchRate(ctx context.Context, topic string, loop batchLoop) (float64, error) {
-	doc, err := b.create(ctx, topic)
-	if err != nil {
-		return 0, err
+// rate returns a run of a loop on a new topic.
+func (b broker) rate(loop batchLoop) harness.Rate {
+	return func(ctx context.Context) (float64, error) {
+		t, err := b.create(ctx, fmt.Sprint("batches", time.Now().UnixNano()))
+		if err == nil {
+			err = t.Fill(ctx, batchBacklog)
+		}
+		if err != nil {
+			return 0, err
+		}
+		var s sink
+		if err = loop(ctx, t, &s); err == nil && s.written != batchBacklog {
+			err = fmt.Errorf("the sink got %d of %d messages", s.written, batchBacklog)
+		}
+		return batchBacklog / s.end.Sub(s.start).Seconds(), err
 	}
-	m, err := redeliver.ParseManifest(doc.Encode())
-	if err != nil {
-		return 0, err
-	}
-	p, err := b.openPublisher(ctx, m)
-	if err != nil {
-		return 0, err
-	}
-	backlog := slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, 256)}}, batchBacklog)
-	if err := errors.Join(p.Publish(ctx, backlog...), p.Close()); err != nil {
-		return 0, err
-	}
-	var s sink
-	if err = loop(ctx, m, &s); err == nil && s.written != batchBacklog {
-		err = fmt.Errorf("the sink got %d of %d messages", s.written, batchBacklog)
-	}
-	return batchBacklog / s.end.Sub(s.start).Seconds(), err
 }
 
-func (b broker) libraryBatches(ctx context.Context, m redeliver.Manifest, s *sink) error {
+func libraryBatches(ctx context.Context, t topics.Topic, s *sink) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	raw := redeliver.CodecFunc[[]byte](func(m *redeliver.Message) ([]byte, error) { return m.Body, nil })
@@ -101,32 +85,22 @@ func (b broker) libraryBatches(ctx context.Context, m redeliver.Manifest, s *sin
 		}
 		return redeliver.AckAll(len(items)), nil
 	}
-	cfg := quietConfig
+	cfg := topics.Quiet()
 	cfg.Batch.Size = batchSize
-	c, err := b.open(ctx, m, cfg, redeliver.TypedBatch(raw, write))
-	if err != nil {
-		return err
-	}
-	return c.Run(ctx)
+	return t.Consume(ctx, cfg, redeliver.TypedBatch(raw, write))
 }
 
 // bareAMQP returns a baseline loop that uses amqp091-go directly. It prefetches three batches, and sends one ack for
 // each.
 func bareAMQP(url string) batchLoop {
-	return func(ctx context.Context, m redeliver.Manifest, s *sink) error {
+	return func(ctx context.Context, t topics.Topic, s *sink) error {
 		conn, err := amqp091.Dial(url)
 		if err != nil {
 			return err
 		}
 		defer conn.Close()
-		ch, err := conn.Channel()
-		if err == nil {
-			err = ch.Qos(3*batchSize, 0, false)
-		}
-		if err != nil {
-			return err
-		}
-		deliveries, err := ch.ConsumeWithContext(ctx, m.WorkQueue(), "", false, false, false, false, nil)
+		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+		_, deliveries, err := rabbit.Consume(conn, t.Doc.WorkQueue.Name, 3*batchSize)
 		if err != nil {
 			return err
 		}
@@ -145,8 +119,9 @@ func bareAMQP(url string) batchLoop {
 
 // bareKafka returns a baseline loop that uses franz-go directly, and commits in the background.
 func bareKafka(brokers []string) batchLoop {
-	return func(ctx context.Context, m redeliver.Manifest, s *sink) error {
-		client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(m.Topic()), kgo.ConsumeTopics(m.Topic()))
+	return func(ctx context.Context, t topics.Topic, s *sink) error {
+		name := t.Manifest.Topic()
+		client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name))
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -55,10 +56,9 @@ func newJobs(n int, steps ...step) []*job {
 // service is the replicas and the publisher of one topic. Its first error cancels the scenario's context.
 type service struct {
 	brokerName   string
-	broker       broker
+	topic        topics.Topic
 	scenario     scenario
 	second       time.Duration
-	manifest     redeliver.Manifest
 	publisher    redeliver.Publisher
 	fail         context.CancelCauseFunc
 	replicas     atomic.Int32
@@ -72,15 +72,12 @@ type service struct {
 }
 
 func newService(ctx context.Context, name string, b broker, scenario scenario, second time.Duration) (*service, error) {
-	doc, err := b.create(ctx, scenario.topic)
+	t, err := b.create(ctx, scenario.topic)
 	if err != nil {
 		return nil, err
 	}
-	s := &service{brokerName: name, broker: b, scenario: scenario, second: second}
-	if s.manifest, err = redeliver.ParseManifest(doc.Encode()); err != nil {
-		return nil, err
-	}
-	s.publisher, err = b.openPublisher(ctx, s.manifest)
+	s := &service{brokerName: name, topic: t, scenario: scenario, second: second}
+	s.publisher, err = t.OpenPublisher(ctx)
 	return s, err
 }
 
@@ -102,7 +99,7 @@ func (s *service) run(ctx context.Context) (measurement, error) {
 // start starts a replica. stop begins its shutdown, as SIGTERM would.
 func (s *service) start(ctx context.Context) (stop func()) {
 	ctx, stop = context.WithCancel(ctx)
-	c, err := s.broker.open(ctx, s.manifest, quietConfig, s.handler(s.replicas.Add(1)-1))
+	c, err := s.topic.Open(ctx, topics.Quiet(), s.handler(s.replicas.Add(1)-1))
 	if err != nil {
 		s.fail(err)
 		return stop

@@ -62,19 +62,11 @@ func (c *counter) Do(r *http.Request) (*http.Response, error) {
 	return c.client.Do(r)
 }
 
-// reset clears the counts that read returns.
-func (c *counter) reset() {
+// take returns the counts since it was called last.
+func (c *counter) take() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	clear(c.counts)
-}
-
-func (c *counter) read() map[string]int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	read := make(map[string]int, len(c.counts))
-	for kind, n := range c.counts {
-		read[kind] = n
-	}
-	return read
+	counts := c.counts
+	c.counts = map[string]int{}
+	return counts
 }

@@ -12,61 +12,33 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
-	"os"
-	"os/signal"
-	"syscall"
-	"text/tabwriter"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 )
 
-const exitUsage = 64
-
 func main() {
-	flags := flag.NewFlagSet("bench-sqs", flag.ContinueOnError)
-	messages := flags.Int("messages", 10_000, "how many messages a run settles")
-	output := flags.String("o", "", "write the results to this `file`, as JSON")
-	if err := flags.Parse(os.Args[1:]); err != nil {
-		os.Exit(exitUsage)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *messages, *output, os.Stdout)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "bench-sqs:", err)
-		os.Exit(1)
-	}
+	o := harness.Options{Messages: 10_000}
+	harness.Main(&o, func(ctx context.Context) (harness.Report, error) { return run(ctx, o.Messages) })
 }
 
-func run(ctx context.Context, messages int, output string, out io.Writer) (err error) {
+func run(ctx context.Context, messages int) (r harness.Report, err error) {
 	if err := sqstest.Install(ctx); err != nil {
-		return err
+		return r, err
 	}
 	service, err := sqstest.Start(ctx, sqstest.FauxQS)
 	if err != nil {
-		return err
+		return r, err
 	}
 	defer func() { err = errors.Join(err, service.Stop()) }()
-	var figures []results.Figure
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "run\tfigure\tvalue\tfloor\tunit\tgoal")
+	r.Setting = fmt.Sprintf("the SQS emulator fauxqs, runs of up to %d messages", messages)
 	for _, s := range scenarios(messages) {
 		counts, err := s.run(ctx, service)
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
+			return r, fmt.Errorf("%s: %w", s.name, err)
 		}
-		for _, f := range s.figures(counts) {
-			fmt.Fprintf(w, "%s\t%s\t%.3f\t%.3f\t%s\t%s\n", s.name, f.Name, f.Value, f.Baseline, f.Unit, s.verdict(f))
-			f.Name = s.name + "_" + f.Name
-			figures = append(figures, f)
-		}
+		r.Figures = append(r.Figures, s.figures(counts)...)
 	}
-	if err := w.Flush(); err != nil || output == "" {
-		return err
-	}
-	return results.Write(output, figures)
+	return r, nil
 }

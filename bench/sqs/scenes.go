@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -16,7 +15,8 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -94,71 +94,44 @@ func scenarios(messages int) []scenario {
 }
 
 // figures converts the counts to requests per message, or per minute for an idle consumer.
-func (s scenario) figures(counts map[string]int) []results.Figure {
-	figure := func(name string, value, floor float64, unit string) results.Figure {
-		f := results.Figure{Name: name, Value: value, Unit: unit, Baseline: floor}
-		if floor > 0 {
-			f.Ratio = value / floor
-		}
-		return f
-	}
+func (s scenario) figures(counts map[string]int) (list []harness.Figure) {
+	total, floor := 0, 0.0
 	if s.floors == nil {
-		n := 0
 		for _, count := range counts {
-			n += count
+			total += count
 		}
 		const unit = "requests/minute; baseline: 5 s polls"
-		return []results.Figure{figure("requests", float64(n)/idleDuration.Minutes(), goalIdle, unit)}
+		perMinute := float64(total) / idleDuration.Minutes()
+		return append(list, harness.Single(s.name+"_requests", unit, perMinute, goalIdle).AtMost(goalIdle))
 	}
 	const unit = "requests/message; baseline: the floor"
-	var list []results.Figure
-	total, floor := 0, 0.0
 	for _, kind := range slices.Sorted(maps.Keys(s.floors)) {
-		list = append(list, figure(kind, float64(counts[kind])/float64(s.messages), s.floors[kind], unit))
+		list = append(list, harness.Single(s.name+"_"+kind, unit, float64(counts[kind])/float64(s.messages), s.floors[kind]))
 		total, floor = total+counts[kind], floor+s.floors[kind]
 	}
-	return append(list, figure("requests", float64(total)/float64(s.messages), floor, unit))
-}
-
-func (s scenario) verdict(f results.Figure) string {
-	goal := s.goal
-	if s.floors == nil {
-		goal = goalIdle
-	}
-	switch {
-	case goal == 0 || f.Name != "requests":
-		return ""
-	case f.Value <= goal:
-		return fmt.Sprintf("at most %g: reached", goal)
-	default:
-		return fmt.Sprintf("at most %g: MISSED", goal)
-	}
+	perMessage := float64(total) / float64(s.messages)
+	return append(list, harness.Single(s.name+"_requests", unit, perMessage, floor).AtMost(s.goal))
 }
 
 // run counts the requests of a consumer from its first message to its last, or for a fixed time if it is idle.
 func (s scenario) run(ctx context.Context, service *sqstest.Service) (map[string]int, error) {
-	spec := sqstopology.Spec{
-		Identity:      sqstopology.Identity{Topic: "bench-" + strings.ReplaceAll(s.name, "_", "-"), Region: service.Region(), Account: service.Account(), FIFO: s.fifo},
-		QueueSettings: sqstopology.QueueSettings{VisibilityTimeout: s.lease},
-		Endpoint:      service.Endpoint(), AllowMessageLoss: true, Retry: topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second}},
-	}
-	doc, err := spec.Manifest()
-	if err != nil {
-		return nil, err
-	}
-	manifest, err := redeliver.ParseManifest(doc.Encode())
+	t, err := topics.SQS(ctx, service, sqstopology.Spec{
+		Identity:      sqstopology.Identity{Topic: "bench-" + strings.ReplaceAll(s.name, "_", "-"), FIFO: s.fifo},
+		QueueSettings: sqstopology.QueueSettings{VisibilityTimeout: s.lease}, AllowMessageLoss: true,
+		Retry: topology.RetryPolicy{MaxRetries: 10, Delays: []time.Duration{time.Second}},
+	})
 	if err != nil {
 		return nil, err
 	}
 	settings := service.Config()
-	if err := s.provision(ctx, awssqs.NewFromConfig(settings), doc); err != nil {
+	if err := s.fill(ctx, awssqs.NewFromConfig(settings), t.Doc); err != nil {
 		return nil, err
 	}
-	count := newCounter(sqstopology.Attributes(doc.WorkQueue.Attributes).VisibilityTimeout())
+	count := newCounter(sqstopology.Attributes(t.Doc.WorkQueue.Attributes).VisibilityTimeout())
 	settings.HTTPClient = count
 	done := make(chan struct{})
 	var acked atomic.Int64
-	c, err := sqs.Open(ctx, sqs.Config{AWS: &settings, Manifest: manifest, Handler: s.handle, Consumer: redeliver.Config{
+	c, err := sqs.Open(ctx, sqs.Config{AWS: &settings, Manifest: t.Manifest, Handler: s.handle, Consumer: redeliver.Config{
 		Workers: s.workers, Logger: slog.New(slog.DiscardHandler),
 		OnEvent: func(e redeliver.Event) {
 			if e.Kind == redeliver.EventAcked && int(acked.Add(1)) == s.messages {
@@ -171,7 +144,7 @@ func (s scenario) run(ctx context.Context, service *sqstest.Service) (map[string
 	}
 	runErr := make(chan error, 1)
 	if s.floors == nil { // do not count the requests of Open
-		count.reset()
+		count.take()
 		time.AfterFunc(idleDuration, func() { close(done) })
 	}
 	go func() { runErr <- c.Run(ctx) }()
@@ -180,17 +153,14 @@ func (s scenario) run(ctx context.Context, service *sqstest.Service) (map[string
 	case <-ctx.Done():
 	}
 	if s.floors == nil {
-		return count.read(), errors.Join(c.Close(), <-runErr, ctx.Err())
+		return count.take(), errors.Join(c.Close(), <-runErr, ctx.Err())
 	}
 	err = errors.Join(c.Close(), <-runErr, ctx.Err()) // Close sends the last deletes
-	return count.read(), err
+	return count.take(), err
 }
 
-// provision makes the queue and fills it.
-func (s scenario) provision(ctx context.Context, client *awssqs.Client, doc topology.Manifest) error {
-	if _, err := client.CreateQueue(ctx, &awssqs.CreateQueueInput{QueueName: &doc.WorkQueue.Name, Attributes: doc.WorkQueue.Attributes}); err != nil {
-		return err
-	}
+// fill publishes the messages. On a FIFO queue they form 8 groups.
+func (s scenario) fill(ctx context.Context, client *awssqs.Client, doc topology.Manifest) error {
 	const batch = 10
 	for i := 0; i < s.messages; i += batch {
 		entries := make([]types.SendMessageBatchRequestEntry, batch)

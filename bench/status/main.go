@@ -9,59 +9,54 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/url"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
 )
 
 func main() {
 	program := flag.String("redeliver", "bin/redeliver", "the `program` to measure")
 	topics := flag.Int("topics", 1000, "the number of topics; a tenth of it is measured too")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *program, max(10, *topics))
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "bench-status:", err)
-		os.Exit(1)
-	}
+	harness.Main(&harness.Options{}, func(ctx context.Context) (harness.Report, error) {
+		return run(ctx, *program, max(10, *topics))
+	})
 }
 
-func run(ctx context.Context, program string, topics int) (err error) {
+func run(ctx context.Context, program string, topics int) (r harness.Report, err error) {
 	e := &estate{}
-	if e.management, err = url.Parse(os.Getenv(rmqtest.EnvManagementURL)); err != nil || e.management.User == nil {
-		return errors.New("no broker is set: run make bench-status")
+	if e.broker, err = rabbit.Open(ctx); err != nil {
+		return r, err
 	}
 	if e.dir, err = os.MkdirTemp("", "bench-status-"); err != nil {
-		return err
+		return r, err
 	}
-	e.vhost = filepath.Base(e.dir)
-	defer func() { err = errors.Join(err, e.remove(ctx)) }()
-	if err := e.create(ctx); err != nil {
-		return err
+	e.vhost, r.Setting = filepath.Base(e.dir), "RabbitMQ "+e.broker.Version
+	defer func() { err = errors.Join(err, e.broker.DeleteVHost(ctx, e.vhost), os.RemoveAll(e.dir)) }()
+	if err := e.broker.MakeVHost(ctx, e.vhost); err != nil {
+		return r, err
 	}
-	fmt.Print("| topics | source | requests | peak RSS | poll | scrape | scrape size | load average |\n",
-		"| --- | --- | --- | --- | --- | --- | --- | --- |\n")
 	for _, n := range []int{topics / 10, topics} {
 		if err := e.grow(ctx, n); err != nil {
-			return err
+			return r, err
 		}
 		for _, source := range []struct {
 			name  string
 			files []string
 		}{{"manifests", e.manifests}, {"discovery", nil}} {
+			name := fmt.Sprintf("%d topics from %s", n, source.name)
 			m, err := measure(ctx, program, e, source.files)
 			if err != nil {
-				return fmt.Errorf("%d topics from %s: %w", n, source.name, err)
+				return r, fmt.Errorf("%s: %w", name, err)
 			}
-			fmt.Printf("| %d | %s | %d | %.0f MiB | %.4s s | %d ms | %.1f MB | %s |\n", n, source.name, m.requests, m.peakMiB,
-				m.value("poll_duration_seconds"), m.elapsed.Milliseconds(), float64(len(m.text))/1e6, results.LoadAverage())
+			r.Figures = append(r.Figures,
+				harness.Single(name+": requests", "requests", float64(m.requests), 0),
+				harness.Single(name+": peak memory", "MiB", m.peakBytes/(1<<20), 0),
+				harness.Single(name+": poll", "s", m.value("poll_duration_seconds"), 0),
+				harness.Single(name+": scrape", "ms", m.elapsed.Seconds()*1000, 0),
+				harness.Single(name+": scrape size", "MB", float64(len(m.text))/1e6, 0))
 		}
 	}
-	return nil
+	return r, nil
 }

@@ -4,18 +4,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
@@ -26,9 +25,9 @@ const polls = 6
 
 type measurement struct {
 	scrape
-	requests int64
-	// peakMiB is the exporter's peak resident memory.
-	peakMiB float64
+	requests int
+	// peakBytes is the exporter's peak resident memory.
+	peakBytes float64
 }
 
 // measure runs the exporter ("redeliver status --listen") twice. The first run counts the management API requests of
@@ -53,11 +52,7 @@ func watch(
 	ctx context.Context, program string, e *estate, files []string, interval string, n int,
 ) (measurement, error) {
 	var m measurement
-	var requests atomic.Int64
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		requests.Add(1)
-		r.SetURL(e.management)
-	}})
+	proxy := e.broker.OpenProxy()
 	defer proxy.Close()
 	ports, err := testproc.Ports(1)
 	if err != nil {
@@ -68,15 +63,14 @@ func watch(
 	address := fmt.Sprint("127.0.0.1:", ports[0])
 	cmd := exec.CommandContext(ctx, program, append([]string{
 		"status", "--listen", address, "--interval", interval, "--vhost", e.vhost,
-		"--management-url", proxy.URL, "--username", e.management.User.Username(),
+		"--management-url", proxy.URL, "--username", proxy.Username,
 	}, files...)...)
-	password, _ := e.management.User.Password()
-	cmd.Env, cmd.Stderr = []string{config.EnvName("password") + "=" + password}, os.Stderr
+	cmd.Env, cmd.Stderr = []string{config.EnvName("password") + "=" + proxy.Password}, os.Stderr
 	if err := cmd.Start(); err != nil {
 		return m, err
 	}
 	go func() { _ = cmd.Wait(); cancel() }()
-	for pollTimes := map[string]bool{}; len(pollTimes) < n; {
+	for pollTimes := map[float64]bool{}; len(pollTimes) < n; {
 		if err := sleep.For(ctx, time.Second); err != nil {
 			return m, fmt.Errorf("waiting for complete metrics: %w", err)
 		}
@@ -85,12 +79,10 @@ func watch(
 			pollTimes[m.value("last_success_timestamp_seconds")] = true
 		}
 	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
-	if _, peak, _ := strings.Cut(string(status), "VmHWM:"); err == nil {
-		_, err = fmt.Sscan(peak, &m.peakMiB)
+	if m.requests, m.peakBytes = len(proxy.TakeRequests()), harness.PeakMemory(cmd.Process.Pid); m.peakBytes == 0 {
+		return m, errors.New("the exporter ended before its memory was read")
 	}
-	m.requests, m.peakMiB = requests.Load(), m.peakMiB/1024
-	return m, err
+	return m, nil
 }
 
 type scrape struct {
@@ -114,8 +106,8 @@ func fetchMetrics(ctx context.Context, url string) scrape {
 func (s scrape) count(samples *regexp.Regexp) int { return len(samples.FindAllStringIndex(s.text, -1)) }
 
 // value returns one of the exporter's own metrics.
-func (s scrape) value(name string) string {
+func (s scrape) value(name string) (value float64) {
 	_, rest, _ := strings.Cut(s.text, "\nredeliver_status_"+name+" ")
-	value, _, _ := strings.Cut(rest, "\n")
+	_, _ = fmt.Sscan(rest, &value) // a missing metric is 0
 	return value
 }

@@ -7,25 +7,24 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"log/slog"
 	"maps"
-	"os"
-	"os/signal"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 const (
-	bodySize = 256
 	// workers and prefetch are the library's defaults. The bare loops use the same.
 	workers  = redeliver.DefaultWorkers
 	prefetch = redeliver.DefaultWorkers + redeliver.DefaultMaxHeld
 )
+
+var retryInAnHour = topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 1, Delays: []time.Duration{time.Hour}}
 
 // server is a private broker.
 type server interface {
@@ -35,12 +34,10 @@ type server interface {
 }
 
 // topic is a topic on a server. The server fills the map loops with its bare loops, which are baselines that use the
-// broker's client directly. The function measure adds the library's loop.
+// broker's client directly. compareLoops adds the library's loop.
 type topic struct {
-	manifest  topology.Manifest
-	publisher redeliver.Publisher
-	open      func(context.Context, redeliver.Config, redeliver.Handler) (redeliver.Runner, error)
-	loops     map[string]loop
+	topics.Topic
+	loops map[string]loop
 }
 
 // loop consumes n messages, and returns when their acks are confirmed.
@@ -49,113 +46,86 @@ type loop func(ctx context.Context, n int) (time.Duration, error)
 var servers = map[string]func(context.Context) (server, error){"nats": startNATS, "redis": startRedis}
 
 type options struct {
-	broker, output                 string
-	messages, waitingRetries, runs int
-	timeLimit                      time.Duration
-	sidecar                        bool
+	harness.Options
+	broker         string
+	waitingRetries int
+	sidecar        bool
 }
 
 func main() {
-	var o options
+	o := options{Options: harness.Options{Messages: 30_000, Runs: 9, Limit: 90 * time.Second}}
 	flag.StringVar(&o.broker, "broker", "nats", fmt.Sprintf("one of %q", slices.Sorted(maps.Keys(servers))))
-	flag.IntVar(&o.messages, "messages", 30_000, "messages in each run")
 	flag.IntVar(&o.waitingRetries, "waiting", 50_000, "retries that wait")
-	flag.IntVar(&o.runs, "runs", 9, "runs of each case")
-	flag.DurationVar(&o.timeLimit, "limit", 90*time.Second, "start no further round after this time")
-	flag.StringVar(&o.output, "o", "", "write the figures to this JSON file")
 	flag.BoolVar(&o.sidecar, "sidecar", false, "measure redeliver consume instead, on NATS")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := run(ctx, o)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	harness.Main(&o.Options, o.measure)
 }
 
 const libraryName = "library"
 
-// rates are the messages per second of each loop, by its name and round.
-type rates map[string][]float64
-
-func run(ctx context.Context, o options) error {
+func (o *options) measure(ctx context.Context) (r harness.Report, err error) {
 	start, known := servers[o.broker]
-	if !known || o.messages < 1 || o.waitingRetries < 1 || o.runs < 1 {
-		return errors.New("name a known broker and positive numbers; see -help")
+	if !known || o.waitingRetries < 1 {
+		return r, harness.UsageError("name a known broker and positive numbers; see -help")
 	}
 	if o.sidecar {
-		return runSidecar(ctx, o)
+		return measureSidecar(ctx, o.Options)
 	}
 	s, err := start(ctx)
 	if err != nil {
-		return err
+		return r, err
 	}
 	defer s.Close()
-	plain, withRetries, err := measure(ctx, s, o)
-	if err != nil {
-		return err
-	}
-	var figures []results.Figure
-	for _, name := range slices.Sorted(maps.Keys(plain)) {
-		if name != libraryName {
-			figures = append(figures, results.Compare("library / "+name, plain[libraryName], plain[name]))
-		}
-		figures = append(figures,
-			results.Compare(fmt.Sprintf("%s: %d waiting / none", name, o.waitingRetries), withRetries[name], plain[name]))
-	}
-	fmt.Printf("%s: medians of %d runs of %d messages; load average %s\n",
-		o.broker, len(plain[libraryName]), o.messages, results.LoadAverage())
-	return report(figures, o.output)
+	r.Setting = fmt.Sprintf("%s, runs of %d messages of %d bytes", o.broker, o.Messages, topics.BodySize)
+	r.Figures, err = o.compareLoops(ctx, s)
+	return r, err
 }
 
-// report prints the figures, and writes them to the file output unless that is "".
-func report(figures []results.Figure, output string) error {
-	for _, f := range figures {
-		fmt.Printf("%-55s %8.0f / %8.0f %s = %.2f\n", f.Name, f.Value, f.Baseline, f.Unit, f.Ratio)
-	}
-	if output == "" {
-		return nil
-	}
-	return results.Write(output, figures)
-}
-
-// measure runs each loop on a plain topic and on a topic with waiting retries. The loops take turns.
-func measure(ctx context.Context, s server, o options) (plain, withRetries rates, err error) {
-	deadline := time.Now().Add(o.timeLimit)
-	var topics [2]topic
+// compareLoops runs each loop on a plain topic and on a topic with waiting retries.
+func (o *options) compareLoops(ctx context.Context, s server) (figures []harness.Figure, err error) {
+	var pair [2]topic
 	for i, name := range []string{"plain", "burdened"} {
-		if topics[i], err = s.Topic(ctx, name); err != nil {
-			return nil, nil, err
+		if pair[i], err = s.Topic(ctx, name); err != nil {
+			return nil, err
 		}
-		topics[i].loops[libraryName] = topics[i].libraryLoop(redeliver.Ack())
+		pair[i].loops[libraryName] = pair[i].libraryLoop(redeliver.Ack())
 	}
 	// Create the waiting retries. Pass a nil error, so that the consumer does not take so many failures for an outage.
-	retryAll := topics[1].libraryLoop(redeliver.RetryAfter(time.Hour, nil))
-	if _, err := topics[1].rate(ctx, retryAll, o.waitingRetries); err != nil {
-		return nil, nil, err
+	retryAll := pair[1].libraryLoop(redeliver.RetryAfter(time.Hour, nil))
+	if _, err := pair[1].rate(retryAll, o.waitingRetries)(ctx); err != nil {
+		return nil, err
 	}
-	names, topicRates := slices.Sorted(maps.Keys(topics[0].loops)), [2]rates{{}, {}}
-	for round := 0; round < o.runs && (round == 0 || time.Now().Before(deadline)); round++ {
-		for i := range len(names) * len(topics) {
-			name, topicIndex := names[(round+i/len(topics))%len(names)], (round+i)%len(topics)
-			rate, err := topics[topicIndex].rate(ctx, topics[topicIndex].loops[name], o.messages)
-			if err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", name, err)
-			}
-			topicRates[topicIndex][name] = append(topicRates[topicIndex][name], rate)
+	names := slices.Sorted(maps.Keys(pair[0].loops))
+	var cases []harness.Case[float64]
+	for _, name := range names {
+		for _, t := range pair {
+			cases = append(cases, harness.Case[float64]{Name: name, Run: t.rate(t.loops[name], o.Messages)})
 		}
 	}
-	return topicRates[0], topicRates[1], nil
+	rates, err := harness.Rounds(ctx, o.Options, cases...)
+	if err != nil {
+		return nil, err
+	}
+	library := rates[2*slices.Index(names, libraryName)]
+	for i, name := range names {
+		plain, burdened := rates[2*i], rates[2*i+1]
+		if name != libraryName {
+			figures = append(figures, harness.Compare("library / "+name, harness.MessagesPerSecond, library, plain))
+		}
+		name = fmt.Sprintf("%s: %d waiting / none", name, o.waitingRetries)
+		figures = append(figures, harness.Compare(name, harness.MessagesPerSecond, burdened, plain))
+	}
+	return figures, nil
 }
 
-// rate publishes n messages, and returns how many a loop consumes per second.
-func (t topic) rate(ctx context.Context, consume loop, n int) (float64, error) {
-	if err := t.publisher.Publish(ctx, slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, bodySize)}}, n)...); err != nil {
-		return 0, err
+// rate returns a run that publishes n messages, and measures how many a loop consumes per second.
+func (t topic) rate(consume loop, n int) harness.Rate {
+	return func(ctx context.Context) (float64, error) {
+		if err := t.Fill(ctx, n); err != nil {
+			return 0, err
+		}
+		elapsed, err := consume(ctx, n)
+		return float64(n) / elapsed.Seconds(), err
 	}
-	elapsed, err := consume(ctx, n)
-	return float64(n) / elapsed.Seconds(), err
 }
 
 // libraryLoop returns a loop that runs our consumer with its defaults. Its time includes the shutdown, which waits for
@@ -165,12 +135,13 @@ func (t topic) libraryLoop(outcome redeliver.Outcome) loop {
 		runCtx, stop := context.WithCancel(ctx)
 		defer stop()
 		var handled atomic.Int64
-		c, err := t.open(ctx, redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+		handle := func(context.Context, *redeliver.Message) redeliver.Outcome {
 			if handled.Add(1) == int64(n) {
 				stop()
 			}
 			return outcome
-		}))
+		}
+		c, err := t.Open(ctx, topics.Quiet(), redeliver.HandlerFunc(handle))
 		if err != nil {
 			return 0, err
 		}

@@ -9,11 +9,10 @@ import (
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
 
 type natsServer struct{ *natstest.Server }
@@ -24,28 +23,13 @@ func startNATS(ctx context.Context) (server, error) {
 }
 
 func (s natsServer) Topic(ctx context.Context, name string) (topic, error) {
-	doc, err := s.Apply(ctx, natstopology.Spec{
-		Names: topology.Names{Topic: name}, DeadLetterQueue: name + "-dlq", MaxAckPending: -1,
-		Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 1, Delays: []time.Duration{time.Hour}},
+	t, err := topics.NATS(ctx, s.Server, natstopology.Spec{
+		Names: topology.Names{Topic: name}, DeadLetterQueue: name + "-dlq", MaxAckPending: -1, Retry: retryInAnHour,
 	})
-	if err != nil {
-		return topic{}, err
-	}
-	m, err := redeliver.ParseManifest(doc.Encode())
-	if err != nil {
-		return topic{}, err
-	}
-	publisher, err := nats.OpenPublisher(ctx, nats.Config{URL: s.URL(), Manifest: m})
-	return topic{
-		manifest: doc, publisher: publisher,
-		open: func(ctx context.Context, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error) {
-			return nats.Open(ctx, nats.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
-		},
-		loops: map[string]loop{
-			"bare, DoubleAck in workers":     s.bareLoop(doc.WorkQueue.JetStream, doubleAck),
-			"bare, pipelined confirmed acks": s.bareLoop(doc.WorkQueue.JetStream, pipelinedAck),
-		},
-	}, err
+	return topic{t, map[string]loop{
+		"bare, DoubleAck in workers":     s.bareLoop(t.Doc.WorkQueue.JetStream, doubleAck),
+		"bare, pipelined confirmed acks": s.bareLoop(t.Doc.WorkQueue.JetStream, pipelinedAck),
+	}}, err
 }
 
 // acker returns a handler that acks each message and reports the confirmation. It ends with ctx.

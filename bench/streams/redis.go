@@ -8,11 +8,10 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )
 
 type redisServer struct{ *redistest.Server }
@@ -26,28 +25,14 @@ func startRedis(ctx context.Context) (server, error) {
 func (s redisServer) Topic(ctx context.Context, name string) (topic, error) {
 	spec := redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: name}}, DeadLetterQueue: name + "-dlq",
-		Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 1, Delays: []time.Duration{time.Hour}},
+		Retry: retryInAnHour,
 	}
-	doc, err := s.Apply(ctx, spec)
-	if err != nil {
-		return topic{}, err
-	}
-	m, err := redeliver.ParseManifest(doc.Encode())
-	if err != nil {
-		return topic{}, err
-	}
-	publisher, err := redis.OpenPublisher(ctx, redis.Config{URL: s.URL(), Manifest: m})
-	return topic{
-		manifest: doc, publisher: publisher,
-		open: func(ctx context.Context, cfg redeliver.Config, handler redeliver.Handler) (redeliver.Runner, error) {
-			return redis.Open(ctx, redis.Config{URL: s.URL(), Manifest: m, Consumer: cfg, Handler: handler})
-		},
-		loops: map[string]loop{
-			"bare, XACK in workers":            s.bareLoop(spec.Queue(), ackInWorkers),
-			"bare, one XACK per read":          s.bareLoop(spec.Queue(), ackBatch),
-			"bare, one owner-checked ack/read": s.bareLoop(spec.Queue(), ackOwnedBatch),
-		},
-	}, err
+	t, err := topics.Redis(ctx, s.Server, spec)
+	return topic{t, map[string]loop{
+		"bare, XACK in workers":            s.bareLoop(spec.Queue(), ackInWorkers),
+		"bare, one XACK per read":          s.bareLoop(spec.Queue(), ackBatch),
+		"bare, one owner-checked ack/read": s.bareLoop(spec.Queue(), ackOwnedBatch),
+	}}, err
 }
 
 const bareConsumer = "bare"

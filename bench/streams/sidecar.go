@@ -15,30 +15,31 @@ import (
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/results"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// runSidecar compares "redeliver consume" with a bare loop that posts to the same application, on NATS.
-func runSidecar(ctx context.Context, o options) error {
+// measureSidecar compares "redeliver consume" with a bare loop that posts to the same application, on NATS.
+func measureSidecar(ctx context.Context, o harness.Options) (r harness.Report, _ error) {
 	node, err := natstest.Start(ctx, natstest.Options{})
 	if err != nil {
-		return err
+		return r, err
 	}
 	s := natsServer{node}
 	defer s.Close()
 	t, err := s.Topic(ctx, "orders")
 	if err != nil {
-		return err
+		return r, err
 	}
-	var figures []results.Figure
+	r.Setting = fmt.Sprintf("nats, runs of up to %d messages of %d bytes", o.Messages, topics.BodySize)
 	applications := []struct {
 		work time.Duration
 		echo bool // whether the response repeats the request id
 	}{{0, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
-	timePerApp := o.timeLimit / time.Duration(len(applications))
+	o.Limit /= time.Duration(len(applications))
 	for _, a := range applications {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
@@ -48,22 +49,17 @@ func runSidecar(ctx context.Context, o options) error {
 			time.Sleep(a.work)
 		}))
 		defer app.Close()
-		loops := [2]loop{t.sidecar(app.URL), s.bareLoop(t.manifest.WorkQueue.JetStream, post(app.URL))}
-		var loopRates [2][]float64
-		for round, start := 0, time.Now(); round < o.runs && time.Since(start) < timePerApp; round++ {
-			for _, i := range []int{round % 2, 1 - round%2} {
-				rate, err := t.rate(ctx, loops[i], o.messages/max(1, int(a.work.Milliseconds())))
-				if err != nil {
-					return err
-				}
-				loopRates[i] = append(loopRates[i], rate)
-			}
+		n := max(1, o.Messages/max(1, int(a.work.Milliseconds())))
+		figures, err := harness.CompareRates(ctx, o, harness.Pair{
+			Name: fmt.Sprintf("sidecar / bare, %s of work, echo %t", a.work, a.echo), Ours: t.rate(t.sidecar(app.URL), n),
+			Baseline: t.rate(s.bareLoop(t.Doc.WorkQueue.JetStream, post(app.URL)), n),
+		})
+		if err != nil {
+			return r, err
 		}
-		name := fmt.Sprintf("sidecar / bare, %s of work, echo %t, %d runs", a.work, a.echo, len(loopRates[0]))
-		figures = append(figures, results.Compare(name, loopRates[0], loopRates[1]))
+		r.Figures = append(r.Figures, figures...)
 	}
-	fmt.Printf("sidecar: medians of runs of up to %d messages; load average %s\n", o.messages, results.LoadAverage())
-	return report(figures, o.output)
+	return r, nil
 }
 
 // sidecar returns a loop that runs "redeliver consume" with the command's defaults. Its time includes the shutdown,
@@ -85,13 +81,13 @@ func (t topic) sidecar(url string) loop {
 		s, err := sidecar.New(sidecar.Config{
 			URL: url, Timeout: requestTimeout, OrderingHeader: redeliver.OrderingKeyHeader, Consumer: cfg,
 			AdaptsConcurrency: true,
-		}, t.manifest)
+		}, t.Doc)
 		if err != nil {
 			return 0, err
 		}
 		var start time.Time
 		open := func(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
-			c, err := t.open(ctx, cfg, h)
+			c, err := t.Open(ctx, cfg, h)
 			consumer, _ := c.(sidecar.Consumer)
 			start = time.Now()
 			return consumer, err
