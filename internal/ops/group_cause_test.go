@@ -110,7 +110,8 @@ func TestGroupsFollowTheRootCause(t *testing.T) {
 			own("A.Wrapper: could not book ---> A.Root: CAUSE\r\n   bei A.FRAME.C()"), dotNetWrapped,
 		},
 		"Node.js": {
-			own("a.Wrapper: could not book\n    at FRAME (/a.js:1:2) {\n  [cause]: a.Root: CAUSE\n      at /FRAME.js:1:2\n}"), wrapped,
+			own("a.Wrapper: could not book\n    at FRAME (/a.js:1:2) {\n  [cause]: a.Root: CAUSE\n      at /FRAME.js:1:2\n}"),
+			wrapped,
 		},
 		"Python": {
 			headers{topology.HeaderCause: "rejected", "error": "rejected: " + pythonFrames + "a.Root: CAUSE\n\nThe above " +

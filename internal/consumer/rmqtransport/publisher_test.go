@@ -32,7 +32,8 @@ func TestShorten(t *testing.T) {
 		"not enough":          {amqp091.Table{"error": "0123", "other": "0123456789"}, 6, false, "", ""},
 		"no half characters":  {amqp091.Table{"error": "äöü"}, 1, true, "äö", ""},
 		"the cause stays": {
-			amqp091.Table{"error": "book the payment: call the bank: call again: ledger is closed"}, 22, true,
+			amqp091.Table{"error": "book the payment: call the bank: call again: ledger is closed"},
+			22, true,
 			"book the payment: ...  ledger is closed", "",
 		},
 		"not a text": {amqp091.Table{"error": int64(1)}, 1, false, "", ""},
