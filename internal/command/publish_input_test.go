@@ -17,7 +17,7 @@ func TestPublishRecognisesOnlyExports(t *testing.T) {
 		`{"broker":"kafka","properties":{"offset":7},"body":"lag"}`:                    false,
 		`{"broker":"Acme Ltd","properties":{"exchange":"NYSE"},"body":"buy"}`:          false,
 		`{"broker":"","properties":{"exchange":"NYSE"},"body":"buy"}`:                  false,
-		`{"incomplete":"address"}`: false,
+		`{"incomplete":"address","street":"","city":"","country":""}`:                  false,
 	} {
 		if isExportedMessage([]byte(line)) != isExport {
 			t.Errorf("%s: want %t", line, isExport)

@@ -31,7 +31,7 @@ func FuzzRecord(f *testing.F) {
 			return err
 		})
 		if err != nil || !reflect.DeepEqual(redistopology.Decode(got.ID, "payload", got.Fields), redistopology.Decode(want.ID, "payload", want.Fields)) {
-			t.Errorf("got %q, %v", got, err)
+			t.Errorf("got %#v, %v", got, err)
 		}
 	})
 }
