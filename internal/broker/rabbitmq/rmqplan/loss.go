@@ -26,6 +26,42 @@ type Loss struct {
 	MayBeAdopted bool
 }
 
+// Removal is a plan that may destroy or replace a resource with its queues.
+type Removal struct {
+	// Before has the state's queues, and After the plan's if they are known.
+	Before, After []OwnedQueue
+	// Destroyed is true if the resource is removed, and Replaced if it moves to another vhost. IsReplacementCreate marks
+	// the create half of a replacement.
+	Destroyed, Replaced, IsReplacementCreate bool
+}
+
+// OwnedQueue is a queue of a [Removal].
+type OwnedQueue struct {
+	VHost, Name string
+	// InState is true if any resource has the queue in its state, and Adoptable if the new resource could adopt it.
+	InState, Adoptable bool
+}
+
+// Loss returns the queues that the plan deletes.
+func (r Removal) Loss() Loss {
+	l, deleted := Loss{Action: ActionReplace}, r.Before
+	switch {
+	case r.Destroyed:
+		l.Action = ActionDestroy
+	case len(r.Before) == 0: // -replace and a tainted resource are planned like a create
+		deleted = slices.DeleteFunc(slices.Clone(r.After), func(q OwnedQueue) bool {
+			return !r.IsReplacementCreate && !q.InState
+		})
+	case !r.Replaced:
+		return Loss{}
+	}
+	l.MayBeAdopted = slices.Equal(deleted, r.After)
+	for _, q := range deleted {
+		l.VHost, l.Queues, l.MayBeAdopted = q.VHost, append(l.Queues, q.Name), l.MayBeAdopted && q.Adoptable
+	}
+	return l
+}
+
 // Advice for errors about objects whose plans this provider cannot see.
 const (
 	DestroyFirstAdvice = "\nIf another provider or alias of this configuration manages them, destroy them first: " +
@@ -100,6 +136,19 @@ func (l Loss) refusal(depths []Depth) Finding {
 	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
 	return newRefusal(fmt.Sprintf("Queue %q holds messages", depths[0].Queue),
 		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(depths), l.Action, pronoun, advice))
+}
+
+// CheckUncountable refuses to delete queues that apply could not prove empty, because it cannot count their messages
+// for the given reason. A read-only user's plan passes, because another user applies it.
+func CheckUncountable(vhost string, queues []string, reason string, isReadOnly bool) Findings {
+	if len(queues) == 0 || isReadOnly {
+		return nil
+	}
+	return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be proven empty", queues[0]),
+		fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
+			"other objects. %s. To accept the loss of any messages, set delete_non_empty = true without "+
+			"on_argument_change = %q; before a destroy, apply that setting first.",
+			QuoteNames(queues), vhost, reason, OnChangeMigrate))}
 }
 
 // Target is a queue that a plan destroys, and to which other queues may dead-letter.

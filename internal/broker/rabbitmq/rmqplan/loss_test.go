@@ -25,6 +25,33 @@ func TestLoss(t *testing.T) {
 	}
 }
 
+func TestRemoval(t *testing.T) {
+	t.Parallel()
+	q, managed := []OwnedQueue{{Name: "q"}}, []OwnedQueue{{Name: "q", InState: true}}
+	adoptable := []OwnedQueue{{Name: "q", InState: true, Adoptable: true}}
+	for i, test := range []struct {
+		removal Removal
+		want    string
+	}{
+		{Removal{Before: q, Destroyed: true}, "destroys [q] false"},
+		{Removal{Before: q, After: []OwnedQueue{{Name: "r"}}, Replaced: true}, "replaces [q] false"},
+		{Removal{Before: q, After: []OwnedQueue{{Name: "r"}}}, ""},
+		{Removal{After: q}, ""},
+		{Removal{After: q, IsReplacementCreate: true}, "replaces [q] false"},
+		{Removal{After: managed}, "replaces [q] false"},
+		{Removal{After: adoptable}, "replaces [q] true"},
+		{Removal{After: append(adoptable, OwnedQueue{Name: "r"})}, "replaces [q] false"},
+	} {
+		got := ""
+		if l := test.removal.Loss(); len(l.Queues) > 0 {
+			got = fmt.Sprintf("%s %v %t", l.Action, l.Queues, l.MayBeAdopted)
+		}
+		if got != test.want {
+			t.Errorf("case %d: %q, want %q", i, got, test.want)
+		}
+	}
+}
+
 func TestTarget(t *testing.T) {
 	t.Parallel()
 	sources := []string{"t"}

@@ -3,8 +3,6 @@ package rmqchange
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -16,9 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ReportMissing reports a binding's source or destination if it neither exists nor is planned. An update is refused,
-// because it would fail halfway. A create gets a warning, because another provider may create the object in the same
-// run. It also warns of an exchange that a restart can delete.
+// ReportMissing gathers the facts for [rmqplan.BindingEnd.Check].
 func (rt *Runtime) ReportMissing(
 	ctx context.Context, attrPath path.Path, object Object, isUpdate bool, diags *diag.Diagnostics,
 ) {
@@ -26,33 +22,22 @@ func (rt *Runtime) ReportMissing(
 	if err != nil || rt.Applying.Load() || rt.Claims.Has(object.Key(), Provides) {
 		return
 	}
-	var found bool
+	end := rmqplan.BindingEnd{Attribute: attrPath.String(), Kind: object.Kind, VHost: object.VHost, Name: object.Name}
+	var version string
 	if object.Kind == rmqtopology.BindingToExchange {
 		var live rmqadmin.LiveExchange
 		live, err = view.Exchange(ctx, object.VHost, object.Name)
-		version, _ := view.Version(ctx) // cached since the provider was configured
-		if risk, applies := rmqtopology.TransientExchangeRisk(version, object.Name); applies && err == nil && !live.Durable {
-			diags.AddAttributeWarning(attrPath, fmt.Sprintf("Exchange %q is not durable", object.Name), risk.String())
-		}
-		// The amq.* exchanges are created with the vhost.
-		found = err == nil || errors.Is(err, rmqadmin.ErrVHostGone) && strings.HasPrefix(object.Name, "amq.")
+		end.Exists, end.VHostGone = err == nil, errors.Is(err, rmqadmin.ErrVHostGone)
+		end.Transient = end.Exists && !live.Durable
+		version, _ = view.Version(ctx) // cached since the provider was configured
 	} else {
-		_, found, err = view.FindQueue(ctx, object.VHost, object.Name)
+		_, end.Exists, err = view.FindQueue(ctx, object.VHost, object.Name)
 	}
-	switch {
-	case err != nil && !errors.Is(err, rmqadmin.ErrNotFound):
+	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 		rt.WarnUnchecked(diags, err)
-	case !found && !isUpdate:
-		diags.AddAttributeWarning(attrPath, fmt.Sprintf("There is no %q", object.Name),
-			fmt.Sprintf("This plan adds a binding that "+
-				"needs %[1]s %[2]q, which vhost %[3]q does not have. Apply fails unless it is created first. Correct the name, "+
-				"or take it from the resource that creates the %[1]s.", object.Kind, object.Name, object.VHost))
-	case !found:
-		diags.AddAttributeError(attrPath, fmt.Sprintf("There is no %q", object.Name),
-			fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. Correct the name, or take "+
-				"it from the resource that creates the %s.", object.Kind, object.Name, object.VHost, object.Kind)+
-				rmqplan.CreateFirstAdvice)
+		return
 	}
+	AddFindings(diags, end.Check(version, isUpdate)...)
 }
 
 // BindingID returns a binding's import id.

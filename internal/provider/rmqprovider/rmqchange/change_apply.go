@@ -45,7 +45,7 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 	}
 	for _, s := range moves {
 		if err := checkStep(ctx, migrationOf(ctx, admin, c.VHost, s), s); err != nil {
-			return fmt.Errorf("queue %q was not moved to %q: %w%s", s.From, s.To, err, overrideHint(err))
+			return fmt.Errorf("queue %q was not moved to %q: %w", s.From, s.To, withOverrideHint(err))
 		}
 	}
 	// Check the permissions again, because the plan may have been made by another RabbitMQ user.

@@ -65,7 +65,7 @@ func (rt *Runtime) checkSteps(
 	}
 	// Look for a backlog only if this Terraform run has refreshed a resource. Otherwise Terraform may be planning again
 	// inside an apply, which must not fail on a backlog that has built up since the first plan.
-	if (!c.KeepsBacklog && !c.Unfinished || c.Options.Discard) && rt.MayQueryBroker(true) {
+	if c.NeedsEmptyQueues() && rt.MayQueryBroker(true) {
 		rt.RefuseLoss(ctx, diags,
 			rmqplan.Loss{VHost: c.VHost, Queues: deletedQueues, Action: rmqplan.ActionRecreate, Accepted: c.Options.Discard})
 	} else if !c.Options.Discard {
@@ -76,25 +76,10 @@ func (rt *Runtime) checkSteps(
 		if diags.HasError() {
 			return
 		}
-		o := migrationOf(ctx, client, c.VHost, s)
-		o.PlannedSources = rt.RoutingOf(c.VHost).plannedSources(s.From)
-		o.ReadOnly = rt.PlansReadOnly(ctx, c.VHost, s.From, diags)
-		switch err := checkStep(ctx, o, s); {
-		case err != nil && o.ReadOnly && !migration.IsRefusal(err):
-			rt.WarnUnchecked(diags, err)
-		case err == nil:
-			rt.warnOfDefaultExchange(ctx, c.VHost, s, diags)
-			rt.warnOfAMQP10(ctx, c.VHost, s, diags)
-		default:
-			detail := tfutil.Sentence(fmt.Errorf("%w%s", err, overrideHint(err)))
-			if migration.NeedsIdle(err) {
-				detail += rt.policyAdvice(ctx, c.VHost, s, deletedQueues)
-			}
-			diags.AddError(fmt.Sprintf("Queue %q cannot be migrated", s.From), detail)
-		}
+		rt.Report(diags, s.Check(c.VHost, rt.gatherStepFacts(ctx, c.VHost, s, deletedQueues, diags))...)
 		// Skip this check if Terraform may be planning again inside an apply, because that plan has not seen the
 		// resources that are applied later.
-		if s.Kind == rmqplan.Move && s.Role == topology.RoleWork && !s.Options.Discard && rt.MayQueryBroker(true) {
+		if s.MayStrand() && rt.MayQueryBroker(true) {
 			rt.refuseStrandedMessages(ctx, j, c.VHost, s, diags)
 		}
 		if bindings, err := journal.PendingBindings(ctx, client.View(), c.VHost, []rmqplan.Step{s}); err == nil &&
@@ -104,14 +89,37 @@ func (rt *Runtime) checkSteps(
 	}
 }
 
+// gatherStepFacts checks a step's migration. The parameter queues lists the queues of all steps of the change.
+func (rt *Runtime) gatherStepFacts(
+	ctx context.Context, vhost string, s rmqplan.Step, queues []string, diags *diag.Diagnostics,
+) (f rmqplan.StepFacts) {
+	client := rt.RabbitMQ.Client
+	f.ReadOnly = rt.PlansReadOnly(ctx, vhost, s.From, diags)
+	o := migrationOf(ctx, client, vhost, s)
+	o.PlannedSources, o.ReadOnly = rt.RoutingOf(vhost).plannedSources(s.From), f.ReadOnly
+	if err := checkStep(ctx, o, s); err != nil {
+		f.Err, f.IsRefusal = withOverrideHint(err), migration.IsRefusal(err)
+		if migration.NeedsIdle(err) {
+			f.Advice = policyAdvice(ctx, client.View(), vhost, s, queues)
+		}
+		return f
+	}
+	if s.GuardsByName() {
+		f.PublishedByName, _ = client.PublishedByName(ctx, vhost) // apply watches the queue for such messages anyway
+	}
+	if f.PublishedByName > 0 {
+		f.Advice = policyAdvice(ctx, client.View(), vhost, s, []string{s.From})
+	}
+	f.HasAMQP10Clients = !s.Options.Discard && client.View().HasAMQP10Clients(ctx, vhost)
+	return f
+}
+
 // refuseStrandedMessages gathers the facts for [rmqplan.CheckStranded].
 func (rt *Runtime) refuseStrandedMessages(
 	ctx context.Context, j *journal.Journal, vhost string, s rmqplan.Step, diags *diag.Diagnostics,
 ) {
 	sources, err := rt.RabbitMQ.Client.View().DeadLetteringByName(ctx, vhost, s.From)
-	if err != nil {
-		rt.WarnUnchecked(diags, err)
-	}
+	rt.WarnUnchecked(diags, err)
 	facts := make([]rmqplan.Source, len(sources))
 	for i, source := range sources {
 		// Treat a migration's temporary queue as the original queue, because apply finishes that migration first.
@@ -157,16 +165,15 @@ func checkRenamePermissions(ctx context.Context, client *rmqadmin.Client, vhost 
 	return checkRecordPermissions(ctx, client, vhost, s)
 }
 
-// overrideHint names the attribute with which the user can override a refusal, if there is one.
-func overrideHint(err error) string {
-	var byNameErr *migration.ByNameError
+// withOverrideHint adds the attribute with which the user can override a refusal, if there is one.
+func withOverrideHint(err error) error {
 	switch {
-	case errors.As(err, &byNameErr):
-		return ". To accept the loss, set allow_default_exchange_loss = true"
+	case errors.As(err, new(*migration.ByNameError)):
+		return fmt.Errorf("%w. To accept the loss, set allow_default_exchange_loss = true", err)
 	case errors.Is(err, migration.ErrMayOverflow):
-		return ". To accept an overflow, set delete_non_empty = true"
+		return fmt.Errorf("%w. To accept an overflow, set delete_non_empty = true", err)
 	default:
-		return ""
+		return err
 	}
 }
 
@@ -176,15 +183,8 @@ func (rt *Runtime) WarnOfNeededBindings(
 ) {
 	for _, b := range bindings {
 		dependentQueues, err := j.QueuesNeeding(ctx, rt.RabbitMQ.Client.View(), b)
-		if err != nil {
-			rt.WarnUnchecked(diags, err)
-		}
-		if len(dependentQueues) > 0 {
-			diags.AddWarning(fmt.Sprintf("Dead letters need a binding of %q", b.Destination),
-				fmt.Sprintf("In vhost %q these queues dead-letter through a binding that this plan removes: %s.\n%s\n"+
-					"The binding stays until they no longer need it.", vhost, rmqplan.QuoteNames(dependentQueues),
-					ListBindings([]rmqtopology.Binding{b})))
-		}
+		rt.WarnUnchecked(diags, err)
+		AddFindings(diags, rmqplan.CheckNeededBinding(vhost, b, dependentQueues)...)
 	}
 }
 
@@ -207,17 +207,13 @@ func (rt *Runtime) WarnOfDuplicates(
 	if len(newBindings) == 0 || rt.Applying.Load() || rt.Claims.Has(VHostKey(vhost), Creates) {
 		return
 	}
+	isReplaced := func(queue string) bool {
+		return slices.Contains(oldQueues, queue) || rt.Claims.Has(QueueObject(vhost, queue).Key(), RenamesFrom)
+	}
 	rt.FollowRoutes(ctx, vhost, &diag.Diagnostics{}, func(m *routes.Map, settings routes.SettingsOf) {
 		for _, b := range newBindings {
-			otherQueues := slices.DeleteFunc(m.DuplicateReceivers(b, settings, toFailureQueue), func(queue string) bool {
-				return slices.Contains(oldQueues, queue) || rt.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), RenamesFrom)
-			})
-			if len(otherQueues) > 0 {
-				diags.AddWarning(fmt.Sprintf("Queue %q will get duplicates", b.Destination),
-					fmt.Sprintf("In vhost %q exchange %q also routes the key %q to %s, so each message is delivered twice. "+
-						"Use another key. To change a delay or a name, edit the existing resource instead of adding one.",
-						vhost, b.Source, b.RoutingKey, rmqplan.QuoteNames(otherQueues)))
-			}
+			receivers := m.DuplicateReceivers(b, settings, toFailureQueue)
+			AddFindings(diags, rmqplan.CheckDuplicates(vhost, b, receivers, isReplaced)...)
 		}
 	})
 }

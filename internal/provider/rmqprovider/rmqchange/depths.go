@@ -25,9 +25,7 @@ func (rt *Runtime) NonEmptyQueues(
 	if err == nil {
 		depths, err = read(view, ctx, vhost, queues)
 	}
-	if err != nil {
-		rt.WarnUnchecked(diags, err)
-	}
+	rt.WarnUnchecked(diags, err)
 	for _, d := range depths {
 		if d.Exists && (!d.Known || d.Total != 0) {
 			nonEmpty = append(nonEmpty, rmqplan.Depth{Queue: d.Queue, Known: d.Known, Text: d.String()})

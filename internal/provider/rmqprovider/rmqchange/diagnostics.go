@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -62,7 +63,10 @@ const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"
 func AddFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
 	for _, f := range findings {
 		if f.Cause != nil {
-			f.Detail = strings.TrimSpace(tfutil.Sentence(f.Cause) + " " + f.Detail)
+			if f.Detail != "" && f.Detail[0] != '\n' {
+				f.Detail = " " + f.Detail
+			}
+			f.Detail = tfutil.Sentence(f.Cause) + f.Detail
 		}
 		var d diag.Diagnostic = diag.NewWarningDiagnostic(f.Summary, f.Detail)
 		if f.Refuses {
@@ -72,5 +76,17 @@ func AddFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
 			d = diag.WithPath(path.Root(f.Attribute), d)
 		}
 		diags.Append(d)
+	}
+}
+
+// reporter remembers the keys of the findings that a run has reported.
+type reporter struct{ reportedKeys sync.Map }
+
+// Report is [AddFindings] for findings that may have a key. It adds only the first finding with each key.
+func (r *reporter) Report(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
+	for _, f := range findings {
+		if _, wasReported := r.reportedKeys.LoadOrStore(f.Key, true); f.Key == "" || !wasReported {
+			AddFindings(diags, f)
+		}
 	}
 }

@@ -68,20 +68,11 @@ func TakeOverBindings(
 		if err != nil {
 			return err
 		}
-		steps = append(steps, step)
-		for i, b := range step.RenameBindings(bindings) {
-			if len(rmqplan.IntersectBindings([]rmqtopology.Binding{b}, targetBindings)) == 0 {
-				if j.WillUnbind(bindings[i]) {
-					// Do not copy a binding that is about to be removed, because no resource would remove the copy.
-					continue
-				}
-				if err := admin.Bind(ctx, want.VHost, b); err != nil {
-					return err
-				}
-			} else if isRevert && !j.WillUnbind(b) {
-				// Remove the copy that the reverted rename made. The binding's resource still manages the original, so
-				// it would not remove the copy.
-				steps = append(steps, rmqplan.Step{Kind: rmqplan.Unbind, Binding: &bindings[i]})
+		copies, unbinds := step.TakeOver(bindings, targetBindings, isRevert, j.WillUnbind)
+		steps = append(append(steps, step), unbinds...)
+		for _, b := range copies {
+			if err := admin.Bind(ctx, want.VHost, b); err != nil {
+				return err
 			}
 		}
 	}
@@ -126,7 +117,7 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 	}
 	if len(lostBindings) > 0 {
 		return errors.Join(createErr, fmt.Errorf("these bindings of exchange %q could not be restored. Recreate by hand any "+
-			"that no resource manages:\n%s", want.Name, ListBindings(lostBindings)))
+			"that no resource manages:\n%s", want.Name, rmqplan.ListBindings(lostBindings)))
 	}
 	return createErr
 }

@@ -61,9 +61,7 @@ func (rt *Runtime) gatherFacts(
 
 // ok reports whether a read succeeded, and warns if not.
 func (g *gathering) ok(err error) bool {
-	if err != nil {
-		g.rt.WarnUnchecked(g.diags, err)
-	}
+	g.rt.WarnUnchecked(g.diags, err)
 	return err == nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -64,7 +65,7 @@ func (g *Deletions) String() string {
 		"\nTo recreate them, apply a configuration that has them."
 	if len(foreignBindings) > 0 {
 		text += " These bindings were deleted too. Recreate by hand any that no resource manages:\n" +
-			ListBindings(foreignBindings)
+			rmqplan.ListBindings(foreignBindings)
 	}
 	return text
 }

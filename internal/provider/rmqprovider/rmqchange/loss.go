@@ -2,7 +2,6 @@ package rmqchange
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -30,37 +29,23 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 	if (p.Destroyed || len(p.After) > 0) && !p.IsReplacementCreate && !rt.Claim(p.Before, p.After, p.Adopts, diags) {
 		return
 	}
-	action, deletedQueues := rmqplan.ActionDestroy, p.Before
-	switch {
-	case p.Destroyed:
-	case len(p.Before) > 0 && p.Replaced:
-		action = rmqplan.ActionReplace
-	case len(p.Before) > 0:
-		return
-	default: // -replace and a tainted resource are planned like a create
-		action = rmqplan.ActionReplace
-		deletedQueues = slices.DeleteFunc(slices.Clone(p.After), func(o Object) bool {
-			return !p.IsReplacementCreate && !rt.IsInState(o.Key())
-		})
+	owned := func(objects []Object) (queues []rmqplan.OwnedQueue) {
+		for _, o := range objects {
+			queues = append(queues, rmqplan.OwnedQueue{
+				VHost: o.VHost, Name: o.Name, InState: rt.IsInState(o.Key()), Adoptable: rt.Claims.Has(o.Key(), adoptable),
+			})
+		}
+		return queues
 	}
-	if len(deletedQueues) == 0 {
-		return
+	l := rmqplan.Removal{
+		Before: owned(p.Before), After: owned(p.After), Destroyed: p.Destroyed, Replaced: p.Replaced,
+		IsReplacementCreate: p.IsReplacementCreate,
+	}.Loss()
+	await := func(client *rmqadmin.Client) error { return client.AwaitMembers(ctx, l.VHost, l.Queues...) }
+	if len(l.Queues) > 0 && (l.MayBeAdopted || !rt.refuseAwayMember(diags, await)) {
+		l.Queues, l.Accepted = append(l.Queues, p.AlsoEmpty...), p.DeleteNonEmpty
+		rt.RefuseLoss(ctx, diags, l)
 	}
-	names := make([]string, len(deletedQueues))
-	mayBeAdopted := slices.Equal(deletedQueues, p.After)
-	for i, o := range deletedQueues {
-		names[i] = o.Name
-		mayBeAdopted = mayBeAdopted && rt.Claims.Has(o.Key(), adoptable)
-	}
-	if !mayBeAdopted && rt.refuseAwayMember(diags, func(client *rmqadmin.Client) error {
-		return client.AwaitMembers(ctx, deletedQueues[0].VHost, names...)
-	}) {
-		return
-	}
-	rt.RefuseLoss(ctx, diags, rmqplan.Loss{
-		VHost: deletedQueues[0].VHost, Queues: slices.Concat(names, p.AlsoEmpty), Action: action, Accepted: p.DeleteNonEmpty,
-		MayBeAdopted: mayBeAdopted,
-	})
 }
 
 // RefuseLoss refuses to delete queues that hold messages.
@@ -83,8 +68,7 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l rm
 	}
 }
 
-// refuseUncountableQueues refuses to delete queues that apply could not prove empty, because it cannot count their
-// messages.
+// refuseUncountableQueues gathers the facts for [rmqplan.CheckUncountable].
 func (rt *Runtime) refuseUncountableQueues(
 	ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics,
 ) {
@@ -93,16 +77,9 @@ func (rt *Runtime) refuseUncountableQueues(
 		return
 	}
 	names, reason, err := view.UncountableQueues(ctx, vhost, queues)
-	if err != nil {
-		rt.WarnUnchecked(diags, err)
-	}
-	if len(names) > 0 && !rt.PlansReadOnly(ctx, vhost, names[0], diags) {
-		diags.AddError(fmt.Sprintf("Queue %q cannot be proven empty", names[0]),
-			fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
-				"other objects. %s. To accept the loss of any messages, set delete_non_empty = true without "+
-				"on_argument_change = %q; before a destroy, apply that setting first.",
-				rmqplan.QuoteNames(names), vhost, reason, rmqplan.OnChangeMigrate))
-	}
+	rt.WarnUnchecked(diags, err)
+	isReadOnly := len(names) > 0 && rt.PlansReadOnly(ctx, vhost, names[0], diags)
+	AddFindings(diags, rmqplan.CheckUncountable(vhost, names, reason, isReadOnly)...)
 }
 
 // BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does

@@ -11,21 +11,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// A quorum queue is not deleted while one of its members, the nodes with a replica, is away. A change that needs the
-// delete is refused. A queue that is only left over stays, and a pending step deletes it later.
-
-// awaitMembers waits for the members of the queues that the steps cannot do without deleting. These are the queues to
-// recreate, and old work queues, whose consumers and publishers would otherwise keep using them. A classic queue
-// cannot even be moved without its node.
+// awaitMembers waits for the members of the queues that the steps cannot do without deleting.
 func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, steps []rmqplan.Step) error {
 	for _, s := range steps {
 		live, _, _ := client.View().FindQueue(ctx, vhost, s.From) // the reads below report an error
-		if s.Kind == rmqplan.Move && s.Role != topology.RoleWork && live.Type == rmqtopology.Quorum {
+		if !s.NeedsMembers(live.Type) {
 			continue
 		}
 		// An interrupted migration must run in any case, to let messages flow again.
@@ -47,12 +40,10 @@ func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmi
 		return false
 	}
 	if err = await(client); rmqadmin.IsMemberAway(err) {
-		diags.AddError("A node is away", tfutil.Sentence(err))
+		AddFindings(diags, rmqplan.MemberAway(err))
 		return true
 	}
-	if err != nil {
-		rt.WarnUnchecked(diags, err)
-	}
+	rt.WarnUnchecked(diags, err)
 	return false
 }
 

@@ -40,10 +40,10 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, d
 		return writePolicy(ctx, false) // Run skips the policy if the queue already matched
 	}
 	if migration.IsRefusal(err) && !report.Resumed {
-		return fmt.Errorf("%w%s. The queue was not changed", err, overrideHint(err))
+		return fmt.Errorf("%w. The queue was not changed", withOverrideHint(err))
 	}
 	if _, wasUndone := errors.AsType[*migration.UndoneError](err); wasUndone && migration.NeedsIdle(err) {
-		return fmt.Errorf("%w%s.%s", err, overrideHint(err), rt.policyAdvice(ctx, vhost, s, []string{s.From}))
+		return fmt.Errorf("%w.%s", withOverrideHint(err), policyAdvice(ctx, admin.View(), vhost, s, []string{s.From}))
 	}
 	if !shouldCleanUpNow(err) {
 		return unfinishedError(err, vhost, s.From, report)
@@ -63,8 +63,8 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, d
 	if _, cleanupErr := rt.runMigration(ctx, o, s.Options); cleanupErr != nil {
 		return unfinishedError(err, vhost, s.From, report)
 	}
-	return fmt.Errorf("%w%s. The queue has its bindings and messages: apply again to finish the change", err,
-		overrideHint(err))
+	return fmt.Errorf("%w. The queue has its bindings and messages: apply again to finish the change",
+		withOverrideHint(err))
 }
 
 // shouldCleanUpNow reports whether a failed migration should be cleaned up at once. It is false for the errors
@@ -109,8 +109,8 @@ func (rt *Runtime) move(
 	}
 	report, err := rt.runMigration(ctx, o, s.Options)
 	if migration.NeedsIdle(err) {
-		return fmt.Errorf("%w%s. Queue %q has the bindings now, and the old queue stays. Move those publishers to the new "+
-			"name, and apply again to move their messages and delete it", err, overrideHint(err), s.To)
+		return fmt.Errorf("%w. Queue %q has the bindings now, and the old queue stays. Move those publishers to the new "+
+			"name, and apply again to move their messages and delete it", withOverrideHint(err), s.To)
 	}
 	if err != nil {
 		return unfinishedError(err, vhost, s.From, report)
@@ -125,15 +125,6 @@ func (rt *Runtime) move(
 func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
 	if report != (migration.Report{HasLeftover: report.HasLeftover}) {
 		diags.AddWarning(fmt.Sprintf("Queue %q was migrated", queue), describeReport(vhost, queue, report)+".")
-	}
-}
-
-// warnOfAMQP10 warns before a migration copies messages that clients of AMQP 1.0 may have published.
-func (rt *Runtime) warnOfAMQP10(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) {
-	if !s.Options.Discard && rt.RabbitMQ.Client.View().HasAMQP10Clients(ctx, vhost) {
-		diags.AddWarning(fmt.Sprintf("Queue %q may have messages of AMQP 1.0", s.From),
-			fmt.Sprintf("Vhost %q has clients of AMQP 1.0, and the migration copies the queue's messages. %s. If consumers "+
-				"need those, stop the publishers and let the queue drain before you apply.", vhost, rmqtopology.AMQP10Loss))
 	}
 }
 
@@ -177,7 +168,7 @@ func unfinishedError(err error, vhost, queue string, report migration.Report) er
 	if errors.Is(err, context.DeadlineExceeded) {
 		text += ". The resource's timeouts attribute sets the time limit"
 	}
-	return fmt.Errorf("%w%s.\nProgress: %s", err, overrideHint(err), text)
+	return fmt.Errorf("%w.\nProgress: %s", withOverrideHint(err), text)
 }
 
 // SafeDelete deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.

@@ -1,12 +1,10 @@
 package rmqchange
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -14,7 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -107,20 +104,22 @@ func (c *creation) findMissing(ctx context.Context) error {
 		return err
 	}
 	for i, q := range c.Objects.Queues {
-		switch {
-		case live[i] == nil:
+		if live[i] == nil {
 			c.missingQueues = append(c.missingQueues, q)
-		case !c.Adopt:
-			return c.existsError(q, *live[i])
-		default:
-			if differences := rmqplan.QueueDifferences(q, StateArguments(*live[i]), c.Ignore); len(differences) > 0 {
-				return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's arguments:\n%s\n"+
-					"Accept a difference with ignore_arguments, or import the queue to replace it:\n%s",
-					q.Name, c.VHost, rmqplan.DescribeDifferences(differences), tfutil.ImportBlock(c.ResourceType, c.ImportID))
-			}
-			if err := c.admin.RequireLeaders(ctx, c.VHost, q.Name); err != nil {
-				return err
-			}
+			continue
+		}
+		takeover := rmqplan.Takeover{
+			VHost: c.VHost, Adopt: c.Adopt, Ignore: c.Ignore, Cause: tfutil.ExistsCause,
+			ImportBlock: tfutil.ImportBlock(c.ResourceType, c.ImportID),
+		}
+		if c.rt.WasCreated(QueueObject(c.VHost, q.Name).Key()) {
+			takeover.Cause = "This apply created it for another resource with the same name. Rename or remove one of them."
+		}
+		if err := takeover.Refuse(q, StateArguments(*live[i])); err != nil {
+			return err
+		}
+		if err := c.admin.RequireLeaders(ctx, c.VHost, q.Name); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -224,7 +223,7 @@ func (c *creation) restoreBindings(ctx context.Context) error {
 	if len(lostBindings) > 0 {
 		c.Diags.AddWarning("Bindings of a replaced queue are gone",
 			fmt.Sprintf("In vhost %q these bindings could not be restored, because their exchanges no longer exist:\n%s",
-				c.VHost, ListBindings(lostBindings)))
+				c.VHost, rmqplan.ListBindings(lostBindings)))
 	}
 	return nil
 }
@@ -328,18 +327,6 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 	return nil
 }
 
-// existsError says that a queue already exists, and how to take it over.
-func (c *creation) existsError(want rmqtopology.Queue, live rmqadmin.LiveQueue) error {
-	cause := tfutil.ExistsCause
-	if c.rt.WasCreated(tfutil.ObjectKey("queue", c.VHost, want.Name)) {
-		cause = "This apply created it for another resource with the same name. Rename or remove one of them."
-	}
-	return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import "+
-		"it:\n%s\nor set adopt_existing = true", want.Name, c.VHost,
-		rmqplan.DescribeComparison("Its arguments", want, StateArguments(live), c.Ignore),
-		cause, tfutil.ImportBlock(c.ResourceType, c.ImportID))
-}
-
 // NamedQueues returns queues that have only a name.
 func NamedQueues(names []string) []rmqtopology.Queue {
 	queues := make([]rmqtopology.Queue, len(names))
@@ -369,14 +356,5 @@ func BindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.
 	return out
 }
 
-// ListBindings describes bindings, one on each line.
-func ListBindings(bindings []rmqtopology.Binding) string {
-	lines := make([]string, len(bindings))
-	for i, b := range bindings {
-		lines[i] = fmt.Sprintf("  exchange %q to %s %q with key %q", b.Source, cmp.Or(b.DestinationType, rmqtopology.BindingToQueue), b.Destination, b.RoutingKey)
-		if len(b.Arguments) > 0 {
-			lines[i] += " and arguments " + topology.CanonicalJSON(b.Arguments)
-		}
-	}
-	return strings.Join(lines, "\n")
-}
+// ListBindings is [rmqplan.ListBindings].
+func ListBindings(bindings []rmqtopology.Binding) string { return rmqplan.ListBindings(bindings) }

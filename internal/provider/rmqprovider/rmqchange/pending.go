@@ -35,12 +35,7 @@ type vhostChanges struct {
 }
 
 func (rt *Runtime) changesOf(vhost string) *vhostChanges {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if rt.changes[vhost] == nil {
-		rt.changes[vhost] = &vhostChanges{}
-	}
-	return rt.changes[vhost]
+	return rt.changes.get(vhost, func() *vhostChanges { return &vhostChanges{} })
 }
 
 // RoutesLock returns a vhost's lock. Hold it for reading to change queues, and for writing to keep the routes stable.

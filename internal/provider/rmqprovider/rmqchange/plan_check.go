@@ -2,8 +2,6 @@ package rmqchange
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -40,18 +38,14 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 		return true
 	}
 	if client.VHostGone(ctx, p.VHost) {
-		rt.warnUncheckedOnce.Do(func() {
-			diags.AddWarning(fmt.Sprintf("Vhost %q does not exist", p.VHost),
-				"This plan creates objects in the vhost. Create the vhost first, "+
-					"or in the same run.")
-		})
+		rt.Report(diags, rmqplan.VHostMissing(p.VHost))
 		return true
 	}
 	facts, needs := rt.gatherFacts(ctx, client, p, diags)
 	AddFindings(diags, p.Check(facts)...)
 	if needs.Routes {
 		rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
-			rt.addNewFindings(diags, p.CheckCycles(facts, m, settings))
+			rt.Report(diags, p.CheckCycles(facts, m, settings)...)
 		})
 	}
 	return !diags.HasError()
@@ -73,34 +67,7 @@ func (rt *Runtime) noteAdoptable(ctx context.Context, view *rmqadmin.View, p rmq
 	}
 }
 
-// WarnUnchecked warns once that the plan was not checked against the broker, and gives the reason. Endpoints of two
-// clusters are an error, because apply would refuse them.
-func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
-	if errors.Is(err, errNotConfigured) || rt.Applying.Load() {
-		return // RefuseUnconfigured or the write reports it
-	}
-	if errors.Is(err, rmqadmin.ErrOtherCluster) {
-		diags.AddError("The endpoints belong to different brokers", tfutil.Sentence(err))
-		return
-	}
-	rt.warnUncheckedOnce.Do(func() {
-		diags.AddWarning("The plan was not checked against the broker",
-			tfutil.Sentence(err)+" This plan may not report existing objects, policies, "+
-				"hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
-				"Apply still refuses to take over existing objects or to delete queues that hold messages.")
-	})
-}
-
 // RefuseExisting reports [rmqplan.RefuseExisting]. A run that has refreshed a resource is certainly a plan.
 func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, summary, detail string) {
 	AddFindings(diags, rmqplan.RefuseExisting(rt.Refreshed.Load(), summary, detail))
-}
-
-// addNewFindings adds the findings whose keys the run has not reported yet.
-func (rt *Runtime) addNewFindings(diags *diag.Diagnostics, found rmqplan.Findings) {
-	for _, f := range found {
-		if _, wasReported := rt.reportedKeys.LoadOrStore(f.Key, true); !wasReported {
-			AddFindings(diags, f)
-		}
-	}
 }

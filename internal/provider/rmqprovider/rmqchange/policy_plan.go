@@ -46,11 +46,7 @@ func (rt *Runtime) PlannedPolicies(
 func (rt *Runtime) managesPolicy(ctx context.Context, vhost, name string) bool {
 	key := tfutil.ObjectKey("policy", vhost, name)
 	isManaged := func() bool { return rt.Claims.Has(key, Keeps) }
-	defer rt.Locks.Lock(key)()
-	if _, wasAwaited := rt.awaitedPolicies.LoadOrStore(key, true); wasAwaited {
-		return isManaged()
-	}
-	return rt.Claims.Await(ctx, isManaged)
+	return rt.awaitedPolicies.get(key, func() bool { return rt.Claims.Await(ctx, isManaged) }) || isManaged()
 }
 
 // ErrNoPolicymaker means that the provider's user may not write a queue's own policy, which is the policy that the

@@ -39,14 +39,11 @@ var builtInExchanges = []routes.Exchange{
 
 // RoutingOf returns the live and planned routes of a vhost.
 func (rt *Runtime) RoutingOf(vhost string) *Routing {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if rt.routing[vhost] == nil {
-		rt.routing[vhost] = &Routing{
+	return rt.routing.get(vhost, func() *Routing {
+		return &Routing{
 			plannedObjects: []routes.VHost{{Exchanges: builtInExchanges}}, Queues: map[string]rmqtopology.Queue{},
 		}
-	}
-	return rt.routing[vhost]
+	})
 }
 
 // Plan adds objects that the apply will create or keep.

@@ -29,27 +29,22 @@ type Runtime struct {
 		ReportOnce  sync.Once
 	}
 
-	// warnUncheckedOnce limits [Runtime.WarnUnchecked] to one warning.
-	warnUncheckedOnce sync.Once
-	// warnReadOnlyOnce limits [Runtime.WarnReadOnly] to one warning.
-	warnReadOnlyOnce sync.Once
-	// awaitedPolicies has the keys of the policies that [Runtime.managesPolicy] has waited for.
-	awaitedPolicies sync.Map
-	// reportedKeys has the keys of the findings that the run has reported.
-	reportedKeys sync.Map
+	reporter
+
+	// routing and changes are by vhost.
+	routing cache[*Routing]
+	changes cache[*vhostChanges]
+	// snapshots has each vhost as imports with convention = "custom" read it.
+	snapshots cache[*adopt.VHost]
+	// awaitedPolicies has the policies that [Runtime.managesPolicy] has waited for.
+	awaitedPolicies cache[bool]
+	// TrialCache has RabbitMQ's reason for refusing the object of each trial, or "".
+	TrialCache cache[string]
 
 	mu sync.Mutex
-	// routing has the live and planned routes, by vhost.
-	routing map[string]*Routing
-	// changes holds, by vhost, the unfinished parts of changes, such as an old queue still to be deleted, and their
-	// locks.
-	changes map[string]*vhostChanges
-	// snapshotReaders has a function for each vhost that reads it once, for imports with convention = "custom".
-	snapshotReaders map[string]func() (*adopt.VHost, error)
 	// Claims has this run's planned actions on objects.
-	Claims     *Claims
-	TrialCache TrialCache
-	Deletions  Deletions
+	Claims    *Claims
+	Deletions Deletions
 	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
 	KeepsAny atomic.Bool
 	// hasRefusedLoss is true once the plan has failed because queues hold messages.
@@ -63,10 +58,9 @@ type Runtime struct {
 // NewRuntime returns the runtime of a provider that is not configured yet.
 func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{
-		Run:    defaults,
-		Claims: newClaims(), routing: map[string]*Routing{},
+		Run:           defaults,
+		Claims:        newClaims(),
 		savedBindings: map[string][]rmqtopology.Binding{}, savedArguments: map[string]map[string]string{},
-		changes: map[string]*vhostChanges{}, snapshotReaders: map[string]func() (*adopt.VHost, error){},
 	}
 }
 
@@ -168,15 +162,8 @@ func (rt *Runtime) AdoptionSnapshot(ctx context.Context, vhost string) (*adopt.V
 	if err != nil {
 		return nil, err
 	}
-	rt.mu.Lock()
-	read := rt.snapshotReaders[vhost]
-	if read == nil {
-		read = sync.OnceValues(func() (*adopt.VHost, error) {
-			snapshot, err := client.Snapshot(ctx, vhost)
-			return adopt.New(snapshot), err
-		})
-		rt.snapshotReaders[vhost] = read
-	}
-	rt.mu.Unlock()
-	return read()
+	return rt.snapshots.Once(vhost, func() (*adopt.VHost, error) {
+		snapshot, err := client.Snapshot(ctx, vhost)
+		return adopt.New(snapshot), err
+	})
 }

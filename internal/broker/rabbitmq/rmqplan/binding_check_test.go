@@ -1,0 +1,54 @@
+package rmqplan
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+func TestBindingRules(t *testing.T) {
+	t.Parallel()
+	b := rmqtopology.Binding{Source: "x", Destination: "q"}
+	isOld, transient := func(q string) bool { return q == "old" }, BindingEnd{Name: "x", Exists: true, Transient: true}
+	for i, test := range []struct {
+		found Findings
+		want  string
+	}{
+		{BindingEnd{Name: "x", Attribute: "source"}.Check("4.2", true), `Error[source]: There is no "x"|-target`},
+		{BindingEnd{Name: "x", VHostGone: true}.Check("4.2", false), `Warning: There is no "x"|Apply fails unless`},
+		{BindingEnd{Name: "x", Exists: true}.Check("4.2", true), ""},
+		{BindingEnd{Name: "amq.topic", VHostGone: true}.Check("4.2", true), ""},
+		{transient.Check("4.2", true), `Warning: Exchange "x" is not durable`},
+		{transient.Check("4.3", true), ""},
+		{CheckNeededBinding("/", b, []string{"t"}), `Warning: Dead letters need a binding of "q"|"t"|"x" to queue "q"`},
+		{CheckNeededBinding("/", b, nil), ""},
+		{CheckDuplicates("/", b, []string{"old", "other"}, isOld), `Warning: Queue "q" will get duplicates|to "other",`},
+		{CheckDuplicates("/", b, []string{"old"}, isOld), ""},
+	} {
+		expect(t, fmt.Sprint("case ", i), test.found, test.want)
+	}
+}
+
+func TestRenameTakesOverBindings(t *testing.T) {
+	t.Parallel()
+	s, old := Step{Kind: Rename, From: "old", To: "new"}, []rmqtopology.Binding{{Source: "old", Destination: "q"}}
+	for i, test := range []struct {
+		target          []rmqtopology.Binding
+		isRevert        bool
+		removed         string
+		copies, unbinds int
+	}{
+		{nil, false, "", 1, 0},
+		{nil, false, "old", 0, 0},
+		{s.RenameBindings(old), false, "", 0, 0},
+		{s.RenameBindings(old), true, "", 0, 1},
+		{s.RenameBindings(old), true, "new", 0, 0},
+	} {
+		willUnbind := func(b rmqtopology.Binding) bool { return b.Source == test.removed }
+		copies, unbinds := s.TakeOver(old, test.target, test.isRevert, willUnbind)
+		if len(copies) != test.copies || len(unbinds) != test.unbinds {
+			t.Errorf("case %d: copies %v, and unbinds %v", i, copies, unbinds)
+		}
+	}
+}

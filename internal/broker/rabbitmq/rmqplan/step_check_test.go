@@ -1,0 +1,98 @@
+package rmqplan
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+func TestStepCheck(t *testing.T) {
+	t.Parallel()
+	const refused, byName = `Error: Queue "q" cannot be migrated|busy|advice`, `Warning: Queue "q" may get messages|2 mes`
+	busy, work, discard := errors.New("busy"), topology.RoleWork, Options{Discard: true}
+	for i, test := range []struct {
+		role    topology.Role
+		options Options
+		facts   StepFacts
+		want    string
+	}{
+		{work, Options{}, StepFacts{}, ""},
+		{work, Options{}, StepFacts{Err: busy, Advice: "advice"}, refused},
+		{work, Options{}, StepFacts{Err: busy, Advice: "advice", ReadOnly: true, IsRefusal: true}, refused},
+		{work, Options{}, StepFacts{Err: busy, ReadOnly: true}, "Warning: The plan was not checked|busy"},
+		{work, Options{}, StepFacts{PublishedByName: 2}, byName},
+		{topology.RoleHold, Options{}, StepFacts{PublishedByName: 2}, ""},
+		{work, Options{AllowDefaultExchangeLoss: true}, StepFacts{PublishedByName: 2}, ""},
+		{work, Options{}, StepFacts{HasAMQP10Clients: true}, `Warning: Queue "q" may have messages of AMQP 1.0`},
+		{work, discard, StepFacts{PublishedByName: 2, HasAMQP10Clients: true}, ""},
+	} {
+		s := Step{From: "q", Role: test.role, Options: test.options}
+		expect(t, fmt.Sprint("case ", i), s.Check("/", test.facts), test.want)
+	}
+}
+
+// Only an old quorum queue without consumers may outlast a node's absence.
+func TestNeedsMembers(t *testing.T) {
+	t.Parallel()
+	hold := Step{Kind: Move, Role: topology.RoleHold}
+	if hold.NeedsMembers(rmqtopology.Quorum) || !hold.NeedsMembers(rmqtopology.Classic) ||
+		!(Step{Kind: Update, Role: topology.RoleHold}).NeedsMembers(rmqtopology.Quorum) ||
+		!(Step{Kind: Move, Role: topology.RoleWork}).NeedsMembers(rmqtopology.Quorum) {
+		t.Error("the wrong steps wait for a member")
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	t.Parallel()
+	live, limited := quorum(topology.Arguments{}).Arguments, quorum(topology.Arguments{"x-max-length": int64(5)})
+	advice := func(from string, q rmqtopology.Queue) string {
+		return QueueStep(from, q, Options{}).PolicyAdvice("/", live, []string{from}, nil)
+	}
+	other := []rmqtopology.Policy{{Pattern: ".", ApplyTo: "exchanges", Priority: 4, Definition: topology.Arguments{}}}
+	for i, test := range []struct{ got, want string }{
+		{advice("q", limited), "\"max-length\" = 5\n    }\n    allow_message_loss = true"},
+		{advice("renamed", limited), ""},
+		{advice("q", classic(topology.Arguments{})), ""},
+		{AlternateAdvice("/", "x", "${a}", nil), `"alternate-exchange" = "$${a}"`},
+		{AlternateAdvice("/", "x", "a", other), "priority = 5"},
+	} {
+		if !strings.Contains(test.got, test.want) || test.want == "" && test.got != "" {
+			t.Errorf("case %d: %q, want %q", i, test.got, test.want)
+		}
+	}
+}
+
+func TestPermissionRules(t *testing.T) {
+	t.Parallel()
+	for i, test := range []struct {
+		found Findings
+		want  string
+	}{
+		{CheckForbiddenTrial("queue", "/", "q", true, false), `Warning: The replacement of "q" was not tested|"q-trial-"`},
+		{CheckForbiddenTrial("queue", "/", "q", false, false), ""},
+		{CheckForbiddenTrial("queue", "/", "q", true, true), ""},
+		{CheckUncountable("/", []string{"q"}, "Why", false), `Error: Queue "q" cannot be proven empty|Why`},
+		{CheckUncountable("/", []string{"q"}, "Why", true), ""},
+		{CheckUncountable("/", nil, "", false), ""},
+	} {
+		expect(t, fmt.Sprint("case ", i), test.found, test.want)
+	}
+}
+
+func TestTakeover(t *testing.T) {
+	t.Parallel()
+	q, limited := quorum(topology.Arguments{}), quorum(topology.Arguments{"x-max-length": int64(5)})
+	for want, err := range map[string]error{
+		"already exists":    Takeover{}.Refuse(q, q.Arguments.Canonical()),
+		"cannot be adopted": Takeover{Adopt: true}.Refuse(q, limited.Arguments.Canonical()),
+		"<nil>":             Takeover{Adopt: true, Ignore: []string{"x-max-length"}}.Refuse(q, limited.Arguments.Canonical()),
+	} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}
