@@ -49,16 +49,8 @@ var (
 	_ resource.ResourceWithIdentity = (*bindingResource)(nil)
 )
 
-func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = topicIdentity.Schema()
-}
-
-func (*holdLadderResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = ladderIdentity.Schema()
-}
-
-func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = failureQueueIdentity.Schema()
+func (l *lifecycle) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+	resp.IdentitySchema = l.identity.Schema()
 }
 
 func (*exchangeResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {

@@ -31,7 +31,7 @@ func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderMode
 		values[i] = types.StringValue(strings.TrimSpace(delay))
 	}
 	m.Delays = types.ListValueMust(types.StringType, values)
-	objects, err := r.objects(ctx, m, nil)
+	objects, err := m.objects(ctx, r.role, nil)
 	m.Queues = holdRefList(objects.HoldRefs())
 	return err
 }

@@ -72,3 +72,8 @@ func (m *holdLadderModel) queueNames() []string {
 	}
 	return slices.Sorted(maps.Keys(names))
 }
+
+func (m *holdLadderModel) hasKnownNames() bool { return !m.Queues.IsUnknown() }
+
+// migrates is true, because hold queues always keep their messages.
+func (*holdLadderModel) migrates() bool { return true }

@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -11,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -24,6 +26,9 @@ type queueModel interface {
 	part() *partModel
 	changes() *changeModel
 	queueNames() []string
+	// hasKnownNames reports whether queueNames is final.
+	hasKnownNames() bool
+	migrates() bool
 	queueArguments(ctx context.Context) byQueue
 	queuePolicies(ctx context.Context) byQueue
 	setQueueArguments(arguments byQueue)
@@ -46,18 +51,28 @@ func orNil[M interface {
 	return m
 }
 
-// lifecycle has the parts of plan, create, read and update that all queue resources share.
+// lifecycle is the part that all queue resources share.
 type lifecycle struct {
-	rt       *Runtime
+	rmqconfig.Base
+	role     topology.Role
 	typeName string
+	identity tfutil.IdentityForm
 	// noun and policies name the resource and its policies in errors.
 	noun, policies string
+}
+
+func (l *lifecycle) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName, resp.ResourceBehavior.MutableIdentity = l.typeName, true // a rename is an update
+}
+
+func (l *lifecycle) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	l.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // beginPlan fills in settings_via and the provider's defaults for the vhost, convention and consumer group, and reports
 // whether those three are known. Only a change of the vhost replaces a resource, because messages cannot be routed
 // between vhosts. The parameter state is nil for a create.
-func (l lifecycle) beginPlan(
+func (l *lifecycle) beginPlan(
 	ctx context.Context, config *partModel, plan, state queueModel, defaultVia types.String,
 	resp *resource.ModifyPlanResponse,
 ) (known bool) {
@@ -70,18 +85,18 @@ func (l lifecycle) beginPlan(
 	m.VHost, m.Convention, m.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
 	plan.changes().Migrating = types.BoolNull()
 	m.planSettingsVia(config, statePart, defaultVia)
-	l.rt.RefuseUnconfigured(&resp.Diagnostics)
+	l.Runtime.RefuseUnconfigured(&resp.Diagnostics)
 	tfutil.StoreDeleteAnyway(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
-	known = m.resolveDefaults(l.rt, statePart)
+	known = m.resolveDefaults(l.Runtime, statePart)
 	if state != nil {
 		tfutil.ReplaceChanged(resp, map[string][2]attr.Value{"vhost": {statePart.VHost, m.VHost}})
 	}
 	return known
 }
 
-// planKnown checks a resource whose configuration is known, and plans its queues. It returns the objects with their
+// planResource checks a resource whose configuration is known, and plans its queues. It returns the objects with their
 // policies. The parameter state is nil if the resource is created, or replaced in another vhost.
-func (l lifecycle) planKnown(
+func (l *lifecycle) planResource(
 	ctx context.Context, plan, state queueModel, p rmqplan.Resource, diags *diag.Diagnostics,
 ) (objects rmqtopology.Objects, ok bool) {
 	m := plan.part()
@@ -94,8 +109,8 @@ func (l lifecycle) planKnown(
 		p.StateArguments = state.queueArguments(ctx)
 	}
 	var mergeErr error
-	p.Objects, mergeErr = withPolicies(ctx, l.rt, m, p.Acknowledged, p.Objects, diags)
-	if ok = l.rt.CheckPlan(ctx, p, diags); ok {
+	p.Objects, mergeErr = withPolicies(ctx, l.Runtime, m, p.Acknowledged, p.Objects, diags)
+	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
 		l.planQueues(ctx, plan, state, p.Objects.Queues, mergeErr, diags)
 	}
 	return p.Objects, ok
@@ -103,14 +118,14 @@ func (l lifecycle) planKnown(
 
 // planQueues plans the queues' arguments and policies. mergeErr is set if the policies to merge could not be read,
 // which leaves the planned policies unknown.
-func (l lifecycle) planQueues(
+func (l *lifecycle) planQueues(
 	ctx context.Context, plan, state queueModel, queues []rmqtopology.Queue, mergeErr error, diags *diag.Diagnostics,
 ) {
 	m := plan.part()
 	ignore := tfutil.StringsOf(ctx, m.IgnoreArguments)
 	var stateArgs, statePolicies byQueue
 	if state == nil {
-		queues = l.rt.WithLiveIgnoredArguments(ctx, m.VHost.ValueString(), queues, ignore)
+		queues = l.Runtime.WithLiveIgnoredArguments(ctx, m.VHost.ValueString(), queues, ignore)
 	} else {
 		stateArgs = state.queueArguments(ctx)
 		// A ladder can keep some queues although its first one is new.
@@ -122,10 +137,27 @@ func (l lifecycle) planQueues(
 	plan.setQueueArguments(rmqplan.PlanArguments(queues, stateArgs, ignore))
 	if mergeErr != nil {
 		plan.markPoliciesUnknown()
-		l.rt.WarnUnchecked(diags, mergeErr)
+		l.Runtime.WarnUnchecked(diags, mergeErr)
 		return
 	}
-	plan.setQueuePolicies(planPolicies(ctx, l.rt, m, queues, statePolicies, diags))
+	plan.setQueuePolicies(planPolicies(ctx, l.Runtime, m, queues, statePolicies, diags))
+}
+
+// checkQueues claims the resource's queues, and checks those that the plan deletes. The parameter state is nil for a
+// create, and plan is nil for a destroy. p has what only the caller knows.
+func (l *lifecycle) checkQueues(
+	ctx context.Context, plan, state queueModel, p rmqchange.QueuePlan, resp *resource.ModifyPlanResponse,
+) {
+	m := cmp.Or(plan, state).part()
+	p.Destroyed, p.Replaced = plan == nil, len(resp.RequiresReplace) > 0
+	p.DeleteNonEmpty, p.Adopts = m.DeleteNonEmpty.ValueBool(), m.AdoptExisting.ValueBool()
+	if state != nil {
+		p.Before = rmqchange.QueueObjects(state.part().VHost.ValueString(), state.queueNames())
+	}
+	if plan != nil && !m.VHost.IsUnknown() && plan.hasKnownNames() {
+		p.After = rmqchange.QueueObjects(m.VHost.ValueString(), plan.queueNames())
+	}
+	l.Runtime.CheckQueues(ctx, p, &resp.Diagnostics)
 }
 
 // savePlan ends a ModifyPlan.
@@ -139,11 +171,10 @@ func savePlan(ctx context.Context, plan queueModel, req resource.ModifyPlanReque
 
 // newChange returns the change from the state's objects to the plan's.
 func newChange(
-	ctx context.Context, plan, state queueModel, before, after rmqtopology.Objects, keepsBacklog bool,
-	private tfutil.PrivateState,
+	ctx context.Context, plan, state queueModel, before, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqplan.Change {
 	m := plan.part()
-	acceptsLoss := m.DeleteNonEmpty.ValueBool()
+	acceptsLoss, keepsBacklog := m.DeleteNonEmpty.ValueBool(), plan.migrates()
 	c := rmqplan.Change{
 		VHost: m.VHost.ValueString(), Before: before, After: after, LiveArguments: state.queueArguments(ctx),
 		Unfinished: state.changes().Migrating.ValueBool(), KeepsBacklog: keepsBacklog,
@@ -166,9 +197,9 @@ func newChange(
 }
 
 // resolve fills in the defaults that the plan left unknown.
-func (l lifecycle) resolve(m *partModel, defaultVia types.String, diags *diag.Diagnostics) (known bool) {
+func (l *lifecycle) resolve(m *partModel, defaultVia types.String, diags *diag.Diagnostics) (known bool) {
 	m.resolveSettingsVia(defaultVia)
-	if known = m.resolveForApply(l.rt); !known {
+	if known = m.resolveForApply(l.Runtime); !known {
 		AddBrokerError(diags, "Could not apply the "+l.noun, rmqchange.ErrConfigUnknown)
 	}
 	return known
@@ -176,16 +207,16 @@ func (l lifecycle) resolve(m *partModel, defaultVia types.String, diags *diag.Di
 
 // completeQueues returns the objects with their policies and ignored arguments. It sets the arguments and policies that
 // the plan left unknown.
-func (l lifecycle) completeQueues(
+func (l *lifecycle) completeQueues(
 	ctx context.Context, plan queueModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
 	m, plannedArgs := plan.part(), plan.queueArguments(ctx)
-	objects, err := withPolicies(ctx, l.rt, m, plan.changes().acknowledged(ctx), objects, diags)
+	objects, err := withPolicies(ctx, l.Runtime, m, plan.changes().acknowledged(ctx), objects, diags)
 	AddBrokerError(diags, "Could not read the policies to merge", err)
 	if diags.HasError() {
 		return objects, false
 	}
-	objects.Queues = l.rt.WithPlannedIgnoredArguments(ctx, m.VHost.ValueString(), objects.Queues, plannedArgs,
+	objects.Queues = l.Runtime.WithPlannedIgnoredArguments(ctx, m.VHost.ValueString(), objects.Queues, plannedArgs,
 		tfutil.StringsOf(ctx, m.IgnoreArguments))
 	for _, q := range objects.Queues {
 		if plannedArgs[q.Name] == nil {
@@ -197,7 +228,7 @@ func (l lifecycle) completeQueues(
 	return objects, true
 }
 
-func (l lifecycle) createRequest(
+func (l *lifecycle) createRequest(
 	ctx context.Context, m *partModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
 ) rmqchange.CreateRequest {
 	return rmqchange.CreateRequest{
@@ -207,49 +238,47 @@ func (l lifecycle) createRequest(
 	}
 }
 
-// create creates the objects. If the resource exists afterwards, it calls onSave, unless that is nil, and saves the
-// plan as the state. leftoverQueues lists the queues that a failed create could not remove.
-func (l lifecycle) create(
+// create creates the objects. If the resource exists afterwards, it calls onSave and saves the plan as the state.
+// leftoverQueues lists the queues that a failed create could not remove.
+func (l *lifecycle) create(
 	ctx context.Context, plan queueModel, objects rmqtopology.Objects, referencedQueues []string,
 	resp *resource.CreateResponse, onSave func(leftoverQueues []string),
 ) {
 	request := l.createRequest(ctx, plan.part(), objects, &resp.Diagnostics)
-	err := l.rt.CreateResource(ctx, request, referencedQueues, func(leftoverQueues []string) {
-		if onSave != nil {
-			onSave(leftoverQueues)
-		}
+	err := l.Runtime.CreateResource(ctx, request, referencedQueues, func(leftoverQueues []string) {
+		onSave(leftoverQueues)
 		resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
 	})
-	l.rt.AddFailure(&resp.Diagnostics, "Could not create the "+l.noun, err)
+	l.Runtime.AddFailure(&resp.Diagnostics, "Could not create the "+l.noun, err)
 }
 
 // update applies a change. It saves the plan as the state as soon as that is valid, and reports whether it did.
-func (l lifecycle) update(
+func (l *lifecycle) update(
 	ctx context.Context, plan queueModel, c rmqplan.Change, resp *resource.UpdateResponse,
 ) (isSaved bool) {
-	err := l.rt.ApplyChange(ctx, c, l.createRequest(ctx, plan.part(), c.After, &resp.Diagnostics))
+	err := l.Runtime.ApplyChange(ctx, c, l.createRequest(ctx, plan.part(), c.After, &resp.Diagnostics))
 	if isSaved = err == nil; isSaved {
 		tfutil.SaveUpdate(ctx, plan, resp)
-		err = l.rt.FinishChange(ctx, c, &resp.Diagnostics)
+		err = l.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
 	}
-	l.rt.AddFailure(&resp.Diagnostics, "Could not update the "+l.noun, err)
+	l.Runtime.AddFailure(&resp.Diagnostics, "Could not update the "+l.noun, err)
 	return isSaved
 }
 
 // readQueues refreshes the state's arguments and policies. The parameter owned has the resource's routes, as far as
 // the state tells them. For an import it calls importAttributes with the live arguments. It returns false if the Read
 // is over: it has failed, the queues are gone, or the state stays as it is.
-func (l lifecycle) readQueues(
+func (l *lifecycle) readQueues(
 	ctx context.Context, view *rmqadmin.View, state queueModel, owned rmqtopology.Objects, isImport bool,
 	resp *resource.ReadResponse, importAttributes func(liveArgs byQueue) error,
 ) bool {
 	m, names, diags := state.part(), state.queueNames(), &resp.Diagnostics
 	vhost, isUnfinished := m.VHost.ValueString(), false
-	l.rt.NoteInState(rmqchange.QueueKeys(vhost, names)...)
+	l.Runtime.NoteInState(rmqchange.QueueKeys(vhost, names)...)
 	owned.Queues = rmqchange.NamedQueues(names)
 	liveArgs, err := rmqchange.ReadArguments(ctx, view, vhost, names)
 	if err == nil {
-		isUnfinished, err = l.rt.ReadQueueProgress(ctx, vhost, owned, isImport, diags)
+		isUnfinished, err = l.Runtime.ReadQueueProgress(ctx, vhost, owned, isImport, diags)
 	}
 	if err != nil {
 		AddBrokerError(diags, "Could not read the "+l.noun, err)
@@ -276,4 +305,34 @@ func (l lifecycle) readQueues(
 	state.setQueueArguments(liveArgs)
 	state.setQueuePolicies(policies)
 	return err == nil
+}
+
+// deleteQueues deletes the state's queues within its delete timeout. The request has what only the caller knows.
+func (l *lifecycle) deleteQueues(
+	ctx context.Context, state queueModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange,
+	diags *diag.Diagnostics,
+) error {
+	request.VHost, request.Queues = state.part().VHost.ValueString(), state.queueNames()
+	timeout := tfutil.Timeout(state.changes().Timeouts, "delete", defaultChangeTimeout)
+	return l.Runtime.SafeDelete(ctx, timeout, l.role != topology.RoleHold && state.migrates(), request, exchanges, diags)
+}
+
+// importState saves m as the state of an import, after complete has filled in what the id says about this kind of
+// resource. Read sets the rest. params are the id's parameters besides the convention and the consumer group.
+func (l *lifecycle) importState(
+	ctx context.Context, m queueModel, req resource.ImportStateRequest, resp *resource.ImportStateResponse,
+	complete func(id tfutil.ImportID, topic types.String) error, params ...string,
+) {
+	defer l.identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if !l.CanImport(&resp.Diagnostics) {
+		return
+	}
+	id, topic, err := m.part().importPart(l.identity.ImportText(ctx, req, &resp.Diagnostics), params...)
+	if err == nil {
+		err = complete(id, topic)
+	}
+	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	if err == nil {
+		resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
+	}
 }

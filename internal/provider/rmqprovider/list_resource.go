@@ -65,20 +65,20 @@ func listResources() []func() list.ListResource {
 		}
 	}
 	return []func() list.ListResource{
-		byConvention(&topicResource{}, topicIdentity, topology.RoleWork,
+		byConvention(newTopicResource(), topicIdentity, topology.RoleWork,
 			"Lists the topics of a vhost. A queue counts as a topic if it has a dead-letter, "+
 				"parked or hold queue named by the convention, or uses the convention's dead-letter route.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
-		byConvention(&holdLadderResource{}, ladderIdentity, topology.RoleHold, "Lists the hold ladders of a vhost: "+
+		byConvention(newHoldLadderResource(), ladderIdentity, topology.RoleHold, "Lists the hold ladders of a vhost: "+
 			"hold queues that are named by the convention and dead-letter to their topic.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
-		byConvention(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueIdentity, topology.RoleDeadLetter,
+		byConvention(newFailureQueueResource(topology.RoleDeadLetter), failureQueueIdentity, topology.RoleDeadLetter,
 			"Lists the dead-letter queues of a vhost: "+
 				"queues that are named by the convention, or that a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, nameUnlessDefault(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
 			}),
-		byConvention(&failureQueueResource{role: topology.RoleParked}, failureQueueIdentity, topology.RoleParked,
+		byConvention(newFailureQueueResource(topology.RoleParked), failureQueueIdentity, topology.RoleParked,
 			"Lists the parked queues of a vhost that are named by the convention.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, ""), r.ParkedQueue != ""

@@ -17,10 +17,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -28,7 +26,7 @@ import (
 
 const ladderTypeName = tfutil.TypeName + "_rabbitmq_hold_ladder"
 
-type holdLadderResource struct{ rmqconfig.Base }
+type holdLadderResource struct{ sideLifecycle }
 
 var (
 	_ resource.ResourceWithConfigure   = (*holdLadderResource)(nil)
@@ -36,10 +34,14 @@ var (
 	_ resource.ResourceWithImportState = (*holdLadderResource)(nil)
 )
 
-func newHoldLadderResource() resource.Resource { return &holdLadderResource{} }
-
-func (*holdLadderResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = ladderTypeName, true // a rename is an update
+func newHoldLadderResource() *holdLadderResource {
+	return &holdLadderResource{sideLifecycle{
+		lifecycle: lifecycle{
+			role: topology.RoleHold, typeName: ladderTypeName, identity: ladderIdentity, noun: "hold ladder",
+			policies: "the policies of the hold ladder",
+		},
+		newModel: func() sideQueue { return &holdLadderModel{} },
+	}}
 }
 
 func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -109,12 +111,9 @@ func ladderTimeouts(ctx context.Context) schema.Attribute {
 	})
 }
 
-func (r *holdLadderResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
-}
-
-// objects computes the resource's queues, exchanges and bindings.
-func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, extra topology.Arguments) (rmqtopology.Objects, error) {
+func (m *holdLadderModel) objects(
+	ctx context.Context, role topology.Role, extra topology.Arguments,
+) (rmqtopology.Objects, error) {
 	delays, _, err := tfutil.Durations(ctx, m.Delays)
 	if err != nil {
 		return rmqtopology.Objects{}, err
@@ -123,70 +122,29 @@ func (r *holdLadderResource) objects(ctx context.Context, m *holdLadderModel, ex
 		if len(delays) != 1 {
 			return rmqtopology.Objects{}, fmt.Errorf("the ladder has %d delays, and under the %s convention it is one hold queue; use one ladder for each delay", len(delays), topology.Custom)
 		}
-		queue := m.customQueue(&m.partModel, topology.RoleHold, extra)
+		queue := m.customQueue(&m.partModel, role, extra)
 		queue.Delay = delays[0]
 		return queue.Build()
 	}
 	return rmqtopology.Spec{
 		Identity: m.identityOf(m.Topic), HoldDelays: delays,
 		JitterShards: int(m.JitterShards.ValueInt64()), JitterFactor: m.JitterFactor.ValueFloat64(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		Extra: map[topology.Role]topology.Arguments{topology.RoleHold: extra},
+		Extra: map[topology.Role]topology.Arguments{role: extra},
 	}.BuildLadder()
 }
 
-func (r *holdLadderResource) lifecycle() lifecycle {
-	return lifecycle{
-		rt: r.Runtime, typeName: ladderTypeName, noun: "hold ladder", policies: "the policies of the hold ladder",
-	}
-}
-
-func (r *holdLadderResource) importID(m *holdLadderModel) string {
+func (m *holdLadderModel) importID() string {
 	return tfutil.ImportID{
 		Segments: []string{m.VHost.ValueString(), m.idName(&m.partModel)}, Params: m.importParams(),
 	}.String()
 }
 
-// setComputed sets the computed attributes that follow from the configuration alone.
-func (r *holdLadderResource) setComputed(m *holdLadderModel, objects rmqtopology.Objects, diags *diag.Diagnostics) {
-	m.ID = types.StringValue(r.importID(m))
-	m.Exchanges = tfutil.StringSet(rmqplan.ExchangeNames(objects.Exchanges))
-	m.planBindings(&m.partModel, objects, diags)
-	m.Queues = holdRefList(objects.HoldRefs())
+func (m *holdLadderModel) setNames(objects rmqtopology.Objects) {
+	m.ID, m.Queues = types.StringValue(m.importID()), holdRefList(objects.HoldRefs())
 }
 
-// completePlan computes the attributes that the plan left unknown.
-func (r *holdLadderResource) completePlan(
-	ctx context.Context, plan *holdLadderModel, diags *diag.Diagnostics,
-) (rmqtopology.Objects, bool) {
-	if !r.lifecycle().resolve(&plan.partModel, defaultSettingsVia(), diags) {
-		return rmqtopology.Objects{}, false
-	}
-	extra, _ := plan.extraArguments(diags)
-	objects, err := r.objects(ctx, plan, extra)
-	AddBrokerError(diags, "Invalid hold ladder", err)
-	if diags.HasError() {
-		return objects, false
-	}
-	r.setComputed(plan, objects, diags)
-	return r.lifecycle().completeQueues(ctx, plan, objects, diags)
-}
-
-func (r *holdLadderResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer ladderIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan holdLadderModel
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
-	}
-	r.lifecycle().create(ctx, &plan, objects, nil, resp, func(leftoverQueues []string) {
-		if len(leftoverQueues) > 0 {
-			plan.keepOnly(ctx, objects, leftoverQueues)
-		}
-	})
+func (m *holdLadderModel) setOptions(_ sideQueue, o *rmqplan.Options) {
+	o.AllowMessageLoss, o.Discard = m.AllowMessageLoss.ValueBool(), m.DeleteNonEmpty.ValueBool()
 }
 
 // keepOnly reduces the state of a failed create to the queues that it left on the broker.
@@ -197,28 +155,6 @@ func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Obje
 	maps.DeleteFunc(policies, isAbsent)
 	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return isAbsent(ref.Name, nil) })
 	m.Arguments, m.Policies, m.Queues = argumentsMap(arguments), m.policiesOf(policies), holdRefList(refs)
-}
-
-func (r *holdLadderResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer ladderIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan, state holdLadderModel
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	objects, ok := r.completePlan(ctx, &plan, &resp.Diagnostics)
-	if !ok {
-		return
-	}
-	c := r.change(ctx, &plan, &state, objects, req.Private)
-	defaultTimeout := defaultChangeTimeout
-	for _, q := range c.Before.Queues {
-		defaultTimeout = max(defaultTimeout, defaultChangeTimeout+q.Delay)
-	}
-	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.Timeouts, "update", defaultTimeout))
-	defer cancel()
-	r.lifecycle().update(ctx, &plan, c, resp)
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -232,7 +168,6 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	if !ok {
 		return
 	}
-	vhost := state.VHost.ValueString()
 	isImport := state.Arguments.IsNull()
 	tfutil.NoteImported(ctx, isImport, resp)
 	if state.Delays.IsNull() {
@@ -246,8 +181,8 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 			return
 		}
 	}
-	objects, err := r.objects(ctx, &state, nil) // an error is reported below
-	if !r.lifecycle().readQueues(ctx, admin, &state, objects, isImport, resp, func(liveArgs byQueue) error {
+	objects, _ := state.objects(ctx, r.role, nil) // an error is reported below
+	if !r.readQueues(ctx, admin, &state, objects, isImport, resp, func(liveArgs byQueue) error {
 		if state.isCustom() {
 			return nil
 		}
@@ -259,17 +194,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	}) {
 		return
 	}
-	AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
-	if err != nil {
-		return
-	}
-	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, admin, vhost, objects)
-	AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
-	if err != nil {
-		return
-	}
-	state.Exchanges, state.Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
-	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+	r.readRoutes(ctx, admin, &state, resp)
 }
 
 // importAttributes fills in the delays, shards and hold queues of a ladder that is being imported. It returns false if
@@ -308,48 +233,15 @@ func (r *holdLadderResource) importAttributes(
 	return true, nil
 }
 
-func (r *holdLadderResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	var state holdLadderModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	objects, err := r.objects(ctx, &state, nil)
-	AddBrokerError(&resp.Diagnostics, "Invalid hold ladder", err)
-	if err != nil {
-		return
-	}
-	queues := state.queueNames()
-	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), state.queueArguments(ctx))
-	request := rmqadmin.SafeDelete{
-		VHost: state.VHost.ValueString(), Queues: queues, OwnBindings: rmqchange.BindingsTo(objects.Bindings, queues...),
-		RefuseDeadLetterTarget: state.isCustom(), DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
-	}
-	deleteTarget(ctx, r.Runtime, "hold ladder", func(ctx context.Context, diags *diag.Diagnostics) error {
-		return deleteQueues(ctx, r.Runtime, &migrateModel{changeModel: state.changeModel}, request, objects.Exchanges, diags)
-	}, req, resp)
-}
-
 func (r *holdLadderResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer ladderIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.CanImport(&resp.Diagnostics) {
-		return
-	}
 	m := holdLadderModel{
 		partModel: nullPart(), Delays: types.ListNull(types.StringType), Queues: types.ListNull(holdRefType),
 		Arguments: types.MapNull(queueArgumentsType), Policies: types.MapNull(queueArgumentsType),
 		changeModel: nullChangeModel("update"),
 	}
-	id, topic, err := m.importPart(ladderIdentity.ImportText(ctx, req, &resp.Diagnostics), "delays")
-	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
-	if err != nil {
-		return
-	}
-	m.sideQueueModel = importedSideQueue(&m.partModel, topic, "")
-	m.ID = types.StringValue(r.importID(&m))
-	if err := r.importDelays(ctx, &m, id.Params["delays"]); err != nil {
-		AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
-		return
-	}
-	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+	r.importState(ctx, &m, req, resp, func(id tfutil.ImportID, topic types.String) error {
+		m.sideQueueModel = importedSideQueue(&m.partModel, topic, "")
+		m.ID = types.StringValue(m.importID())
+		return r.importDelays(ctx, &m, id.Params["delays"])
+	}, "delays")
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -31,7 +31,7 @@ const (
 	warningUnusedParkedQueue = "unused_parked_queue"
 )
 
-type topicResource struct{ rmqconfig.Base }
+type topicResource struct{ lifecycle }
 
 var (
 	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
@@ -41,18 +41,11 @@ var (
 	_ resource.ResourceWithValidateConfig = (*topicResource)(nil)
 )
 
-func newTopicResource() resource.Resource { return &topicResource{} }
-
-func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = TopicTypeName, true // a rename is an update
-}
-
-func (r *topicResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
-}
-
-func (r *topicResource) lifecycle() lifecycle {
-	return lifecycle{rt: r.Runtime, typeName: TopicTypeName, noun: "topic", policies: "the topic's policies"}
+func newTopicResource() *topicResource {
+	return &topicResource{lifecycle{
+		role: topology.RoleWork, typeName: TopicTypeName, identity: topicIdentity, noun: "topic",
+		policies: "the topic's policies",
+	}}
 }
 
 // ValidateConfig runs the checks that do not depend on the provider's defaults.
@@ -64,13 +57,12 @@ func (r *topicResource) ValidateConfig(ctx context.Context, req resource.Validat
 	}
 }
 
-// topicQueues returns the topic's work queues, and then its hold queues.
-func topicQueues(ctx context.Context, m *topicModel) []string {
-	queues := m.queueNames()
+// holdQueueNames returns the names of the topic's hold queues.
+func (m *topicModel) holdQueueNames(ctx context.Context) (names []string) {
 	for _, ref := range m.holdRefs(ctx) {
-		queues = append(queues, ref.Name.ValueString())
+		names = append(names, ref.Name.ValueString())
 	}
-	return queues
+	return names
 }
 
 // setComputed sets the computed attributes that follow from the configuration alone, and returns the topic's objects.
@@ -107,7 +99,7 @@ func (r *topicResource) completePlan(
 	ctx context.Context, plan, config *topicModel, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
 	plan.resetToConfig(config)
-	if !r.lifecycle().resolve(&plan.partModel, plan.defaultSettingsVia(ctx), diags) {
+	if !r.resolve(&plan.partModel, plan.defaultSettingsVia(ctx), diags) {
 		return rmqtopology.Objects{}, false
 	}
 	spec, _ := plan.spec(ctx, diags)
@@ -120,7 +112,7 @@ func (r *topicResource) completePlan(
 	if !ok || !checkSupport(ctx, admin, spec, true, diags) {
 		return objects, false
 	}
-	return r.lifecycle().completeQueues(ctx, plan, objects, diags)
+	return r.completeQueues(ctx, plan, objects, diags)
 }
 
 // checkSupport refuses a topic that the broker does not support. An unreachable broker is an error only if
@@ -159,7 +151,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not create the topic", err)
 		return
 	}
-	r.lifecycle().create(ctx, &plan, withRoutes(objects, ownRoutes), plan.referencedQueues(ctx), resp, func([]string) {
+	r.create(ctx, &plan, withRoutes(objects, ownRoutes), plan.referencedQueues(ctx), resp, func([]string) {
 		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
 	})
 }
@@ -185,7 +177,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		}
 	}
 	owned, _ := state.baseObjects(ctx) // an imported state may be incomplete; an error is reported below
-	if !r.lifecycle().readQueues(ctx, admin, &state, owned, isImport, resp, func(liveArgs byQueue) error {
+	if !r.readQueues(ctx, admin, &state, owned, isImport, resp, func(liveArgs byQueue) error {
 		return r.importAttributes(ctx, admin, &state, liveArgs)
 	}) {
 		return
@@ -203,7 +195,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if state.Manifest.IsNull() {
 		// An imported topic may lack settings that only its configuration has, such as its delays. The plan then computes the
 		// rest.
-		if spec, _ := state.spec(ctx, &resp.Diagnostics); spec.Validate() == nil {
+		if spec, known := state.spec(ctx, &resp.Diagnostics); known && spec.Validate() == nil {
 			r.setComputed(ctx, &state, spec, &resp.Diagnostics)
 		}
 	}
@@ -259,7 +251,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 		ownRoutes, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
-	if err == nil && r.lifecycle().update(ctx, &plan, c, resp) {
+	if err == nil && r.update(ctx, &plan, c, resp) {
 		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
 	}
 }
@@ -269,7 +261,7 @@ func (m *topicModel) change(
 	ctx context.Context, state *topicModel, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqplan.Change {
 	before, _ := state.baseObjects(ctx)
-	c := newChange(ctx, m, state, before, after, m.migrates(), private)
+	c := newChange(ctx, m, state, before, after, private)
 	c.ReferencedQueues = slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
 	// A switch to convention = "custom" keeps the convention's routes, but can still remove configured bindings.
 	if m.isCustom() && !state.isCustom() && !tfutil.WasImported(ctx, private) {
@@ -284,7 +276,8 @@ func (m *topicModel) change(
 
 // referencedQueues returns the names of the topic's work, dead-letter, parked and hold queues.
 func (m *topicModel) referencedQueues(ctx context.Context) []string {
-	return append(topicQueues(ctx, m), m.DeadLetterQueue.ValueString(), m.ParkedQueue.ValueString())
+	failureQueues := []string{m.DeadLetterQueue.ValueString(), m.ParkedQueue.ValueString()}
+	return slices.Concat(m.queueNames(), m.holdQueueNames(ctx), failureQueues)
 }
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
@@ -301,10 +294,9 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	sources, err := deadLetterSources(ctx, r.Runtime, &state)
 	if err == nil {
-		err = deleteQueues(ctx, r.Runtime, &state.migrateModel, rmqadmin.SafeDelete{
-			VHost: state.VHost.ValueString(), Queues: state.queueNames(),
-			AlsoEmpty:   append(topicQueues(ctx, &state)[len(state.queueNames()):], sources...),
-			OwnBindings: objects.Bindings, DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
+		err = r.deleteQueues(ctx, &state, rmqadmin.SafeDelete{
+			AlsoEmpty: append(state.holdQueueNames(ctx), sources...), OwnBindings: objects.Bindings,
+			DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
 		}, objects.Exchanges, &resp.Diagnostics)
 	}
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqaccess"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Service is RabbitMQ's part of the provider.
@@ -23,7 +24,11 @@ func Service() tfutil.Service {
 			return rt, rt.ConfigureRabbitMQ(ctx, object, s.Getenv, s.Version)
 		},
 		Resources: []func() resource.Resource{
-			newTopicResource, newHoldLadderResource, newDeadLetterQueueResource, newParkedQueueResource, newExchangeResource, newBindingResource,
+			func() resource.Resource { return newTopicResource() },
+			func() resource.Resource { return newHoldLadderResource() },
+			func() resource.Resource { return newFailureQueueResource(topology.RoleDeadLetter) },
+			func() resource.Resource { return newFailureQueueResource(topology.RoleParked) },
+			newExchangeResource, newBindingResource,
 			rmqaccess.NewVHostResource, rmqaccess.NewUserResource, rmqaccess.NewPermissionsResource, rmqaccess.NewPolicyResource,
 		},
 		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},

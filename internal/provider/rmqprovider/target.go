@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // planTargetDestroy checks the destroy of a queue that other queues may dead-letter to.
@@ -76,7 +75,7 @@ func deadLetterSources(ctx context.Context, rt *Runtime, topic *topicModel) ([]s
 	}
 	sources, err := view.DeadLetterSources(ctx, topic.VHost.ValueString(), topic.Name.ValueString())
 	return slices.DeleteFunc(sources, func(name string) bool {
-		return slices.Contains(topicQueues(ctx, topic), name)
+		return slices.Contains(topic.queueNames(), name) || slices.Contains(topic.holdQueueNames(ctx), name)
 	}), err
 }
 
@@ -112,13 +111,4 @@ func checkTopicSources(ctx context.Context, rt *Runtime, topic *topicModel, acti
 	} else {
 		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
 	}
-}
-
-// deleteQueues deletes a resource's queues within its delete timeout.
-func deleteQueues(
-	ctx context.Context, rt *Runtime, m *migrateModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange,
-	diags *diag.Diagnostics,
-) error {
-	timeout := tfutil.Timeout(m.Timeouts, "delete", defaultChangeTimeout)
-	return rt.SafeDelete(ctx, timeout, m.migrates(), request, exchanges, diags)
 }

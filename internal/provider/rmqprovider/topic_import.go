@@ -123,7 +123,7 @@ func (r *topicResource) inferFromArguments(ctx context.Context, state *topicMode
 	applyIfValid := func(change func(*topicModel)) {
 		candidate := *state
 		change(&candidate)
-		if candidate.isBuildable(ctx) {
+		if _, err := candidate.baseObjects(ctx); err == nil {
 			*state = candidate
 		}
 	}
@@ -138,10 +138,6 @@ func (r *topicResource) inferFromArguments(ctx context.Context, state *topicMode
 }
 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer topicIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.CanImport(&resp.Diagnostics) {
-		return
-	}
 	m := topicModel{
 		partModel: nullPart(), migrateModel: nullMigrateModel(), HoldQueues: types.ListNull(topicHoldType),
 		Retry: types.ObjectNull(retryAttrTypes), Bindings: types.SetNull(bindingType),
@@ -151,12 +147,9 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 		Policy:         types.MapNull(types.StringType), ShardPolicies: types.MapNull(queueArgumentsType),
 		HomeBindings: types.SetNull(bindingType), UnmanagedBindings: types.SetNull(bindingType),
 	}
-	_, topic, err := m.importPart(topicIdentity.ImportText(ctx, req, &resp.Diagnostics))
-	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
-	if err != nil {
-		return
-	}
-	m.Name = topic
-	m.ID = types.StringValue(r.importID(&m))
-	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
+	r.importState(ctx, &m, req, resp, func(_ tfutil.ImportID, topic types.String) error {
+		m.Name = topic
+		m.ID = types.StringValue(r.importID(&m))
+		return nil
+	})
 }

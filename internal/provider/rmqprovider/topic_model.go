@@ -113,12 +113,7 @@ func (m *topicModel) retryWithUnknowns(ctx context.Context) types.Object {
 func (m *topicModel) retryWithDefaults(
 	ctx context.Context, manifestRetry topology.ManifestRetry, diags *diag.Diagnostics,
 ) types.Object {
-	var r retryModel
-	if m.Retry.IsNull() || m.Retry.IsUnknown() {
-		r.Delays = types.ListNull(types.StringType)
-	} else {
-		diags.Append(m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{})...)
-	}
+	r := m.retry(ctx)
 	r.Strategy = types.StringValue(string(manifestRetry.Strategy))
 	r.MaxRetries = types.Int64Value(int64(manifestRetry.MaxRetries))
 	r.Jitter = types.Float64Value(manifestRetry.Jitter)
@@ -154,12 +149,6 @@ func brokerDelayedRetry(minDelay, maxDelay int64) types.Object {
 	})
 }
 
-// isBuildable reports whether the convention supports the topic's settings.
-func (m *topicModel) isBuildable(ctx context.Context) bool {
-	_, err := m.baseObjects(ctx)
-	return err == nil
-}
-
 // bindings returns the bindings in the topic's bindings attribute.
 func (m *topicModel) bindings() []rmqtopology.Binding { return m.bindingsIn(m.Bindings) }
 
@@ -189,6 +178,10 @@ func (m *topicModel) queueNames() []string {
 		names[shard] = m.identityOf(m.Name).ShardQueueName(shard)
 	}
 	return names
+}
+
+func (m *topicModel) hasKnownNames() bool {
+	return tfutil.AllKnown([]attr.Value{m.Convention, m.Name, m.SequenceShards})
 }
 
 // setQueueArguments sets the arguments attribute, or shard_arguments if the topic has shards. The map is keyed by
@@ -229,31 +222,15 @@ func (m *topicModel) queuePolicies(ctx context.Context) map[string]map[string]st
 
 // defaultSettingsVia returns the default of settings_via, which depends on the strategy.
 func (m *topicModel) defaultSettingsVia(ctx context.Context) types.String {
-	if m.Retry.IsUnknown() {
+	strategy := m.retry(ctx).Strategy
+	if m.Retry.IsUnknown() || strategy.IsUnknown() {
 		return types.StringUnknown()
 	}
-	var r retryModel
-	if m.Retry.IsNull() || m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}).HasError() {
-		return defaultSettingsVia()
-	}
-	if r.Strategy.IsUnknown() {
-		return types.StringUnknown()
-	}
-	return types.StringValue(string(rmqtopology.DefaultSettingsVia(topology.Strategy(r.Strategy.ValueString()))))
+	return types.StringValue(string(rmqtopology.DefaultSettingsVia(topology.Strategy(strategy.ValueString()))))
 }
 
-// baseSpec reads the plain attributes that define the work queue. The spec is valid without a dead-letter queue.
-func (m *topicModel) baseSpec(extra topology.Arguments) rmqtopology.Spec {
-	return rmqtopology.Spec{
-		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
-		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: true,
-		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
-		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
-	}
-}
-
-// spec converts the model to a spec. The result known is false if names or arguments depend on an unknown value.
+// spec converts the model to a spec. The result known is false if names or arguments depend on an unknown value. That
+// value then counts as unset, and errors wait until all are known.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extraArguments(diags)
 	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
@@ -262,13 +239,18 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 	for _, element := range append(m.HoldQueues.Elements(), m.Bindings.Elements()...) {
 		known = known && tfutil.FullyKnown(element)
 	}
-	if diags.HasError() || !known || !tfutil.FullyKnown(m.Retry) {
-		return rmqtopology.Spec{}, false
+	if known = known && tfutil.FullyKnown(m.Retry) && !diags.HasError(); !known {
+		diags = &diag.Diagnostics{}
 	}
-	spec = m.baseSpec(extra)
-	spec.ParkedQueue, spec.Park = m.ParkedQueue.ValueString(), topology.ParkMode(m.Park.ValueString())
-	spec.DeadLetterVia = rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString())
-	spec.AllowMessageLoss, spec.Bindings = m.AllowMessageLoss.ValueBool(), m.bindings()
+	spec = rmqtopology.Spec{
+		Identity: m.identityOf(m.Name), QueueType: topology.QueueType(m.QueueType.ValueString()),
+		DeadLetterQueue: m.DeadLetterQueue.ValueString(), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
+		DeadLetterVia: rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString()), Bindings: m.bindings(),
+		ParkedQueue: m.ParkedQueue.ValueString(), Park: topology.ParkMode(m.Park.ValueString()),
+		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
+		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
+		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
+	}
 	var refs []rmqtopology.HoldRef
 	for i, ref := range m.holdRefs(ctx) {
 		delay, err := topology.ParseDuration(ref.Delay.ValueString())
@@ -277,85 +259,64 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 		}
 		if err != nil {
 			diags.AddAttributeError(path.Root("hold_queues").AtListIndex(i), "Invalid hold queue", tfutil.Sentence(err))
-			return spec, true
+			return spec, known
 		}
 		refs = append(refs, rmqtopology.HoldRef{Name: ref.Name.ValueString(), Delay: delay, Shard: int(ref.Shard.ValueInt64()), Route: ref.route()})
 	}
 	spec, err := spec.WithHoldQueues(refs)
 	if err != nil {
 		diags.AddAttributeError(path.Root("hold_queues"), "Invalid hold queues", tfutil.Sentence(err))
-		return spec, true
+		return spec, known
 	}
 	spec.Retry = m.retryPolicy(ctx, spec.HoldDelays, diags)
-	return spec, true
+	return spec, known
 }
 
-// queueSpec reads only the attributes that the work queue's arguments depend on. The arguments can thus be planned
-// while a binding, for example, is unknown. The result known is false if one of these attributes is unknown.
-func (m *topicModel) queueSpec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
-	extra, known := m.extraArguments(diags)
-	for _, value := range []attr.Value{m.Name, m.VHost, m.Convention, m.ConsumerGroup, m.QueueType, m.DeadLetterQueue, m.Sequenced, m.SequenceShards, m.DeliveryLimit, m.MaxPriority} {
-		known = known && !value.IsUnknown()
+// workQueueSpec is the spec of the topic without what its work queue does not depend on. The queue can thus be planned
+// while a hold queue, for example, is unknown. The result known is false if the queue depends on an unknown value.
+func (m *topicModel) workQueueSpec(ctx context.Context) (spec rmqtopology.Spec, known bool) {
+	queue, r := *m, m.retry(ctx)
+	queue.ParkedQueue, queue.Park, queue.DeadLetterVia = types.StringNull(), types.StringNull(), types.StringNull()
+	queue.HoldQueues, queue.AllowMessageLoss = types.ListNull(topicHoldType), types.BoolValue(true)
+	spec, _ = queue.spec(ctx, &diag.Diagnostics{})
+	_, known = m.extraArguments(&diag.Diagnostics{})
+	known = known && !m.Retry.IsUnknown() && tfutil.AllKnown([]attr.Value{
+		m.Name, m.VHost, m.Convention, m.ConsumerGroup, m.QueueType, m.DeadLetterQueue, m.Sequenced, m.SequenceShards,
+		m.DeliveryLimit, m.MaxPriority, r.MaxRetries, r.Strategy, r.DelayMin, r.DelayMax,
+	})
+	if kinds := rmqtopology.QueueTypes(spec.Convention); spec.QueueType == "" && len(kinds) > 0 {
+		spec.QueueType = kinds[0]
 	}
-	policy, ok := m.retryPolicyForQueue(ctx)
-	if diags.HasError() || !known || !ok {
-		return rmqtopology.Spec{}, false
-	}
-	kind := topology.QueueType(m.QueueType.ValueString())
-	if kinds := rmqtopology.QueueTypes(topology.Convention(m.Convention.ValueString())); kind == "" && len(kinds) > 0 {
-		kind = kinds[0]
-	}
+	policy := spec.Retry
+	spec.Retry = topology.RetryPolicy{}
 	switch {
+	case policy.Strategy == topology.BrokerDelayed && (r.DelayMin.IsNull() || r.DelayMax.IsNull()):
+		known = false
 	case policy.Strategy == topology.BrokerDelayed:
-	case kind == rmqtopology.Classic, m.isCustom():
-		// These queues derive no delivery limit from max_retries. Use 0, so that the spec is valid without delays.
-		policy.MaxRetries = 0
-	default:
-		// Use a placeholder delay to make the spec valid. The work queue's arguments do not depend on it.
-		policy.Delays = []time.Duration{time.Millisecond}
+		spec.Retry = topology.RetryPolicy{
+			Strategy: policy.Strategy, MaxRetries: policy.MaxRetries, DelayMin: policy.DelayMin, DelayMax: policy.DelayMax,
+		}
+	case spec.QueueType != rmqtopology.Classic && !m.isCustom():
+		// max_retries may set the delivery limit. The delay only makes the spec valid.
+		spec.Retry = topology.RetryPolicy{MaxRetries: policy.MaxRetries, Delays: []time.Duration{time.Millisecond}}
 	}
-	spec = m.baseSpec(extra)
-	spec.QueueType, spec.Retry = kind, policy
-	return spec, true
+	return spec, known
 }
 
-// retryPolicyForQueue reads the parts of retry that the work queue's arguments depend on: max_retries, which may set
-// the delivery limit, and the settings of broker_delayed. ok is false if any is unknown.
-func (m *topicModel) retryPolicyForQueue(ctx context.Context) (policy topology.RetryPolicy, ok bool) {
-	policy.MaxRetries = topology.DefaultMaxRetries
-	if m.Retry.IsUnknown() {
-		return policy, false
+// retry returns the retry attribute. Its values are null if the attribute is null or unknown.
+func (m *topicModel) retry(ctx context.Context) retryModel {
+	r := retryModel{Delays: types.ListNull(types.StringType)}
+	if !m.Retry.IsNull() && !m.Retry.IsUnknown() {
+		m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}) // the model has the type's attributes
 	}
-	var r retryModel
-	if m.Retry.IsNull() || m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}).HasError() {
-		return policy, m.Retry.IsNull()
-	}
-	if !tfutil.AllKnown([]attr.Value{r.MaxRetries, r.Strategy, r.DelayMin, r.DelayMax}) {
-		return policy, false
-	}
-	if !r.MaxRetries.IsNull() {
-		policy.MaxRetries = int(r.MaxRetries.ValueInt64())
-	}
-	if r.Strategy.ValueString() != string(topology.BrokerDelayed) {
-		return policy, true
-	}
-	policy.Strategy = topology.BrokerDelayed
-	var minErr, maxErr error
-	policy.DelayMin, minErr = topology.ParseDuration(r.DelayMin.ValueString())
-	policy.DelayMax, maxErr = topology.ParseDuration(r.DelayMax.ValueString())
-	return policy, minErr == nil && maxErr == nil
+	return r
 }
 
 // dependsOnUnknownRetry reports whether the queue's arguments follow from a part of retry that is not known.
 func (m *topicModel) dependsOnUnknownRetry(ctx context.Context) bool {
-	var r retryModel
-	if m.Retry.IsUnknown() {
-		return true
-	}
-	if m.Retry.IsNull() || m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}).HasError() {
-		return false
-	}
-	return !tfutil.AllKnown([]attr.Value{r.Strategy, r.DelayMin, r.DelayMax}) || r.MaxRetries.IsUnknown() && m.DeliveryLimit.IsNull()
+	r := m.retry(ctx)
+	return m.Retry.IsUnknown() || !tfutil.AllKnown([]attr.Value{r.Strategy, r.DelayMin, r.DelayMax}) ||
+		r.MaxRetries.IsUnknown() && m.DeliveryLimit.IsNull()
 }
 
 // retryPolicy reads the retry attribute, with the provider's defaults for unset attributes.
@@ -363,15 +324,7 @@ func (m *topicModel) retryPolicy(
 	ctx context.Context, holdDelays []time.Duration, diags *diag.Diagnostics,
 ) topology.RetryPolicy {
 	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter, Delays: holdDelays}
-	if m.Retry.IsNull() {
-		return policy
-	}
-	var r retryModel
-	if d := m.Retry.As(ctx, &r, basetypes.ObjectAsOptions{}); d.HasError() {
-		diags.Append(d...)
-		return policy
-	}
-	retryPath := path.Root("retry")
+	r, retryPath := m.retry(ctx), path.Root("retry")
 	policy.Strategy = topology.Strategy(r.Strategy.ValueString())
 	policy.LastDelayRepeats = r.LastDelayRepeats.ValueBool()
 	if !r.MaxRetries.IsNull() {
@@ -438,11 +391,8 @@ func homeBindings(requiredBindings, liveBindings []rmqtopology.Binding) types.Se
 // baseObjects computes the topic's objects as far as they do not depend on its retry policy: exchanges, bindings, and
 // most queue arguments. It does include the arguments of broker_delayed.
 func (m *topicModel) baseObjects(ctx context.Context) (rmqtopology.Objects, error) {
-	spec := m.baseSpec(nil)
-	spec.Bindings = m.bindings()
-	if policy, ok := m.retryPolicyForQueue(ctx); ok && policy.Strategy == topology.BrokerDelayed {
-		spec.Retry = topology.RetryPolicy{Strategy: policy.Strategy, DelayMin: policy.DelayMin, DelayMax: policy.DelayMax}
-	}
+	spec, _ := m.workQueueSpec(ctx)
+	spec.Extra, spec.Retry.MaxRetries, spec.Retry.Delays = nil, 0, nil
 	return spec.BuildWorkQueue()
 }
 

@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -43,7 +44,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
-		r.Runtime.CheckQueues(ctx, state.queuePlan(ctx, state, nil), &resp.Diagnostics)
+		r.checkQueues(ctx, nil, state, rmqchange.QueuePlan{AlsoEmpty: state.holdQueueNames(ctx)}, resp)
 		warnOfConsumers(ctx, r.Runtime, state, &resp.Diagnostics)
 		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionDestroy, &resp.Diagnostics)
 		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
@@ -55,7 +56,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private),
 	}
 	defaultVia := plan.defaultSettingsVia(ctx)
-	identityKnown := r.lifecycle().beginPlan(ctx, &config.partModel, plan, orNil(state), defaultVia, resp)
+	identityKnown := r.beginPlan(ctx, &config.partModel, plan, orNil(state), defaultVia, resp)
 	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -74,9 +75,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	queuePlan := plan.queuePlan(ctx, state, plan)
-	queuePlan.Replaced, queuePlan.IsReplacementCreate = requiresReplace, p.isSecondPlan
-	r.Runtime.CheckQueues(ctx, queuePlan, &resp.Diagnostics)
+	r.checkQueues(ctx, plan, orNil(state), rmqchange.QueuePlan{
+		AlsoEmpty: cmp.Or(state, plan).holdQueueNames(ctx), IsReplacementCreate: p.isSecondPlan,
+	}, resp)
 	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(),
 		&resp.Diagnostics)
 	if requiresReplace {
@@ -111,7 +112,7 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 		return
 	}
 	plan.warnOfRiskySettings(ctx, spec, diags)
-	objects, ok = r.lifecycle().planKnown(ctx, plan, orNil(p.state), rmqplan.Resource{
+	objects, ok = r.planResource(ctx, plan, orNil(p.state), rmqplan.Resource{
 		Objects: objects, Spec: &spec, Exists: exists, IsReplacementCreate: p.isSecondPlan,
 		Extra: spec.Extra[topology.RoleWork],
 	}, diags)
@@ -171,24 +172,6 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 			fmt.Sprintf("The new queue gets only the bindings of this configuration. These are deleted with the old queue:\n%s\n"+
 				"Add them to bindings, unless a %s already has them.", rmqchange.ListBindings(lostBindings), bindingTypeName))
 	}
-}
-
-// queuePlan lists the work queues before and after the apply. The parameter before is nil for a create, and the
-// parameter after is nil for a destroy.
-func (m *topicModel) queuePlan(ctx context.Context, before, after *topicModel) rmqchange.QueuePlan {
-	p := rmqchange.QueuePlan{
-		Destroyed: after == nil, DeleteNonEmpty: m.DeleteNonEmpty.ValueBool(), Adopts: m.AdoptExisting.ValueBool(),
-	}
-	if after != nil && tfutil.AllKnown([]attr.Value{after.VHost, after.Convention, after.Name, after.SequenceShards}) {
-		p.After = rmqchange.QueueObjects(after.VHost.ValueString(), after.queueNames())
-	}
-	topic := after
-	if before != nil {
-		topic = before
-		p.Before = rmqchange.QueueObjects(before.VHost.ValueString(), before.queueNames())
-	}
-	p.AlsoEmpty = topicQueues(ctx, topic)[len(topic.queueNames()):]
-	return p
 }
 
 // planChange checks the broker changes that the planned work queue or shards require.
@@ -258,7 +241,8 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 	plan.Arguments, plan.ShardArguments = types.MapUnknown(types.StringType), types.MapUnknown(queueArgumentsType)
 	plan.Manifest = types.StringUnknown()
 	plan.markPoliciesUnknown()
-	spec, known := plan.queueSpec(ctx, &resp.Diagnostics)
+	spec, known := plan.workQueueSpec(ctx)
+	spec.Bindings = nil // they may be unknown
 	switch {
 	case known && tfutil.AllKnown([]attr.Value{plan.SettingsVia, plan.MergePolicy}):
 		objects, err := spec.BuildWorkQueue()
@@ -267,7 +251,7 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 			return
 		}
 		objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, plan.acknowledged(ctx), objects, &resp.Diagnostics)
-		r.lifecycle().planQueues(ctx, plan, orNil(p.state), objects.Queues, mergeErr, &resp.Diagnostics)
+		r.planQueues(ctx, plan, orNil(p.state), objects.Queues, mergeErr, &resp.Diagnostics)
 		r.planChange(ctx, p, objects, resp)
 	case p.state != nil:
 		inputs := map[string]attr.Value{

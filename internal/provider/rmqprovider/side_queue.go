@@ -1,0 +1,179 @@
+package rmqprovider
+
+import (
+	"context"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// sideQueue is the plan or the state of a ladder, or of a dead-letter or parked queue.
+type sideQueue interface {
+	queueModel
+	side() *sideQueueModel
+	// objects computes the resource's queues, exchanges and bindings.
+	objects(ctx context.Context, role topology.Role, extra topology.Arguments) (rmqtopology.Objects, error)
+	// setNames sets the attributes that name the queues, and the id.
+	setNames(objects rmqtopology.Objects)
+	// setOptions sets the options of a change that only this kind of resource has.
+	setOptions(state sideQueue, o *rmqplan.Options)
+}
+
+func (m *sideQueueModel) side() *sideQueueModel { return m }
+
+// sideLifecycle is the part that ladders share with dead-letter and parked queues.
+type sideLifecycle struct {
+	lifecycle
+	newModel func() sideQueue
+}
+
+// setComputed sets the computed attributes that follow from the configuration alone, and returns the objects.
+func (l *sideLifecycle) setComputed(
+	ctx context.Context, m sideQueue, extra topology.Arguments, diags *diag.Diagnostics,
+) (rmqtopology.Objects, bool) {
+	objects, err := m.objects(ctx, l.role, extra)
+	AddBrokerError(diags, "Invalid "+l.noun, err)
+	if diags.HasError() {
+		return objects, false
+	}
+	m.setNames(objects)
+	m.part().Exchanges = tfutil.StringSet(rmqplan.ExchangeNames(objects.Exchanges))
+	m.side().planBindings(m.part(), objects, diags)
+	return objects, true
+}
+
+// change returns the change from state to the planned objects.
+func (l *sideLifecycle) change(
+	ctx context.Context, plan, state sideQueue, after rmqtopology.Objects, private tfutil.PrivateState,
+) rmqplan.Change {
+	before, _ := state.objects(ctx, l.role, nil)
+	c := newChange(ctx, plan, state, before, after, private)
+	plan.setOptions(state, &c.Options)
+	return c
+}
+
+// planObjects plans a resource whose configuration is known. The parameter state is nil if the resource is created, or
+// replaced in another vhost.
+func (l *sideLifecycle) planObjects(
+	ctx context.Context, plan, state sideQueue, p rmqplan.Resource, req resource.ModifyPlanRequest,
+	resp *resource.ModifyPlanResponse,
+) {
+	m, diags := plan.part(), &resp.Diagnostics
+	objects, ok := l.setComputed(ctx, plan, p.Extra, diags)
+	if ok {
+		p.Objects = objects
+		objects, ok = l.planResource(ctx, plan, state, p, diags)
+	}
+	if !ok {
+		return
+	}
+	c := rmqplan.Change{VHost: m.VHost.ValueString(), After: objects}
+	if ladder, isLadder := plan.(*holdLadderModel); isLadder && !ladder.AllowMessageLoss.ValueBool() {
+		l.Runtime.CheckRoutes(ctx, c.VHost, "", objects.Queues, plan.queueArguments(ctx), ladder.acknowledged(ctx), diags)
+	}
+	if state != nil {
+		c = l.change(ctx, plan, state, objects, req.Private)
+		if l.Runtime.PlanChange(ctx, c, diags) && !plan.migrates() {
+			refuseRecreateOnImport(ctx, c.VHost, state.side().Name.ValueString(), m.AdoptExisting, req, resp)
+		}
+		if m.isCustom() {
+			warnOfKeptBindings(ctx, "Queue", c.VHost, plan.side().Name.ValueString(), state.side().Bindings,
+				plan.side().Bindings, req.Private, diags)
+		}
+	}
+	if m.isCustom() {
+		l.Runtime.CheckAddedBindings(ctx, c, state != nil, l.role != topology.RoleHold, diags)
+	}
+}
+
+// completePlan reads the plan of an apply, and computes the attributes that it left unknown.
+func (l *sideLifecycle) completePlan(
+	ctx context.Context, source tfsdk.Plan, diags *diag.Diagnostics,
+) (plan sideQueue, objects rmqtopology.Objects, ok bool) {
+	plan = l.newModel()
+	diags.Append(source.Get(ctx, plan)...)
+	if diags.HasError() || !l.resolve(plan.part(), defaultSettingsVia(), diags) {
+		return plan, objects, false
+	}
+	extra, _ := plan.part().extraArguments(diags)
+	if objects, ok = l.setComputed(ctx, plan, extra, diags); ok {
+		objects, ok = l.completeQueues(ctx, plan, objects, diags)
+	}
+	return plan, objects, ok
+}
+
+func (l *sideLifecycle) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
+	defer l.identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	if plan, objects, ok := l.completePlan(ctx, req.Plan, &resp.Diagnostics); ok {
+		l.create(ctx, plan, objects, nil, resp, func(leftoverQueues []string) {
+			if ladder, isLadder := plan.(*holdLadderModel); isLadder && len(leftoverQueues) > 0 {
+				ladder.keepOnly(ctx, objects, leftoverQueues)
+			}
+		})
+	}
+}
+
+// readRoutes ends a Read: it refreshes the exchanges and bindings, and saves the state.
+func (l *sideLifecycle) readRoutes(
+	ctx context.Context, view *rmqadmin.View, state sideQueue, resp *resource.ReadResponse,
+) {
+	objects, err := state.objects(ctx, l.role, nil)
+	AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
+	if err != nil {
+		return
+	}
+	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, view, state.part().VHost.ValueString(), objects)
+	AddBrokerError(&resp.Diagnostics, "Could not read the "+l.noun, err)
+	if err == nil {
+		state.part().Exchanges, state.side().Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
+		resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
+	}
+}
+
+func (l *sideLifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
+	defer l.identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	state := l.newModel()
+	resp.Diagnostics.Append(req.State.Get(ctx, state)...)
+	plan, objects, ok := l.completePlan(ctx, req.Plan, &resp.Diagnostics)
+	if !ok {
+		return
+	}
+	c := l.change(ctx, plan, state, objects, req.Private)
+	defaultTimeout := defaultChangeTimeout
+	for _, q := range c.Before.Queues {
+		defaultTimeout = max(defaultTimeout, defaultChangeTimeout+q.Delay)
+	}
+	ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(plan.changes().Timeouts, "update", defaultTimeout))
+	defer cancel()
+	l.update(ctx, plan, c, resp)
+}
+
+func (l *sideLifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	state := l.newModel()
+	resp.Diagnostics.Append(req.State.Get(ctx, state)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	objects, err := state.objects(ctx, l.role, nil)
+	AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
+	if err != nil {
+		return
+	}
+	l.Runtime.SaveDeletedArguments(state.part().VHost.ValueString(), state.queueArguments(ctx))
+	request := rmqadmin.SafeDelete{
+		DeleteNonEmpty:         tfutil.DeleteAnyway(ctx, req.Private, state.part().DeleteNonEmpty),
+		OwnBindings:            rmqchange.BindingsTo(objects.Bindings, state.queueNames()...),
+		RefuseDeadLetterTarget: l.role != topology.RoleHold || state.part().isCustom(),
+	}
+	deleteTarget(ctx, l.Runtime, l.noun, func(ctx context.Context, diags *diag.Diagnostics) error {
+		return l.deleteQueues(ctx, state, request, objects.Exchanges, diags)
+	}, req, resp)
+}
