@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -112,7 +112,7 @@ func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmq
 		diags.AddError(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination),
 			fmt.Sprintf("In vhost %q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\n"+
 				"Give this resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
-				vhost, usage, rmqchange.ListBindings([]rmqtopology.Binding{b})))
+				vhost, usage, rmqplan.ListBindings([]rmqtopology.Binding{b})))
 	}
 }
 
@@ -134,19 +134,8 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 	found, err := rmqchange.FindBinding(ctx, view, plan.VHost.ValueString(), b)
 	if err != nil {
 		r.Runtime.WarnUnchecked(diags, err)
-		return
+	} else if found {
+		e := existing(r.Runtime, plan.VHost.ValueString(), bindingTypeName, plan.ID.ValueString(), plan.AdoptExisting)
+		rmqchange.AddFindings(diags, e.CheckBinding(b))
 	}
-	if !found {
-		return
-	}
-	text := fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. ", plan.VHost.ValueString(), b.RoutingKey, topology.CanonicalJSON(b.Arguments))
-	if plan.AdoptExisting.ValueBool() {
-		diags.AddWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination), text+"adopt_existing is true: apply takes it over.")
-		return
-	}
-	r.Runtime.RefuseExisting(diags,
-		fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
-		text+"It may belong to a topic's bindings, or to another resource. "+tfutil.AddressChangeAdvice+
-			"\nTo manage it, import it:\n"+tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString())+"\n"+
-			"or set adopt_existing = true.")
 }

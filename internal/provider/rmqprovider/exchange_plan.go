@@ -162,24 +162,13 @@ func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeMode
 		return
 	}
 	live, err := view.Exchange(ctx, vhost, name)
-	want := plan.toExchange(args)
 	switch {
 	case errors.Is(err, rmqadmin.ErrNotFound):
 	case err != nil:
 		r.Runtime.WarnUnchecked(diags, err)
-	case !plan.AdoptExisting.ValueBool():
-		r.Runtime.RefuseExisting(diags, fmt.Sprintf("Exchange %q already exists", name),
-			fmt.Sprintf("In vhost %q it is %s, and the configuration says %s. An operator, an application or "+
-				"another resource may have created it. "+tfutil.AddressChangeAdvice+"\n"+
-				"To manage it, import it:\n%s\nor set adopt_existing = true.", vhost, describeExchange(live), describeExchange(want),
-				tfutil.ImportBlock(exchangeTypeName, plan.importID())))
-	case describeExchange(live) != describeExchange(want):
-		r.Runtime.RefuseExisting(diags, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
-			fmt.Sprintf("In vhost %q it is %s, but the configuration says %s. RabbitMQ cannot change an exchange. Change the configuration to match, "+
-				"or delete the exchange.", vhost, describeExchange(live), describeExchange(want)))
 	default:
-		diags.AddWarning(fmt.Sprintf("Exchange %q exists and is adopted", name),
-			fmt.Sprintf("adopt_existing is true: apply takes over exchange %q in vhost %q with its bindings.", name, vhost))
+		e := existing(r.Runtime, vhost, exchangeTypeName, plan.importID(), plan.AdoptExisting)
+		rmqchange.AddFindings(diags, e.CheckExchange(name, describeExchange(live), describeExchange(plan.toExchange(args))))
 	}
 }
 
@@ -243,15 +232,6 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 		// after the delete.
 		return r.Runtime.KeepsAny.Load()
 	}
-	summary := fmt.Sprintf("Exchange %q is still used", name)
-	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost,
-		rmqchange.ListUsers(users))
-	if isBlocked {
-		diags.AddError(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
-			"Messages published to the exchange are then lost."+rmqplan.DestroyFirstAdvice)
-	} else {
-		diags.AddWarning(summary, detail+rmqplan.LeftInPlaceNote+
-			"To delete it, remove them first or set delete_in_use = true.")
-	}
+	rmqchange.AddFindings(diags, rmqplan.CheckUsedExchange(vhost, name, rmqchange.ListUsers(users), isBlocked))
 	return !isBlocked
 }

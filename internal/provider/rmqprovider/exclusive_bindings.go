@@ -76,7 +76,7 @@ func (r *topicResource) planExclusiveBindings(ctx context.Context, p topicPlan, 
 		diags.AddAttributeWarning(path.Root("exclusive_bindings"),
 			fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
 			fmt.Sprintf("With exclusive_bindings, apply removes these bindings in vhost %q:\n%s\nTo keep one, add it to "+
-				"bindings.", state.VHost.ValueString(), rmqchange.ListBindings(unmanaged)))
+				"bindings.", state.VHost.ValueString(), rmqplan.ListBindings(unmanaged)))
 	}
 }
 

@@ -2,20 +2,14 @@ package rmqprovider
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -84,20 +78,4 @@ func (r *failureQueueResource) planUnknown(
 	plan.Arguments = types.MapUnknown(types.StringType)
 	plan.markBindingsUnknown()
 	plan.markPoliciesUnknown()
-}
-
-// warnOfDrops warns if the queue can drop messages. The attribute acknowledge_warnings can silence the warning. The
-// parameter settings holds the queue's settings, including any that merge_policy copies from another policy.
-func (r *failureQueueResource) warnOfDrops(
-	ctx context.Context, m *failureQueueModel, settings topology.Arguments, diags *diag.Diagnostics,
-) {
-	lossySettings := rmqtopology.LossyArguments(topology.Convention(m.Convention.ValueString()), settings)
-	if len(lossySettings) == 0 || slices.Contains(tfutil.StringsOf(ctx, m.AcknowledgeWarnings), warningMessagesDropped) {
-		return
-	}
-	diags.AddAttributeWarning(path.Root("extra_arguments"), "Dead-lettered or parked messages can be dropped",
-		fmt.Sprintf("Because of %s, the broker can silently and permanently drop messages from the %s %q. Remove the setting, "+
-			"or give the queue an %s that routes to an archive. To accept the loss, set acknowledge_warnings = [%q].",
-			strings.Join(lossySettings, " and "), r.noun, m.Name.ValueString(), rmqtopology.ArgDeadLetterExchange,
-			warningMessagesDropped))
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -70,11 +69,6 @@ func withRoutes(objects rmqtopology.Objects, routes []rmqtopology.Binding) rmqto
 	return objects
 }
 
-func missingFailureQueueError(vhost, queue string) error {
-	return fmt.Errorf("queue %q does not exist in vhost %q, so the topic's failed messages would not reach it. "+
-		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource", queue, vhost)
-}
-
 // planFailureRoutes refuses an update after which a topic would not reach its dead-letter, parked or hold queues. A
 // new topic is checked at apply, because its queue's resource may be planned later.
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
@@ -97,14 +91,12 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 		}
 		isNewTarget := p.state == nil || !slices.Contains(p.state.referencedQueues(ctx), target.Name) ||
 			!p.state.Convention.Equal(plan.Convention)
-		if problem := r.failureQueueProblem(ctx, view, m, target, isNewTarget && !plan.isCustom()); problem != "" {
-			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, target.Name), problem)
-		}
+		q := r.readFailureQueue(ctx, view, m, target, isNewTarget && !plan.isCustom())
+		rmqchange.AddFindings(diags, q.Check()...)
 	}
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
-		if !plan.isCustom() && r.Runtime.Claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, route)),
-			rmqchange.RenamesFrom) {
+		if !plan.isCustom() && r.unbinds(m.VHost, route) {
 			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
 				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
 				"the same convention.", route.Source, m.VHost))
@@ -113,40 +105,25 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 }
 
-// failureQueueProblem returns why a topic could not use a queue, or "". isNewTarget is true if the topic starts to use
-// the queue with this plan.
-func (r *topicResource) failureQueueProblem(
-	ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, isNewTarget bool,
-) string {
+// readFailureQueue gathers what the broker and the plan say about a topic's dead-letter or parked queue.
+func (r *topicResource) readFailureQueue(
+	ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, isNew bool,
+) rmqplan.FailureQueue {
 	claims, key := r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
 	isPlanned := func() bool { return claims.Has(key, rmqchange.Provides) }
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
-	if !isPlanned() &&
-		(claims.Has(key, rmqchange.RenamesFrom) || isNewTarget && err == nil && !found && !claims.Await(ctx, isPlanned)) {
-		return tfutil.Sentence(missingFailureQueueError(m.VHost, target.Name)) + rmqplan.CreateFirstAdvice
-	}
-	const fix = "Give the topic and the queue the same convention."
-	// Compare only the type of a live queue, because a policy may supply its other settings. If the queue is part of
-	// this plan, compare every argument that the manifest states.
-	queueArgs := topology.Arguments{rmqtopology.ArgQueueType: string(live.Type)}
-	keys := []string{rmqtopology.ArgQueueType}
-	if q, ok := r.Runtime.RoutingOf(m.VHost).Queue(target.Name); ok {
-		queueArgs, keys, found = q.Settings(), slices.Sorted(maps.Keys(target.Arguments)), true
-	}
-	isRecreated := claims.Has(key, rmqchange.Recreates)
-	for _, key := range keys {
-		want := topology.CanonicalJSON(target.Arguments[key])
-		matchedBeforeRecreate := isRecreated && topology.CanonicalJSON(live.Arguments[key]) == want
-		if (isNewTarget || matchedBeforeRecreate) && found && topology.CanonicalJSON(queueArgs[key]) != want {
-			return fmt.Sprintf("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
-		}
-	}
-	if claims.Has(tfutil.ObjectKey("binding", m.VHost, rmqchange.BindingID(m.VHost, routeTo(target))),
-		rmqchange.RenamesFrom) {
-		return fmt.Sprintf("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
-			"Keep the queue's topic attribute. %s", target.Exchange, m.VHost, fix)
-	}
-	return ""
+	q := rmqplan.FailureQueue{VHost: m.VHost, Topic: m.Topic, Target: *target, IsNew: isNew}
+	q.IsMissing = !isPlanned() &&
+		(claims.Has(key, rmqchange.RenamesFrom) || isNew && err == nil && !found && !claims.Await(ctx, isPlanned))
+	q.Live.Value, q.Live.Known = rmqtopology.Queue{Type: live.Type, Arguments: live.Arguments}, found
+	q.Planned.Value, q.Planned.Known = r.Runtime.RoutingOf(m.VHost).Queue(target.Name)
+	q.IsRecreated, q.IsUnbound = claims.Has(key, rmqchange.Recreates), r.unbinds(m.VHost, routeTo(target))
+	return q
+}
+
+// unbinds reports whether an update of this plan removes a binding.
+func (r *topicResource) unbinds(vhost string, b rmqtopology.Binding) bool {
+	return r.Runtime.Claims.Has(tfutil.ObjectKey("binding", vhost, rmqchange.BindingID(vhost, b)), rmqchange.RenamesFrom)
 }
 
 // missingFailureRoutes returns the failure routes that the topic has to create. It waits for a queue that the same
@@ -163,7 +140,7 @@ func (r *topicResource) missingFailureRoutes(
 		for deadline := time.Now().Add(tfutil.FailureQueueWait); !r.Runtime.WasRouted(vhost, route); {
 			hasBinding, err := r.isBound(ctx, admin, vhost, route)
 			if errors.Is(err, rmqadmin.ErrNotFound) {
-				err = missingFailureQueueError(vhost, route.Destination)
+				err = rmqplan.MissingFailureQueue(vhost, route.Destination)
 				if time.Now().Before(deadline) && sleep.For(ctx, routePollInterval) == nil {
 					continue
 				}

@@ -113,6 +113,7 @@ func (l *lifecycle) planResource(
 	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
 		l.planQueues(ctx, plan, state, p.Objects.Queues, mergeErr, diags)
 	}
+	rmqchange.AddFindings(diags, p.CheckDrops()...)
 	return p.Objects, ok
 }
 

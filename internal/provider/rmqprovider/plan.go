@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
@@ -44,5 +45,13 @@ func planUnknownChange(
 			})
 		}
 		return
+	}
+}
+
+// existing describes an exchange or binding resource whose object is already on the broker.
+func existing(rt *Runtime, vhost, typeName, id string, adopt types.Bool) rmqplan.Existing {
+	return rmqplan.Existing{
+		VHost: vhost, Adopt: adopt.ValueBool(), IsPlan: rt.Refreshed.Load(),
+		ImportBlock: tfutil.ImportBlock(typeName, id), AddressAdvice: tfutil.AddressChangeAdvice,
 	}
 }

@@ -15,10 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// warningMessagesDropped is the acknowledge_warnings value that accepts that the queue drops messages at a length
-// limit or a TTL.
-const warningMessagesDropped = "messages_dropped"
-
 // failureQueueResource is a dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct{ sideLifecycle }
 
@@ -94,7 +90,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
 					"Defaults to the convention's default.",
 			},
-			"acknowledge_warnings": tfutil.WarningsAttribute(warningMessagesDropped, rmqplan.WarningPolicy,
+			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningMessagesDropped, rmqplan.WarningPolicy,
 				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,
 				rmqplan.WarningDeliveryLimit),
 			"arguments": argumentsAttribute("the queue"),

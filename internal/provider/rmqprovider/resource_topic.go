@@ -16,21 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// The warnings that a topic's acknowledge_warnings accepts.
-const (
-	// warningClassicInPlace accepts that a lost connection resets the retry count of a message that is retried in place
-	// (kept unacked during its delay) on a classic queue.
-	warningClassicInPlace = "in_place_on_classic"
-	// warningUnusedHoldQueues confirms that hold queues which the retry policy does not use are there for delays that
-	// handlers request.
-	warningUnusedHoldQueues = "unused_hold_queues"
-	// warningNoSpareDelivery accepts a delivery limit under which a crash can dead-letter healthy messages.
-	warningNoSpareDelivery = "no_spare_delivery"
-	// warningUnusedParkedQueue confirms that applications publish to the parked queue. Consumers that retry in place do
-	// not.
-	warningUnusedParkedQueue = "unused_parked_queue"
-)
-
 type topicResource struct{ lifecycle }
 
 var (

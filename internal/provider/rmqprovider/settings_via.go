@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -110,25 +109,7 @@ func withPolicies(
 	if err != nil {
 		return objects, err
 	}
-	var texts []string
-	for i, q := range objects.Queues {
-		otherPolicies := q.OtherPolicies(policies, "")
-		mergedQueue, conflicts, err := q.Merge(otherPolicies)
-		if err != nil {
-			diags.AddAttributeError(path.Root("merge_policy"), "A policy cannot be merged", fmt.Sprintf("In vhost %q %s.", vhost, err))
-			return objects, nil
-		}
-		objects.Queues[i] = mergedQueue
-		for _, d := range conflicts {
-			texts = append(texts, fmt.Sprintf("  queue %q: %s sets %s to %s, and the queue's own policy keeps %s", q.Name,
-				otherPolicies[0], d.Key, d.Live, d.Want))
-		}
-	}
-	if len(texts) > 0 && !slices.Contains(acknowledged, rmqplan.WarningPolicy) {
-		diags.AddAttributeWarning(path.Root("merge_policy"), "A merged policy contradicts the configuration",
-			fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set "+
-				"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), rmqplan.WarningPolicy))
-	}
+	rmqchange.AddFindings(diags, rmqplan.MergePolicies(vhost, objects.Queues, policies, acknowledged)...)
 	return objects, nil
 }
 
@@ -164,34 +145,13 @@ func planPolicies(
 	diags *diag.Diagnostics,
 ) map[string]map[string]string {
 	policies := plannedPolicies(queues)
-	var texts []string
-	firstChangedPolicy, createsPolicy, changesDelay := "", false, false
-	for _, q := range queues {
-		if statePolicies == nil {
-			createsPolicy = createsPolicy || q.Policy != nil
-			continue
-		}
-		if differences := rmqtopology.DiffPolicy(q.Policy, statePolicies[q.Name]); len(differences) > 0 {
-			texts = append(texts, fmt.Sprintf("%q:\n%s", q.Name, rmqplan.DescribeDifferences(differences)))
-			refuseLossyPolicy(ctx, rt, m, q, diags)
-			changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
-			if firstChangedPolicy == "" {
-				firstChangedPolicy = rmqtopology.OwnPolicyName(q.Name)
-			}
-		}
+	changed, found := rmqplan.CheckOwnPolicies(queues, statePolicies, m.usesPolicy())
+	for _, q := range changed {
+		refuseLossyPolicy(ctx, rt, m, q, diags)
 	}
-	if len(texts) > 0 {
-		effect := "Apply updates it in place and keeps the queue's messages."
-		switch {
-		case !m.usesPolicy():
-			effect = "Apply deletes it, because the queue's settings are in its arguments."
-		case changesDelay:
-			effect += " Existing messages keep their old delay, and newer messages wait behind them."
-		}
-		diags.AddAttributeWarning(path.Root("settings_via"),
-			fmt.Sprintf("Policy %q differs from the configuration", firstChangedPolicy), effect+"\n"+strings.Join(texts, "\n"))
-	}
-	if client, err := rt.ReachableClient(); err == nil && (createsPolicy || len(texts) > 0) && !rt.Applying.Load() {
+	rmqchange.AddFindings(diags, found...)
+	writesPolicy := len(changed) > 0 || statePolicies == nil && len(policies) > 0
+	if client, err := rt.ReachableClient(); err == nil && writesPolicy && !rt.Applying.Load() {
 		mayWrite, err := client.MayWritePolicies(ctx)
 		if err == nil && !mayWrite && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
 			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written",
@@ -216,18 +176,12 @@ func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopo
 		return []rmqadmin.Depth{depth}, err
 	}
 	loss, err := rmqchange.DroppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
-	summary, detail := fmt.Sprintf("Queue %q would exceed its length limit", q.Name), fmt.Sprintf("In vhost %q %s. ", m.VHost.ValueString(), loss)
-	switch {
-	case err != nil:
+	if err != nil {
 		rt.WarnUnchecked(diags, err)
-	case loss == "":
-	case m.DeleteNonEmpty.ValueBool():
-		diags.AddWarning(summary, detail+"delete_non_empty is true, so the messages will be lost.")
-	case !depth.Known:
-		diags.AddWarning(summary, detail+"Apply fails if messages would be dropped. "+rmqchange.CapacityAdvice+".")
-	default:
-		diags.AddError(summary, detail+rmqchange.CapacityAdvice+".")
+		return
 	}
+	rmqchange.AddFindings(diags, rmqplan.CheckOverflow(m.VHost.ValueString(), q.Name, loss, rmqchange.CapacityAdvice,
+		m.DeleteNonEmpty.ValueBool(), depth.Known)...)
 }
 
 // policyOf returns the policy attribute of a resource with one queue.

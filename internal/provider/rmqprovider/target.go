@@ -98,17 +98,6 @@ func checkTopicSources(ctx context.Context, rt *Runtime, topic *topicModel, acti
 	if action == rmqplan.ActionDestroy {
 		rt.RefuseClaimedTarget(vhost, name, diags)
 	}
-	summary := fmt.Sprintf("Queue %q is still a dead-letter target", name)
-	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
-		"Their dead letters are lost while it does not exist. ", vhost, action, name, rmqplan.QuoteNames(sources))
-	if depths := rt.NonEmptyQueues(ctx, (*rmqadmin.View).NonEmptyQueues, vhost, sources,
-		diags); slices.ContainsFunc(depths,
-		func(d rmqplan.Depth) bool {
-			return d.Known
-		}) {
-		diags.AddError(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail,
-			rmqplan.ListDepths(depths)))
-	} else {
-		diags.AddWarning(summary, detail+"Apply refuses unless they are empty.")
-	}
+	depths := rt.NonEmptyQueues(ctx, (*rmqadmin.View).NonEmptyQueues, vhost, sources, diags)
+	rmqchange.AddFindings(diags, rmqplan.CheckTopicSources(vhost, name, action, sources, depths))
 }

@@ -170,7 +170,7 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 	if len(lostBindings) > 0 {
 		diags.AddWarning(fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
 			fmt.Sprintf("The new queue gets only the bindings of this configuration. These are deleted with the old queue:\n%s\n"+
-				"Add them to bindings, unless a %s already has them.", rmqchange.ListBindings(lostBindings), bindingTypeName))
+				"Add them to bindings, unless a %s already has them.", rmqplan.ListBindings(lostBindings), bindingTypeName))
 	}
 }
 
@@ -217,7 +217,7 @@ func (r *topicResource) checkShards(ctx context.Context, c rmqplan.Change, state
 	if foreignBindings := rmqplan.SubtractBindings(inbound, state.bindings()); len(foreignBindings) > 0 &&
 		slices.Contains(c.OldExchanges(), hashExchange) {
 		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
-			"these bindings:\n%s\nRemove them first", c.VHost, hashExchange, rmqchange.ListBindings(foreignBindings))
+			"these bindings:\n%s\nRemove them first", c.VHost, hashExchange, rmqplan.ListBindings(foreignBindings))
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
@@ -157,15 +158,15 @@ func (r *policyResource) checkStep(
 		// seen that queue. Also ignore a tie between two policies' priorities, which lasts only until the other policy
 		// changes.
 		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
-		return !isBlocking(risk) || risk.Kind == impact.Tie ||
+		return !rmqplan.IsBlocking(risk) || risk.Kind == impact.Tie ||
 			risk.Kind == impact.Discards && (isNew || slices.Contains(exemptQueues, risk.Queue))
 	})
 	if risks, err = filterByDepth(ctx, client, step.vhost, risks); err != nil || len(risks) == 0 {
 		return err
 	}
 	var texts []string
-	for _, group := range groupRisks(risks) {
-		texts = append(texts, describeRisks(step, group, plan == nil))
+	for _, f := range rmqplan.CheckRisks(step.vhost, step.Change, risks, plan == nil) {
+		texts = append(texts, f.Detail)
 	}
 	return &riskError{
 		text:        "nothing was changed. " + strings.Join(texts, "\n"),

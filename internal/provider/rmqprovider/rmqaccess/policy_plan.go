@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -225,13 +226,7 @@ func (r *policyResource) checkRisks(
 		}
 	}
 	risks, err = filterByDepth(ctx, client, step.vhost, risks)
-	for _, group := range groupRisks(risks) {
-		if isBlocking(group[0]) {
-			diags.AddError(riskSummaries[group[0].Kind], describeRisks(step, group, isDelete))
-		} else {
-			diags.AddWarning(riskSummaries[group[0].Kind], describeRisks(step, group, isDelete))
-		}
-	}
+	rmqchange.AddFindings(diags, rmqplan.CheckRisks(step.vhost, step.Change, risks, isDelete)...)
 	return exemptQueues, err
 }
 

@@ -2,18 +2,17 @@ package rmqaccess
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
 
-func isBlocking(risk impact.Risk) bool { return !risk.Accepted && risk.Kind != impact.Surprise }
-
 // mayResolve reports whether a risk blocks the change, but could be removed by another resource of the same run.
-func mayResolve(risk impact.Risk) bool { return isBlocking(risk) && risk.Kind != impact.Deletes }
+func mayResolve(risk impact.Risk) bool {
+	return rmqplan.IsBlocking(risk) && risk.Kind != impact.Deletes
+}
 
 // filterByDepth counts the messages of each queue that risks losing stored messages, and drops the risk if the
 // messages fit the new limit. A risk stays if the queue's depth is unknown.
@@ -56,56 +55,4 @@ func filterByDepth(
 		out = append(out, risk)
 	}
 	return out, err
-}
-
-var riskSummaries = map[impact.Kind]string{
-	impact.Conflict: "The policy conflicts with a queue's own policy",
-	impact.Tie:      "Two policies have the same priority",
-	impact.Discards: "The change of a policy loses messages",
-	impact.Deletes:  "The change of a policy removes stored messages",
-	impact.Surprise: "The policy may not do what is intended",
-}
-
-var overrideAttributes = map[impact.Kind]string{
-	impact.Discards: "allow_message_loss", impact.Deletes: "delete_non_empty",
-}
-
-// groupRisks groups the risks that have the same kind and fix.
-func groupRisks(risks []impact.Risk) (groups [][]impact.Risk) {
-	for _, risk := range risks {
-		index := slices.IndexFunc(groups, func(g []impact.Risk) bool {
-			return g[0].Kind == risk.Kind && g[0].Fix == risk.Fix && g[0].Accepted == risk.Accepted
-		})
-		if index < 0 {
-			index, groups = len(groups), append(groups, nil)
-		}
-		groups[index] = append(groups[index], risk)
-	}
-	return groups
-}
-
-func describeRisks(step policyStep, group []impact.Risk, isDelete bool) string {
-	const maxListed = 10
-	var text strings.Builder
-	fmt.Fprintf(&text, "After %s in vhost %q:\n", step.Change, step.vhost)
-	for _, risk := range group[:min(len(group), maxListed)] {
-		fmt.Fprintf(&text, "- %s\n", risk.Problem)
-	}
-	if unlistedCount := len(group) - maxListed; unlistedCount > 0 {
-		fmt.Fprintf(&text, "- and %d more\n", unlistedCount)
-	}
-	risk := group[0]
-	overrideAttribute := overrideAttributes[risk.Kind]
-	switch {
-	case risk.Accepted:
-		return strings.TrimSpace(text.String())
-	case overrideAttribute == "":
-		fmt.Fprintf(&text, "%s.", risk.Fix)
-	case isDelete:
-		fmt.Fprintf(&text, "Keep the policy, or replace its settings first. To accept the loss, apply %s = true "+
-			"before you remove it.", overrideAttribute)
-	default:
-		fmt.Fprintf(&text, "%s. To accept the loss, set %s = true.", risk.Fix, overrideAttribute)
-	}
-	return text.String()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -40,12 +41,6 @@ type vhostModel struct {
 	DeletionProtection types.Bool   `tfsdk:"deletion_protection"`
 }
 
-// The first RabbitMQ series that have these settings.
-const (
-	defaultQueueTypeSince   = "3.11"
-	deletionProtectionSince = "4.1"
-)
-
 // defaultType returns the type that the vhost gives to a queue that is declared without a type.
 func defaultType(v rmqadmin.LiveVHost) types.String {
 	return types.StringValue(cmp.Or(v.DefaultQueueType, string(rmqtopology.Classic)))
@@ -72,7 +67,8 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 			"default_queue_type": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]string{"classic", "quorum", "stream"}),
 				MarkdownDescription: "The type of a queue that is declared without one: `classic`, or since RabbitMQ " +
-					defaultQueueTypeSince + " `quorum` or `stream`. This provider always states the type of its own " +
+					rmqplan.DefaultQueueTypeSince +
+					" `quorum` or `stream`. This provider always states the type of its own " +
 					"queues. Defaults to the broker's current value.",
 			},
 			"delete_non_empty": schema.BoolAttribute{
@@ -83,7 +79,7 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 			"deletion_protection": schema.BoolAttribute{
 				Optional: true, Computed: true,
 				MarkdownDescription: "Whether RabbitMQ refuses to delete the vhost; `true` needs RabbitMQ " +
-					deletionProtectionSince + ". Before a destroy or a rename, set it to `false` in an apply of its " +
+					rmqplan.DeletionProtectionSince + ". Before a destroy or a rename, set it to `false` in an apply of its " +
 					"own. Defaults to the broker's current value.",
 			},
 		},
@@ -208,7 +204,8 @@ func (r *vhostResource) delete(ctx context.Context, state *vhostModel) error {
 	}
 	queues, err := admin.DeleteVHostIfIdle(ctx, name)
 	if len(queues) > 0 {
-		return fmt.Errorf("vhost %q still has %s in use. %s", name, describeQueues(queues), busyVHostAdvice)
+		return fmt.Errorf("vhost %q still has %s in use. %s", name, rmqplan.NameQueues(queueNames(queues)),
+			rmqplan.BusyVHostAdvice)
 	}
 	return err
 }

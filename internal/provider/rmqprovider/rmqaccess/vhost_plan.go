@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func (r *vhostResource) ModifyPlan(
@@ -63,14 +62,8 @@ func (r *vhostResource) ModifyPlan(
 }
 
 func (m *vhostModel) refuseUnsupported(version string) error {
-	const text = "%s of %s needs RabbitMQ %s or later, but this broker is %s. Upgrade it, or remove the attribute"
-	switch kind := m.DefaultQueueType.ValueString(); {
-	case kind != "" && kind != string(rmqtopology.Classic) && !rmqtopology.AtLeast(version, defaultQueueTypeSince):
-		return fmt.Errorf(text, "default_queue_type", m, defaultQueueTypeSince, version)
-	case m.DeletionProtection.ValueBool() && !rmqtopology.AtLeast(version, deletionProtectionSince):
-		return fmt.Errorf(text, "deletion_protection", m, deletionProtectionSince, version)
-	}
-	return nil
+	return rmqplan.RefuseVHostSettings(m.Name.ValueString(), m.DefaultQueueType.ValueString(),
+		m.DeletionProtection.ValueBool(), version)
 }
 
 // checkDefaultType warns of queues that have the vhost's old default type. After the change, redeclaring such a queue
@@ -90,76 +83,44 @@ func (r *vhostResource) checkDefaultType(
 		diags.AddAttributeWarning(path.Root("default_queue_type"), "Existing queues have the old default type",
 			fmt.Sprintf("In %s, the type stays %s for %s. After this change, an application that declares one "+
 				"of them without x-queue-type fails with 406 PRECONDITION_FAILED. Have applications state the type "+
-				"first.", plan, state.DefaultQueueType, describeQueues(queues)))
+				"first.", plan, state.DefaultQueueType, rmqplan.NameQueues(queueNames(queues))))
 	}
 }
 
-// checkDelete reports the queues that would block the delete. A rename is refused if there are any: Terraform would
-// destroy the topics before it learns whether other queues remain.
+// checkDelete reports the queues that would block the delete.
 func (r *vhostResource) checkDelete(
-	ctx context.Context,
-	view *rmqadmin.View,
-	state *vhostModel,
-	isRename bool,
-	diags *diag.Diagnostics,
+	ctx context.Context, view *rmqadmin.View, state *vhostModel, isRename bool, diags *diag.Diagnostics,
 ) {
 	name := state.Name.ValueString()
 	vhosts, err := view.LiveVHosts(ctx)
-	if vhosts[name].Protected {
-		diags.AddError(fmt.Sprintf("Vhost %q is protected from deletion", name), "This plan destroys or renames it. "+
-			"Apply deletion_protection = false on its own first, or keep the vhost with terraform state rm ADDRESS.")
-		return
-	}
 	queues, listErr := view.Queues(ctx, name)
-	if err := cmp.Or(err, listErr); err != nil {
+	v := rmqplan.VHostRemoval{Name: name, IsRename: isRename, IsProtected: vhosts[name].Protected}
+	if err := cmp.Or(err, listErr); err != nil && !v.IsProtected {
 		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	summary := fmt.Sprintf("Vhost %q has queues", name)
-	if isRename && len(queues) > 0 {
-		diags.AddError(summary, fmt.Sprintf("This plan replaces vhost %q, which has %s. Add a second vhost "+
-			"resource, move the topics there, and then remove this one.", name, describeQueues(queues)))
-		return
-	}
-	isDestroyed := func(q rmqadmin.LiveQueue) bool { return r.Runtime.Claims.DestroysQueue(name, q.Name) }
-	queues = slices.DeleteFunc(queues, isDestroyed)
-	var queuesInUse []rmqadmin.LiveQueue
-	if !state.DeleteNonEmpty.ValueBool() {
-		if queuesInUse, err = view.InUse(ctx, name, queues); err != nil {
-			r.Runtime.WarnUnchecked(diags, err)
+	if !isRename && !v.IsProtected {
+		isDestroyed := func(q rmqadmin.LiveQueue) bool { return r.Runtime.Claims.DestroysQueue(name, q.Name) }
+		queues = slices.DeleteFunc(queues, isDestroyed)
+		var queuesInUse []rmqadmin.LiveQueue
+		if !state.DeleteNonEmpty.ValueBool() {
+			if queuesInUse, err = view.InUse(ctx, name, queues); err != nil {
+				r.Runtime.WarnUnchecked(diags, err)
+			}
 		}
+		v.BlocksDestroy = r.Runtime.BlocksDestroy(ctx, func() bool {
+			queuesInUse = slices.DeleteFunc(queuesInUse, isDestroyed)
+			return len(queuesInUse) > 0
+		})
+		v.InUse = queueNames(slices.DeleteFunc(queuesInUse, isDestroyed))
 	}
-	hasQueuesInUse := func() bool {
-		queuesInUse = slices.DeleteFunc(queuesInUse, isDestroyed)
-		return len(queuesInUse) > 0
-	}
-	switch {
-	case r.Runtime.BlocksDestroy(ctx, hasQueuesInUse):
-		diags.AddError(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
-			name, describeQueues(queuesInUse), busyVHostAdvice)+rmqplan.DestroyFirstAdvice)
-	case hasQueuesInUse():
-		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
-			"unless this plan destroys these queues too.", name, describeQueues(queuesInUse)))
-	case len(queues) > 0:
-		diags.AddWarning(summary, fmt.Sprintf("This plan destroys vhost %q, and with it %s.", name, describeQueues(queues)))
-	}
+	v.Queues = queueNames(queues)
+	rmqchange.AddFindings(diags, v.Check()...)
 }
 
-const busyVHostAdvice = "Stop the consumers and drain the queues first, or keep the vhost with terraform state rm " +
-	"ADDRESS. To lose the messages, apply delete_non_empty = true on the vhost before the destroy"
-
-// describeQueues names the first few queues and counts the rest.
-func describeQueues(queues []rmqadmin.LiveQueue) string {
-	const maxListed = 10
-	var names []string
-	for _, q := range queues[:min(len(queues), maxListed)] {
+func queueNames(queues []rmqadmin.LiveQueue) (names []string) {
+	for _, q := range queues {
 		names = append(names, q.Name)
 	}
-	switch {
-	case len(queues) == 1:
-		return "the queue " + rmqplan.QuoteNames(names)
-	case len(queues) > maxListed:
-		return fmt.Sprintf("%d queues, among them %s", len(queues), rmqplan.QuoteNames(names))
-	}
-	return "the queues " + rmqplan.QuoteNames(names)
+	return names
 }

@@ -1,0 +1,62 @@
+package rmqplan
+
+import (
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Existing describes a resource that is about to create an exchange or a binding that the broker already has.
+type Existing struct {
+	VHost string
+	// Adopt is the value of adopt_existing. For IsPlan, see [RefuseExisting].
+	Adopt, IsPlan bool
+	// ImportBlock is the code that imports the resource. AddressAdvice says what to do if only its address changed.
+	ImportBlock, AddressAdvice string
+}
+
+func (e Existing) refuse(summary, detail string) Finding {
+	return RefuseExisting(e.IsPlan, summary, fmt.Sprintf("%s%s\nTo manage it, import it:\n%s\nor set "+
+		"adopt_existing = true.", detail, e.AddressAdvice, e.ImportBlock))
+}
+
+// CheckExchange refuses the exchange unless it can be adopted. live and want describe its settings.
+func (e Existing) CheckExchange(name, live, want string) Finding {
+	switch {
+	case !e.Adopt:
+		return e.refuse(fmt.Sprintf("Exchange %q already exists", name), fmt.Sprintf("In vhost %q it is %s, and the "+
+			"configuration says %s. An operator, an application or another resource may have created it. ",
+			e.VHost, live, want))
+	case live != want:
+		return RefuseExisting(e.IsPlan, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
+			fmt.Sprintf("In vhost %q it is %s, but the configuration says %s. RabbitMQ cannot change an exchange. "+
+				"Change the configuration to match, or delete the exchange.", e.VHost, live, want))
+	}
+	return newWarning(fmt.Sprintf("Exchange %q exists and is adopted", name),
+		fmt.Sprintf("adopt_existing is true: apply takes over exchange %q in vhost %q with its bindings.", name, e.VHost))
+}
+
+// CheckBinding refuses the binding unless it is adopted.
+func (e Existing) CheckBinding(b rmqtopology.Binding) Finding {
+	text := fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. ", e.VHost, b.RoutingKey,
+		topology.CanonicalJSON(b.Arguments))
+	if e.Adopt {
+		return newWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination),
+			text+"adopt_existing is true: apply takes it over.")
+	}
+	return e.refuse(fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
+		text+"It may belong to a topic's bindings, or to another resource. ")
+}
+
+// CheckUsedExchange checks the destroy of an exchange that is still used. users has a line for each user. isBlocked is
+// true if the plan destroys everything else.
+func CheckUsedExchange(vhost, name, users string, isBlocked bool) Finding {
+	summary := fmt.Sprintf("Exchange %q is still used", name)
+	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, users)
+	if isBlocked {
+		return newRefusal(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
+			"Messages published to the exchange are then lost."+DestroyFirstAdvice)
+	}
+	return newWarning(summary, detail+LeftInPlaceNote+"To delete it, remove them first or set delete_in_use = true.")
+}

@@ -1,0 +1,81 @@
+package rmqplan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// WarningMessagesDropped accepts that a dead-letter or parked queue drops messages at a length limit or a TTL.
+const WarningMessagesDropped = "messages_dropped"
+
+// CheckDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.
+func (r Resource) CheckDrops() Findings {
+	q := r.Objects.Queues[0]
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || r.acknowledges(WarningMessagesDropped) {
+		return nil
+	}
+	lossySettings := rmqtopology.LossyArguments(r.Convention, q.Settings())
+	if len(lossySettings) == 0 {
+		return nil
+	}
+	return Findings{newWarning("Dead-lettered or parked messages can be dropped", fmt.Sprintf("Because of %s, the "+
+		"broker can silently and permanently drop messages from the %s %q. Remove the setting, or give the queue an %s "+
+		"that routes to an archive. To accept the loss, set acknowledge_warnings = [%q].",
+		strings.Join(lossySettings, " and "), q.Role.Text(), q.Name, rmqtopology.ArgDeadLetterExchange,
+		WarningMessagesDropped)).at("extra_arguments")}
+}
+
+// MissingFailureQueue is the error for a topic whose dead-letter or parked queue does not exist.
+func MissingFailureQueue(vhost, queue string) error {
+	return fmt.Errorf("queue %q does not exist in vhost %q, so the topic's failed messages would not reach it. "+
+		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource", queue, vhost)
+}
+
+// FailureQueue is a topic's dead-letter or parked queue, as the broker and the rest of the plan have it.
+type FailureQueue struct {
+	VHost, Topic string
+	// Target is what the topic's manifest says about the queue. IsNew is true if the topic starts to use it.
+	Target topology.ManifestTarget
+	IsNew  bool
+	// Live is the queue on the broker, and Planned the queue that a resource of the run plans.
+	Live, Planned Fact[rmqtopology.Queue]
+	// IsMissing, IsRecreated and IsUnbound say what the plan does to the queue, and to the topic's route to it.
+	IsMissing, IsRecreated, IsUnbound bool
+}
+
+// Check refuses a plan after which the topic would not reach the queue, or would describe it wrongly.
+func (q FailureQueue) Check() Findings {
+	refuse := func(format string, args ...any) Findings {
+		return Findings{newRefusal(fmt.Sprintf("Topic %q needs queue %q", q.Topic, q.Target.Name),
+			fmt.Sprintf(format, args...))}
+	}
+	if q.IsMissing {
+		cause := fmt.Errorf("%w.%s", MissingFailureQueue(q.VHost, q.Target.Name), CreateFirstAdvice)
+		return Findings{refuse("")[0].because(cause)}
+	}
+	const fix = "Give the topic and the queue the same convention."
+	// Compare only the type of a live queue, because a policy may supply its other settings. If the queue is part of
+	// this plan, compare every argument that the manifest states.
+	settings := topology.Arguments{rmqtopology.ArgQueueType: string(q.Live.Value.Type)}
+	keys := []string{rmqtopology.ArgQueueType}
+	if q.Planned.Known {
+		settings, keys = q.Planned.Value.Settings(), slices.Sorted(maps.Keys(q.Target.Arguments))
+	}
+	for _, key := range keys {
+		want := topology.CanonicalJSON(q.Target.Arguments[key])
+		matchedBefore := q.IsRecreated && topology.CanonicalJSON(q.Live.Value.Arguments[key]) == want
+		if (q.IsNew || matchedBefore) && (q.Live.Known || q.Planned.Known) && topology.CanonicalJSON(settings[key]) != want {
+			return refuse("The topic's manifest would describe it with %s = %s, which it does not have. %s", key, want, fix)
+		}
+	}
+	if q.IsUnbound {
+		return refuse("This plan unbinds the queue from exchange %q in vhost %q, through which the topic reaches it. "+
+			"Keep the queue's topic attribute. %s", q.Target.Exchange, q.VHost, fix)
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package rmqplan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// The values of a topic's acknowledge_warnings that [CheckTopic] knows.
+const (
+	// WarningClassicInPlace accepts that a lost connection resets the retry count of a message that is retried in place
+	// (kept unacked during its delay) on a classic queue.
+	WarningClassicInPlace = "in_place_on_classic"
+	// WarningUnusedHoldQueues confirms that hold queues which the retry policy does not use are there for delays that
+	// handlers request.
+	WarningUnusedHoldQueues = "unused_hold_queues"
+	// WarningNoSpareDelivery accepts a delivery limit under which a crash can dead-letter healthy messages.
+	WarningNoSpareDelivery = "no_spare_delivery"
+	// WarningUnusedParkedQueue confirms that applications publish to the parked queue. Consumers that retry in place do
+	// not.
+	WarningUnusedParkedQueue = "unused_parked_queue"
+	// WarningForeignFailureQueue confirms that the topic shares another topic's dead-letter or parked queue.
+	WarningForeignFailureQueue = "foreign_dead_end"
+)
+
+// CheckTopic warns of settings that are risky or have no effect. The spec states its queue type and its park mode. The
+// attribute of a warning may be nested, as in "retry.strategy".
+func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
+	add := func(warning string, f Finding) {
+		if !slices.Contains(acknowledged, warning) {
+			f.Detail = fmt.Sprintf("Topic %q %s", spec.Topic, f.Detail)
+			found = append(found, f)
+		}
+	}
+	retry := spec.Retry
+	if spec.ParkedQueue != "" && spec.Park == topology.ParkReject {
+		add(WarningUnusedParkedQueue, newWarning("Nothing is parked", fmt.Sprintf("has the parked queue %q, but with "+
+			"park = %q consumers dead-letter unreadable messages. Set park = %q, which needs write permission, or remove "+
+			"parked_queue. If other applications publish to the queue, set acknowledge_warnings = [%q].",
+			spec.ParkedQueue, topology.ParkReject, topology.ParkPublish, WarningUnusedParkedQueue)).at("parked_queue"))
+	}
+	holdFrom := cmp.Or(retry.HoldFrom, topology.DefaultHoldFrom)
+	if retry.Strategy == topology.Hybrid && len(retry.Delays) > 0 && slices.Max(retry.Delays) < holdFrom {
+		add(WarningUnusedHoldQueues, newWarning("No retry waits in a hold queue", fmt.Sprintf("has the strategy %q and "+
+			"hold_from %s, but its longest delay is %s. Every retry therefore waits in the consumer, as with %q. Lower "+
+			"retry.hold_from to the shortest delay that should use a hold queue. If the hold queues are for longer delays "+
+			"that handlers request, set acknowledge_warnings = [%q].", topology.Hybrid, topology.FormatDuration(holdFrom),
+			topology.FormatDuration(slices.Max(retry.Delays)), topology.InPlace, WarningUnusedHoldQueues),
+		).at("retry.hold_from"))
+	}
+	isInPlace := retry.Strategy == "" || retry.Strategy == topology.InPlace
+	if spec.QueueType == rmqtopology.Classic && retry.MaxRetries > 0 && isInPlace {
+		add(WarningClassicInPlace, newWarning("Retries in place on a classic queue", fmt.Sprintf("retries in the "+
+			"consumer, but its classic work queue does not count deliveries. If the consumer or its connection fails, a "+
+			"message gets all %d retries again, so one that crashes its consumer is redelivered forever. Use the strategy "+
+			"%q with hold queues, or a convention with quorum queues. To accept this, set acknowledge_warnings = [%q].",
+			retry.MaxRetries, topology.Republish, WarningClassicInPlace)).at("retry.strategy"))
+	}
+	if spec.LacksSpareDelivery() {
+		add(WarningNoSpareDelivery, newWarning("No delivery is spare for a crash", fmt.Sprintf("has delivery_limit %d "+
+			"and max_retries %d. A message that crashes its consumer can take healthy messages with it to the dead-letter "+
+			"queue. Set delivery_limit to %d or more, or set acknowledge_warnings = [%q].", spec.DeliveryLimit,
+			retry.MaxRetries, retry.MaxRetries+topology.DeliveryHeadroom, WarningNoSpareDelivery)).at("delivery_limit"))
+	}
+	for _, q := range []struct{ attribute, name string }{
+		{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue},
+	} {
+		if otherTopic := spec.ForeignFailureQueue(q.name); otherTopic != "" {
+			add(WarningForeignFailureQueue, newWarning("The queue looks like another topic's", fmt.Sprintf("sends failed "+
+				"messages to %q, which appears to belong to topic %q. If this is intended, set acknowledge_warnings = [%q]. "+
+				"This topic's own route must also reach the queue.", q.name, otherTopic, WarningForeignFailureQueue),
+			).at(q.attribute))
+		}
+	}
+	return found
+}
+
+// CheckTopicSources checks the delete of a topic's queue that other queues dead-letter to. The depths are theirs.
+func CheckTopicSources(vhost, queue, action string, sources []string, depths []Depth) Finding {
+	summary := fmt.Sprintf("Queue %q is still a dead-letter target", queue)
+	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
+		"Their dead letters are lost while it does not exist. ", vhost, action, queue, QuoteNames(sources))
+	if slices.ContainsFunc(depths, func(d Depth) bool { return d.Known }) {
+		return newRefusal(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail,
+			ListDepths(depths)))
+	}
+	return newWarning(summary, detail+"Apply refuses unless they are empty.")
+}

@@ -1,0 +1,57 @@
+package rmqplan
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// Each rule has a spec that it reports unless that is acknowledged, and the nearest specs that pass.
+func TestTopic(t *testing.T) {
+	t.Parallel()
+	type spec = rmqtopology.Spec
+	retry := func(strategy topology.Strategy, holdFrom time.Duration) topology.RetryPolicy {
+		delays := []time.Duration{time.Minute}
+		return topology.RetryPolicy{Strategy: strategy, MaxRetries: 3, HoldFrom: holdFrom, Delays: delays}
+	}
+	inPlace, republish := retry("", 0), retry(topology.Republish, time.Hour)
+	check := func(s spec, acknowledged ...string) Findings {
+		s.Topic = "t"
+		return CheckTopic(s, acknowledged)
+	}
+	add := func(warning, want string, reported spec, passing ...spec) {
+		expect(t, warning, check(reported), fmt.Sprintf(`%s|Topic "t" |[%q]`, want, warning))
+		expect(t, warning+" acknowledged", check(reported, warning), "")
+		for _, s := range passing {
+			expect(t, "beside "+warning, check(s), "")
+		}
+	}
+	add(WarningUnusedParkedQueue, `Warning[parked_queue]: Nothing is parked|queue "lot"|park = "publish"`,
+		spec{ParkedQueue: "lot", Park: topology.ParkReject}, spec{ParkedQueue: "lot", Park: topology.ParkPublish},
+		spec{Park: topology.ParkReject})
+	add(WarningUnusedHoldQueues, "Warning[retry.hold_from]: No retry waits|hold_from 1h, but its longest delay is 1m",
+		spec{Retry: retry(topology.Hybrid, time.Hour)}, spec{Retry: retry(topology.Hybrid, time.Minute)},
+		spec{Retry: retry(topology.Hybrid, 0)}, spec{Retry: republish})
+	add(WarningClassicInPlace, "Warning[retry.strategy]: Retries in place on a classic queue|all 3 retries",
+		spec{QueueType: "classic", Retry: inPlace}, spec{QueueType: "classic", Retry: republish},
+		spec{QueueType: "classic"}, spec{QueueType: "quorum", Retry: inPlace})
+	add(WarningNoSpareDelivery, "Warning[delivery_limit]: No delivery is spare|to 13 or more",
+		spec{DeliveryLimit: 3, Retry: inPlace}, spec{DeliveryLimit: 4, Retry: inPlace},
+		spec{DeliveryLimit: 3, Retry: inPlace, Sequenced: true})
+	add(WarningForeignFailureQueue, `Warning[dead_letter_queue]: The queue looks like another|belong to topic "u"`,
+		spec{DeadLetterQueue: "u-dlq"}, spec{DeadLetterQueue: "t-dlq", ParkedQueue: "lot"})
+}
+
+func TestTopicSources(t *testing.T) {
+	t.Parallel()
+	for want, depths := range map[string][]Depth{
+		`Error: Queue "t" is still a dead-letter target|to it: "s"|Currently 5`: {{Text: "5", Known: true}},
+		`Warning: Queue "t" is still|Apply refuses`:                             {{Text: "unknown"}},
+		`Warning: Queue "t" is still|plan destroys`:                             nil,
+	} {
+		expect(t, "sources", Findings{CheckTopicSources("/", "t", ActionDestroy, []string{"s"}, depths)}, want)
+	}
+}

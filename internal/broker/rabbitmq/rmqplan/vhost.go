@@ -1,0 +1,77 @@
+package rmqplan
+
+import (
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// The first RabbitMQ series that have these settings of a vhost.
+const (
+	DefaultQueueTypeSince   = "3.11"
+	DeletionProtectionSince = "4.1"
+)
+
+// RefuseVHostSettings refuses settings that the broker's version lacks.
+func RefuseVHostSettings(vhost, defaultType string, isProtected bool, version string) error {
+	const text = "%s of vhost %q needs RabbitMQ %s or later, but this broker is %s. Upgrade it, or remove the attribute"
+	isClassic := defaultType == "" || defaultType == string(rmqtopology.Classic)
+	switch {
+	case !isClassic && !rmqtopology.AtLeast(version, DefaultQueueTypeSince):
+		return fmt.Errorf(text, "default_queue_type", vhost, DefaultQueueTypeSince, version)
+	case isProtected && !rmqtopology.AtLeast(version, DeletionProtectionSince):
+		return fmt.Errorf(text, "deletion_protection", vhost, DeletionProtectionSince, version)
+	}
+	return nil
+}
+
+// VHostRemoval is the destroy or the rename of a vhost.
+type VHostRemoval struct {
+	Name                  string
+	IsRename, IsProtected bool
+	// Queues are deleted with the vhost. InUse has those with messages or consumers, unless their loss is accepted.
+	Queues, InUse []string
+	// BlocksDestroy is true if the plan destroys everything else, and queues are still in use.
+	BlocksDestroy bool
+}
+
+// Check reports what would block the delete. A rename is refused if there are any queues: Terraform would destroy the
+// topics before it learns whether other queues remain.
+func (v VHostRemoval) Check() Findings {
+	summary := fmt.Sprintf("Vhost %q has queues", v.Name)
+	switch {
+	case v.IsProtected:
+		return Findings{newRefusal(fmt.Sprintf("Vhost %q is protected from deletion", v.Name), "This plan destroys or "+
+			"renames it. Apply deletion_protection = false on its own first, or keep the vhost with terraform state rm "+
+			"ADDRESS.")}
+	case len(v.Queues) == 0:
+		return nil
+	case v.IsRename:
+		return Findings{newRefusal(summary, fmt.Sprintf("This plan replaces vhost %q, which has %s. Add a second vhost "+
+			"resource, move the topics there, and then remove this one.", v.Name, NameQueues(v.Queues)))}
+	case v.BlocksDestroy:
+		return Findings{newRefusal(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
+			v.Name, NameQueues(v.InUse), BusyVHostAdvice)+DestroyFirstAdvice)}
+	case len(v.InUse) > 0:
+		return Findings{newWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
+			"unless this plan destroys these queues too.", v.Name, NameQueues(v.InUse)))}
+	}
+	return Findings{newWarning(summary,
+		fmt.Sprintf("This plan destroys vhost %q, and with it %s.", v.Name, NameQueues(v.Queues)))}
+}
+
+// BusyVHostAdvice says how to delete a vhost whose queues are in use.
+const BusyVHostAdvice = "Stop the consumers and drain the queues first, or keep the vhost with terraform state rm " +
+	"ADDRESS. To lose the messages, apply delete_non_empty = true on the vhost before the destroy"
+
+// NameQueues names the first few queues and counts the rest.
+func NameQueues(names []string) string {
+	const maxListed = 10
+	switch {
+	case len(names) == 1:
+		return "the queue " + QuoteNames(names)
+	case len(names) > maxListed:
+		return fmt.Sprintf("%d queues, among them %s", len(names), QuoteNames(names[:maxListed]))
+	}
+	return "the queues " + QuoteNames(names)
+}
