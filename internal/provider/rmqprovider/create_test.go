@@ -33,7 +33,11 @@ resource "redeliver_rabbitmq_binding" "orders" {
   routing_key = "a"
 }
 `)
-	out := c.ApplyFails()
+	out := c.Plan()
+	tftest.Expect(t, out, `Warning: Queue "orders" already exists`, "to = redeliver_rabbitmq_topic.NAME")
+	tftest.Expect(t, out, `Warning: Exchange "shop" already exists`, "it is direct", "redeliver_rabbitmq_exchange.NAME")
+	tftest.Expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders" already exists`, "routing_key=a")
+	out = c.ApplyFails()
 	// Equal: the import command, and what may have caused it.
 	tftest.Expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "already exists, so it was not created", "Its arguments match the configuration",
 		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, or inherits it", "import { to = redeliver_rabbitmq_topic.NAME",
@@ -117,6 +121,8 @@ resource "redeliver_rabbitmq_binding" "shop" {
 	out := c.ApplyFails()
 	tftest.Expect(t, out, `Queue "orders-hold-30s"`, "exists and cannot be adopted", "x-made-up: want absent, live 1", "Accept a difference with ignore_arguments")
 	tftest.ExpectNot(t, out, "x-queue-mode")
+	tftest.Expect(t, out, `Warning: Exchange "shop" exists and is adopted`)
+	tftest.Expect(t, out, `to "orders-hold-30s" exists and is adopted`)
 	b.mustBeGone("queues/%s/orders-hold-5s")
 	c.Configure(config(`ignore_arguments = ["x-made-up"]`))
 	c.Apply()

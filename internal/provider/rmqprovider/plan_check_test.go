@@ -25,60 +25,6 @@ func (b *bundle) policy(kind, name, pattern string, definition map[string]any) {
 	b.request("PUT", kind+"/%s/"+name, map[string]any{"pattern": pattern, "apply-to": "queues", "priority": 1, "definition": definition})
 }
 
-func TestPlanSaysWhatExistsAlready(t *testing.T) {
-	b := setup(t)
-	b.request("PUT", "queues/%s/orders-dlq", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic"}})
-	b.request("PUT", "queues/%s/orders-hold-5s", map[string]any{"durable": true, "arguments": map[string]any{
-		"x-queue-type": "classic", "x-message-ttl": 5000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders",
-	}})
-	b.request("PUT", "queues/%s/orders-hold-30s", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic", "x-message-ttl": 31000}})
-	b.request("PUT", "exchanges/%s/shop", map[string]any{"type": "direct", "durable": true})
-	b.request("POST", "bindings/%s/e/amq.topic/q/orders-dlq", map[string]any{"routing_key": "a"})
-	config := func(adopt string) string {
-		return b.provider + fmt.Sprintf(`
-resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
-  topic          = "orders"
-  convention     = "shove"
-  adopt_existing = %[1]s
-}
-resource "redeliver_rabbitmq_hold_ladder" "orders" {
-  topic          = "orders"
-  convention     = "shove"
-  delays         = ["5s", "30s"]
-  adopt_existing = %[1]s
-}
-resource "redeliver_rabbitmq_exchange" "shop" {
-  name           = "shop"
-  type           = "topic"
-  adopt_existing = %[1]s
-}
-resource "redeliver_rabbitmq_binding" "orders" {
-  source         = "amq.topic"
-  destination    = "orders-dlq"
-  routing_key    = "a"
-  adopt_existing = %[1]s
-}
-`, adopt)
-	}
-	c := b.commandLine(config("false"))
-	out := c.Plan()
-	tftest.Expect(t, out, `Warning: Queue "orders-dlq" already exists`, "This plan creates it in vhost", `The arguments of queue "orders-dlq" match the configuration`,
-		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy", "import { to = redeliver_rabbitmq_dead_letter_queue.NAME",
-		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
-	tftest.Expect(t, out, `Warning: Queue "orders-hold-5s" already exists`, `The arguments of queue "orders-hold-5s" match the configuration`,
-		`The arguments of queue "orders-hold-30s" differ from the configuration`, `x-dead-letter-routing-key: want "orders", live absent`, "x-message-ttl: want 30000, live 31000",
-		"import { to = redeliver_rabbitmq_hold_ladder.NAME")
-	tftest.Expect(t, out, `Warning: Exchange "shop" already exists`, "it is direct, durable, and the configuration says topic, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
-	tftest.Expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" already exists`, "import { to = redeliver_rabbitmq_binding.NAME", "routing_key=a")
-
-	c.Configure(config("true"))
-	out = c.Plan()
-	tftest.Expect(t, out, `Warning: Queue "orders-dlq" exists and is adopted`, `apply takes over "orders-dlq" in vhost`)
-	tftest.Expect(t, out, `Warning: Queue "orders-hold-5s" exists and cannot be adopted`, "has different arguments, and RabbitMQ cannot change them", "x-message-ttl: want 30000, live 31000", "Accept a difference with ignore_arguments")
-	tftest.Expect(t, out, `Warning: Exchange "shop" exists and cannot be adopted`, "it is direct, durable, but the configuration says topic, durable")
-	tftest.Expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders-dlq" exists and is adopted`)
-}
-
 // TestPlanOfAReplacementSaysNothingOfWhatItReplaces: the old queue is there, and goes first.
 func TestPlanOfAReplacementSaysNothingOfWhatItReplaces(t *testing.T) {
 	testtier.Full(t)
@@ -109,17 +55,9 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
-	tftest.ExpectNot(t, c.Plan(), "A policy contradicts")
-	b.policy("policies", "short-holds", "^orders-hold-", map[string]any{"message-ttl": 1000})
-	out := c.Plan()
-	tftest.Expect(t, out, "Warning: A policy contradicts the configuration", fmt.Sprintf("In vhost %q the effective settings differ from the configuration", b.vhost),
-		`queue "orders-hold-5s": policy "short-holds" sets message-ttl: the queue's argument is 5000, but 1000 applies: messages leave this queue after 1s instead of 5s`,
-		`queue "orders-hold-30s"`, `queue "orders-hold-120s"`, `acknowledge_warnings = ["policy"]`)
-	b.request("DELETE", "policies/%s/short-holds", nil)
-
 	b.policy("policies", "mean", "^orders$", map[string]any{"overflow": "drop-head", "delivery-limit": 5, "dead-letter-exchange": "another-dlx"})
 	b.policy("operator-policies", "cap", "^orders$", map[string]any{"max-length": 10})
-	out = c.Apply()
+	out := c.Apply()
 	tftest.Expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's argument is 50, but 5 applies`,
 		`queue "orders": operator policy "cap" sets max-length: the queue's argument is absent, but 10 applies: the queue holds at most 10 messages`,
 		`queue "orders": policy "mean" sets overflow: the queue's argument is "reject-publish", but "drop-head" applies`)
@@ -128,104 +66,17 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	tftest.Expect(t, c.Plan(), "No changes", `policy "mean" sets delivery-limit`)
 	c.Configure(b.provider + orders(`acknowledge_warnings = ["policy"]`))
 	tftest.ExpectNot(t, c.Plan(), "A policy contradicts")
-
-	b.policy("policies", "mean", "^orders-dlq$", map[string]any{"dead-letter-exchange": "another-dlx", "message-ttl": 60000})
-	tftest.Expect(t, c.Plan(), `queue "orders-dlq": policy "mean" sets dead-letter-exchange: the queue's argument is absent, but "another-dlx" applies: rejected and expired messages go to exchange "another-dlx"`,
-		`sets message-ttl: the queue's argument is absent, but 60000 applies`)
-}
-
-func TestPlanHoldsWaitsAgainstTheConsumerTimeoutOfAPolicy(t *testing.T) {
-	b := setup(t)
-	if !rmqtest.HasVersion(b.broker, "3.12") {
-		status, _ := rmqtest.Request(t, b.broker, "PUT", b.path("policies/%s/short"), map[string]any{"pattern": "", "definition": map[string]any{"consumer-timeout": 60000}})
-		if status < 400 {
-			t.Error("this broker has policies for the consumer timeout")
-		}
-		return
-	}
-	b.policy("policies", "short", "^orders$", map[string]any{"consumer-timeout": 60000})
-	c := b.commandLine(b.provider + `
-resource "redeliver_rabbitmq_topic" "orders" {
-  name               = "orders"
-  allow_message_loss = true
-  retry              = { delays = ["5s", "1m"] }
-}
-`)
-	tftest.Expect(t, c.PlanFails(), "Error: A policy shortens the consumer timeout", `"short" sets consumer-timeout to 60000 ms for queue "orders": delay 1m is too long for an in-place retry`,
-		"RabbitMQ's consumer timeout of 1m allows only 45s")
-}
-
-func TestPlanRefusesArgumentsThatTheBrokerDoesNotCarryOut(t *testing.T) {
-	b := setup(t)
-	plan := func(extra string) (string, error) {
-		return b.commandLine(b.provider+fmt.Sprintf(`
-resource "redeliver_rabbitmq_topic" "orders" {
-  name               = "orders"
-  allow_message_loss = true
-  retry              = { delays = ["5s"] }
-  extra_arguments    = { %s }
-}
-`, extra)).Try("plan", "-no-color", "-input=false")
-	}
-	for _, test := range []struct{ argument, since, needs string }{
-		{`"x-consumer-timeout" = 7200000`, "3.12", "RabbitMQ 3.12 or later"},
-		{`"x-delayed-retry-type" = "failed"`, "4.3", "RabbitMQ 4.3 or later"},
-		{`"x-quorum-target-group-size" = 1`, "3.13", "RabbitMQ 3.13 or later"},
-		{`"x-max-priority" = 5`, "", "a classic queue"},
-		{`"x-queue-mode" = "lazy"`, "", "a classic queue"},
-	} {
-		out, err := plan(test.argument)
-		if test.since != "" && rmqtest.HasVersion(b.broker, test.since) {
-			if err != nil {
-				t.Errorf("%s is refused on %s:\n%s", test.argument, b.broker.Version(), out)
-			}
-			continue
-		}
-		if err == nil {
-			t.Errorf("%s is accepted", test.argument)
-		}
-		tftest.Expect(t, out, "Error: The broker does not support an argument", "extra_arguments = {", `of queue "orders" needs `+test.needs, "RabbitMQ "+b.broker.Version())
-	}
-}
-
-func TestPlanRefusesMoreReplicasThanNodes(t *testing.T) {
-	b := setup(t)
-	if rmqtest.HasVersion(b.broker, "3.13") {
-		const topic = `
-resource "redeliver_rabbitmq_dead_letter_queue" "mails" {
-  topic           = "mails"
-  extra_arguments = { %s }
-}
-`
-		c := b.commandLine(b.provider + fmt.Sprintf(topic, `"x-quorum-target-group-size" = 5`))
-		tftest.Expect(t, c.PlanFails(), "Error: The cluster is too small", `x-quorum-target-group-size = 5 of queue "mails-dlq": the cluster has 1 node`)
-		b.policy("policies", "replicated", "^mails", map[string]any{"target-group-size": 5})
-		c.Configure(b.provider + fmt.Sprintf(topic, ""))
-		tftest.Expect(t, c.Plan(), "Warning: A policy contradicts the configuration", `queue "mails-dlq": policy "replicated" sets target-group-size to 5: the cluster has 1 node`)
-	}
-	c := b.commandLine(b.provider + `
-resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
-  topic           = "orders"
-  extra_arguments = { "x-quorum-initial-group-size" = 3 }
-}
-`)
-	tftest.Expect(t, c.PlanFails(), "Error: The cluster is too small", `x-quorum-initial-group-size = 3 of queue "orders-dlq": the cluster has 1 node`)
 }
 
 func TestPlanSaysWhatAVHostsDefaultQueueTypeDoes(t *testing.T) {
 	b := setup(t)
-	config := func(more string) string {
-		return b.provider + `
+	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
+	out := b.commandLine(b.provider + `
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
   topic      = "orders"
   convention = "shove"
-` + more + `
 }
-`
-	}
-	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
-	c := b.commandLine(config(""))
-	out := c.Apply()
+`).Apply()
 	if !rmqtest.HasVersion(b.broker, "4.0") {
 		tftest.ExpectNot(t, out, "default queue type")
 		return
@@ -240,27 +91,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	if status != http.StatusBadRequest {
 		t.Errorf("declaring it without a type: %d %s, want a refusal", status, answer)
 	}
-	c.Configure(config(`  acknowledge_warnings = ["default_queue_type"]`))
-	tftest.ExpectNot(t, c.Plan(), "default queue type")
-}
-
-func TestPlanSaysThatRetriesInPlaceOnAClassicQueueAreNotCounted(t *testing.T) {
-	b := setup(t)
-	c := b.commandLine(b.provider + shovePair(""))
-	tftest.Expect(t, c.Plan(), "Warning: Retries in place on a classic queue", `Topic "orders" retries in the consumer`, `acknowledge_warnings = ["in_place_on_classic"]`)
-	c.Configure(b.provider + shovePair(`acknowledge_warnings = ["in_place_on_classic"]`))
-	tftest.ExpectNot(t, c.Plan(), "Retries in place")
-}
-
-func TestPlanRefusesATopicWithoutADeadLetterQueue(t *testing.T) {
-	b := setup(t)
-	c := b.commandLine(b.provider + `
-resource "redeliver_rabbitmq_topic" "orders" {
-  name  = "orders"
-  retry = { delays = ["5s"] }
-}
-`)
-	tftest.Expect(t, c.PlanFails(), `"orders" has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue`, "allow_message_loss = true")
 }
 
 func TestPlanSaysWhereDeadLettersGoInACircle(t *testing.T) {

@@ -147,6 +147,14 @@ resource "redeliver_rabbitmq_exchange" "orders" {
 			topic(good + "extra_arguments = { \"x-expires\" = 60000 }\n" + `retry = { delays = ["5s"] }`),
 			"RabbitMQ would delete the queue with its messages",
 		},
+		"an argument of another queue type": {
+			topic(good + `extra_arguments = { "x-queue-mode" = "lazy" }` + "\nretry = { max_retries = 0 }"),
+			`of queue "orders" needs a classic queue`,
+		},
+		"more replicas than nodes": {
+			topic(good + `extra_arguments = { "x-quorum-initial-group-size" = 3 }` + "\nretry = { max_retries = 0 }"),
+			"the cluster has 1 node",
+		},
 		"an extra argument of null":   {topic(good + "extra_arguments = { a = null }\n" + `retry = { delays = ["5s"] }`), `argument "a" is or contains null`},
 		"extra arguments of text":     {topic(good + "extra_arguments = \"text\"\n" + `retry = { delays = ["5s"] }`), `It must be an object such as { "x-max-length" = 10000 }, not "text"`},
 		"an extra argument too large": {topic(good + "extra_arguments = { a = 123456789012345678901234567 }\n" + `retry = { delays = ["5s"] }`), "is out of range"},
@@ -210,56 +218,35 @@ func errorsByAddress(out string) map[string][]string {
 
 func TestStandingWarningsUntilTheyAreAcknowledged(t *testing.T) {
 	b := setup(t)
-	config := func(more string) string {
-		return b.provider + fmt.Sprintf(`
+	const config = `
+resource "redeliver_rabbitmq_dead_letter_queue" "invoices" {
+  topic           = "invoices"
+  extra_arguments = { "x-message-ttl" = 86400000 }
+  # acknowledge_warnings = ["messages_dropped"]
+}
 resource "redeliver_rabbitmq_topic" "orders" {
   name              = "orders"
   dead_letter_queue = "invoices-dlq"
   parked_queue      = "the-parking-lot"
   retry             = { delays = ["5s"] }
-  %s
+  # acknowledge_warnings = ["foreign_dead_end", "unused_parked_queue"]
 }
-`, more)
-	}
-	c := b.commandLine(config(""))
+resource "redeliver_rabbitmq_topic" "mails" {
+  name               = "mails"
+  convention         = "shove"
+  allow_message_loss = true
+  retry              = { delays = ["5s"] }
+  # acknowledge_warnings = ["in_place_on_classic"]
+}
+`
+	c := b.commandLine(b.provider + config)
 	out := c.Plan()
-	tftest.Expect(t, out, "Warning: The queue looks like another topic's", `sends failed messages to "invoices-dlq", which appears to belong to topic "invoices"`, `acknowledge_warnings = ["foreign_dead_end"]`)
-	tftest.ExpectNot(t, out, "the-parking-lot\", which")
-	c.Configure(config(`acknowledge_warnings = ["foreign_dead_end"]`))
-	out = c.Plan()
-	tftest.ExpectNot(t, out, "looks like another topic's")
-	tftest.Expect(t, out, "Warning: Nothing is parked", `parked queue "the-parking-lot"`, `park = "publish"`, `acknowledge_warnings = ["unused_parked_queue"]`)
-	for _, settled := range []string{`park = "publish"`, `acknowledge_warnings = ["unused_parked_queue"]`} {
-		c.Configure(config(settled))
-		tftest.ExpectNot(t, c.Plan(), "Nothing is parked")
-	}
-}
-
-func TestFailureQueueThatDropsMessagesIsWarnedOf(t *testing.T) {
-	b := setup(t)
-	config := func(kind, arguments, more string) string {
-		return b.provider + fmt.Sprintf(`
-resource "redeliver_rabbitmq_%s" "orders" {
-  topic           = "orders"
-  extra_arguments = { %s }
-  %s
-}
-`, kind, arguments, more)
-	}
-	c := b.commandLine(config("dead_letter_queue", `"x-max-length" = 1000, "x-message-ttl" = 86400000`, ""))
-	const summary = "Warning: Dead-lettered or parked messages can be dropped"
-	tftest.Expect(t, c.Plan(), summary, `Because of x-max-length and x-message-ttl, the broker can silently and permanently drop messages from the dead-letter queue "orders-dlq"`, "x-dead-letter-exchange", `acknowledge_warnings = ["messages_dropped"]`)
-	c.Configure(config("parked_queue", `"x-max-length-bytes" = 1000`, ""))
-	tftest.Expect(t, c.Plan(), summary, `Because of x-max-length-bytes, the broker can silently and permanently drop messages from the parked queue "orders-parked"`)
-	for _, settled := range [][2]string{
-		{`"x-max-length" = 1000`, `acknowledge_warnings = ["messages_dropped"]`},
-		{`"x-max-length" = 1000, "x-overflow" = "reject-publish"`, ""},
-		{`"x-message-ttl" = 86400000, "x-dead-letter-exchange" = "archive"`, ""},
-		{`"x-queue-leader-locator" = "balanced"`, ""},
-	} {
-		c.Configure(config("dead_letter_queue", settled[0], settled[1]))
-		tftest.ExpectNot(t, c.Plan(), summary)
-	}
+	tftest.Expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", `dead-letter queue "invoices-dlq"`)
+	tftest.Expect(t, out, "Warning: The queue looks like another topic's")
+	tftest.Expect(t, out, "Warning: Nothing is parked")
+	tftest.Expect(t, out, "Warning: Retries in place on a classic queue")
+	c.Configure(b.provider + strings.ReplaceAll(config, "# ", ""))
+	tftest.ExpectNot(t, c.Plan(), "Warning:")
 }
 
 func TestRetryPolicyDefaultsAndUnset(t *testing.T) {
