@@ -91,8 +91,10 @@ var rules = []rule{
 		deny: []string{terraform, rabbitHole, amqp, module + "internal/provider", module + "internal/broker/"},
 	},
 	{
-		why:  "a migration knows neither Terraform nor consumers",
-		dirs: []string{"internal/broker/rabbitmq/migration", "internal/broker/rabbitmq/journal"},
+		why: "a migration knows neither Terraform nor consumers",
+		dirs: []string{
+			"internal/broker/rabbitmq/migration", "internal/broker/rabbitmq/journal", "internal/broker/rabbitmq/ownpolicy",
+		},
 		deny: []string{terraform, module + "internal/provider", module + "internal/consumer", module + "redeliver"},
 	},
 	{

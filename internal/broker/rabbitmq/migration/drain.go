@@ -135,7 +135,7 @@ func (d *drain) detachAndMove(ctx context.Context) error {
 
 func (d *drain) tryDelete(ctx context.Context) error {
 	request := rmqadmin.SafeDelete{
-		VHost: d.VHost, Queues: []string{d.queue}, AlsoEmpty: d.ReturningQueues,
+		VHost: d.VHost, Queues: []string{d.queue}, AlsoEmpty: d.returningQueues(),
 		DeleteNonEmpty: d.Discard && (d.queue == d.oldName() || d.broker == nil),
 	}
 	if d.hasClients() {

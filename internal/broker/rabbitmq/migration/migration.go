@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -33,12 +34,10 @@ type Options struct {
 	From string
 	// KeepOld leaves From on the broker.
 	KeepOld bool
-	// ReturningQueues lists queues that dead-letter to From by name (through the default exchange) and are about to be
-	// deleted. From is deleted only while they are empty. Drain, if set, moves their messages away before each attempt.
-	// If publishers keep filling them, Drain is called with andDelete set to true, to delete them too. That
-	// happens once the old queue's consumers have settled every message.
-	ReturningQueues []string
-	Drain           func(ctx context.Context, andDelete bool) error
+	// Returning has the redirects of hold queues that dead-letter to From by name (through the default exchange). From
+	// is deleted only while these queues are empty, so their messages are moved before each attempt. If publishers keep
+	// filling them, they are deleted too, once the old queue's consumers have settled every message.
+	Returning []Options
 
 	// Ordered refuses a queue that is in use, because a migration can reorder its messages.
 	Ordered bool
@@ -57,9 +56,8 @@ type Options struct {
 	// ReadOnly makes [Check] skip the checks that depend on the user's access, because another user applies the change.
 	ReadOnly bool
 
-	// OnReplaced, if set, is called once the new queue exists and before messages return, to write its policy. Its
-	// parameter created is false if an earlier run created the queue, which may then hold messages.
-	OnReplaced func(ctx context.Context, created bool) error
+	// Policies, if set, writes the queue's own policy once the new queue exists, and before messages return.
+	Policies *ownpolicy.Writer
 	// Progress, if set, is called a few times a second. The run waits for it.
 	Progress func(Progress)
 }
@@ -105,18 +103,29 @@ type Report struct {
 	HasLeftover bool
 	// HasAMQP10 is true if a moved message is known to come from AMQP 1.0.
 	HasAMQP10 bool
+	// Returning has a report for each of Options.Returning.
+	Returning []Report
 }
 
 // Run migrates a queue, or resumes an interrupted run. It does nothing if there is nothing to change. After an
 // [*UndoneError] the queue is as it was. After any other error the next run resumes.
 func Run(ctx context.Context, o Options) (Report, error) {
+	return runAfter(ctx, o, Report{Returning: make([]Report, len(o.Returning))})
+}
+
+// runAfter runs a migration, and adds to the report of earlier runs.
+func runAfter(ctx context.Context, o Options, earlier Report) (Report, error) {
 	m := newRun(o, liveReader{o.Client})
+	m.report = earlier
 	err := m.runLocked(ctx)
 	// A run loses the lock with its node, in a rolling restart several times. It continues on another node.
 	for errors.As(err, new(*LockLostError)) && sleep.For(ctx, lockRetryInterval) == nil {
 		err = m.runLocked(ctx)
 	}
-	m.report.HasAMQP10 = m.movedAMQP10.Load()
+	if err == nil && o.From != "" && !o.KeepOld {
+		err = m.deleteOldPolicy(ctx)
+	}
+	m.report.HasAMQP10 = earlier.HasAMQP10 || m.movedAMQP10.Load()
 	var undoneErr *UndoneError
 	if err != nil && !errors.As(err, &undoneErr) {
 		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.oldName(), o.VHost, err)
@@ -234,10 +243,23 @@ func (m *run) redeclareQueue(ctx context.Context) error {
 	if live, err := m.findQueue(ctx, m.Queue.Name); live != nil || err != nil {
 		return err
 	}
-	if created, err := m.declare(ctx, m.Queue); err != nil || !created || m.OnReplaced == nil {
+	if created, err := m.declare(ctx, m.Queue); err != nil || !created {
 		return err
 	}
-	return m.OnReplaced(ctx, true)
+	return m.writePolicy(ctx, true)
+}
+
+// writePolicy gives the new queue its own policy. The parameter isEmpty is true if this run has just created the queue.
+func (m *run) writePolicy(ctx context.Context, isEmpty bool) error {
+	if m.Policies == nil {
+		return nil
+	}
+	if m.ResumeOnly {
+		if live, err := m.Client.Queue(ctx, m.VHost, m.Queue.Name); err != nil || differs(m.Queue, live, m.Ignore...) {
+			return err // the old queue keeps its policy
+		}
+	}
+	return m.Policies.Repair(ctx, m.Queue, isEmpty && !m.ResumeOnly || m.AllowOverflow)
 }
 
 // successor returns the queue that takes over from another, or "" for a recreate.

@@ -304,8 +304,8 @@ func (m *run) prepareReturn(ctx context.Context, s state) error {
 	} else if created, err := m.declare(ctx, q); err != nil || !created {
 		return errors.Join(err, errors.New("the queue was deleted and could not be recreated"))
 	}
-	if m.OnReplaced != nil && (s.queue == nil || m.isWanted(*s.queue)) {
-		if err := m.OnReplaced(ctx, m.hasCreatedQueue); err != nil {
+	if s.queue == nil || m.isWanted(*s.queue) {
+		if err := m.writePolicy(ctx, m.hasCreatedQueue); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -17,7 +18,7 @@ func (m *run) redirect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.report.Resumed = s.hasBegun
+	m.report.Resumed = m.report.Resumed || s.hasBegun
 	old, err := m.findQueue(ctx, m.From)
 	switch {
 	case err != nil:
@@ -87,15 +88,15 @@ func (m *run) forward(ctx context.Context) error {
 		return err
 	}
 	err := m.drainAndDelete(ctx, m.From, func() error {
-		if err := m.detach(ctx, m.From); err != nil || m.Drain == nil {
+		if err := m.detach(ctx, m.From); err != nil {
 			return err
 		}
-		return m.Drain(ctx, false)
+		return m.drainReturning(ctx, false)
 	})
 	return errors.Join(err, m.restoreLateBindings(ctx))
 }
 
-// deleteReturningQueues deletes the hold queues (Options.ReturningQueues) that dead-letter to the old queue and so
+// deleteReturningQueues deletes the hold queues (Options.Returning) that dead-letter to the old queue and so
 // block its deletion. It does nothing until the old queue is empty, because its consumers may still publish retries to
 // them.
 func (m *run) deleteReturningQueues(ctx context.Context) error {
@@ -104,11 +105,44 @@ func (m *run) deleteReturningQueues(ctx context.Context) error {
 	switch {
 	case errors.As(err, &notEmpty):
 		return nil
-	case err != nil || m.Drain == nil:
+	case err != nil:
 		return err
 	default:
-		return m.Drain(ctx, true)
+		return m.drainReturning(ctx, true)
 	}
+}
+
+// drainReturning moves the messages out of the hold queues of Options.Returning, and deletes the queues if asked to.
+func (m *run) drainReturning(ctx context.Context, andDelete bool) (errs error) {
+	for i, o := range m.Returning {
+		o.KeepOld = !andDelete
+		// Keep a hold queue that another queue still dead-letters to by name, as the old work queue does with the
+		// dead_letter_loop strategy.
+		if andDelete {
+			sources, err := m.Client.DeadLetteringByName(ctx, m.VHost, o.From)
+			o.KeepOld = err != nil || len(sources) > 0
+		}
+		report, err := runAfter(ctx, o, m.report.Returning[i])
+		m.report.Returning[i], errs = report, errors.Join(errs, err)
+	}
+	return errs
+}
+
+// returningQueues returns the hold queues that must be empty when the old queue is deleted.
+func (m *run) returningQueues() (names []string) {
+	for _, o := range m.Returning {
+		names = append(names, o.From)
+	}
+	return names
+}
+
+// deleteOldPolicy deletes the own policy of the queue that a redirect has deleted.
+func (m *run) deleteOldPolicy(ctx context.Context) error {
+	policies := ownpolicy.Writer{Client: m.Client, VHost: m.VHost}
+	if len(policies.Owners(ctx, m.From)) == 0 {
+		return nil
+	}
+	return policies.Write(ctx, rmqtopology.Queue{Name: m.From})
 }
 
 // abortRedirect restores the old queue's bindings, because its successor is gone.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -190,7 +191,7 @@ func (rt *Runtime) updateQueues(
 	ctx context.Context, j *journal.Journal, c rmqplan.Change, diags *diag.Diagnostics,
 ) (blockedSteps []rmqplan.Step, err error) {
 	admin := rt.RabbitMQ.Client
-	view := admin.FreshView()
+	view, policies := admin.FreshView(), ownpolicy.Writer{Client: admin, VHost: c.VHost, Merge: c.Options.MergePolicy}
 	for _, q := range c.After.Queues {
 		if c.LiveArguments[q.Name] == nil {
 			continue
@@ -215,7 +216,7 @@ func (rt *Runtime) updateQueues(
 		if mustRecreate {
 			err = rt.lockAndRecreate(ctx, c.VHost, step, diags)
 		} else {
-			err = rt.repairPolicies(ctx, c.VHost, c.Options.MergePolicy, c.Options.AllowOverflow, []rmqtopology.Queue{q})
+			err = policies.Repair(ctx, q, c.Options.AllowOverflow)
 		}
 		if err != nil {
 			return nil, err

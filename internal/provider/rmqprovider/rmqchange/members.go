@@ -47,22 +47,28 @@ func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmi
 	return false
 }
 
-// runMigration runs a migration. If that has to leave its temporary queue, it adds the step that deletes the queue. The
-// parameter options has the settings of the queue's resource.
+// runMigration runs a migration. The parameter options has the settings of the queue's resource.
 func (rt *Runtime) runMigration(
 	ctx context.Context, o migration.Options, options rmqplan.Options,
 ) (migration.Report, error) {
 	report, err := migration.Run(ctx, o)
+	return report, errors.Join(err, rt.recordLeftover(ctx, o, options, report))
+}
+
+// recordLeftover adds the step that deletes a migration's temporary queue, if the migration had to leave that queue.
+func (rt *Runtime) recordLeftover(
+	ctx context.Context, o migration.Options, options rmqplan.Options, report migration.Report,
+) error {
 	if !report.HasLeftover {
-		return report, err
+		return nil
 	}
-	j, journalErr := rt.Journal(ctx, o.VHost)
-	if journalErr == nil {
-		temp := rmqtopology.Queue{Name: cmp.Or(o.From, o.Queue.Name)}.Migrating().TempQueue
-		j.Add(rmqplan.QueueStep(temp.Name, o.Queue, options))
-		journalErr = saveJournal(ctx, j)
+	j, err := rt.Journal(ctx, o.VHost)
+	if err != nil {
+		return err
 	}
-	return report, errors.Join(err, journalErr)
+	temp := rmqtopology.Queue{Name: cmp.Or(o.From, o.Queue.Name)}.Migrating().TempQueue
+	j.Add(rmqplan.QueueStep(temp.Name, o.Queue, options))
+	return saveJournal(ctx, j)
 }
 
 // warnOfPending warns that a step stays pending, and gives the reason.

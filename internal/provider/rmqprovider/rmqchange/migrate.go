@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
@@ -23,21 +24,17 @@ import (
 // recreate performs a [rmqplan.Update]: it migrates a queue to new arguments under the same name. A migration moves the
 // messages to a temporary queue, recreates the queue, and moves them back. The caller holds the queue's lock.
 func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) error {
-	admin, q := rt.RabbitMQ.Client, s.Queue()
-	queues := []rmqtopology.Queue{q}
-	if _, _, err := differingPolicies(ctx, admin, vhost, s.Options.MergePolicy, queues); err != nil {
+	admin := rt.RabbitMQ.Client
+	o := migrationOf(ctx, admin, vhost, s)
+	o.Policies = &ownpolicy.Writer{Client: admin, VHost: vhost, Merge: s.Options.MergePolicy}
+	if _, _, err := o.Policies.Changes(ctx, o.Queue); err != nil {
 		// Writing the queue's policy would fail later, so fail now, before any message has moved.
 		return err
 	}
-	writePolicy := func(ctx context.Context, isEmpty bool) error {
-		return rt.repairPolicies(ctx, vhost, s.Options.MergePolicy, isEmpty || s.Options.AllowOverflow, queues)
-	}
-	o := migrationOf(ctx, admin, vhost, s)
-	o.OnReplaced = writePolicy
 	report, err := rt.runMigration(ctx, o, s.Options)
 	if err == nil {
 		warnOfMigration(vhost, s.From, report, diags)
-		return writePolicy(ctx, false) // Run skips the policy if the queue already matched
+		return o.Policies.Repair(ctx, o.Queue, o.AllowOverflow) // Run skips the policy if the queue already matched
 	}
 	if migration.IsRefusal(err) && !report.Resumed {
 		return fmt.Errorf("%w. The queue was not changed", withOverrideHint(err))
@@ -53,13 +50,6 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, d
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	o.ResumeOnly, o.SwitchFirst, o.Discard = true, true, false
-	o.OnReplaced = func(ctx context.Context, _ bool) error {
-		live, err := admin.Queue(ctx, vhost, q.Name)
-		if err != nil || len(rmqplan.QueueDifferences(q, StateArguments(live), s.Options.Ignore)) > 0 {
-			return err // the old queue keeps its policy
-		}
-		return writePolicy(ctx, false)
-	}
 	if _, cleanupErr := rt.runMigration(ctx, o, s.Options); cleanupErr != nil {
 		return unfinishedError(err, vhost, s.From, report)
 	}
@@ -88,26 +78,17 @@ func shouldCleanUpNow(err error) bool {
 func (rt *Runtime) move(
 	ctx context.Context, vhost string, s rmqplan.Step, wait journal.Wait, diags *diag.Diagnostics,
 ) error {
-	admin := rt.RabbitMQ.Client
-	o := migrationOf(ctx, admin, vhost, s)
+	o := migrationOf(ctx, rt.RabbitMQ.Client, vhost, s)
 	o.KeepOld = wait.KeepOld
 	for _, holdStep := range wait.HoldQueueMoves {
-		o.ReturningQueues = append(o.ReturningQueues, holdStep.From)
-	}
-	o.Drain = func(ctx context.Context, andDelete bool) (err error) {
-		for _, holdStep := range wait.HoldQueueMoves {
-			keepOld := !andDelete
-			// Keep a hold queue that another queue still dead-letters to by name, as the old work queue does with the
-			// dead_letter_loop strategy.
-			if andDelete {
-				sources, listErr := admin.DeadLetteringByName(ctx, vhost, holdStep.From)
-				keepOld = listErr != nil || len(sources) > 0
-			}
-			err = errors.Join(err, rt.move(ctx, vhost, holdStep, journal.Wait{KeepOld: keepOld}, diags))
-		}
-		return err
+		o.Returning = append(o.Returning, migrationOf(ctx, o.Client, vhost, holdStep))
 	}
 	report, err := rt.runMigration(ctx, o, s.Options)
+	for i, holdReport := range report.Returning {
+		hold := o.Returning[i]
+		warnOfMigration(vhost, hold.From, holdReport, diags)
+		err = errors.Join(err, rt.recordLeftover(ctx, hold, wait.HoldQueueMoves[i].Options, holdReport))
+	}
 	if migration.NeedsIdle(err) {
 		return fmt.Errorf("%w. Queue %q has the bindings now, and the old queue stays. Move those publishers to the new "+
 			"name, and apply again to move their messages and delete it", withOverrideHint(err), s.To)
@@ -116,14 +97,11 @@ func (rt *Runtime) move(
 		return unfinishedError(err, vhost, s.From, report)
 	}
 	warnOfMigration(vhost, s.From, report, diags)
-	if wait.KeepOld || len(queuesWithOwnPolicy(ctx, admin, vhost, []string{s.From})) == 0 {
-		return nil
-	}
-	return admin.DeletePolicy(ctx, vhost, rmqtopology.OwnPolicyName(s.From))
+	return nil
 }
 
 func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
-	if report != (migration.Report{HasLeftover: report.HasLeftover}) {
+	if report.Resumed || report.HasAMQP10 || report.MovedOut+report.MovedBack+report.Unconfirmed+report.ByName > 0 {
 		diags.AddWarning(fmt.Sprintf("Queue %q was migrated", queue), describeReport(vhost, queue, report)+".")
 	}
 }

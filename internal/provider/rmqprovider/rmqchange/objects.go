@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -79,8 +80,12 @@ type creation struct {
 	savedBindings []rmqtopology.Binding
 	// createdObjects are the objects created so far.
 	createdObjects rmqtopology.Objects
-	// oldPolicies are the old values of the policies written so far.
-	oldPolicies []policyBackup
+	// oldPolicies has the queues whose own policies were written so far, with their old policies.
+	oldPolicies []rmqtopology.Queue
+}
+
+func (c *creation) policies() ownpolicy.Writer {
+	return ownpolicy.Writer{Client: c.admin, VHost: c.VHost, Merge: c.Merge}
 }
 
 // findMissing finds the queues to create, and refuses an existing queue unless it may be adopted. The view may be
@@ -132,7 +137,7 @@ func (c *creation) declare(ctx context.Context) error {
 	}
 	// A policy comes before its queue, which would have no dead-letter route without it.
 	var err error
-	if c.oldPolicies, err = c.rt.putPolicies(ctx, c.admin, c.VHost, c.Merge, c.Objects.Queues); err != nil {
+	if c.oldPolicies, err = c.policies().Put(ctx, c.Objects.Queues...); err != nil {
 		return err
 	}
 	mayExist := make([]bool, len(c.missingQueues))
@@ -243,7 +248,11 @@ func (c *creation) rollback(ctx context.Context) (leftoverQueues []string, err e
 		}
 		c.rt.ForgetCreated(tfutil.ObjectKey("queue", c.VHost, q.Name))
 	}
-	err = errors.Join(err, restorePolicies(ctx, c.admin, c.VHost, c.oldPolicies, leftoverQueues))
+	for _, q := range c.oldPolicies {
+		if !slices.Contains(leftoverQueues, q.Name) {
+			err = errors.Join(err, c.policies().Write(ctx, q))
+		}
+	}
 	for _, b := range c.createdObjects.Bindings {
 		if len(BindingsTo([]rmqtopology.Binding{b}, rmqplan.QueueNames(c.createdObjects.Queues)...)) == 0 {
 			err = errors.Join(err, c.admin.Unbind(ctx, c.VHost, b))
@@ -286,9 +295,10 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 		}
 		request.OwnBindings = BindingsTo(request.OwnBindings, request.Queues...)
 	}
-	queuesWithPolicy := queuesWithOwnPolicy(ctx, admin, request.VHost, request.Queues)
+	policies := ownpolicy.Writer{Client: admin, VHost: request.VHost}
+	queuesWithPolicy := policies.Owners(ctx, request.Queues...)
 	if len(queuesWithPolicy) > 0 {
-		if err := requirePolicymaker(ctx, admin); err != nil {
+		if err := policies.RequirePolicymaker(ctx); err != nil {
 			return err
 		}
 	}

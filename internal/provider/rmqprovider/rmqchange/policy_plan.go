@@ -2,10 +2,10 @@ package rmqchange
 
 import (
 	"context"
-	"errors"
-	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
@@ -49,20 +49,12 @@ func (rt *Runtime) managesPolicy(ctx context.Context, vhost, name string) bool {
 	return rt.awaitedPolicies.get(key, func() bool { return rt.Claims.Await(ctx, isManaged) }) || isManaged()
 }
 
-// ErrNoPolicymaker means that the provider's user may not write a queue's own policy, which is the policy that the
-// provider creates for that one queue under settings_via = "policy".
-var ErrNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which " +
-	"is needed to write policies. Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl " +
-	"set_user_tags NAME management policymaker), or use settings_via = \"arguments\"")
+// The resources use these names.
+var (
+	ErrNoPolicymaker = ownpolicy.ErrNoPolicymaker
+	DroppedByPolicy  = ownpolicy.Dropped
+	SamePolicy       = rmqplan.SamePolicy
+)
 
-// queuesWithOwnPolicy returns the queues that have their own policy. It returns none if policies cannot be read,
-// because that error already fails the refresh of a resource with policies.
-func queuesWithOwnPolicy(ctx context.Context, admin *rmqadmin.Client, vhost string, queues []string) []string {
-	policies, err := admin.View().Policies(ctx, vhost)
-	if err != nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(queues), func(q string) bool {
-		return rmqtopology.OwnPolicy(q, policies) == nil
-	})
-}
+// CapacityAdvice is [rmqplan.CapacityAdvice].
+const CapacityAdvice = rmqplan.CapacityAdvice
