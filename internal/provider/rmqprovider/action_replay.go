@@ -190,7 +190,7 @@ func (a *replayAction) open(
 ) (rmqtransfer.Queue, error) {
 	client, err := a.Runtime.ClientForWrite()
 	if err == nil {
-		err = a.Runtime.RabbitMQ.Unreachable
+		err = a.Runtime.Unreachable
 	}
 	if err == nil {
 		err = client.CheckSameCluster(ctx, m.VHost, source.Name)

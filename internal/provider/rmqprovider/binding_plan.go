@@ -108,7 +108,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 // checkHandover refuses to move a binding from another resource to this resource while its queue is in use. The other
 // resource would remove the binding first, so it would be missing for a moment.
 func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	if usage, _ := migration.DescribeUsage(ctx, r.Runtime.RabbitMQ.Client, vhost, b.Destination, true); usage != "" {
+	if usage, _ := migration.DescribeUsage(ctx, r.Runtime.Admin, vhost, b.Destination, true); usage != "" {
 		diags.AddError(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination),
 			fmt.Sprintf("In vhost %q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\n"+
 				"Give this resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
@@ -118,17 +118,16 @@ func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmq
 
 // checkExisting refuses to create a binding that exists.
 func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	view, err := r.Runtime.View()
+	view, err := r.Runtime.ViewForChecks()
 	if err != nil {
 		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
 	key := plan.objects()[0].Key()
-	if r.Runtime.Claims.Has(key, rmqchange.RenamesFrom) && !r.Runtime.Applying.Load() {
+	if r.Runtime.Claims.Has(key, rmqchange.RenamesFrom) {
 		r.checkHandover(ctx, plan.VHost.ValueString(), b, diags)
 	}
-	if !r.Runtime.MayQueryBroker(false) || r.Runtime.IsInState(key) ||
-		r.Runtime.Claims.Has(key, rmqchange.RenamesFrom|rmqchange.Destroys) {
+	if r.Runtime.IsInState(key) || r.Runtime.Claims.Has(key, rmqchange.RenamesFrom|rmqchange.Destroys) {
 		return
 	}
 	found, err := rmqchange.FindBinding(ctx, view, plan.VHost.ValueString(), b)

@@ -92,7 +92,7 @@ func (r *bindingResource) isUnfinished(ctx context.Context, view *rmqadmin.View,
 	}
 	_, exists, err := view.FindQueue(ctx, vhost, b.Destination)
 	return b.DestinationType == rmqtopology.BindingToQueue && !exists && err == nil &&
-		!r.Runtime.RabbitMQ.Client.VHostGone(ctx, vhost)
+		!r.Runtime.Admin.VHostGone(ctx, vhost)
 }
 
 // Delete removes the binding. If a queue still dead-letters through it, Delete warns and leaves it in place, and later

@@ -172,8 +172,8 @@ func TestConfigurationThatIsNotKnownYet(t *testing.T) {
 		"request_timeout": {"request_timeout": types.StringUnknown()},
 		"client_key":      {"client_cert": types.StringValue(cert), "client_key": types.StringUnknown()},
 	} {
-		if rt, diags := configuredWith(t, model, nil); !rt.RabbitMQ.Unknown || diags.HasError() {
-			t.Errorf("%s: unknown %v, %v", name, rt.RabbitMQ.Unknown, diags)
+		if rt, diags := configuredWith(t, model, nil); !rt.ConfigUnknown || diags.HasError() {
+			t.Errorf("%s: unknown %v, %v", name, rt.ConfigUnknown, diags)
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestEndpointsThatAreWrong(t *testing.T) {
 		given := attributes{"endpoints": stringList("http://127.0.0.1:1"), "username": types.StringValue("user"), "password": types.StringValue("p")}
 		given[test.attribute] = test.value
 		rt, diags := configuredWith(t, given, nil)
-		if rt.RabbitMQ.Client != nil || len(diags) != 1 {
+		if rt.Admin != nil || len(diags) != 1 {
 			t.Errorf("%s: %v", name, diags)
 			continue
 		}

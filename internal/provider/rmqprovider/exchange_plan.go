@@ -139,8 +139,8 @@ func (r *exchangeResource) planRename(ctx context.Context, s rmqplan.Step, vhost
 // users returns the bindings, queues and exchanges that refer to an exchange. It returns nothing during an apply, which
 // checks again.
 func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags *diag.Diagnostics) []rmqadmin.ExchangeUser {
-	view, err := r.Runtime.View()
-	if err != nil || r.Runtime.Applying.Load() {
+	view, err := r.Runtime.ViewForChecks()
+	if err != nil {
 		return nil
 	}
 	users, err := view.ExchangeUsers(ctx, vhost, name)
@@ -153,12 +153,12 @@ func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags 
 // checkExisting refuses to create an exchange that exists.
 func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeModel, args topology.Arguments, diags *diag.Diagnostics) {
 	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
-	view, err := r.Runtime.View()
+	view, err := r.Runtime.ViewForChecks()
 	if err != nil {
 		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	if !r.Runtime.MayQueryBroker(false) || r.Runtime.IsInState(tfutil.ObjectKey("exchange", vhost, name)) {
+	if r.Runtime.IsInState(tfutil.ObjectKey("exchange", vhost, name)) {
 		return
 	}
 	live, err := view.Exchange(ctx, vhost, name)
@@ -191,8 +191,8 @@ func (m *exchangeModel) objects() []rmqchange.Object {
 
 // tryExchange declares a trial exchange, to find out whether RabbitMQ accepts its type and arguments.
 func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveExchange, replaces bool, diags *diag.Diagnostics) {
-	client, err := r.Runtime.ReachableClient()
-	if err != nil || r.Runtime.Applying.Load() || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
+	client, err := r.Runtime.ClientForChecks()
+	if err != nil || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
 		return
 	}
 	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
@@ -221,7 +221,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 	users := r.users(ctx, vhost, name, diags)
 	isUsed := func() bool {
 		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool {
-			return r.Runtime.RemovesUser(vhost, name, user)
+			return r.Runtime.Claims.RemovesUser(vhost, name, user)
 		})
 		return len(users) > 0
 	}
@@ -230,7 +230,7 @@ func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags
 		// Let Delete leave the exchange in place if the plan is not a full destroy. Delete may then still find the
 		// exchange in use: a binding that another resource drops is removed by that resource's update, which can run
 		// after the delete.
-		return r.Runtime.KeepsAny.Load()
+		return r.Runtime.Claims.KeepsAny.Load()
 	}
 	rmqchange.AddFindings(diags, rmqplan.CheckUsedExchange(vhost, name, rmqchange.ListUsers(users), isBlocked))
 	return !isBlocked

@@ -72,9 +72,9 @@ func withRoutes(objects rmqtopology.Objects, routes []rmqtopology.Binding) rmqto
 // planFailureRoutes refuses an update after which a topic would not reach its dead-letter, parked or hold queues. A
 // new topic is checked at apply, because its queue's resource may be planned later.
 func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
-	view, err := r.Runtime.View()
+	view, err := r.Runtime.ViewForChecks()
 	plan := p.plan
-	if err != nil || !exists || r.Runtime.Applying.Load() {
+	if err != nil || !exists {
 		return
 	}
 	m, err := brokers.All.Decode([]byte(plan.Manifest.ValueString()))

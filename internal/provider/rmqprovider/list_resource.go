@@ -228,7 +228,7 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		return nil
 	}
 	identity := part.identityOf(types.StringNull())
-	if l.Runtime.RabbitMQ.Client.VHostGone(ctx, identity.VHost) { // a missing vhost would look empty
+	if l.Runtime.Admin.VHostGone(ctx, identity.VHost) { // a missing vhost would look empty
 		diags.AddError("Could not list", fmt.Sprintf("Vhost %q does not exist.", identity.VHost))
 		return nil
 	}

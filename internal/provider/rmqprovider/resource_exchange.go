@@ -206,7 +206,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 			}
 		}
 	}
-	for _, b := range r.Runtime.TakeSavedBindings(key) {
+	for _, b := range r.Runtime.Deletions.TakeBindings(plan.objects()[0]) {
 		if err := admin.Bind(ctx, vhost, b); err != nil {
 			return fmt.Errorf("exchange %q was replaced, but one of its bindings could not be restored: %w", name, err)
 		}
@@ -313,7 +313,7 @@ func (r *exchangeResource) delete(
 		if err := admin.DeleteExchange(ctx, vhost, name); err != nil {
 			return err
 		}
-		r.Runtime.SaveDeletedBindings(state.objects()[0], append(source, destination...))
+		r.Runtime.NoteDeleted(state.objects()[0], append(source, destination...))
 		return nil
 	}
 	deleted, usedBy, err := admin.DeleteExchangeIfUnused(ctx, vhost, name)
@@ -334,7 +334,7 @@ func (r *exchangeResource) delete(
 			"before a destroy, apply that setting first. Messages published to the exchange are then lost",
 			name, vhost, strings.Join(usedBy, "\n  "))
 	}
-	r.Runtime.SaveDeletedBindings(state.objects()[0], nil)
+	r.Runtime.NoteDeleted(state.objects()[0], nil)
 	return nil
 }
 

@@ -276,7 +276,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if err != nil {
 		return
 	}
-	r.Runtime.SaveDeletedArguments(state.VHost.ValueString(), state.queueArguments(ctx))
+	r.Runtime.Deletions.SaveArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	sources, err := deadLetterSources(ctx, r.Runtime, &state)
 	if err == nil {
 		err = r.deleteQueues(ctx, &state, rmqadmin.SafeDelete{

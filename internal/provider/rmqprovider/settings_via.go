@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
@@ -151,11 +152,11 @@ func planPolicies(
 	}
 	rmqchange.AddFindings(diags, found...)
 	writesPolicy := len(changed) > 0 || statePolicies == nil && len(policies) > 0
-	if client, err := rt.ReachableClient(); err == nil && writesPolicy && !rt.Applying.Load() {
+	if client, err := rt.ClientForChecks(); err == nil && writesPolicy {
 		mayWrite, err := client.MayWritePolicies(ctx)
 		if err == nil && !mayWrite && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
 			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written",
-				tfutil.Sentence(rmqchange.ErrNoPolicymaker))
+				tfutil.Sentence(ownpolicy.ErrNoPolicymaker))
 		}
 	}
 	return policies
@@ -163,8 +164,8 @@ func planPolicies(
 
 // refuseLossyPolicy refuses a change of a queue's own policy that would drop messages.
 func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
-	view, err := rt.View()
-	if err != nil || rt.Applying.Load() {
+	view, err := rt.ViewForChecks()
+	if err != nil {
 		return
 	}
 	depth := rmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
@@ -175,12 +176,12 @@ func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopo
 		}
 		return []rmqadmin.Depth{depth}, err
 	}
-	loss, err := rmqchange.DroppedByPolicy(ctx, view, count, m.VHost.ValueString(), q)
+	loss, err := ownpolicy.Dropped(ctx, view, count, m.VHost.ValueString(), q)
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
 		return
 	}
-	rmqchange.AddFindings(diags, rmqplan.CheckOverflow(m.VHost.ValueString(), q.Name, loss, rmqchange.CapacityAdvice,
+	rmqchange.AddFindings(diags, rmqplan.CheckOverflow(m.VHost.ValueString(), q.Name, loss, rmqplan.CapacityAdvice,
 		m.DeleteNonEmpty.ValueBool(), depth.Known)...)
 }
 

@@ -167,7 +167,7 @@ func (l *sideLifecycle) Delete(ctx context.Context, req resource.DeleteRequest, 
 	if err != nil {
 		return
 	}
-	l.Runtime.SaveDeletedArguments(state.part().VHost.ValueString(), state.queueArguments(ctx))
+	l.Runtime.Deletions.SaveArguments(state.part().VHost.ValueString(), state.queueArguments(ctx))
 	request := rmqadmin.SafeDelete{
 		DeleteNonEmpty:         tfutil.DeleteAnyway(ctx, req.Private, state.part().DeleteNonEmpty),
 		OwnBindings:            rmqchange.BindingsTo(objects.Bindings, state.queueNames()...),

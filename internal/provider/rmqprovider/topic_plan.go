@@ -152,9 +152,9 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 // warnOfLostBindings warns of bindings to the topic's queues that this resource does not manage. They are lost if the
 // topic moves to another vhost.
 func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicModel, diags *diag.Diagnostics) {
-	view, err := r.Runtime.View()
+	view, err := r.Runtime.ViewForChecks()
 	ownObjects, stateErr := state.baseObjects(ctx)
-	if err != nil || stateErr != nil || r.Runtime.Applying.Load() {
+	if err != nil || stateErr != nil {
 		return
 	}
 	var lostBindings []rmqtopology.Binding

@@ -32,8 +32,8 @@ func (m *topicModel) warnOfRiskySettings(ctx context.Context, spec rmqtopology.S
 // warnOfConsumers warns before a topic with consumers is deleted. Consumers keep the queue empty, so its message count
 // does not show that it is in use.
 func warnOfConsumers(ctx context.Context, rt *Runtime, topic *topicModel, diags *diag.Diagnostics) {
-	client, err := rt.ReachableClient()
-	if err != nil || rt.Applying.Load() || diags.HasError() {
+	client, err := rt.ClientForChecks()
+	if err != nil || diags.HasError() {
 		return
 	}
 	vhost := topic.VHost.ValueString()

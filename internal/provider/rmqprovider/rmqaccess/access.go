@@ -82,10 +82,7 @@ func (r *accessResource) viewForPlan(
 	ctx context.Context, diags *diag.Diagnostics,
 ) (view *rmqadmin.View, providerUser string) {
 	r.Runtime.RefuseUnconfigured(diags)
-	if r.Runtime.Applying.Load() {
-		return nil, ""
-	}
-	client, err := r.Runtime.ReachableClient()
+	client, err := r.Runtime.ClientForChecks()
 	if err == nil {
 		providerUser, err = client.Administrator(ctx)
 	}

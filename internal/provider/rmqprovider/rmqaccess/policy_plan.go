@@ -45,7 +45,7 @@ func (r *policyResource) policySteps(ctx context.Context, plan, state *policyMod
 		removal := step
 		removal.vhost, removal.Old, removal.New = state.VHost.ValueString(), state.Name.ValueString(), nil
 		return []policyStep{step, removal}
-	case rmqchange.SamePolicy(state.policy(), step.New):
+	case rmqplan.SamePolicy(state.policy(), step.New):
 		return nil
 	default:
 		step.Old = state.Name.ValueString()
@@ -64,7 +64,7 @@ func (r *policyResource) ModifyPlan(
 		return
 	}
 	if plan != nil {
-		r.Runtime.KeepsAny.Store(true)
+		r.Runtime.Claims.KeepsAny.Store(true)
 		if state == nil {
 			plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, diags)
 		} else {
@@ -177,7 +177,7 @@ func (r *policyResource) checkWrite(
 // left it.
 func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, policies []rmqtopology.Policy) error {
 	live := findPolicy(policies, step.New.Name)
-	if live == nil || step.Old == step.New.Name || rmqchange.SamePolicy(live, step.New) {
+	if live == nil || step.Old == step.New.Name || rmqplan.SamePolicy(live, step.New) {
 		return nil
 	}
 	return r.errExists(plan.String(), plan.ID)
@@ -208,7 +208,7 @@ func (r *policyResource) checkRisks(
 	if err != nil || r.Runtime.Applying.Load() {
 		return nil, err
 	}
-	if isDelete && !r.Runtime.Refreshed.Load() && !r.Runtime.KeepsAny.Load() {
+	if isDelete && !r.Runtime.IsUpdatePlan() {
 		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so their destroys are
 		// not known yet. Assume that idle queues are destroyed too, and only warn that they would discard messages.
 		live, err := client.Snapshot(ctx, step.vhost)

@@ -123,7 +123,7 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 		return
 	}
 	if plan != nil {
-		r.Runtime.KeepsAny.Store(true)
+		r.Runtime.Claims.KeepsAny.Store(true)
 		if state == nil {
 			plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, diags)
 		} else {

@@ -89,7 +89,7 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 		return
 	}
 	if plan != nil {
-		r.Runtime.KeepsAny.Store(true)
+		r.Runtime.Claims.KeepsAny.Store(true)
 		plan.ID = accessID(plan.Name)
 		plan.HasPassword = types.BoolValue(!config.Password.IsNull() || state != nil && state.HasPassword.ValueBool())
 		if config.Password.IsUnknown() && (state == nil || !state.HasPassword.ValueBool()) {

@@ -28,7 +28,7 @@ func (r *vhostResource) ModifyPlan(
 		return
 	}
 	if plan != nil {
-		r.Runtime.KeepsAny.Store(true)
+		r.Runtime.Claims.KeepsAny.Store(true)
 		plan.ID = accessID(plan.Name)
 		if state != nil && config.DefaultQueueType.IsNull() {
 			plan.DefaultQueueType = state.DefaultQueueType

@@ -18,8 +18,8 @@ import (
 func (rt *Runtime) ReportMissing(
 	ctx context.Context, attrPath path.Path, object Object, isUpdate bool, diags *diag.Diagnostics,
 ) {
-	view, err := rt.View()
-	if err != nil || rt.Applying.Load() || rt.Claims.Has(object.Key(), Provides) {
+	view, err := rt.ViewForChecks()
+	if err != nil || rt.Claims.Has(object.Key(), Provides) {
 		return
 	}
 	end := rmqplan.BindingEnd{Attribute: attrPath.String(), Kind: object.Kind, VHost: object.VHost, Name: object.Name}

@@ -23,7 +23,7 @@ func policyAdvice(ctx context.Context, view *rmqadmin.View, vhost string, s rmqp
 // returns "" for other edits.
 func (rt *Runtime) AlternateAdvice(ctx context.Context, want rmqadmin.LiveExchange) string {
 	const key = rmqtopology.ArgAlternateExchange
-	view := rt.RabbitMQ.Client.View()
+	view := rt.Admin.View()
 	alternate, _ := want.Arguments[key].(string)
 	want.Arguments = want.Arguments.Clone()
 	delete(want.Arguments, key)

@@ -112,7 +112,7 @@ func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []strin
 // deleteHalfDeclared deletes the new queues that a killed apply has left half declared (listed, but without a leader),
 // and removes them from c.LiveArguments. It refuses to resume a change with any other queue that has no leader.
 func (rt *Runtime) deleteHalfDeclared(ctx context.Context, j *journal.Journal, c rmqplan.Change) error {
-	admin := rt.RabbitMQ.Client
+	admin := rt.Admin
 	// Never delete a queue that is in the state: publishers use its name, so it may have messages.
 	stateQueues := rmqplan.QueueNames(c.Before.Queues)
 	for _, s := range j.Steps(func(s rmqplan.Step) bool {
@@ -147,7 +147,7 @@ func (rt *Runtime) createMissing(
 	ctx context.Context, j *journal.Journal, c rmqplan.Change, request CreateRequest,
 ) error {
 	request.Objects = rmqtopology.Objects{Exchanges: c.After.Exchanges, Queues: c.MissingQueues()}
-	probe := creation{CreateRequest: request, rt: rt, admin: rt.RabbitMQ.Client}
+	probe := creation{CreateRequest: request, rt: rt, admin: rt.Admin}
 	if err := probe.findMissing(ctx); err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (rt *Runtime) createMissing(
 func (rt *Runtime) updateQueues(
 	ctx context.Context, j *journal.Journal, c rmqplan.Change, diags *diag.Diagnostics,
 ) (blockedSteps []rmqplan.Step, err error) {
-	admin := rt.RabbitMQ.Client
+	admin := rt.Admin
 	view, policies := admin.FreshView(), ownpolicy.Writer{Client: admin, VHost: c.VHost, Merge: c.Options.MergePolicy}
 	for _, q := range c.After.Queues {
 		if c.LiveArguments[q.Name] == nil {
@@ -227,7 +227,7 @@ func (rt *Runtime) updateQueues(
 
 // lockAndRecreate recreates a queue while no other resource changes it or the queues that dead-letter to it by name.
 func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) error {
-	sources, err := rt.RabbitMQ.Client.DeadLetteringByName(ctx, vhost, s.From)
+	sources, err := rt.Admin.DeadLetteringByName(ctx, vhost, s.From)
 	if err != nil {
 		return err
 	}
@@ -257,7 +257,7 @@ func AddUnbindSteps(j *journal.Journal, bindings []rmqtopology.Binding, exchange
 // deleteExchanges deletes the named exchanges of a convention if they are unused.
 func (rt *Runtime) deleteExchanges(ctx context.Context, vhost string, names []string) (err error) {
 	for _, name := range names {
-		err = errors.Join(err, rt.deleteExchange(ctx, rt.RabbitMQ.Client, vhost, rmqtopology.Exchange{Name: name}))
+		err = errors.Join(err, rt.deleteExchange(ctx, rt.Admin, vhost, rmqtopology.Exchange{Name: name}))
 	}
 	return err
 }

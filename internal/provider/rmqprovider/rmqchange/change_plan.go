@@ -29,7 +29,7 @@ func (rt *Runtime) PlanChange(ctx context.Context, c rmqplan.Change, diags *diag
 	AddFindings(diags, c.CheckInterrupted()...)
 	j, err := rt.Journal(ctx, c.VHost)
 	if err == nil {
-		err = resume(ctx, &c, rt.RabbitMQ.Client.View(), j)
+		err = resume(ctx, &c, rt.Admin.View(), j)
 	}
 	steps := slices.Concat(c.UpdateSteps(), c.MoveSteps(allSteps(j)))
 	for _, s := range steps {
@@ -71,7 +71,7 @@ func (rt *Runtime) checkSteps(
 	} else if !c.Options.Discard {
 		rt.refuseUncountableQueues(ctx, c.VHost, deletedQueues, diags)
 	}
-	client := rt.RabbitMQ.Client
+	client := rt.Admin
 	for _, s := range steps {
 		if diags.HasError() {
 			return
@@ -93,7 +93,7 @@ func (rt *Runtime) checkSteps(
 func (rt *Runtime) gatherStepFacts(
 	ctx context.Context, vhost string, s rmqplan.Step, queues []string, diags *diag.Diagnostics,
 ) (f rmqplan.StepFacts) {
-	client := rt.RabbitMQ.Client
+	client := rt.Admin
 	f.ReadOnly = rt.PlansReadOnly(ctx, vhost, s.From, diags)
 	o := migrationOf(ctx, client, vhost, s)
 	o.PlannedSources, o.ReadOnly = rt.RoutingOf(vhost).plannedSources(s.From), f.ReadOnly
@@ -118,7 +118,7 @@ func (rt *Runtime) gatherStepFacts(
 func (rt *Runtime) refuseStrandedMessages(
 	ctx context.Context, j *journal.Journal, vhost string, s rmqplan.Step, diags *diag.Diagnostics,
 ) {
-	sources, err := rt.RabbitMQ.Client.View().DeadLetteringByName(ctx, vhost, s.From)
+	sources, err := rt.Admin.View().DeadLetteringByName(ctx, vhost, s.From)
 	rt.WarnUnchecked(diags, err)
 	facts := make([]rmqplan.Source, len(sources))
 	for i, source := range sources {
@@ -182,7 +182,7 @@ func (rt *Runtime) WarnOfNeededBindings(
 	ctx context.Context, j *journal.Journal, vhost string, bindings []rmqtopology.Binding, diags *diag.Diagnostics,
 ) {
 	for _, b := range bindings {
-		dependentQueues, err := j.QueuesNeeding(ctx, rt.RabbitMQ.Client.View(), b)
+		dependentQueues, err := j.QueuesNeeding(ctx, rt.Admin.View(), b)
 		rt.WarnUnchecked(diags, err)
 		AddFindings(diags, rmqplan.CheckNeededBinding(vhost, b, dependentQueues)...)
 	}
@@ -204,7 +204,7 @@ func (rt *Runtime) WarnOfDuplicates(
 	ctx context.Context, vhost string, newBindings []rmqtopology.Binding, oldQueues []string, toFailureQueue bool,
 	diags *diag.Diagnostics,
 ) {
-	if len(newBindings) == 0 || rt.Applying.Load() || rt.Claims.Has(VHostKey(vhost), Creates) {
+	if len(newBindings) == 0 || rt.Claims.Has(VHostKey(vhost), Creates) {
 		return
 	}
 	isReplaced := func(queue string) bool {

@@ -1,6 +1,7 @@
 package rmqchange
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -36,19 +37,30 @@ const (
 // Claims are a plan's [tfutil.Claims], and the dead-letter queues that its topics name.
 type Claims struct {
 	tfutil.Claims
-	mu sync.Mutex
 	// topicsByTarget maps the key of a dead-letter queue to the topic that uses it.
-	topicsByTarget map[string]string
+	topicsByTarget sync.Map
 	// RemovesOrRecreatesAny is true once the plan removes a binding, renames an object or recreates a queue.
 	RemovesOrRecreatesAny atomic.Bool
+	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
+	KeepsAny atomic.Bool
+	// hasRefusedLoss is true once the plan has failed because queues hold messages.
+	hasRefusedLoss atomic.Bool
+	// awaitedPolicies has the policies that [Claims.managesPolicy] has waited for.
+	awaitedPolicies cache[bool]
 }
-
-func newClaims() *Claims { return &Claims{topicsByTarget: map[string]string{}} }
 
 // DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
 // counts as the queue that was being migrated.
 func (c *Claims) DestroysQueue(vhost, name string) bool {
 	return c.Has(tfutil.ObjectKey("queue", vhost, rmqplan.MigratedFrom(name)), Destroys|RenamesFrom)
+}
+
+// managesPolicy reports whether a resource in the current plan manages the policy. That resource reports the policy's
+// risks when it changes. Only the first call for a policy waits for the plans of other resources.
+func (c *Claims) managesPolicy(ctx context.Context, vhost, name string) bool {
+	key := tfutil.ObjectKey("policy", vhost, name)
+	isManaged := func() bool { return c.Has(key, Keeps) }
+	return c.awaitedPolicies.get(key, func() bool { return c.Await(ctx, isManaged) }) || isManaged()
 }
 
 // Object identifies a queue, exchange or binding that one resource manages.
@@ -77,7 +89,7 @@ func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagno
 		return true
 	}
 	if len(after) > 0 {
-		rt.KeepsAny.Store(true)
+		rt.Claims.KeepsAny.Store(true)
 	}
 	errorsBefore := diags.ErrorsCount()
 	oldObjects := map[Object]bool{}
@@ -145,9 +157,7 @@ func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnosti
 	if queue == "" || rt.Applying.Load() {
 		return
 	}
-	rt.Claims.mu.Lock()
-	rt.Claims.topicsByTarget[o.Key()] = topic
-	rt.Claims.mu.Unlock()
+	rt.Claims.topicsByTarget.Store(o.Key(), topic)
 	if rt.Claims.Has(o.Key(), Destroys) && !rt.Claims.Has(o.Key(), Creates) {
 		o.refuseTarget(topic, diags)
 	}
@@ -156,10 +166,8 @@ func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnosti
 // RefuseClaimedTarget refuses to destroy a dead-letter queue that a topic of the same plan names.
 func (rt *Runtime) RefuseClaimedTarget(vhost, queue string, diags *diag.Diagnostics) {
 	o := QueueObject(vhost, queue)
-	rt.Claims.mu.Lock()
-	topic, isTarget := rt.Claims.topicsByTarget[o.Key()]
-	rt.Claims.mu.Unlock()
-	if isTarget && !rt.Claims.Has(o.Key(), Creates) {
+	value, _ := rt.Claims.topicsByTarget.Load(o.Key())
+	if topic, isTarget := value.(string); isTarget && !rt.Claims.Has(o.Key(), Creates) {
 		o.refuseTarget(topic, diags)
 	}
 }

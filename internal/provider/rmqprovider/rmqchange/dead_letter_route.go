@@ -17,9 +17,6 @@ func (rt *Runtime) CheckRoutes(
 	ctx context.Context, vhost, deadLetterQueue string, queues []rmqtopology.Queue,
 	plannedArgs map[string]map[string]string, acknowledged []string, diags *diag.Diagnostics,
 ) {
-	if rt.Applying.Load() {
-		return
-	}
 	for _, q := range queues {
 		if q.Custom || rmqplan.SameRoute(q, plannedArgs[q.Name]) {
 			continue
@@ -50,7 +47,7 @@ func (rt *Runtime) CheckCustomRoutes(
 	acknowledged []string, diags *diag.Diagnostics,
 ) {
 	manifest, err := spec.Manifest()
-	if err != nil || rt.Applying.Load() {
+	if err != nil {
 		return
 	}
 	rt.RoutingOf(spec.VHost).Plan(vhostWithPlannedQueue(work, plannedArgs))

@@ -17,10 +17,10 @@ type DepthReader func(view *rmqadmin.View, ctx context.Context, vhost string, qu
 func (rt *Runtime) NonEmptyQueues(
 	ctx context.Context, read DepthReader, vhost string, queues []string, diags *diag.Diagnostics,
 ) (nonEmpty []rmqplan.Depth) {
-	if len(queues) == 0 || rt.Applying.Load() {
+	if len(queues) == 0 {
 		return nil
 	}
-	view, err := rt.View()
+	view, err := rt.ViewForChecks()
 	var depths []rmqadmin.Depth
 	if err == nil {
 		depths, err = read(view, ctx, vhost, queues)

@@ -16,15 +16,15 @@ import (
 
 // RemovesUser reports whether the plan destroys or renames a user of an exchange: a binding, queue or other exchange
 // that refers to it.
-func (rt *Runtime) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
+func (c *Claims) RemovesUser(vhost, exchange string, user rmqadmin.ExchangeUser) bool {
 	isRemoved := func(kind, name string) bool {
-		return rt.Claims.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|RenamesFrom)
+		return c.Has(tfutil.ObjectKey(kind, vhost, name), Destroys|RenamesFrom)
 	}
 	b := user.Binding
 	if b == nil {
-		return rt.Claims.DestroysQueue(vhost, user.Queue) || isRemoved("exchange", user.Exchange)
+		return c.DestroysQueue(vhost, user.Queue) || isRemoved("exchange", user.Exchange)
 	}
-	if rmqplan.MigratedFrom(b.Destination) != b.Destination && rt.Claims.DestroysQueue(vhost, b.Destination) {
+	if rmqplan.MigratedFrom(b.Destination) != b.Destination && c.DestroysQueue(vhost, b.Destination) {
 		return true // an interrupted queue migration has moved the binding to a temporary exchange
 	}
 	return isRemoved("binding", BindingID(vhost, *b)) || b.Source != exchange && isRemoved("exchange", b.Source) ||

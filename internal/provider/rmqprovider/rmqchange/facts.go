@@ -54,7 +54,7 @@ func (rt *Runtime) gatherFacts(
 	g.readConsumers(ctx, needs.HoldConsumers)
 	g.Refreshed = rt.Refreshed.Load()
 	g.ManagedPolicies = slices.DeleteFunc(slices.Clone(needs.ManagedPolicies), func(name string) bool {
-		return !rt.managesPolicy(ctx, p.VHost, name)
+		return !rt.Claims.managesPolicy(ctx, p.VHost, name)
 	})
 	return g.Facts, needs
 }

@@ -14,10 +14,12 @@ import (
 )
 
 // Deletions lists the objects that an apply has deleted and not recreated. Errors include the list, because Terraform
-// may delete some resources before another resource fails.
+// may delete some resources before another resource fails. A replacement inherits bindings and arguments from it.
 type Deletions struct {
 	mu      sync.Mutex
 	objects []deletedObject
+	// arguments has the state's arguments of the deleted queues.
+	arguments map[Object]map[string]string
 }
 
 // maxListedDeletions is how many objects an error lists: Terraform shows the others as destroyed.
@@ -27,13 +29,45 @@ type deletedObject struct {
 	Object
 	// foreignBindings has the bindings that were deleted with the object, except its resource's own.
 	foreignBindings []rmqtopology.Binding
+	// isTaken is true once a replacement has taken these bindings.
+	isTaken bool
 }
 
 // Add records a deleted object, and the bindings of other owners that were deleted with it.
 func (g *Deletions) Add(o Object, foreignBindings []rmqtopology.Binding) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.objects = append(g.objects, deletedObject{o, foreignBindings})
+	g.objects = append(g.objects, deletedObject{Object: o, foreignBindings: foreignBindings})
+}
+
+// TakeBindings returns the foreign bindings of a deleted object, once, for its replacement to restore.
+func (g *Deletions) TakeBindings(o Object) (bindings []rmqtopology.Binding) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i, entry := range g.objects {
+		if entry.Object == o && !entry.isTaken {
+			bindings, g.objects[i].isTaken = append(bindings, entry.foreignBindings...), true
+		}
+	}
+	return bindings
+}
+
+// SaveArguments saves the arguments of deleted queues, for queues that this run creates later under the same names.
+func (g *Deletions) SaveArguments(vhost string, argsByQueue map[string]map[string]string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.arguments == nil {
+		g.arguments = map[Object]map[string]string{}
+	}
+	for queue, arguments := range argsByQueue {
+		g.arguments[QueueObject(vhost, queue)] = arguments
+	}
+}
+
+func (g *Deletions) savedArguments(queue Object) map[string]string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.arguments[queue]
 }
 
 // NoteRestored records that an object was recreated.

@@ -5,13 +5,12 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // A queue that replaces or adopts a queue of the same name inherits the arguments that ignore_arguments lists. The
 // plan of the create shows them. An apply plans again after it has deleted the old queue, so
-// [Runtime.SaveDeletedArguments] saves them.
+// [Deletions.SaveArguments] saves them.
 
 // WithLiveIgnoredArguments returns the queues with the ignored arguments of the queues that they replace or adopt. The
 // plan of a create calls it.
@@ -28,7 +27,7 @@ func (rt *Runtime) WithLiveIgnoredArguments(
 	}
 	result := slices.Clone(queues)
 	for i, q := range queues {
-		oldArgs := rt.deletedArguments(vhost, q.Name)
+		oldArgs := rt.Deletions.savedArguments(QueueObject(vhost, q.Name))
 		if oldArgs == nil {
 			if live, found, err := client.View().FindQueue(ctx, vhost, q.Name); err == nil && found {
 				oldArgs = StateArguments(live)
@@ -56,20 +55,4 @@ func (rt *Runtime) WithPlannedIgnoredArguments(
 		}
 	}
 	return result
-}
-
-// SaveDeletedArguments saves the arguments of deleted queues, for queues that this run creates later under the same
-// names.
-func (rt *Runtime) SaveDeletedArguments(vhost string, argsByQueue map[string]map[string]string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	for queue, arguments := range argsByQueue {
-		rt.savedArguments[tfutil.ObjectKey("queue", vhost, queue)] = arguments
-	}
-}
-
-func (rt *Runtime) deletedArguments(vhost, queue string) map[string]string {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	return rt.savedArguments[tfutil.ObjectKey("queue", vhost, queue)]
 }

@@ -52,7 +52,7 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l rmqplan.Loss) {
 	read := (*rmqadmin.View).NonEmptyQueues
 	switch {
-	case l.Accepted || l.MayBeAdopted || rt.hasRefusedLoss.Load():
+	case l.Accepted || l.MayBeAdopted || rt.Claims.hasRefusedLoss.Load():
 		// Use quick but possibly stale depths: the result is only a warning, or the plan has already failed.
 		read = (*rmqadmin.View).Depths
 	case l.Action == rmqplan.ActionRecreate:
@@ -62,7 +62,7 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l rm
 	found := l.Check(depths)
 	AddFindings(diags, found...)
 	if found.Refuses() {
-		rt.hasRefusedLoss.Store(true)
+		rt.Claims.hasRefusedLoss.Store(true)
 	} else if !l.Accepted && !l.MayBeAdopted {
 		rt.refuseUncountableQueues(ctx, l.VHost, l.Queues, diags)
 	}
@@ -72,8 +72,8 @@ func (rt *Runtime) RefuseLoss(ctx context.Context, diags *diag.Diagnostics, l rm
 func (rt *Runtime) refuseUncountableQueues(
 	ctx context.Context, vhost string, queues []string, diags *diag.Diagnostics,
 ) {
-	view, err := rt.View()
-	if err != nil || rt.Applying.Load() {
+	view, err := rt.ViewForChecks()
+	if err != nil {
 		return
 	}
 	names, reason, err := view.UncountableQueues(ctx, vhost, queues)
@@ -90,7 +90,7 @@ func (rt *Runtime) refuseUncountableQueues(
 //
 // The result is a guess: see tfutil.Claims. It decides between an error and a warning.
 func (rt *Runtime) BlocksDestroy(ctx context.Context, isUsed func() bool) bool {
-	return rt.Claims.Persists(ctx, func() bool { return isUsed() && !rt.Refreshed.Load() && !rt.KeepsAny.Load() })
+	return rt.Claims.Persists(ctx, func() bool { return isUsed() && !rt.IsUpdatePlan() })
 }
 
 // CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy
@@ -99,8 +99,8 @@ func (rt *Runtime) BlocksDestroy(ctx context.Context, isUsed func() bool) bool {
 func (rt *Runtime) CheckDeadLetterSources(
 	ctx context.Context, o Object, topic string, diags *diag.Diagnostics,
 ) (mayLeave bool) {
-	view, err := rt.View()
-	if err != nil || rt.Applying.Load() {
+	view, err := rt.ViewForChecks()
+	if err != nil {
 		return false
 	}
 	sources, err := view.DeadLetterSources(ctx, o.VHost, o.Name)
@@ -116,12 +116,11 @@ func (rt *Runtime) CheckDeadLetterSources(
 	isBlocked := rt.BlocksDestroy(ctx, isUsed)
 	// If only the queue's own topic remains as a source, wait briefly for other resources to be planned. Without a
 	// refresh, only their plans show whether the topic is updated or destroyed.
-	isUpdatePlan := func() bool { return rt.Refreshed.Load() || rt.KeepsAny.Load() }
-	rt.Claims.Await(ctx, func() bool { return isBlocked || isUpdatePlan() || isUsed() || len(sources) == 0 })
+	rt.Claims.Await(ctx, func() bool { return isBlocked || rt.IsUpdatePlan() || isUsed() || len(sources) == 0 })
 	hasOtherSources := isUsed()
 	found, mayLeave := rmqplan.Target{
 		VHost: o.VHost, Queue: o.Name, Sources: sources, HasOtherSources: hasOtherSources, BlocksDestroy: isBlocked,
-		IsUpdatePlan: isUpdatePlan(),
+		IsUpdatePlan: rt.IsUpdatePlan(),
 	}.Check()
 	AddFindings(diags, found...)
 	return mayLeave

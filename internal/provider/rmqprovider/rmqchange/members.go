@@ -35,8 +35,8 @@ func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, st
 
 // refuseAwayMember fails the plan if await reports that a queue's member is away. It reports whether it did.
 func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmin.Client) error) bool {
-	client, err := rt.ReachableClient()
-	if err != nil || rt.Applying.Load() {
+	client, err := rt.ClientForChecks()
+	if err != nil {
 		return false
 	}
 	if err = await(client); rmqadmin.IsMemberAway(err) {

@@ -24,7 +24,7 @@ import (
 // recreate performs a [rmqplan.Update]: it migrates a queue to new arguments under the same name. A migration moves the
 // messages to a temporary queue, recreates the queue, and moves them back. The caller holds the queue's lock.
 func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) error {
-	admin := rt.RabbitMQ.Client
+	admin := rt.Admin
 	o := migrationOf(ctx, admin, vhost, s)
 	o.Policies = &ownpolicy.Writer{Client: admin, VHost: vhost, Merge: s.Options.MergePolicy}
 	if _, _, err := o.Policies.Changes(ctx, o.Queue); err != nil {
@@ -78,7 +78,7 @@ func shouldCleanUpNow(err error) bool {
 func (rt *Runtime) move(
 	ctx context.Context, vhost string, s rmqplan.Step, wait journal.Wait, diags *diag.Diagnostics,
 ) error {
-	o := migrationOf(ctx, rt.RabbitMQ.Client, vhost, s)
+	o := migrationOf(ctx, rt.Admin, vhost, s)
 	o.KeepOld = wait.KeepOld
 	for _, holdStep := range wait.HoldQueueMoves {
 		o.Returning = append(o.Returning, migrationOf(ctx, o.Client, vhost, holdStep))
@@ -191,7 +191,7 @@ func (rt *Runtime) SafeDelete(
 func (rt *Runtime) finishMigrations(
 	ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics,
 ) ([]string, error) {
-	admin, vhost, queues := rt.RabbitMQ.Client, request.VHost, request.Queues
+	admin, vhost, queues := rt.Admin, request.VHost, request.Queues
 	if j, err := rt.Journal(ctx, vhost); err == nil {
 		queues = slices.Clone(queues)
 		for _, queue := range j.RelatedNames(queues, rmqplan.NewQueue, rmqplan.Move) {

@@ -42,12 +42,11 @@ func (rt *Runtime) create(ctx context.Context, req CreateRequest) (leftoverQueue
 	if err != nil {
 		return nil, err
 	}
-	keys := QueueKeys(req.VHost, rmqplan.QueueNames(req.Objects.Queues))
-	defer rt.Locks.Lock(keys...)()
+	defer rt.Locks.Lock(QueueKeys(req.VHost, rmqplan.QueueNames(req.Objects.Queues))...)()
 
 	c := creation{CreateRequest: req, rt: rt, admin: admin}
-	for _, key := range keys {
-		c.savedBindings = append(c.savedBindings, rt.TakeSavedBindings(key)...)
+	for _, q := range req.Objects.Queues {
+		c.savedBindings = append(c.savedBindings, rt.Deletions.TakeBindings(QueueObject(req.VHost, q.Name))...)
 	}
 	if err = c.findMissing(ctx); err == nil {
 		if err = c.declare(ctx); err != nil {
@@ -309,7 +308,7 @@ func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exch
 	// Save only other owners' bindings for a -replace. The new resource recreates its own bindings.
 	foreignBindings := rmqplan.SubtractBindings(result.Bindings, request.OwnBindings)
 	for _, q := range result.Deleted {
-		rt.SaveDeletedBindings(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))
+		rt.NoteDeleted(QueueObject(request.VHost, q), BindingsTo(foreignBindings, q))
 		if slices.Contains(queuesWithPolicy, q) {
 			if deleteErr := admin.DeletePolicy(ctx, request.VHost, rmqtopology.OwnPolicyName(q)); deleteErr != nil {
 				err = errors.Join(err,
@@ -365,6 +364,3 @@ func BindingsTo(bindings []rmqtopology.Binding, queues ...string) []rmqtopology.
 	}
 	return out
 }
-
-// ListBindings is [rmqplan.ListBindings].
-func ListBindings(bindings []rmqtopology.Binding) string { return rmqplan.ListBindings(bindings) }

@@ -17,6 +17,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
+// unfinished has the parts of changes that a run has not finished yet, by vhost.
+type unfinished struct{ changes cache[*vhostChanges] }
+
 // vhostChanges is the state that the changes of one run (one plan or apply) share in a vhost. Its journal lists the
 // pending steps, and is stored on the broker. A step is a part of a change that may have to wait for a later apply,
 // such as moving an old queue's messages or removing a binding.
@@ -34,12 +37,12 @@ type vhostChanges struct {
 	deleteRetries []func(context.Context) bool
 }
 
-func (rt *Runtime) changesOf(vhost string) *vhostChanges {
-	return rt.changes.get(vhost, func() *vhostChanges { return &vhostChanges{} })
+func (u *unfinished) changesOf(vhost string) *vhostChanges {
+	return u.changes.get(vhost, func() *vhostChanges { return &vhostChanges{} })
 }
 
 // RoutesLock returns a vhost's lock. Hold it for reading to change queues, and for writing to keep the routes stable.
-func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routesMu }
+func (u *unfinished) RoutesLock(vhost string) *sync.RWMutex { return &u.changesOf(vhost).routesMu }
 
 // Journal returns the pending steps of a vhost. They are read once in a run.
 func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal, error) {
@@ -63,7 +66,7 @@ func (rt *Runtime) ReadQueueProgress(
 ) (bool, error) {
 	queues := rmqplan.QueueNames(objects.Queues)
 	if isImport {
-		if err := rt.RabbitMQ.Client.RequireLeaders(ctx, vhost, queues...); err != nil {
+		if err := rt.Admin.RequireLeaders(ctx, vhost, queues...); err != nil {
 			return false, err
 		}
 	}
@@ -73,7 +76,7 @@ func (rt *Runtime) ReadQueueProgress(
 	}
 	rt.NoteInState(QueueKeys(vhost, queues)...)
 	for _, queue := range queues {
-		if isMigrating, err := rmqadmin.IsMigrating(ctx, rt.RabbitMQ.Client.View(), vhost, queue); isMigrating || err != nil {
+		if isMigrating, err := rmqadmin.IsMigrating(ctx, rt.Admin.View(), vhost, queue); isMigrating || err != nil {
 			return isMigrating, err
 		}
 	}
@@ -98,7 +101,7 @@ func (rt *Runtime) ReadSteps(
 	ctx context.Context, j *journal.Journal, vhost string, isOwnStep func(rmqplan.Step) bool, diags *diag.Diagnostics,
 ) (ready bool, err error) {
 	for _, s := range j.Steps(isOwnStep) {
-		wait, err := j.Wait(ctx, rt.RabbitMQ.Client.View(), s)
+		wait, err := j.Wait(ctx, rt.Admin.View(), s)
 		if err != nil {
 			return false, err
 		}
@@ -196,7 +199,7 @@ func (f *finisher) steps(kinds ...rmqplan.Kind) []rmqplan.Step {
 // mayRun is false if a step is inherited from an earlier run, and the provider's RabbitMQ user lacks the permissions to
 // run it. Such a step may belong to another Terraform configuration, whose plan then shows it.
 func (f *finisher) mayRun(ctx context.Context, s rmqplan.Step) bool {
-	return !s.Inherited || checkRecordPermissions(ctx, f.rt.RabbitMQ.Client, f.vhost, s) == nil
+	return !s.Inherited || checkRecordPermissions(ctx, f.rt.Admin, f.vhost, s) == nil
 }
 
 func (f *finisher) markFinished(ctx context.Context, s rmqplan.Step) error {
@@ -228,7 +231,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 		updatesFirst := cmp.Compare(b.Kind, a.Kind)
 		return cmp.Or(updatesFirst, slices.Index(order, a.Role)-slices.Index(order, b.Role))
 	})
-	view := f.rt.RabbitMQ.Client.FreshView()
+	view := f.rt.Admin.FreshView()
 	for _, s := range steps {
 		wait, err := f.j.Wait(ctx, view, s)
 		switch {
@@ -253,7 +256,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 		if wait.AwayNode != "" {
 			warnOfPending(f.vhost, s, journal.AwayReason(wait.AwayNode), f.diags)
 		}
-		view = f.rt.RabbitMQ.Client.FreshView()
+		view = f.rt.Admin.FreshView()
 	}
 	return nil
 }
@@ -277,11 +280,11 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 	lock := f.rt.RoutesLock(f.vhost)
 	lock.Lock()
 	defer lock.Unlock()
-	view := f.rt.RabbitMQ.Client.FreshView()
+	view := f.rt.Admin.FreshView()
 	for _, s := range f.steps(rmqplan.Rename, rmqplan.Unbind) {
 		wait, err := f.j.Wait(ctx, view, s)
 		if err == nil && wait.Ready() && f.mayRun(ctx, s) {
-			err, view = f.remove(ctx, s), f.rt.RabbitMQ.Client.FreshView()
+			err, view = f.remove(ctx, s), f.rt.Admin.FreshView()
 		}
 		if err != nil {
 			return err
@@ -292,7 +295,7 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 
 // remove deletes the old exchange of a [rmqplan.Rename], or the binding of a [rmqplan.Unbind].
 func (f *finisher) remove(ctx context.Context, s rmqplan.Step) error {
-	admin := f.rt.RabbitMQ.Client
+	admin := f.rt.Admin
 	var err error
 	if s.Kind == rmqplan.Rename {
 		err = admin.DeleteExchange(ctx, f.vhost, s.From)

@@ -66,8 +66,3 @@ func (rt *Runtime) noteAdoptable(ctx context.Context, view *rmqadmin.View, p rmq
 		}
 	}
 }
-
-// RefuseExisting reports [rmqplan.RefuseExisting]. A run that has refreshed a resource is certainly a plan.
-func (rt *Runtime) RefuseExisting(diags *diag.Diagnostics, summary, detail string) {
-	AddFindings(diags, rmqplan.RefuseExisting(rt.Refreshed.Load(), summary, detail))
-}

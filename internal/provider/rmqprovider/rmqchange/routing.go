@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -85,7 +86,7 @@ func (r *Routing) Remove(bindings []rmqtopology.Binding) {
 func (rt *Runtime) FollowRoutes(
 	ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf),
 ) bool {
-	view, err := rt.View()
+	view, err := rt.ViewForChecks()
 	r := rt.RoutingOf(vhost)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,4 +119,34 @@ func (rt *Runtime) FollowRoutes(
 		return r.index.Settings(q, live.Policy)
 	})
 	return true
+}
+
+// PlanPolicy records a planned change of a policy.
+func (r *Routing) PlanPolicy(c impact.Change) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Policies, r.index = append(r.Policies, c), nil
+}
+
+// applyPlannedPolicies returns the policies after the changes planned so far. The caller holds the lock.
+func (r *Routing) applyPlannedPolicies(policies []rmqtopology.Policy) []rmqtopology.Policy {
+	for _, c := range r.Policies {
+		policies = c.Apply(policies)
+	}
+	return policies
+}
+
+// PlannedPolicies returns a vhost's policies after the changes planned so far. During an apply they are the live
+// policies.
+func (rt *Runtime) PlannedPolicies(
+	ctx context.Context, view *rmqadmin.View, vhost string,
+) ([]rmqtopology.Policy, error) {
+	policies, err := view.Policies(ctx, vhost)
+	if err != nil || rt.Applying.Load() {
+		return policies, err
+	}
+	r := rt.RoutingOf(vhost)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.applyPlannedPolicies(policies), nil
 }

@@ -49,17 +49,17 @@ func TestCarriedBindingsAreGivenBackOnce(t *testing.T) {
 	queue := QueueObject("/", "orders")
 	key := queue.Key()
 	rt.NoteCreated(key)
-	rt.SaveDeletedBindings(queue, []rmqtopology.Binding{{Source: "x"}})
+	rt.NoteDeleted(queue, []rmqtopology.Binding{{Source: "x"}})
 	if rt.WasCreated(key) {
 		t.Error("what was deleted still counts as made by this run")
 	}
-	if got := rt.TakeSavedBindings(tfutil.ObjectKey("queue", "other", "orders")); len(got) != 0 {
+	if got := rt.Deletions.TakeBindings(QueueObject("other", "orders")); len(got) != 0 {
 		t.Errorf("another vhost's queue gets %v", got)
 	}
-	if got := rt.TakeSavedBindings(key); len(got) != 1 {
+	if got := rt.Deletions.TakeBindings(queue); len(got) != 1 {
 		t.Errorf("given back: %v", got)
 	}
-	if got := rt.TakeSavedBindings(key); len(got) != 0 {
+	if got := rt.Deletions.TakeBindings(queue); len(got) != 0 {
 		t.Errorf("given back twice: %v", got)
 	}
 }

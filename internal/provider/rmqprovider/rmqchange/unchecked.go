@@ -27,7 +27,7 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 
 // PlansReadOnly reports whether the provider's user may not change an object. If so, it warns.
 func (rt *Runtime) PlansReadOnly(ctx context.Context, vhost, name string, diags *diag.Diagnostics) bool {
-	readOnly := errors.Is(rt.RabbitMQ.Client.CheckPermissions(ctx, vhost, name), rmqadmin.ErrUnauthorized)
+	readOnly := errors.Is(rt.Admin.CheckPermissions(ctx, vhost, name), rmqadmin.ErrUnauthorized)
 	if readOnly {
 		rt.WarnReadOnly(diags, fmt.Sprintf("change %q in vhost %q", name, vhost))
 	}

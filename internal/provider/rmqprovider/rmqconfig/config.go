@@ -30,8 +30,8 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 		rt.DefaultVHost = types.StringUnknown()
 	}
 	delete(unknownNames, "vhost") // the client does not need it
-	rt.RabbitMQ.Unknown = len(unknownNames) > 0 || object.IsUnknown()
-	if rt.RabbitMQ.Unknown {
+	rt.ConfigUnknown = len(unknownNames) > 0 || object.IsUnknown()
+	if rt.ConfigUnknown {
 		return diags
 	}
 	fail := func(setting string, err error) {
@@ -61,7 +61,7 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 		fail("endpoints", err)
 		return diags
 	}
-	rt.RabbitMQ.Client = client
+	rt.Admin = client
 	// If only environment variables configure RabbitMQ, the configuration may not use it at all. Postpone the ping
 	// until a resource does.
 	if object.IsNull() {
@@ -75,7 +75,7 @@ func (rt *Runtime) ConfigureRabbitMQ(ctx context.Context, object types.Object, g
 // ping contacts the broker, so that a wrong configuration is reported once. An unreachable broker is not an error yet,
 // because this configuration may be about to start it. The first resource that needs the broker reports it.
 func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func(setting string, err error)) {
-	_, err := rt.RabbitMQ.Client.Ping(ctx)
+	_, err := rt.Admin.Ping(ctx)
 	var apiErr *rmqadmin.Error
 	switch {
 	case errors.Is(err, rmqadmin.ErrCredentials), errors.Is(err, rmqadmin.ErrPermission), errors.Is(err, rmqadmin.ErrToken):
@@ -84,7 +84,7 @@ func (rt *Runtime) ping(ctx context.Context, settings config.Settings, fail func
 		apiErr.Status < http.StatusInternalServerError:
 		fail("endpoints", err)
 	default:
-		rt.RabbitMQ.Unreachable = err
+		rt.Unreachable = err
 	}
 }
 
@@ -96,8 +96,8 @@ func (rt *Runtime) pingDeferred(ctx context.Context, diags *diag.Diagnostics) {
 	}
 	rt.pingOnce.Do(func() {
 		rt.ping(ctx, *settings, func(setting string, err error) {
-			rt.RabbitMQ.Unreachable = err
-			rt.RabbitMQ.ReportOnce.Do(func() {
+			rt.Unreachable = err
+			rt.ReportOnce.Do(func() {
 				diags.AddError("Invalid RabbitMQ configuration", settings.Source(setting)+": "+err.Error()+".")
 			})
 		})

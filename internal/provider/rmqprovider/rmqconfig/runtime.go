@@ -66,8 +66,8 @@ func (c *Base) CanImport(diags *diag.Diagnostics) bool {
 		return true
 	case err != nil:
 		rmqchange.AddBrokerError(diags, "RabbitMQ is not configured", err)
-	case c.Runtime.RabbitMQ.Unreachable != nil:
-		rmqchange.AddBrokerError(diags, "RabbitMQ does not answer", c.Runtime.RabbitMQ.Unreachable)
+	case c.Runtime.Unreachable != nil:
+		rmqchange.AddBrokerError(diags, "RabbitMQ does not answer", c.Runtime.Unreachable)
 	default:
 		return true
 	}
