@@ -181,7 +181,7 @@ func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopo
 		rt.WarnUnchecked(diags, err)
 		return
 	}
-	rmqchange.AddFindings(diags, rmqplan.CheckOverflow(m.VHost.ValueString(), q.Name, loss, rmqplan.CapacityAdvice,
+	rmqchange.AddFindings(diags, rmqplan.CheckOverflow(m.VHost.ValueString(), q.Name, loss,
 		m.DeleteNonEmpty.ValueBool(), depth.Known)...)
 }
 

@@ -2,6 +2,7 @@ package rmqplan
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -64,7 +65,7 @@ func CheckOwnPolicies(
 
 // CheckOverflow refuses a change of a queue's own policy that drops messages. loss describes them, or is "". It only
 // warns if the loss is accepted, or the queue's depth is not known.
-func CheckOverflow(vhost, queue, loss, advice string, isAccepted, isCounted bool) Findings {
+func CheckOverflow(vhost, queue, loss string, isAccepted, isCounted bool) Findings {
 	summary := fmt.Sprintf("Queue %q would exceed its length limit", queue)
 	detail := fmt.Sprintf("In vhost %q %s. ", vhost, loss)
 	switch {
@@ -73,7 +74,47 @@ func CheckOverflow(vhost, queue, loss, advice string, isAccepted, isCounted bool
 	case isAccepted:
 		return Findings{newWarning(summary, detail+"delete_non_empty is true, so the messages will be lost.")}
 	case !isCounted:
-		return Findings{newWarning(summary, detail+"Apply fails if messages would be dropped. "+advice+".")}
+		return Findings{newWarning(summary, detail+"Apply fails if messages would be dropped. "+CapacityAdvice+".")}
 	}
-	return Findings{newRefusal(summary, detail+advice+".")}
+	return Findings{newRefusal(summary, detail+CapacityAdvice+".")}
+}
+
+// SamePolicy reports whether two policies are equal. Either may be nil.
+func SamePolicy(a, b *rmqtopology.Policy) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return maps.Equal(a.Canonical(), b.Canonical())
+}
+
+// CapacityAdvice is the advice for a queue that would exceed its new length limit.
+const CapacityAdvice = "Let consumers drain the queue first, set a higher limit, or set delete_non_empty = true to " +
+	"lose them"
+
+// CapacityCut is a change of a queue's own policy that lowers its length limit.
+type CapacityCut struct{ before, after rmqtopology.Capacity }
+
+// CapacityCutOf reports whether writing or deleting a queue's own policy can drop messages.
+func CapacityCutOf(q rmqtopology.Queue, policies []rmqtopology.Policy) (cut CapacityCut, isCut bool) {
+	if q.Policy == nil && rmqtopology.OwnPolicy(q.Name, policies) == nil {
+		return cut, false
+	}
+	cut.after = q.PlannedCapacity(policies)
+	q.Policy = nil
+	cut.before = q.Capacity(policies)
+	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10), so it is safe only if it
+	// already rejects publishes when full.
+	cut.after.RejectsWhenFull = cut.after.RejectsWhenFull && cut.before.RejectsWhenFull
+	return cut, !cut.after.RejectsWhenFull && cut.after.MayFallShortOf(cut.before)
+}
+
+// Shortfall says why the queue's messages may not fit, or returns "".
+func (c CapacityCut) Shortfall(messages, unacked int64, isKnown bool) string {
+	switch {
+	case !isKnown:
+		messages = rmqtopology.Unlimited
+	case messages <= c.after.Messages: // only max-length-bytes can drop any, and that limit ignores unacked messages
+		messages -= unacked
+	}
+	return c.after.Shortfall(c.before, messages)
 }

@@ -61,11 +61,43 @@ func TestOwnPolicies(t *testing.T) {
 func TestOverflow(t *testing.T) {
 	t.Parallel()
 	for want, found := range map[string]Findings{
-		`Error: Queue "q" would exceed|5 too many. Drain.`: CheckOverflow("/", "q", "5 too many", "Drain", false, true),
-		`Warning: Queue "q" would exceed|will be lost`:     CheckOverflow("/", "q", "5 too many", "Drain", true, true),
-		`Warning: Queue "q" would exceed|Apply fails if`:   CheckOverflow("/", "q", "no count", "Drain", false, false),
-		"": CheckOverflow("/", "q", "", "Drain", false, true),
+		`Error: Queue "q" would exceed|5 too many. Let`:  CheckOverflow("/", "q", "5 too many", false, true),
+		`Warning: Queue "q" would exceed|will be lost`:   CheckOverflow("/", "q", "5 too many", true, true),
+		`Warning: Queue "q" would exceed|Apply fails if`: CheckOverflow("/", "q", "no count", false, false),
+		"": CheckOverflow("/", "q", "", false, true),
 	} {
 		expect(t, "overflow", found, want)
+	}
+}
+
+func TestCapacityCut(t *testing.T) {
+	t.Parallel()
+	const length, bytes, rejects = "max-length", "max-length-bytes", "reject-publish"
+	own := func(definition topology.Arguments) *rmqtopology.Policy {
+		return &rmqtopology.Policy{
+			Name: rmqtopology.OwnPolicyName("q"), Pattern: "^q$", ApplyTo: "queues", Definition: definition,
+		}
+	}
+	type args = topology.Arguments
+	for i, test := range []struct {
+		before, after     args
+		messages, unacked int64 // a negative count is unknown
+		drops             bool
+	}{
+		{args{}, args{length: int64(2)}, 3, 0, true},
+		{args{}, args{length: int64(2)}, 2, 0, false},
+		{args{}, args{length: int64(2)}, -1, 0, true},
+		{args{length: int64(1)}, args{length: int64(2)}, -1, 0, false},
+		{args{}, args{length: int64(2), "overflow": rejects}, 3, 0, true},
+		{args{"overflow": rejects}, args{length: int64(2), "overflow": rejects}, 3, 0, false},
+		{args{}, args{bytes: int64(9)}, 3, 2, true},
+		{args{}, args{bytes: int64(9)}, 3, 3, false},
+	} {
+		q := classic(args{})
+		q.Policy = own(test.after)
+		cut, isCut := CapacityCutOf(q, []rmqtopology.Policy{*own(test.before)})
+		if drops := isCut && cut.Shortfall(test.messages, test.unacked, test.messages >= 0) != ""; drops != test.drops {
+			t.Errorf("case %d: drops messages is %t", i, drops)
+		}
 	}
 }

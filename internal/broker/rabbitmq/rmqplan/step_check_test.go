@@ -96,35 +96,3 @@ func TestTakeover(t *testing.T) {
 		}
 	}
 }
-
-func TestCapacityCut(t *testing.T) {
-	t.Parallel()
-	const length, bytes, rejects = "max-length", "max-length-bytes", "reject-publish"
-	own := func(definition topology.Arguments) *rmqtopology.Policy {
-		return &rmqtopology.Policy{
-			Name: rmqtopology.OwnPolicyName("q"), Pattern: "^q$", ApplyTo: "queues", Definition: definition,
-		}
-	}
-	type args = topology.Arguments
-	for i, test := range []struct {
-		before, after     args
-		messages, unacked int64 // a negative count is unknown
-		drops             bool
-	}{
-		{args{}, args{length: int64(2)}, 3, 0, true},
-		{args{}, args{length: int64(2)}, 2, 0, false},
-		{args{}, args{length: int64(2)}, -1, 0, true},
-		{args{length: int64(1)}, args{length: int64(2)}, -1, 0, false},
-		{args{}, args{length: int64(2), "overflow": rejects}, 3, 0, true},
-		{args{"overflow": rejects}, args{length: int64(2), "overflow": rejects}, 3, 0, false},
-		{args{}, args{bytes: int64(9)}, 3, 2, true},
-		{args{}, args{bytes: int64(9)}, 3, 3, false},
-	} {
-		q := classic(args{})
-		q.Policy = own(test.after)
-		cut, isCut := CapacityCutOf(q, []rmqtopology.Policy{*own(test.before)})
-		if drops := isCut && cut.Shortfall(test.messages, test.unacked, test.messages >= 0) != ""; drops != test.drops {
-			t.Errorf("case %d: drops messages is %t", i, drops)
-		}
-	}
-}

@@ -277,10 +277,7 @@ func isRejected(err error) bool {
 
 // remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
 func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
-	admin, err := rt.ClientForWrite()
-	if err != nil {
-		return err
-	}
+	admin := rt.Admin
 	if admin.VHostGone(ctx, request.VHost) {
 		return nil
 	}
