@@ -39,6 +39,8 @@ type Config struct {
 	Addresses []string
 	// KeepsOrder makes [Broker.Dial] try the nodes in their order, even one that has failed recently.
 	KeepsOrder bool
+	// ConnectTimeout bounds opening the socket, without the handshakes. Optional.
+	ConnectTimeout time.Duration
 	// TLS is used with amqps; if it is nil, the URL's parameters configure TLS. It is not modified.
 	TLS *tls.Config
 	// VHost is the virtual host. If it is empty, the vhost in URL is used.
@@ -149,7 +151,7 @@ func (b *Broker) Dial(ctx context.Context, purpose string) (*Conn, error) {
 		if deadline, ok := ctx.Deadline(); ok {
 			timeout = min(timeout, time.Until(deadline)/time.Duration(len(b.urls)-i))
 		}
-		conn, err := b.dialNode(ctx, u, purpose, timeout)
+		conn, err := b.dialNode(ctx, u, purpose, timeout, b.authenticate)
 		if err == nil {
 			return conn, nil
 		}
@@ -182,7 +184,35 @@ func IsConnectionLimit(err error) bool {
 	return errors.As(err, &reply) && reply.Code == amqp091.NotAllowed && strings.Contains(reply.Reason, "limit (")
 }
 
-func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeout time.Duration) (*Conn, error) {
+// noLogin is a SASL mechanism that no broker offers, so the handshake ends after connection.start.
+type noLogin struct{}
+
+func (noLogin) Mechanism() string { return "X-NO-LOGIN" }
+func (noLogin) Response() string  { return "" }
+
+// ClusterName returns the name of its cluster that the first node announces, or "". It sends no credentials.
+func (b *Broker) ClusterName(ctx context.Context) (string, error) {
+	conn, err := b.dialNode(ctx, b.urls[0], "", dialTimeout,
+		func(_ context.Context, cfg *amqp091.Config) (Credentials, error) {
+			cfg.SASL = []amqp091.Authentication{noLogin{}}
+			return Credentials{}, nil
+		})
+	if err == nil {
+		conn.Abandon()
+		return "", errors.New("the listener requires no login")
+	}
+	if !errors.Is(err, amqp091.ErrSASL) {
+		return "", err
+	}
+	name, _ := conn.Properties["cluster_name"].(string)
+	return name, nil
+}
+
+// dialNode connects to one node. After a failed handshake it also returns the closed connection.
+func (b *Broker) dialNode(
+	ctx context.Context, u *url.URL, purpose string, timeout time.Duration,
+	authenticate func(context.Context, *amqp091.Config) (Credentials, error),
+) (*Conn, error) {
 	result, handshake := &Conn{Address: u.Host, isAvoided: new(atomic.Bool)}, &handshakeConn{}
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
@@ -204,7 +234,7 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 		FrameSize:  amqp091.FrameSizeUnlimited, // accept the broker's frame_max
 		// The socket is closed when ctx ends or times out, which aborts the TLS and AMQP handshakes.
 		Dial: func(network, address string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
+			conn, err := (&net.Dialer{Timeout: b.cfg.ConnectTimeout}).DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
@@ -221,11 +251,11 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 			return result.reader, nil
 		},
 	}
-	login, err := b.authenticate(ctx, &cfg)
+	login, err := authenticate(ctx, &cfg)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := amqp091.DialConfig(plainURL.String(), cfg)
+	result.Connection, err = amqp091.DialConfig(plainURL.String(), cfg)
 	if !stop() || err != nil && ctx.Err() != nil {
 		err = ctx.Err()
 	}
@@ -233,10 +263,9 @@ func (b *Broker) dialNode(ctx context.Context, u *url.URL, purpose string, timeo
 		if result.socket != nil { // after a failed handshake amqp091-go leaves the socket open
 			result.Abandon()
 		}
-		return nil, handshake.explain(err)
+		return result, handshake.explain(err)
 	}
-	result.reader.frameMax.Store(int64(conn.Config.FrameSize))
-	result.Connection = conn
+	result.reader.frameMax.Store(int64(result.Config.FrameSize))
 	result.trackState()
 	if !login.Expires.IsZero() {
 		go b.renewCredentials(result, login)

@@ -22,8 +22,7 @@ const heartbeat = 8 * time.Second
 
 // Broker returns the client's broker at its configured AMQP endpoints. It does not connect.
 func Broker(client *rmqadmin.Client, vhost string) (*amqp.Broker, error) {
-	endpoints, _, _ := client.AMQP()
-	return brokerAt(client, amqp.Config{VHost: vhost}, endpoints)
+	return brokerAt(client, amqp.Config{VHost: vhost}, client.ConfiguredAMQP())
 }
 
 // connect sets m.broker if AMQP is configured or found on the management API's host.
@@ -43,20 +42,8 @@ func brokerAt(client *rmqadmin.Client, cfg amqp.Config, endpoints []*url.URL) (*
 	if len(endpoints) == 0 {
 		return nil, ErrNoAMQP
 	}
-	_, tlsConfig, authenticate := client.AMQP()
-	endpoint := *endpoints[0]
-	query := endpoint.Query()
-	query.Set("heartbeat", strconv.Itoa(int(heartbeat/time.Second)))
-	endpoint.RawQuery = query.Encode()
-	cfg.URL, cfg.Name = endpoint.String(), "redeliver"
-	authenticate(&cfg)
-	if endpoint.Scheme == "amqps" {
-		cfg.TLS = tlsConfig
-	}
-	for _, other := range endpoints[1:] {
-		if other.Scheme == endpoint.Scheme {
-			cfg.Addresses = append(cfg.Addresses, other.Host)
-		}
-	}
-	return amqp.NewBroker(cfg)
+	first := *endpoints[0]
+	first.RawQuery = "heartbeat=" + strconv.Itoa(int(heartbeat/time.Second))
+	cfg.Name = "redeliver"
+	return client.AMQPBroker(cfg, &first, endpoints[1:]...)
 }

@@ -2,10 +2,8 @@ package rmqadmin
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"sync"
 	"time"
@@ -13,7 +11,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/tlsconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 )
@@ -36,9 +33,8 @@ type amqpCounter struct {
 // amqpVHost is the connection to one vhost. A request can only be cancelled by closing the connection, so a caller
 // holds the semaphore in the field lock while it uses the connection. Closing it then disturbs no other caller.
 type amqpVHost struct {
-	lock   chan struct{}
-	conn   *amqp091.Connection
-	socket net.Conn
+	lock chan struct{}
+	conn *amqp.Conn
 	// managementEndpoint is the client's endpoint when the connection was opened. The connection follows it.
 	managementEndpoint int
 }
@@ -49,11 +45,8 @@ type amqpDepth struct {
 	messages, consumers int
 }
 
-const (
-	closeTimeout = 2 * time.Second
-	// getTimeout is how long a queue without a leader may block the vhost's connection.
-	getTimeout = 2 * time.Second
-)
+// getTimeout is how long a queue without a leader may block the vhost's connection.
+const getTimeout = 2 * time.Second
 
 func (c *Client) newAMQPCounter(endpoints []*url.URL) *amqpCounter {
 	return &amqpCounter{
@@ -131,9 +124,7 @@ func (a *amqpCounter) declarePassively(
 		}
 	}
 	// amqp091's requests take no context. Closing the socket ends them at once.
-	socket := v.socket
-	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
-	defer stop()
+	defer context.AfterFunc(ctx, v.conn.Abandon)()
 
 	out := make(map[string]amqpDepth, len(queues))
 	var channel *amqp091.Channel
@@ -179,9 +170,7 @@ func (a *amqpCounter) basicGet(ctx context.Context, vhost, queue string) (answer
 	}
 	ctx, cancel := context.WithTimeout(ctx, getTimeout)
 	defer cancel()
-	socket := v.socket
-	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
-	defer stop()
+	defer context.AfterFunc(ctx, v.conn.Abandon)()
 	channel, err := v.conn.Channel()
 	if err != nil {
 		return false, false
@@ -211,16 +200,17 @@ func amqpAdvice(refusal *amqp091.Error) string {
 func (a *amqpCounter) connect(ctx context.Context, v *amqpVHost, vhost, queue string) error {
 	e := &UnreachableError{Op: "connect to", Object: "RabbitMQ over AMQP", VHost: vhost, Tries: 1}
 	for _, endpoint := range a.client.nearest(v.managementEndpoint, a.endpoints) {
-		dial := a.dial
-		if a.discovery != nil {
-			dial = func(ctx context.Context, endpoint *url.URL, vhost string) (*amqp091.Connection, net.Conn, error) {
-				return a.discovery.dial(ctx, a, endpoint, vhost, queue)
-			}
-		}
-		conn, socket, err := dial(ctx, endpoint, vhost)
+		// CheckSameCluster verifies configured endpoints.
+		conn, err := a.dial(ctx, endpoint, vhost, queue, a.discovery != nil)
 		if err == nil {
-			v.conn, v.socket = conn, socket
+			v.conn = conn
+			if a.discovery != nil {
+				a.discovery.verifiedEndpoint.Store(endpoint)
+			}
 			return nil
+		}
+		if dialErr, ok := errors.AsType[*amqp.DialError](err); ok {
+			err = amqp.FormatReply(dialErr.Err) // e names the endpoint
 		}
 		if advice := a.cfg.amqpLoginAdvice(err); advice != "" {
 			err = fmt.Errorf("%w (%s)", err, advice)
@@ -231,65 +221,12 @@ func (a *amqpCounter) connect(ctx context.Context, v *amqpVHost, vhost, queue st
 	return e
 }
 
-func (a *amqpCounter) dial(
-	ctx context.Context, endpoint *url.URL, vhost string,
-) (*amqp091.Connection, net.Conn, error) {
-	if a.cfg.External {
-		return a.dialAs(ctx, endpoint, vhost, &amqp091.ExternalAuth{})
-	}
-	login, err := a.cfg.credentials(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	return a.dialAs(ctx, endpoint, vhost, &amqp091.PlainAuth{Username: login.User, Password: login.Password})
-}
-
-func (a *amqpCounter) dialAs(
-	ctx context.Context, endpoint *url.URL, vhost string, sasl amqp091.Authentication,
-) (*amqp091.Connection, net.Conn, error) {
-	var socket net.Conn
-	stop := func() bool { return false }
-	cfg := amqp091.Config{
-		Vhost:      vhost,
-		SASL:       []amqp091.Authentication{sasl},
-		Properties: amqp091.NewConnectionProperties(),
-		Dial: func(network, address string) (net.Conn, error) {
-			conn, err := (&net.Dialer{Timeout: a.dialTimeout}).DialContext(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			socket = conn
-			// A frozen node accepts the connection and says nothing. amqp091 clears the deadline after the handshakes.
-			_ = conn.SetDeadline(time.Now().Add(dialTimeout))
-			// The handshakes take no context either.
-			stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
-			return conn, nil
-		},
-	}
-	cfg.Properties.SetClientConnectionName(a.cfg.UserAgent)
-	if endpoint.Scheme == "amqps" {
-		cfg.TLSClientConfig = tlsconfig.Current(a.cfg.TLS)
-		if cfg.TLSClientConfig == nil {
-			cfg.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
-		}
-		if cfg.TLSClientConfig.ServerName == "" {
-			cfg.TLSClientConfig.ServerName = endpoint.Hostname()
-		}
-	}
-	conn, err := amqp091.DialConfig(endpoint.String(), cfg)
-	stop()
-	return conn, socket, err
-}
-
 // disconnect closes the connection. The caller holds v.lock.
 func (v *amqpVHost) disconnect() {
-	if v.socket != nil {
-		_ = v.socket.Close()
-	}
 	if v.conn != nil {
-		_ = v.conn.Close()
+		v.conn.Abandon()
 	}
-	v.conn, v.socket = nil, nil
+	v.conn = nil
 }
 
 func (a *amqpCounter) close() {
@@ -300,7 +237,7 @@ func (a *amqpCounter) close() {
 	for _, v := range vhosts {
 		v.lock <- struct{}{}
 		if v.conn != nil {
-			_ = v.conn.CloseDeadline(time.Now().Add(closeTimeout))
+			_ = v.conn.Close(context.Background())
 		}
 		v.disconnect()
 		<-v.lock

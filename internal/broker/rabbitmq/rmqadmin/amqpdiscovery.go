@@ -1,7 +1,6 @@
 package rmqadmin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +13,13 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 )
 
 const (
-	// discoveryDialTimeout is short, because a firewalled port does not answer at all. discoveryTimeout bounds the
-	// whole connection setup, up to the first depth request.
-	discoveryDialTimeout = 2 * time.Second
-	discoveryTimeout     = 10 * time.Second
+	// discoveryConnectTimeout is short, because a firewalled port does not answer at all.
+	discoveryConnectTimeout = 2 * time.Second
 	// sameBrokerTimeout is how long a cluster node may take to see a queue that was declared on another node.
 	sameBrokerTimeout = 2 * time.Second
 	sameBrokerPoll    = 50 * time.Millisecond
@@ -46,12 +45,8 @@ func (b *amqpDiscovery) usableCounter() *amqpCounter {
 
 // discoveredAMQP is the extra state of AMQP endpoints that were discovered instead of configured.
 type discoveredAMQP struct {
-	timeout time.Duration
 	// cluster is the cluster name that the management API reports.
 	cluster string
-	// The function verify checks that a new connection reaches the same broker as the management API. Its last
-	// parameter names the queue whose depth is needed.
-	verify func(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error
 	// hasFailed is set by fail. The endpoints are then no longer used.
 	hasFailed atomic.Bool
 	// verifiedEndpoint is the last endpoint that passed verify.
@@ -62,29 +57,6 @@ type discoveredAMQP struct {
 func (f *discoveredAMQP) fail() { f.hasFailed.Store(f.verifiedEndpoint.Load() == nil) }
 
 var errDiscoveryFailed = errors.New("the last attempt failed")
-
-// dial connects within the timeout, and returns a connection that was verified.
-func (f *discoveredAMQP) dial(
-	ctx context.Context, a *amqpCounter, endpoint *url.URL, vhost, queue string,
-) (*amqp091.Connection, net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	if err := f.checkClusterName(ctx, a, endpoint); err != nil {
-		return nil, nil, err
-	}
-	conn, socket, err := a.dial(ctx, endpoint, vhost)
-	if err != nil {
-		return nil, nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
-	defer stop()
-	if err := f.verify(ctx, conn, vhost, queue); err != nil {
-		_ = conn.CloseDeadline(time.Now().Add(closeTimeout))
-		return nil, nil, err
-	}
-	f.verifiedEndpoint.Store(endpoint)
-	return conn, socket, nil
-}
 
 // AMQPEndpoints returns the configured AMQP endpoints, or else the verified listener on the management API's host. It
 // returns none if AMQP is not available. The verification declares a temporary queue whose name starts with the given
@@ -99,28 +71,15 @@ func (c *Client) AMQPEndpoints(ctx context.Context, vhost, queue string) ([]*url
 	return []*url.URL{c.discovery.counter.discovery.verifiedEndpoint.Load()}, nil
 }
 
-// noLogin is a SASL mechanism that no broker offers, so the handshake ends after connection.start.
-type noLogin struct{}
-
-func (noLogin) Mechanism() string { return "X-NO-LOGIN" }
-func (noLogin) Response() string  { return "" }
-
 // checkClusterName checks the cluster name of a listener without sending credentials. The port may belong to another
 // broker, for example if the management API is reached through a tunnel.
-func (f *discoveredAMQP) checkClusterName(ctx context.Context, a *amqpCounter, endpoint *url.URL) error {
-	conn, socket, err := a.dialAs(ctx, endpoint, "", noLogin{})
-	if socket != nil {
-		_ = socket.Close()
-	}
-	if !errors.Is(err, amqp091.ErrSASL) {
-		return cmp.Or(err, errors.New("the listener requires no login"))
-	}
-	name, _ := conn.Properties["cluster_name"].(string)
+func (c *Client) checkClusterName(ctx context.Context, broker *amqp.Broker, want string) error {
+	name, err := broker.ClusterName(ctx)
 	// Each node of a cluster without a name reports its own, so also accept that of the node that the client has moved to.
-	if name == "" || name != f.cluster && name != a.client.currentClusterName(ctx) {
-		return fmt.Errorf("this is a different broker: its cluster is %q, but the management API's is %q", name, f.cluster)
+	if err == nil && (name == "" || name != want && name != c.currentClusterName(ctx)) {
+		return fmt.Errorf("this is a different broker: its cluster is %q, but the management API's is %q", name, want)
 	}
-	return nil
+	return err
 }
 
 // currentClusterName returns the cluster's name as the current management endpoint reports it, or "".
@@ -180,10 +139,7 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpCounter, error) {
 			return nil, err
 		}
 		b.counter = c.newAMQPCounter(endpoints)
-		b.counter.cfg.MaxRetries = 0
-		b.counter.dialTimeout, b.counter.discovery = discoveryDialTimeout, &discoveredAMQP{
-			timeout: discoveryTimeout, cluster: broker.ClusterName, verify: c.verifySameBroker,
-		}
+		b.counter.cfg.MaxRetries, b.counter.discovery = 0, &discoveredAMQP{cluster: broker.ClusterName}
 	}
 	return b.counter, nil
 }

@@ -2,7 +2,6 @@ package rmqadmin
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -89,15 +88,6 @@ func (cfg Config) Authenticate(to *amqp.Config) {
 		u.User, to.Credentials = url.User(cfg.Username), cfg.credentials
 	}
 	to.URL = u.String()
-}
-
-// AMQP returns the settings for reaching the same broker as the same user over AMQP: the configured endpoints, if any,
-// the TLS configuration, and [Config.Authenticate].
-func (c *Client) AMQP() (endpoints []*url.URL, tlsConfig *tls.Config, authenticate func(*amqp.Config)) {
-	if c.amqp != nil {
-		endpoints = c.amqp.endpoints
-	}
-	return endpoints, c.cfg.TLS.Clone(), c.cfg.Authenticate
 }
 
 // identity describes the management API's user, for error messages.

@@ -108,3 +108,16 @@ func TestLiveSafeDeleteFailsHalfway(t *testing.T) {
 	}
 	wantBindings(t, c, vhost, "third", own[1])
 }
+
+// A refused login has the same reply code as a refused declaration, which ends the checks.
+func TestLiveRefusedLoginDoesNotCheckTheCluster(t *testing.T) {
+	t.Parallel()
+	c, _, vhost := live(t, withAMQP(t, rmqtest.Shared(t)))
+	for _, password := range []string{"wrong", c.cfg.Password} {
+		c.cfg.Password = password
+		testkit.Must(t, c.CheckSameCluster(t.Context(), vhost, "q"))
+		if isChecked := c.view.isClusterChecked.Load(); isChecked != (password != "wrong") {
+			t.Fatalf("checked: %t", isChecked)
+		}
+	}
+}

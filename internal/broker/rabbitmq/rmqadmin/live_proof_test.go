@@ -135,7 +135,8 @@ func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	wrong := c.newAMQPCounter([]*url.URL{{Scheme: "amqp", Host: other.Address()}})
 	vhostList, err := liveClient(t, other, as).Ping(t.Context())
 	testkit.Must(t, err)
-	wrong.discovery = &discoveredAMQP{timeout: time.Minute, cluster: vhostList.ClusterName, verify: c.verifySameBroker}
+	wrong.discovery = &discoveredAMQP{cluster: vhostList.ClusterName}
+	wrong.dialTimeout = time.Minute
 	c.discovery.hasSearched, c.discovery.counter = true, wrong
 	if exact, err := c.exactDepths(t.Context(), vhost, []string{"q"}); exact != nil || err != nil {
 		t.Errorf("the wrong broker was believed: %+v, %v", exact, err)
@@ -157,7 +158,7 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
 	const timeout = time.Second
 	depths := c.newAMQPCounter([]*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
-	depths.cfg.MaxRetries, depths.discovery = 0, &discoveredAMQP{timeout: timeout}
+	depths.cfg.MaxRetries, depths.dialTimeout, depths.discovery = 0, timeout, &discoveredAMQP{}
 	c.discovery.hasSearched, c.discovery.counter = true, depths
 	begun := time.Now()
 	var wg sync.WaitGroup

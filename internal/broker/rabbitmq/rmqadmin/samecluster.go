@@ -5,12 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -30,7 +30,11 @@ func (c *Client) CheckSameCluster(ctx context.Context, vhost, queue string) erro
 			if c.view.isClusterChecked.Load() {
 				break
 			}
-			switch err := c.checkEndpoint(ctx, endpoint, vhost, queue); {
+			conn, err := c.amqp.dial(ctx, endpoint, vhost, queue, true)
+			if err == nil {
+				_ = conn.Close(ctx)
+			}
+			switch {
 			case errors.Is(err, ErrOtherCluster):
 				return nil, fmt.Errorf("%w: a queue that was declared through %s does not exist at %s. Set the provider's "+
 					"rabbitmq.amqp_endpoints to the addresses of that broker. If it is not set, it comes from "+
@@ -47,26 +51,14 @@ func (c *Client) CheckSameCluster(ctx context.Context, vhost, queue string) erro
 // isRefusedDeclare reports whether the broker closed a channel, as for a missing permission or a limit.
 func isRefusedDeclare(err error) bool {
 	reply, isReply := errors.AsType[*amqp091.Error](err)
-	return isReply && reply.Server && reply.Recover
-}
-
-func (c *Client) checkEndpoint(ctx context.Context, endpoint *url.URL, vhost, queue string) error {
-	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
-	defer cancel()
-	conn, socket, err := c.amqp.dial(ctx, endpoint, vhost)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = conn.CloseDeadline(time.Now().Add(closeTimeout)) }()
-	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
-	defer stop()
-	return c.verifySameBroker(ctx, conn, vhost, queue)
+	_, isRefusedLogin := errors.AsType[*amqp.DialError](err) // it has the code of a missing permission
+	return isReply && reply.Server && reply.Recover && !isRefusedLogin
 }
 
 // verifySameBroker proves that a connection leads to the broker of the management API. Names prove nothing: two brokers
 // may have the same cluster name and queues, and the nodes of an unnamed cluster each report their own name. An
 // exclusive queue that is declared over the connection has to show in the API.
-func (c *Client) verifySameBroker(ctx context.Context, conn *amqp091.Connection, vhost, queue string) error {
+func (c *Client) verifySameBroker(ctx context.Context, conn *amqp.Conn, vhost, queue string) error {
 	// Try the names that a user with few permissions is likely to have: those that start like the queue's, and those of
 	// a migration.
 	const randomBytes = 27
@@ -79,7 +71,7 @@ func (c *Client) verifySameBroker(ctx context.Context, conn *amqp091.Connection,
 	return err
 }
 
-func (c *Client) findThroughBoth(ctx context.Context, conn *amqp091.Connection, vhost, name string) error {
+func (c *Client) findThroughBoth(ctx context.Context, conn *amqp.Conn, vhost, name string) error {
 	ch, err := conn.Channel()
 	if err != nil {
 		return err
