@@ -38,7 +38,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 type statsReader interface {
 	rmqadmin.ExchangeReader
 	Stats(ctx context.Context, vhost, name string) (rmqadmin.Stats, error)
-	DepthsNow(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
+	Depths(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 }
 
 // Statuses returns the status of each topic. If several topics share a vhost, it reads that vhost's statistics in bulk.
@@ -158,7 +158,7 @@ func countDue(m topology.Manifest, q ops.Queue) *int64 {
 
 // fillCounts counts the messages of a queue that has no statistics yet.
 func fillCounts(ctx context.Context, client statsReader, vhost string, q *ops.Queue) error {
-	depths, err := client.DepthsNow(ctx, vhost, []string{q.Name})
+	depths, err := client.Depths(ctx, vhost, []string{q.Name})
 	if err == nil && len(depths) == 1 && depths[0].Known {
 		d := depths[0]
 		q.Messages, q.Ready, q.Unacked = &d.Total, &d.Ready, &d.Unacknowledged

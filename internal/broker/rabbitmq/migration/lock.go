@@ -185,7 +185,7 @@ func (m *run) checkLock(ctx context.Context, name string) (isAbandoned bool, err
 	if live == nil {
 		return false, err
 	}
-	depths, err := m.Client.DepthsNow(ctx, m.VHost, []string{name})
+	depths, err := m.Client.Depths(ctx, m.VHost, []string{name})
 	switch {
 	case err != nil || !depths[0].Exists:
 		return false, err

@@ -69,7 +69,7 @@ func (c *Client) CreateVHost(ctx context.Context, v LiveVHost) error {
 	if err != nil {
 		return err
 	}
-	defer c.forgetVHost(v.Name)
+	defer c.Forget(v.Name)
 	if err := c.PutVHost(ctx, v); err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (c *Client) DeleteVHost(ctx context.Context, name string) error {
 			}
 		}
 	}
-	defer c.forgetVHost(name)
+	defer c.Forget(name)
 	return c.remove(ctx, describeVHost(name), "vhosts", name)
 }
 
@@ -162,8 +162,8 @@ func (c *Client) requireRunning(ctx context.Context, v LiveVHost) error {
 	return err
 }
 
-// forgetVHost drops the cached data of a vhost, such as after the vhost was created or deleted.
-func (c *Client) forgetVHost(name string) {
+// Forget drops the cached data of a vhost. A long-running process calls it to see changes.
+func (c *Client) Forget(name string) {
 	c.mu.Lock()
 	delete(c.missingVHosts, name)
 	maps.DeleteFunc(c.readableVHosts, func(key endpointVHost, _ bool) bool { return key.vhost == name })

@@ -35,7 +35,7 @@ type Client struct {
 	deletionTimes   deletions
 	provenEmpty     emptyQueueSet
 	policyWrites    chan struct{} // a semaphore
-	countList       *sharedRead[map[string]queueCounts]
+	countList       *sharedRead[totals]
 	queueList       *sharedRead[[]LiveQueue]
 	exchangeList    *sharedRead[[]LiveExchange]
 	bindingList     *sharedRead[map[string][]rmqtopology.Binding]
@@ -51,20 +51,15 @@ type Client struct {
 	multiPageLists map[string]bool        // lists that are longer than a page, by kind and vhost
 
 	// Tests override these waits and limits.
-	pause              func(context.Context, time.Duration) error
-	firstCountTimeout  time.Duration
-	firstCountInterval time.Duration
-	newCountTimeout    time.Duration
-	newCountInterval   time.Duration
-	leaderTimeout      time.Duration
-	restartTimeout     time.Duration
-	pagingThreshold    int
+	pause            func(context.Context, time.Duration) error
+	newCountTimeout  time.Duration
+	newCountInterval time.Duration
+	leaderTimeout    time.Duration
+	restartTimeout   time.Duration
+	pagingThreshold  int
 }
 
 const (
-	// firstCountTimeout is how long to wait for a queue that has not reported its message counts yet.
-	firstCountTimeout  = 15 * time.Second
-	firstCountInterval = time.Second
 	// newCountTimeout is how long to wait for a queue to refresh its counts. At RabbitMQ's defaults that takes 5 to 10 s.
 	newCountTimeout  = time.Minute
 	newCountInterval = 500 * time.Millisecond
@@ -101,20 +96,18 @@ func New(cfg Config) (*Client, error) {
 			MaxIdleConnsPerHost: idleConnsPerHost,
 			IdleConnTimeout:     idleTimeout,
 		}},
-		policyWrites:       make(chan struct{}, maxConcurrentPolicyWrites),
-		readableVHosts:     map[endpointVHost]bool{},
-		missingVHosts:      map[string]bool{},
-		multiPageLists:     map[string]bool{},
-		pause:              sleep.For,
-		firstCountTimeout:  firstCountTimeout,
-		firstCountInterval: firstCountInterval,
-		newCountTimeout:    newCountTimeout,
-		newCountInterval:   newCountInterval,
-		leaderTimeout:      leaderTimeout,
-		restartTimeout:     restartTimeout,
-		majority:           majorityCheck{lock: make(chan struct{}, 1)},
-		discovery:          amqpDiscovery{lock: make(chan struct{}, 1)},
-		pagingThreshold:    pagingThreshold,
+		policyWrites:     make(chan struct{}, maxConcurrentPolicyWrites),
+		readableVHosts:   map[endpointVHost]bool{},
+		missingVHosts:    map[string]bool{},
+		multiPageLists:   map[string]bool{},
+		pause:            sleep.For,
+		newCountTimeout:  newCountTimeout,
+		newCountInterval: newCountInterval,
+		leaderTimeout:    leaderTimeout,
+		restartTimeout:   restartTimeout,
+		majority:         majorityCheck{lock: make(chan struct{}, 1)},
+		discovery:        amqpDiscovery{lock: make(chan struct{}, 1)},
+		pagingThreshold:  pagingThreshold,
 	}
 	if len(amqpEndpoints) > 0 {
 		c.amqp = c.newAMQPCounter(amqpEndpoints)

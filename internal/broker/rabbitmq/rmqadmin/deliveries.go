@@ -29,7 +29,7 @@ func (v *View) IsMigrating(ctx context.Context, vhost, queue string) (bool, erro
 
 // Unacked counts a queue's unacked messages. It returns nil if the count is unknown, and does not use the cache.
 func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
-	depths, err := v.c.DepthsNow(ctx, vhost, []string{queue})
+	depths, err := v.c.Depths(ctx, vhost, []string{queue})
 	if err != nil || !depths[0].Known {
 		return nil
 	}

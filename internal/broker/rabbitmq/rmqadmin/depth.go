@@ -2,9 +2,6 @@ package rmqadmin
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -23,32 +20,68 @@ type Depth struct {
 	Known bool
 }
 
-// queueCounts is a queue's entry in the list of queue totals: the message counts that the management API returns with
-// enable_queue_totals.
-type queueCounts struct {
-	total, ready, unacknowledged int64
-	kind                         topology.QueueType
-	// hasCounts is false if the broker left the counts out, or says that the queue is not running.
-	hasCounts bool
+// count is a queue's [Depth], with the facts that say how far it can be trusted. Each function that returns one says
+// what it asks the broker.
+type count struct {
+	Depth
+	kind topology.QueueType
+	// isCurrent is true if the total was counted when it was asked for. The broker asks a classic queue's process
+	// directly, but a quorum queue refreshes its counts only periodically (quorum_tick_interval).
+	isCurrent bool
+	// amqp is the result of a passive declare, or zero without one.
+	amqp amqpDepth
+	// readyBytes is the size of the ready messages. Only watchCounts sets it.
+	readyBytes int64
+	// The field live is set if the queue was also read individually.
+	live LiveQueue
 }
 
-// isCurrent reports whether the counts were taken when they were asked for. The broker asks a classic queue's process
-// directly, but a quorum queue refreshes its counts only periodically (quorum_tick_interval).
-func (c queueCounts) isCurrent() bool { return c.hasCounts && c.kind == rmqtopology.Classic }
+func (n count) isEmpty() bool { return n.Known && n.Total == 0 }
+
+func (w wireQueue) count() count {
+	return count{
+		Depth: Depth{
+			Queue: w.Name, Exists: true, Known: w.Messages != nil && isRunning(w.State),
+			Total: valueOrZero(w.Messages), Ready: valueOrZero(w.Ready), Unacknowledged: valueOrZero(w.Unacknowledged),
+		},
+		kind: w.Type, readyBytes: valueOrZero(w.ReadyBytes),
+	}
+}
+
+func depthsOf(counts []count, err error) ([]Depth, error) {
+	out := make([]Depth, len(counts))
+	for i, n := range counts {
+		out[i] = n.Depth
+	}
+	return out, err
+}
+
+// totals are the counts of a vhost's queues, by name.
+type totals map[string]count
+
+// of returns the counts of the named queues. An unlisted queue neither exists nor is known.
+func (t totals) of(names ...string) []count {
+	out := make([]count, len(names))
+	for i, name := range names {
+		out[i] = t[name]
+		out[i].Queue = name
+	}
+	return out
+}
 
 // readCounts reads the names and counts of a vhost's queues. It asks for "queue totals" without statistics, which are
 // the API's freshest counts. Statistics lag more: queues report every 5 s, and their reports are collected every 5 s.
 // After a publish, statistics showed 0 for up to 9.4 s, and totals for 5.1 s (measured on 3.10 and 4.3).
-func (c *Client) readCounts(ctx context.Context, vhost string) (map[string]queueCounts, error) {
+func (c *Client) readCounts(ctx context.Context, vhost string) (totals, error) {
 	wire, err := c.listQueues(ctx, vhost, query("disable_stats", "true", "enable_queue_totals", "true",
 		"columns", "name,type,state,messages,messages_ready,messages_unacknowledged"))
 	if err != nil {
 		return nil, err
 	}
-	out := make(map[string]queueCounts, len(wire))
+	out := make(totals, len(wire))
 	for _, w := range wire {
-		n := queueCounts{kind: w.Type, hasCounts: w.Messages != nil && isRunning(w.State)}
-		n.total, n.ready, n.unacknowledged = valueOrZero(w.Messages), valueOrZero(w.Ready), valueOrZero(w.Unacknowledged)
+		n := w.count()
+		n.isCurrent = n.Known && n.kind == rmqtopology.Classic
 		out[w.Name] = n
 	}
 	return out, nil
@@ -71,15 +104,10 @@ func valueOrZero(n *int64) int64 {
 	return *n
 }
 
-// Depths returns how many messages queues hold. It waits up to 15 s for missing counts, and then reports them as
-// unknown. A quorum queue's counts may lack the messages of the last 5 s: see [Client.SafeDelete].
+// Depths returns how many messages queues hold, without waiting. A quorum queue's counts may lack the messages of the
+// last 5 s: see [Client.SafeDelete].
 func (c *Client) Depths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
-	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), c.firstCountTimeout))
-}
-
-// DepthsNow is [Client.Depths] without waiting: absent counts are unknown at once.
-func (c *Client) DepthsNow(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
-	return publicDepths(c.depths(ctx, vhost, queues, time.Now(), 0))
+	return depthsOf(c.counts(ctx, vhost, queues, nil))
 }
 
 // ExactDepths is [Client.Depths] with the current ready count from AMQP. Without AMQP, it waits until the queues have
@@ -89,24 +117,17 @@ func (c *Client) ExactDepths(ctx context.Context, vhost string, queues []string)
 	if err != nil {
 		return nil, err
 	}
-	depths, err := c.depths(ctx, vhost, queues, time.Now(), 0)
-	if err != nil {
-		return nil, err
+	counts, err := c.counts(ctx, vhost, queues, amqpCounts)
+	if err == nil && amqpCounts == nil {
+		err = c.recount(ctx, vhost, counts, func(n count) bool { return n.Exists && !n.isCurrent })
 	}
-	var queuesToRecount []string
-	for i, name := range queues {
-		switch {
-		case amqpCounts[name].exists:
-			depths[i].setReady(amqpCounts[name].messages)
-		case amqpCounts == nil && depths[i].Exists && !depths[i].isCurrent:
-			queuesToRecount = append(queuesToRecount, name)
-		}
-	}
-	newDepths, err := c.awaitNewCounts(ctx, vhost, queuesToRecount)
-	for _, d := range newDepths {
-		depths[slices.Index(queues, d.Queue)] = d
-	}
-	return publicDepths(depths, err)
+	return depthsOf(counts, err)
+}
+
+// LatestDepth is [Client.Depths] from the list of totals alone, for polling. It does not prove that a queue is empty.
+func (c *Client) LatestDepth(ctx context.Context, vhost, queue string) (Depth, error) {
+	list, err := c.countList.readFresh(ctx, vhost)
+	return list.of(queue)[0].Depth, err
 }
 
 // setReady corrects the counts with the ready count from a passive declare.
@@ -115,106 +136,52 @@ func (d *Depth) setReady(n int) {
 	d.Total = max(d.Total, d.Ready+d.Unacknowledged)
 }
 
-func publicDepths(depths []depthInfo, err error) ([]Depth, error) {
-	out := make([]Depth, len(depths))
-	for i, d := range depths {
-		out[i] = d.Depth
-	}
-	return out, err
-}
-
-// depthInfo is a Depth with the other facts that were read with it.
-type depthInfo struct {
-	Depth
-	kind      topology.QueueType
-	isCurrent bool
-	// hasConflictingCounts is true if the list of totals says 0 and the statistics do not. Either the statistics are
-	// older, or the queue has a new leader, whose node says 0 until it has counted. Total then comes from the
-	// statistics.
-	hasConflictingCounts bool
-	// readyBytes is the size of the ready messages. It is set only by awaitNewCounts and watchCounts.
-	readyBytes int64
-	// The field live is set if the queue was also read individually.
-	live LiveQueue
-}
-
-func (d depthInfo) isEmpty() bool { return d.Known && d.Total == 0 }
-
-// depths takes the counts from a list that all callers share, and that is read no earlier than earliestStart. It waits
-// up to maxWait for missing counts.
-func (c *Client) depths(
-	ctx context.Context, vhost string, names []string, earliestStart time.Time, maxWait time.Duration,
-) ([]depthInfo, error) {
+// counts reads the totals, verifies those that show no messages, and adds the caller's passive declares, if it has any.
+func (c *Client) counts(
+	ctx context.Context, vhost string, names []string, amqpCounts map[string]amqpDepth,
+) ([]count, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
-	list, err := c.countList.readNotBefore(ctx, vhost, earliestStart)
+	list, err := c.countList.readFresh(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]depthInfo, len(names))
-	for isRetry, deadline := false, time.Now().Add(maxWait); ; isRetry = true {
-		hasUnknown := false
-		for i, name := range names {
-			if isRetry && out[i].Known && !out[i].hasConflictingCounts {
-				continue
-			}
-			out[i], err = c.depthIn(ctx, vhost, name, list)
-			if err != nil {
+	out := list.of(names...)
+	for i, n := range out {
+		if !n.Known || n.Total == 0 {
+			if n, err = c.verifyCount(ctx, vhost, n); err != nil {
 				return nil, err
 			}
-			hasUnknown = hasUnknown || !out[i].Known || out[i].hasConflictingCounts
 		}
-		if !hasUnknown || !time.Now().Add(c.firstCountInterval).Before(deadline) {
-			return out, nil
+		if n.amqp = amqpCounts[n.Queue]; n.amqp.messages > 0 || n.amqp.exists && !n.isCurrent {
+			n.setReady(n.amqp.messages)
 		}
-		if err := c.pause(ctx, c.firstCountInterval); err != nil {
-			return nil, err
-		}
-		list, err = c.countList.readNotBefore(ctx, vhost, time.Now())
-		if err != nil {
-			return nil, err
-		}
+		out[i] = n
 	}
+	return out, nil
 }
 
-// depthIn finds a queue's depth in a list of totals. If the list says 0 or lacks the queue, depthIn reads the queue
-// individually, for three reasons. The list says 0 for a quorum queue that has never reported, whereas the statistics
-// have no count. The list omits queues whose leader's node is down. And only a 404 proves that a queue is gone.
-func (c *Client) depthIn(ctx context.Context, vhost, name string, list map[string]queueCounts) (depthInfo, error) {
-	n, isListed := list[name]
-	d := depthInfo{
-		Depth: Depth{
-			Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: true, Known: n.hasCounts,
-		},
-		kind: n.kind, isCurrent: n.isCurrent(),
-	}
-	if n.hasCounts && n.total > 0 {
-		return d, nil
-	}
-	live, err := c.queue(ctx, vhost, name)
-	if errors.Is(err, ErrNotFound) {
-		return depthInfo{Depth: Depth{Queue: name, Known: true}}, nil
-	}
+// verifyCount reads a queue individually, because the list of totals does not prove that it is empty or gone. The list
+// says 0 for a quorum queue that has never reported, whereas the statistics have no count. It omits queues whose
+// leader's node is down. And only a 404 proves that a queue is gone.
+func (c *Client) verifyCount(ctx context.Context, vhost string, n count) (count, error) {
+	live, err := c.queue(ctx, vhost, n.Queue)
 	if err != nil {
-		return depthInfo{}, err
+		return count{Depth: Depth{Queue: n.Queue, Known: true}}, ignoreNotFound(err)
 	}
-	d.kind, d.live = live.Type, live.toLiveQueue()
-	if !isListed || !isRunning(live.State) {
-		d.Known = false
-	}
+	n.Exists, n.Known = true, n.Known && isRunning(live.State)
+	n.kind, n.live = live.Type, live.toLiveQueue()
 	switch {
-	case !d.Known || d.isCurrent:
+	case !n.Known || n.isCurrent:
 	case live.Messages == nil:
-		broker, err := c.Ping(ctx)
-		if err != nil {
-			return depthInfo{}, err
-		}
 		// If statistics are disabled, the totals are the only counts.
-		d.Known = broker.StatisticsDisabled
+		var broker Broker
+		broker, err = c.Ping(ctx)
+		n.Known = broker.StatisticsDisabled
 	case *live.Messages > 0:
-		d.hasConflictingCounts = true
-		d.Total, d.Ready, d.Unacknowledged = *live.Messages, valueOrZero(live.Ready), valueOrZero(live.Unacknowledged)
+		// Either the statistics are older, or the queue has a new leader, whose node says 0 until it has counted.
+		n.Depth = live.count().Depth
 	}
-	return d, nil
+	return n, err
 }

@@ -40,7 +40,7 @@
 //     with an unacked message as a consumer (3.10, 4.0 and 4.3). If both counts are 0, the queue is empty, unless it
 //     may hold delayed redeliveries or unroutable dead letters: see [Client.mayHideMessages]. A queue without a leader
 //     also reports 0, so it must answer a basic.get too.
-//   - Otherwise a quorum queue must report a new count: see [Client.awaitNewCounts]. That takes 5 to 10 s at RabbitMQ's
+//   - Otherwise a quorum queue must report a new count: see [Client.watchCounts]. That takes 5 to 10 s at RabbitMQ's
 //     defaults, and twice the broker's quorum_tick_interval if that is more.
 //
 // AMQP uses the configured endpoints, or else the management API's host, if the broker listens there: see

@@ -19,19 +19,35 @@ import (
 // again.
 const requiredChanges = 2
 
-// awaitNewCounts returns depths that quorum queues counted after this call began. Operators set the counting interval,
-// and no API reports it. But each count comes with the reductions of the queue's process, which is Erlang's measure of
-// work done. Counting adds reductions, so a change shows a new count. A queue that shows no change in time is returned
-// with Known set to false.
-func (c *Client) awaitNewCounts(ctx context.Context, vhost string, names []string) ([]depthInfo, error) {
-	return c.watchCounts(ctx, vhost, names, nil)
+// proofTimeout is how long [Client.awaitProof] waits.
+const proofTimeout = 15 * time.Second
+
+// recount replaces the selected counts with those of [Client.watchCounts].
+func (c *Client) recount(ctx context.Context, vhost string, counts []count, isStale func(count) bool) error {
+	var names []string
+	for _, n := range counts {
+		if isStale(n) {
+			names = append(names, n.Queue)
+		}
+	}
+	newCounts, err := c.watchCounts(ctx, vhost, names, nil)
+	for i := 0; len(newCounts) > 0; i++ {
+		if isStale(counts[i]) {
+			counts[i], newCounts = newCounts[0], newCounts[1:]
+		}
+	}
+	return err
 }
 
-// watchCounts is awaitNewCounts with an optional callback, which runs between polls and aborts the wait by returning an
-// error. With a callback, the wait also continues while a queue has unacked messages.
+// watchCounts returns counts that quorum queues took after this call began. Operators set the counting interval, and no
+// API reports it. But each count comes with the reductions of the queue's process, and counting adds reductions, so a
+// change shows a new count. A queue that shows no change in time is returned with Known set to false.
+//
+// The optional callback runs between polls, and aborts the wait by returning an error. With a callback, the wait also
+// continues while a queue has unacked messages.
 func (c *Client) watchCounts(
 	ctx context.Context, vhost string, names []string, watch func() error,
-) ([]depthInfo, error) {
+) ([]count, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -42,7 +58,7 @@ func (c *Client) watchCounts(
 	if broker.StatisticsDisabled && watch != nil {
 		return c.awaitProof(ctx, vhost, names, watch)
 	}
-	out := make([]depthInfo, len(names))
+	out := make([]count, len(names))
 	reductions, changes := make([]int64, len(names)), make([]int, len(names))
 	for start := time.Now(); ; {
 		mustWait := false
@@ -70,18 +86,12 @@ func (c *Client) watchCounts(
 				}
 			}
 			reductions[i] = valueOrZero(q.Reductions)
-			out[i] = depthInfo{
-				Depth: Depth{
-					Queue: name, Total: valueOrZero(q.Messages), Ready: valueOrZero(q.Ready),
-					Unacknowledged: valueOrZero(q.Unacknowledged), Exists: true,
-				},
-				kind: q.Type, readyBytes: valueOrZero(q.ReadyBytes),
-			}
-			out[i].Known = changes[i] >= requiredChanges && q.Messages != nil && isRunning(q.State)
+			out[i] = q.count()
+			out[i].Queue, out[i].Known = name, out[i].Known && changes[i] >= requiredChanges
 			mustWait = mustWait || !out[i].Known || watch != nil && out[i].Unacknowledged > 0
 			// An idle classic queue reports no statistics, so wake it by listing the queue totals.
 			if q.Type == rmqtopology.Classic && !out[i].Known {
-				if _, err := c.countList.readNotBefore(ctx, vhost, time.Now()); err != nil {
+				if _, err := c.countList.readFresh(ctx, vhost); err != nil {
 					return nil, err
 				}
 			}
@@ -105,9 +115,9 @@ func (c *Client) watchCounts(
 // consumer that stays prevents it, so the wait then ends with an error that callers do not retry.
 func (c *Client) awaitProof(
 	ctx context.Context, vhost string, names []string, watch func() error,
-) ([]depthInfo, error) {
-	var out []depthInfo
-	for deadline := time.Now().Add(c.firstCountTimeout); len(out) < len(names); {
+) ([]count, error) {
+	var out []count
+	for deadline := time.Now().Add(proofTimeout); len(out) < len(names); {
 		d, isKnown, err := c.proveDepth(ctx, vhost, names[len(out)])
 		switch {
 		case err != nil:
@@ -126,32 +136,29 @@ func (c *Client) awaitProof(
 }
 
 // proveDepth reads a quorum queue's depth, and reports whether it is known to be empty or to have ready messages.
-func (c *Client) proveDepth(ctx context.Context, vhost, name string) (d depthInfo, isKnown bool, err error) {
+func (c *Client) proveDepth(ctx context.Context, vhost, name string) (n count, isKnown bool, err error) {
 	amqpCounts, err := c.exactDepths(ctx, vhost, []string{name})
 	if err != nil {
-		return d, false, err
+		return n, false, err
 	}
-	depths, err := c.depths(ctx, vhost, []string{name}, time.Now(), 0)
+	counts, err := c.counts(ctx, vhost, []string{name}, amqpCounts)
 	if err != nil {
-		return d, false, err
+		return n, false, err
 	}
-	d = depths[0]
-	isKnown, err = c.isEmptyWithoutNewCount(ctx, vhost, d, amqpCounts[name], nil)
-	d.Depth = Depth{Queue: name, Exists: d.Exists, Known: true}
-	if ready := amqpCounts[name].messages; ready > 0 {
-		d.setReady(ready)
-		return d, true, err
+	n = counts[0]
+	if isKnown = n.amqp.messages > 0; !isKnown {
+		isKnown, err = c.isProvenEmpty(ctx, vhost, n, nil)
 	}
-	if err == nil && isKnown && d.Exists {
-		isKnown, err = c.leaderConfirmsEmpty(ctx, vhost, name)
-	}
-	return d, isKnown, err
+	// The totals may be old, so report only the ready messages.
+	ready := int64(n.amqp.messages)
+	n.Depth = Depth{Queue: name, Total: ready, Ready: ready, Exists: n.Exists, Known: true}
+	return n, isKnown, err
 }
 
 // ReadyBytes returns the size of a queue's ready messages, counted after the call began. It takes 5 to 10 s, and needs
 // a broker that keeps statistics.
 func (c *Client) ReadyBytes(ctx context.Context, vhost, queue string) (int64, error) {
-	depths, err := c.awaitNewCounts(ctx, vhost, []string{queue})
+	depths, err := c.watchCounts(ctx, vhost, []string{queue}, nil)
 	if err == nil && !depths[0].Known {
 		err = fmt.Errorf("the size in bytes of queue %q is unknown. %s", queue, c.explainMissingCount(ctx))
 	}
@@ -209,19 +216,23 @@ func (e *emptyQueueSet) has(vhost, name string) bool {
 	return e.queues[queueKey{vhost, name}]
 }
 
-// isEmptyWithoutNewCount reports whether a queue without ready messages is known to be empty, so that no new count is
-// needed. knownDepths has the queues that the caller has just read.
-func (c *Client) isEmptyWithoutNewCount(
-	ctx context.Context, vhost string, d depthInfo, amqpCount amqpDepth, knownDepths map[string]depthInfo,
-) (bool, error) {
-	if !d.Exists || d.isCurrent {
-		return true, nil
+// isProvenEmpty reports whether a queue without ready messages is empty, so that no new count is needed. knownCounts
+// has the queues that the caller has just read.
+func (c *Client) isProvenEmpty(ctx context.Context, vhost string, n count, knownCounts map[string]count) (bool, error) {
+	if !n.Exists || n.isCurrent {
+		return n.Total == 0, nil
 	}
-	if !amqpCount.exists || amqpCount.consumers > 0 {
+	if !n.amqp.exists || n.amqp.consumers > 0 {
 		return false, nil
 	}
-	mayHide, err := c.mayHideMessages(ctx, vhost, d, knownDepths)
-	return !mayHide, err
+	if mayHide, err := c.mayHideMessages(ctx, vhost, n, knownCounts); mayHide || err != nil {
+		return false, err
+	}
+	if n.kind != rmqtopology.Quorum {
+		return true, nil
+	}
+	// Ask the leader too, because a passive declare also reports 0 messages for a queue without a leader.
+	return c.leaderConfirmsEmpty(ctx, vhost, n.Queue)
 }
 
 // UncountableQueues returns the queues that [Client.SafeDelete] would refuse even if they are empty, and why: they need
@@ -245,19 +256,18 @@ func (v *View) UncountableQueues(
 			return nil, "", err
 		}
 		amqpCount, hasAMQPCount := amqpCounts[name]
-		d := depthInfo{Depth: Depth{Queue: name, Exists: amqpCount.exists || !hasAMQPCount}, live: live}
-		isProvenEmpty, err := v.c.isEmptyWithoutNewCount(ctx, vhost, d, amqpCount, nil)
-		if err != nil {
-			return nil, "", err
-		}
-		if isProvenEmpty {
+		if hasAMQPCount && !amqpCount.exists {
 			continue
 		}
-		names, reason = append(names, name), v.c.explainMissingCount(ctx)
-		// Neither AMQP nor stopping the consumers would help such a queue.
-		if mayHide, err := v.c.mayHideMessages(ctx, vhost, d, nil); mayHide || err != nil {
-			return names, fmt.Sprintf("This broker keeps no statistics, and only they count the messages of queue %q that "+
-				"wait for a delayed retry or a dead-letter target: %s", name, enableStatistics), err
+		switch mayHide, err := v.c.mayHideMessages(ctx, vhost, count{Depth: Depth{Queue: name}, live: live}, nil); {
+		case err != nil:
+			return nil, "", err
+		case mayHide: // neither AMQP nor stopping the consumers would help
+			return append(names, name), fmt.Sprintf("This broker keeps no statistics, and only they count the "+
+				"messages of queue %q that wait for a delayed retry or a dead-letter target: %s",
+				name, enableStatistics), nil
+		case !hasAMQPCount || amqpCount.consumers > 0:
+			names, reason = append(names, name), v.c.explainMissingCount(ctx)
 		}
 	}
 	return names, reason, nil
@@ -268,7 +278,7 @@ func (v *View) UncountableQueues(
 // not checked if this client proved the queue empty before it deleted the route's target, because no earlier dead
 // letters can be left.
 func (c *Client) mayHideMessages(
-	ctx context.Context, vhost string, d depthInfo, knownDepths map[string]depthInfo,
+	ctx context.Context, vhost string, d count, knownCounts map[string]count,
 ) (bool, error) {
 	live, err := c.readQueueIfUnknown(ctx, vhost, d.Queue, d.live)
 	if err != nil {
@@ -290,7 +300,7 @@ func (c *Client) mayHideMessages(
 	if c.provenEmpty.has(vhost, d.Queue) {
 		return false, nil
 	}
-	willArrive, err := c.deadLettersArrive(ctx, vhost, live, policies, knownDepths)
+	willArrive, err := c.deadLettersArrive(ctx, vhost, live, policies, knownCounts)
 	return !willArrive, err
 }
 
@@ -303,7 +313,7 @@ func (c *Client) readQueueIfUnknown(ctx context.Context, vhost, name string, kno
 
 // deadLettersArrive reports whether a queue's dead letters are certain to reach a queue that accepts them.
 func (c *Client) deadLettersArrive(
-	ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy, knownDepths map[string]depthInfo,
+	ctx context.Context, vhost string, q LiveQueue, policies []rmqtopology.Policy, knownCounts map[string]count,
 ) (bool, error) {
 	routesByQueue, err := deadLetterRoutes(ctx, freshReader{c}, vhost, []LiveQueue{q})
 	route, hasRoute := routesByQueue[q.Name]
@@ -323,7 +333,7 @@ func (c *Client) deadLettersArrive(
 		}
 	}
 	for _, name := range targets {
-		target, err := c.readQueueIfUnknown(ctx, vhost, name, knownDepths[name].live)
+		target, err := c.readQueueIfUnknown(ctx, vhost, name, knownCounts[name].live)
 		if ignoreNotFound(err) != nil {
 			return false, err
 		}

@@ -19,34 +19,19 @@ const maxAMQPCountsPerPlan = 100
 // declare over AMQP finds messages that the management API has not counted yet. If AMQP fails, NonEmptyQueues returns
 // the error together with the result from the management API.
 func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string) (nonEmptyQueues []Depth, err error) {
-	depths, err := v.Depths(ctx, vhost, queues)
+	counts, err := v.counts(ctx, vhost, queues)
 	if err != nil {
 		return nil, err
 	}
-	cache := v.vhosts.get(vhost)
-	amqpCounts, amqpErr := cache.amqpCounter.count(ctx, v.c, vhost, queues)
-	var staleQueues []string
-	for _, d := range depths {
-		if n := amqpCounts[d.Queue].messages; n > 0 {
-			d.setReady(n)
-		} else if d.Known && d.Total > 0 {
-			list, _, err := cache.counts.get(ctx, onlyKey)
-			if err != nil {
-				return nil, err
-			}
-			if !list[d.Queue].isCurrent() {
-				staleQueues = append(staleQueues, d.Queue)
-				continue
-			}
+	amqpCounts, amqpErr := v.vhosts.get(vhost).amqpCounter.count(ctx, v.c, vhost, queues)
+	isStale := func(n count) bool { return n.Known && n.Total > 0 && !n.isCurrent && amqpCounts[n.Queue].messages == 0 }
+	err = v.c.recount(ctx, vhost, counts, isStale)
+	for _, n := range counts {
+		if ready := amqpCounts[n.Queue].messages; ready > 0 {
+			n.setReady(ready)
 		}
-		if d.Exists && !(depthInfo{Depth: d}).isEmpty() {
-			nonEmptyQueues = append(nonEmptyQueues, d)
-		}
-	}
-	newDepths, err := v.c.awaitNewCounts(ctx, vhost, staleQueues)
-	for _, d := range newDepths {
-		if d.Exists && !d.isEmpty() {
-			nonEmptyQueues = append(nonEmptyQueues, d.Depth)
+		if n.Exists && !n.isEmpty() && (err == nil || !isStale(n)) {
+			nonEmptyQueues = append(nonEmptyQueues, n.Depth)
 		}
 	}
 	return nonEmptyQueues, errors.Join(err, amqpErr)
@@ -61,14 +46,15 @@ const backlogWait, backlogPoll = 6 * time.Second, 250 * time.Millisecond
 func (v *View) Backlog(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
 	for deadline := time.Now().Add(backlogWait); ; {
 		amqpCounts, amqpErr := v.c.exactDepths(ctx, vhost, queues)
+		list, err := v.c.countList.readFresh(ctx, vhost)
+		if err != nil {
+			return nil, err
+		}
 		var backlog []Depth
 		var backlogNames []string
 		mayDrain := false
-		for _, name := range queues {
-			d, err := v.c.LatestDepth(ctx, vhost, name)
-			if err != nil {
-				return nil, err
-			}
+		for _, n := range list.of(queues...) {
+			d, name := n.Depth, n.Queue
 			hasStuckDeadLetters := d.Total > d.Ready+d.Unacknowledged && !v.delaysRetries(ctx, vhost, name)
 			amqpCount, hasAMQPCount := amqpCounts[name]
 			if hasAMQPCount {
@@ -100,16 +86,6 @@ func (v *View) delaysRetries(ctx context.Context, vhost, queue string) bool {
 func hasDelayedRetry(q LiveQueue, policies []rmqtopology.Policy) bool {
 	kind := effectiveSettings(q, policies)[rmqtopology.ArgDelayedRetryType]
 	return kind != "" && kind != topology.CanonicalJSON("disabled")
-}
-
-// LatestDepth returns a queue's last reported depth without waiting. A quorum queue refreshes it every 5 s by default,
-// so the result does not prove that it is empty.
-func (c *Client) LatestDepth(ctx context.Context, vhost, queue string) (Depth, error) {
-	list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
-	n, isListed := list[queue]
-	return Depth{
-		Queue: queue, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: isListed, Known: n.hasCounts,
-	}, err
 }
 
 // ConsumerCount counts a queue's consumers over AMQP. Without AMQP it uses the statistics, which are some seconds old.

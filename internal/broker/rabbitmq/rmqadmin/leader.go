@@ -45,8 +45,8 @@ func (c *Client) requireLeader(ctx context.Context, vhost, name string) error {
 		if err != nil || q.Type != rmqtopology.Quorum || valueOrZero(q.Reductions) > 0 {
 			return ignoreNotFound(err)
 		}
-		list, err := c.countList.readNotBefore(ctx, vhost, time.Now())
-		if err != nil || list[name].total > 0 {
+		list, err := c.countList.readFresh(ctx, vhost)
+		if err != nil || list[name].Total > 0 {
 			return err
 		}
 		if answered, _, err := c.askLeader(ctx, vhost, name); answered || err != nil {

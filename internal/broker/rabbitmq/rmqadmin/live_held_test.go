@@ -25,7 +25,7 @@ func TestLiveHeld(t *testing.T) {
 		}
 		waitKnown(t, c, vhost, "quorum") // until then, a count of 0 proves nothing
 		testkit.WaitFor(t, func() (bool, string) {
-			depths, err := c.DepthsNow(t.Context(), vhost, queues)
+			depths, err := c.Depths(t.Context(), vhost, queues)
 			testkit.Must(t, err)
 			return depths[0].Total == 1 && depths[1].Total == 1, fmt.Sprint(depths)
 		})

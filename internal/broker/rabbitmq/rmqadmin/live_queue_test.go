@@ -215,7 +215,7 @@ func TestLiveManyQueues(t *testing.T) {
 	paged := liveClient(t, b, func(cfg *Config) { cfg.Logf = c.cfg.Logf })
 	paged.pagingThreshold = 1000
 	check("by page", paged, 3)
-	depths, err := paged.DepthsNow(t.Context(), vhost, []string{"q-0000", "q-1102", "q-9999"})
+	depths, err := paged.Depths(t.Context(), vhost, []string{"q-0000", "q-1102", "q-9999"})
 	testkit.Must(t, err)
 	if !depths[0].Exists || !depths[0].Known || !depths[1].Exists || depths[2].Exists {
 		t.Errorf("depths by page: %+v", depths)
@@ -237,7 +237,7 @@ func TestLiveDelayedRetries(t *testing.T) {
 	}
 	testkit.Must(t, d.Reject(true))
 	testkit.WaitFor(t, func() (bool, string) {
-		depths, err := c.DepthsNow(t.Context(), vhost, []string{"q"})
+		depths, err := c.Depths(t.Context(), vhost, []string{"q"})
 		testkit.Must(t, err)
 		d := depths[0]
 		return d.Total == 1 && d.Ready == 0, fmt.Sprintf("%+v", d)

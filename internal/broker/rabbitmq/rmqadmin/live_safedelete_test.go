@@ -229,7 +229,7 @@ func TestLiveSafeDeleteWaitingToBeDeadLettered(t *testing.T) {
 		}
 		testkit.Must(t, d.Reject(false))
 		testkit.WaitFor(t, func() (bool, string) {
-			depths, err := c.DepthsNow(t.Context(), vhost, []string{"q"})
+			depths, err := c.Depths(t.Context(), vhost, []string{"q"})
 			testkit.Must(t, err)
 			d := depths[0]
 			return d.Total == 1 && d.Ready == 0 && d.Unacknowledged == 0, fmt.Sprintf("%+v", d)
@@ -317,16 +317,17 @@ func TestLiveFreshQueue(t *testing.T) {
 	var queue string
 	testkit.WaitFor(t, func() (bool, string) {
 		queue = fresh()
-		now, err := c.DepthsNow(t.Context(), vhost, []string{queue, "none"})
+		now, err := c.Depths(t.Context(), vhost, []string{queue, "none"})
 		testkit.Must(t, err)
 		return reflect.DeepEqual(now, []Depth{{Queue: queue, Exists: true}, {Queue: "none", Known: true}}), fmt.Sprintf("at once: %+v", now)
 	})
+	waitKnown(t, c, vhost, queue)
 	waited, err := c.Depths(t.Context(), vhost, []string{queue, "none"})
 	if want := []Depth{{Queue: queue, Exists: true, Known: true}, {Queue: "none", Known: true}}; err != nil || !reflect.DeepEqual(waited, want) {
 		t.Fatalf("after waiting: %+v, %v", waited, err)
 	}
 	withoutAMQP(c)
-	c.firstCountTimeout, c.newCountTimeout = 0, 0
+	c.newCountTimeout = 0
 	testkit.WaitFor(t, func() (bool, string) {
 		queue = fresh()
 		result, err := c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{queue}})
@@ -417,7 +418,7 @@ func TestLiveClassicQueuesAreDeletedIfEmpty(t *testing.T) {
 	makeQueue(t, c, vhost, "q", rmqtopology.Classic, nil)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
 	d := &deletion{c: c, req: SafeDelete{VHost: vhost, Queues: []string{"q"}}}
-	err := d.delete(t.Context(), map[string]depthInfo{"q": {kind: rmqtopology.Classic}})
+	err := d.delete(t.Context(), map[string]count{"q": {kind: rmqtopology.Classic}})
 	if e := wantRefused(t, d.result, err, "q"); e.Depths[0].Ready != 1 {
 		t.Error(err)
 	}

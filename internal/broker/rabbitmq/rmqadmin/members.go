@@ -87,7 +87,7 @@ func (c *Client) requireHomeNode(ctx context.Context, q LiveQueue) error {
 	if nodes, _ := c.view.Nodes(ctx, q.VHost); q.Node == "" || slices.Contains(nodes, q.Node) {
 		return nil
 	}
-	depths, err := c.DepthsNow(ctx, q.VHost, []string{q.Name})
+	depths, err := c.Depths(ctx, q.VHost, []string{q.Name})
 	if err != nil || depths[0].Known {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -111,11 +110,11 @@ func (r *recentReader) bindingsAt(ctx context.Context, vhost, end, name string) 
 type freshReader struct{ *Client }
 
 func (f freshReader) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
-	return f.queueList.readNotBefore(ctx, vhost, time.Now())
+	return f.queueList.readFresh(ctx, vhost)
 }
 
 func (f freshReader) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	return f.exchangeList.readNotBefore(ctx, vhost, time.Now())
+	return f.exchangeList.readFresh(ctx, vhost)
 }
 
 func (v *View) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {

@@ -93,7 +93,7 @@ func (d *deletion) queuesToCheck() []string {
 }
 
 // check runs the checks that need no change to the broker. It returns depths if they prove that all queues are empty.
-func (d *deletion) check(ctx context.Context) (map[string]depthInfo, error) {
+func (d *deletion) check(ctx context.Context) (map[string]count, error) {
 	if d.req.RefuseDeadLetterTarget {
 		for _, queue := range d.req.Queues {
 			sources, err := d.c.DeadLetterSources(ctx, d.req.VHost, queue)
@@ -114,10 +114,10 @@ func (d *deletion) check(ctx context.Context) (map[string]depthInfo, error) {
 		return nil, err
 	}
 	// These counts only avoid unbinding a queue whose deletion will be refused anyway. proveEmpty reads its own counts.
-	var list map[string]queueCounts
+	var list totals
 	if amqpCounts == nil ||
 		slices.ContainsFunc(d.queuesToCheck(), func(name string) bool { return amqpCounts[name].consumers > 0 }) {
-		list, err = d.c.countList.readNotBefore(ctx, d.req.VHost, time.Now())
+		list, err = d.c.countList.readFresh(ctx, d.req.VHost)
 	} else {
 		list, _, err = d.c.countList.readRecent(ctx, d.req.VHost)
 	}
@@ -125,14 +125,14 @@ func (d *deletion) check(ctx context.Context) (map[string]depthInfo, error) {
 		return nil, err
 	}
 	// The counts may be stale, so refuse only if proveEmpty confirms them. Unknown counts are checked after unbinding.
-	if slices.ContainsFunc(d.queuesToCheck(), func(name string) bool { return list[name].total > 0 }) {
+	if slices.ContainsFunc(d.queuesToCheck(), func(name string) bool { return list[name].Total > 0 }) {
 		return d.proveEmpty(ctx)
 	}
 	return nil, nil
 }
 
 // detach removes OwnBindings, and then proves that all queues are empty.
-func (d *deletion) detach(ctx context.Context) (map[string]depthInfo, error) {
+func (d *deletion) detach(ctx context.Context) (map[string]count, error) {
 	for _, b := range d.req.OwnBindings {
 		mayHaveRemoved, err := d.c.unbind(ctx, d.req.VHost, b, true)
 		if mayHaveRemoved {
@@ -148,7 +148,7 @@ func (d *deletion) detach(ctx context.Context) (map[string]depthInfo, error) {
 
 // proveEmpty returns a refusal unless it can show that all queues are empty. It uses each queue's exact count. If that
 // count may omit messages, it waits for the queue to report a new total.
-func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error) {
+func (d *deletion) proveEmpty(ctx context.Context) (map[string]count, error) {
 	amqpCounts, err := d.requireNoReadyMessages(ctx)
 	if err != nil {
 		return nil, err
@@ -159,73 +159,59 @@ func (d *deletion) proveEmpty(ctx context.Context) (map[string]depthInfo, error)
 			return proof, err
 		}
 	}
-	depths, err := d.c.depths(ctx, d.req.VHost, d.queuesToCheck(), time.Now(), 0)
+	counts, err := d.c.counts(ctx, d.req.VHost, d.queuesToCheck(), amqpCounts)
 	if err != nil {
 		return nil, err
 	}
-	hasMessages := func(depth depthInfo) bool { return depth.isCurrent && depth.Total > 0 }
-	if err := d.notEmptyError(ctx, depths, hasMessages); err != nil {
+	if err := d.notEmptyError(ctx, counts, func(n count) bool { return n.isCurrent && n.Total > 0 }); err != nil {
 		return nil, err
 	}
-	depthsByName := indexDepths(depths)
+	countsByName := indexByName(counts, func(n count) string { return n.Queue })
 	var queuesToRecount []string
-	for _, depth := range depths {
-		isProvenEmpty, err := d.c.isEmptyWithoutNewCount(ctx, d.req.VHost, depth, amqpCounts[depth.Queue], depthsByName)
-		if err == nil && isProvenEmpty && depth.Exists && depth.kind == rmqtopology.Quorum {
-			// Ask the leader too, because a passive declare also reports 0 messages for a queue without a leader.
-			isProvenEmpty, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, depth.Queue)
-		}
+	for _, n := range counts {
+		isProvenEmpty, err := d.c.isProvenEmpty(ctx, d.req.VHost, n, countsByName)
 		if err != nil {
 			return nil, err
 		}
 		if !isProvenEmpty {
-			queuesToRecount = append(queuesToRecount, depth.Queue)
+			queuesToRecount = append(queuesToRecount, n.Queue)
 		}
 	}
 	if len(queuesToRecount) == 0 {
-		return depthsByName, nil
+		return countsByName, nil
 	}
 	newDepths, err := d.c.watchCounts(ctx, d.req.VHost, queuesToRecount, d.req.Watch)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.notEmptyError(ctx, newDepths, func(depth depthInfo) bool { return !depth.isEmpty() }); err != nil {
+	if err := d.notEmptyError(ctx, newDepths, func(depth count) bool { return !depth.isEmpty() }); err != nil {
 		return nil, err
 	}
 	// Messages may have arrived during the wait.
 	if _, err := d.requireNoReadyMessages(ctx); err != nil {
 		return nil, err
 	}
-	return indexDepths(slices.Concat(depths, newDepths)), nil
+	for _, n := range newDepths {
+		countsByName[n.Queue] = n
+	}
+	return countsByName, nil
 }
 
 // proveWithoutList proves that a quorum queue is empty without reading the vhost's list of queue totals. It returns nil
 // if it cannot, such as if the queue's total could change the result.
 func (d *deletion) proveWithoutList(
 	ctx context.Context, name string, amqpCount amqpDepth,
-) (map[string]depthInfo, error) {
+) (map[string]count, error) {
 	live, err := d.c.Queue(ctx, d.req.VHost, name)
 	if err != nil || live.Type != rmqtopology.Quorum {
 		return nil, ignoreNotFound(err)
 	}
 	// The total is not read, so assume that it is not 0. A proof that still succeeds does not depend on it.
-	worstCase := depthInfo{Depth: Depth{Queue: name, Exists: true, Total: 1}, live: live}
-	isProvenEmpty, err := d.c.isEmptyWithoutNewCount(ctx, d.req.VHost, worstCase, amqpCount, nil)
-	if err == nil && isProvenEmpty {
-		isProvenEmpty, err = d.c.leaderConfirmsEmpty(ctx, d.req.VHost, name)
-	}
-	if err != nil || !isProvenEmpty {
+	worstCase := count{Depth: Depth{Queue: name, Exists: true, Total: 1}, kind: live.Type, amqp: amqpCount, live: live}
+	if isProvenEmpty, err := d.c.isProvenEmpty(ctx, d.req.VHost, worstCase, nil); err != nil || !isProvenEmpty {
 		return nil, err
 	}
-	return map[string]depthInfo{name: {kind: live.Type, live: live}}, nil
-}
-
-func indexDepths(depths []depthInfo) map[string]depthInfo {
-	out := make(map[string]depthInfo, len(depths))
-	for _, d := range depths {
-		out[d.Queue] = d
-	}
-	return out
+	return map[string]count{name: worstCase}, nil
 }
 
 // requireNoReadyMessages counts over AMQP, if it is available, and refuses if a queue has ready messages.
@@ -244,18 +230,15 @@ func (d *deletion) requireNoReadyMessages(ctx context.Context) (map[string]amqpD
 		return amqpCounts, nil
 	}
 	// The deletion is refused. Read the other counts to complete the error message.
-	depths, err := d.c.depths(ctx, d.req.VHost, nonEmptyQueues, time.Now(), 0)
+	depths, err := d.c.counts(ctx, d.req.VHost, nonEmptyQueues, amqpCounts)
 	if err != nil {
 		return nil, err
 	}
-	for i, name := range nonEmptyQueues {
-		depths[i].setReady(amqpCounts[name].messages)
-	}
-	return nil, d.notEmptyError(ctx, depths, func(depthInfo) bool { return true })
+	return nil, d.notEmptyError(ctx, depths, func(count) bool { return true })
 }
 
 // notEmptyError returns a [*NotEmptyError] for the depths that blocksDeletion selects, or nil if it selects none.
-func (d *deletion) notEmptyError(ctx context.Context, depths []depthInfo, blocksDeletion func(depthInfo) bool) error {
+func (d *deletion) notEmptyError(ctx context.Context, depths []count, blocksDeletion func(count) bool) error {
 	e := &NotEmptyError{VHost: d.req.VHost}
 	for _, depth := range depths {
 		if blocksDeletion(depth) {
@@ -272,7 +255,7 @@ func (d *deletion) notEmptyError(ctx context.Context, depths []depthInfo, blocks
 }
 
 // delete deletes the queues in order. The parameter depths is nil if the queues were not checked for messages.
-func (d *deletion) delete(ctx context.Context, depths map[string]depthInfo) error {
+func (d *deletion) delete(ctx context.Context, depths map[string]count) error {
 	for _, name := range d.req.Queues {
 		bindings, err := d.c.QueueBindings(ctx, d.req.VHost, name)
 		if err != nil {
@@ -305,11 +288,11 @@ func (d *deletion) deleteError(ctx context.Context, name string, ifEmpty bool, e
 	if !ifEmpty || !errors.As(err, &e) || e.Status != http.StatusBadRequest || !strings.HasSuffix(e.Reason, "not empty") {
 		return err
 	}
-	depths, depthErr := d.c.depths(ctx, d.req.VHost, []string{name}, time.Now(), 0)
+	depths, depthErr := d.c.counts(ctx, d.req.VHost, []string{name}, nil)
 	if depthErr != nil {
 		return err
 	}
-	return d.notEmptyError(ctx, depths, func(depthInfo) bool { return true })
+	return d.notEmptyError(ctx, depths, func(count) bool { return true })
 }
 
 // restore recreates the removed bindings of queues that were not deleted. It returns the given error, wrapped in a

@@ -25,6 +25,14 @@ func sharedFixture(reads *atomic.Int64, fail error) *sharedRead[time.Time] {
 	})
 }
 
+// busy starts a read, so that the callers of the next second share another.
+func busy(t *testing.T, s *sharedRead[time.Time]) *sharedRead[time.Time] {
+	t.Helper()
+	go func() { _, _ = s.readFresh(t.Context(), "v") }()
+	synctest.Wait()
+	return s
+}
+
 func TestSharedReadIsNeverTooOld(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -35,22 +43,18 @@ func TestSharedReadIsNeverTooOld(t *testing.T) {
 		for i := range callers {
 			wg.Go(func() {
 				time.Sleep(time.Duration(i) * 10 * time.Millisecond)
-				called := time.Now()
-				due := called
-				if i%2 == 0 {
-					due = called.Add(6 * time.Second)
-				}
-				started, err := s.readNotBefore(t.Context(), "v", due)
+				due := time.Now()
+				started, err := s.readFresh(t.Context(), "v")
 				if err != nil || started.Before(due) {
 					t.Errorf("caller %d wants %s, got %s, %v", i, due, started, err)
 				}
-				if wait := time.Since(laterOf(due, called)); wait > 4*time.Second {
+				if wait := time.Since(due); wait > 2*time.Second {
 					t.Errorf("caller %d waited %s", i, wait)
 				}
 			})
 		}
 		wg.Wait()
-		if n := reads.Load(); n > 12 {
+		if n := reads.Load(); n > 3 {
 			t.Errorf("%d callers made %d reads", callers, n)
 		}
 	})
@@ -63,14 +67,10 @@ func TestSharedReadAlone(t *testing.T) {
 		s := sharedFixture(&reads, nil)
 		start := time.Now()
 		for range 3 {
-			testkit.Must(t, second(s.readNotBefore(t.Context(), "v", time.Now())))
+			testkit.Must(t, second(s.readFresh(t.Context(), "v")))
 		}
 		if reads.Load() != 3 || time.Since(start) != 3*time.Second {
 			t.Errorf("%d reads in %s", reads.Load(), time.Since(start))
-		}
-		testkit.Must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second))))
-		if took := time.Since(start); took > 11*time.Second {
-			t.Errorf("took %s", took)
 		}
 	})
 }
@@ -78,31 +78,33 @@ func TestSharedReadAlone(t *testing.T) {
 // TestSharedReadSurvivesItsReader: the caller that runs the shared read is cancelled.
 func TestSharedReadSurvivesItsReader(t *testing.T) {
 	t.Parallel()
-	for name, when := range map[string]time.Duration{"before reading": time.Second, "while reading": 7 * time.Second} {
+	for name, when := range map[string]time.Duration{
+		"before reading": time.Second / 2, "while reading": 1500 * time.Millisecond,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				var reads atomic.Int64
-				s := sharedFixture(&reads, nil)
-				due := time.Now().Add(6 * time.Second)
+				s := busy(t, sharedFixture(&reads, nil))
+				due := time.Now().Add(time.Second)
 				ctx, cancel := context.WithTimeout(t.Context(), when)
 				defer cancel()
 				var wg sync.WaitGroup
 				wg.Go(func() {
-					if _, err := s.readNotBefore(ctx, "v", due); !errors.Is(err, context.DeadlineExceeded) {
+					if _, err := s.readFresh(ctx, "v"); !errors.Is(err, context.DeadlineExceeded) {
 						t.Errorf("the reader: %v", err)
 					}
 				})
 				synctest.Wait()
 				for range 5 {
 					wg.Go(func() {
-						if started, err := s.readNotBefore(t.Context(), "v", due); err != nil || started.Before(due) {
+						if started, err := s.readFresh(t.Context(), "v"); err != nil || started.Before(due) {
 							t.Errorf("another: %s, %v", started, err)
 						}
 					})
 				}
 				wg.Wait()
-				if n := reads.Load(); n > 2 {
+				if n := reads.Load(); n > 3 {
 					t.Errorf("%d reads", n)
 				}
 			})
@@ -115,18 +117,17 @@ func TestSharedReadFailsForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reads atomic.Int64
 		broken := errors.New("broken")
-		s := sharedFixture(&reads, broken)
-		due := time.Now().Add(6 * time.Second)
+		s := busy(t, sharedFixture(&reads, broken))
 		var wg sync.WaitGroup
 		for range 5 {
 			wg.Go(func() {
-				if _, err := s.readNotBefore(t.Context(), "v", due); !errors.Is(err, broken) {
+				if _, err := s.readFresh(t.Context(), "v"); !errors.Is(err, broken) {
 					t.Error(err)
 				}
 			})
 		}
 		wg.Wait()
-		if reads.Load() != 1 {
+		if reads.Load() != 2 {
 			t.Errorf("%d reads", reads.Load())
 		}
 	})
@@ -136,14 +137,14 @@ func TestSharedReadWaitersStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var reads atomic.Int64
-		s := sharedFixture(&reads, nil)
+		s := busy(t, sharedFixture(&reads, nil))
 		var wg sync.WaitGroup
-		wg.Go(func() { testkit.Must(t, second(s.readNotBefore(t.Context(), "v", time.Now().Add(6*time.Second)))) })
+		wg.Go(func() { testkit.Must(t, second(s.readFresh(t.Context(), "v"))) })
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start := time.Now()
-		if _, err := s.readNotBefore(ctx, "v", time.Now().Add(6*time.Second)); !errors.Is(err, context.DeadlineExceeded) ||
+		if _, err := s.readFresh(ctx, "v"); !errors.Is(err, context.DeadlineExceeded) ||
 			time.Since(start) != time.Second {
 			t.Errorf("after %s: %v", time.Since(start), err)
 		}
@@ -176,7 +177,7 @@ func TestSharedReadOfAMomentAgo(t *testing.T) {
 			time.Sleep(500 * time.Millisecond)
 			s.invalidate("v") // during the read: its callers get the result, but it is not cached
 		}()
-		if _, err := s.readNotBefore(t.Context(), "v", time.Now()); err != nil {
+		if _, err := s.readFresh(t.Context(), "v"); err != nil {
 			t.Error(err)
 		}
 		<-done

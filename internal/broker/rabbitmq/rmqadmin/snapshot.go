@@ -69,8 +69,8 @@ func (c *Client) snapshotQueues(ctx context.Context, vhost string, hasStatistics
 			Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive,
 			Arguments: live.Arguments, Policy: live.Policy, Members: live.Members,
 		}
-		if depth := depths[q.Name]; depth.hasCounts {
-			q.Messages = &depth.total
+		if depth := depths[q.Name]; depth.Known {
+			q.Messages = &depth.Total
 		}
 		if hasStatistics {
 			q.Consumers = new(len(consumers[q.Name]))

@@ -5,14 +5,11 @@ import (
 	"slices"
 )
 
-// Forget drops all cached data of a vhost. A long-running process calls it to see changes.
-func (c *Client) Forget(vhost string) { c.forgetVHost(vhost) }
-
 // StatsList is a snapshot of the queue statistics and exchanges of one vhost. It is not refreshed.
 type StatsList struct {
 	c         *Client
 	stats     map[string]wireStats
-	counts    map[string]queueCounts
+	counts    totals
 	exchanges map[string]LiveExchange
 }
 
@@ -56,14 +53,7 @@ func (l *StatsList) Exchange(_ context.Context, _, name string) (LiveExchange, e
 	return LiveExchange{}, ErrNotFound
 }
 
-// DepthsNow is [Client.DepthsNow] for queues that have no statistics yet.
-func (l *StatsList) DepthsNow(_ context.Context, _ string, queues []string) ([]Depth, error) {
-	out := make([]Depth, len(queues))
-	for i, name := range queues {
-		n, isListed := l.counts[name]
-		out[i] = Depth{
-			Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: isListed, Known: n.hasCounts,
-		}
-	}
-	return out, nil
+// Depths is [Client.Depths] for queues that have no statistics yet.
+func (l *StatsList) Depths(_ context.Context, _ string, queues []string) ([]Depth, error) {
+	return depthsOf(l.counts.of(queues...), nil)
 }

@@ -52,7 +52,7 @@ type vhostView struct {
 	bindings       *readCache[[]rmqtopology.Binding]
 	policies       *readCache[[]rmqtopology.Policy]
 	consumers      *readCache[map[string][]Consumer]
-	counts         *readCache[map[string]queueCounts]
+	counts         *readCache[totals]
 	depthReadQuota *quota
 	amqpCounter    *limitedAMQPCounter
 }
@@ -114,7 +114,7 @@ func (v *View) newVHostView(vhost string) *vhostView {
 		consumers: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string][]Consumer, error) {
 			return c.listConsumers(ctx, vhost)
 		}, nil),
-		counts: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]queueCounts, error) {
+		counts: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (totals, error) {
 			return c.readCounts(ctx, vhost)
 		}, nil),
 		depthReadQuota: &quota{remaining: singleDepthReads},
@@ -227,25 +227,22 @@ func (v *View) VHost(ctx context.Context, vhost string) (VHost, error) {
 	return result[vhost], err
 }
 
-// Depths is [Client.DepthsNow] for the first few queues. After that it uses one cached list, in which a quorum queue
+// Depths is [Client.Depths] for the first few queues. After that it uses one cached list, in which a quorum queue
 // that has not reported yet counts as empty.
 func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
+	return depthsOf(v.counts(ctx, vhost, queues))
+}
+
+func (v *View) counts(ctx context.Context, vhost string, queues []string) ([]count, error) {
 	cache := v.vhosts.get(vhost)
 	if cache.depthReadQuota.take(len(queues)) {
-		return v.c.DepthsNow(ctx, vhost, queues)
+		return v.c.counts(ctx, vhost, queues, nil)
 	}
 	list, _, err := cache.counts.get(ctx, onlyKey)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]Depth, len(queues))
-	for i, name := range queues {
-		n, isListed := list[name]
-		out[i] = Depth{
-			Queue: name, Total: n.total, Ready: n.ready, Unacknowledged: n.unacknowledged, Exists: isListed, Known: n.hasCounts,
-		}
-	}
-	return out, nil
+	return list.of(queues...), nil
 }
 
 // bindingEnd returns the cache key of the bindings that share a source or a destination.
