@@ -109,7 +109,7 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 func (r *topicResource) readFailureQueue(
 	ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, isNew bool,
 ) rmqplan.FailureQueue {
-	claims, key := r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
+	claims, key := &r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
 	isPlanned := func() bool { return claims.Has(key, rmqchange.Provides) }
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
 	q := rmqplan.FailureQueue{VHost: m.VHost, Topic: m.Topic, Target: *target, IsNew: isNew}
