@@ -4,10 +4,7 @@ import (
 	"errors"
 	"math"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 )
@@ -24,6 +21,19 @@ const (
 	maxAckBatch = 250
 )
 
+// tally has the counts that all channels of a session share.
+type tally struct {
+	mu sync.Mutex
+	// Changing the prefetch replaces the AMQP consumer. boundaryTag is the last delivery tag of the earlier consumers,
+	// and earlierCount counts their unsettled deliveries. prefetch is the present consumer's prefetch. currentCount
+	// counts its unsettled deliveries, and heldCount counts how many of them are held.
+	boundaryTag, lastTag                            uint64
+	earlierCount, prefetch, currentCount, heldCount int
+	lastDeliveredAt, lastSettledAt                  time.Time
+	// unsent counts the acks that were accepted but did not reach the broker.
+	unsent int
+}
+
 // ackBatcher coalesces the acks of one channel. One ack with multiple=true covers the tags below the lowest unsettled
 // delivery. It never goes higher, because it would ack that delivery too. Higher tags are acked individually. If the
 // unsettled delivery is held for a retry delay, which may last minutes, the next flush acks them. Otherwise they skip
@@ -34,29 +44,23 @@ type ackBatcher struct {
 	ch acknowledger
 	// flushConn flushes the connection's write buffer. The broker sends no more messages until it gets the acks.
 	flushConn func()
-	// lastFlush is the time of the last write, in nanoseconds since 1970.
-	lastFlush *atomic.Int64
 
 	// sendMu serialises the writes to the channel, with the reads of the state that they depend on: a multiple
 	// acknowledgement must not overtake the rejection of a delivery that it covers. It is taken before mu.
 	sendMu sync.Mutex
 
-	mu sync.Mutex
-	// head and tail are the unsettled deliveries, in order.
+	// The tally's lock also guards the fields below.
+	*tally
+	// head and tail are the channel's unsettled deliveries, in order, and unsettled counts them.
 	head, tail *consumer.Delivery
-	// Changing the prefetch replaces the channel's AMQP consumer. boundaryTag is the last delivery tag of the earlier
-	// consumers, and prefetch is the present consumer's prefetch. currentCount counts its unsettled deliveries, and
-	// heldCount counts how many of them are held. unsettled counts the unsettled deliveries of all consumers.
-	boundaryTag                                  uint64
-	prefetch, currentCount, heldCount, unsettled int
+	unsettled  int
 	// freshTags and agedTags are the tags to ack. The tags in agedTags have already skipped a flush.
 	freshTags, agedTags []uint64
 	// timer flushes after flushAfter; isTimerSet is true if it is running for the pending acks.
 	timer      *time.Timer
 	isTimerSet bool
-	// closed is true once nothing is flushed any more. unsent counts the acknowledgements that did not get through.
+	// closed is true once nothing is flushed any more.
 	closed bool
-	unsent int
 	// flushErr is why a flush failed.
 	flushErr error
 	// singleTags is scratch space of a flush, which holds sendMu.
@@ -68,32 +72,34 @@ type acknowledger interface {
 	Ack(tag uint64, multiple bool) error
 }
 
-var _ acknowledger = (*amqp091.Channel)(nil)
-
 // errAcksClosed is returned for acknowledgements after close.
 var errAcksClosed = errors.New("the session accepts no more acknowledgements")
 
 // newAcks makes the coalescer of a channel.
-func newAcks(ch acknowledger, flushConn func(), prefetch int, lastFlush *atomic.Int64) *ackBatcher {
-	a := &ackBatcher{ch: ch, flushConn: flushConn, prefetch: prefetch, lastFlush: lastFlush}
+func newAcks(ch acknowledger, flushConn func(), t *tally) *ackBatcher {
+	a := &ackBatcher{ch: ch, flushConn: flushConn, tally: t}
 	a.timer = time.AfterFunc(time.Hour, func() { a.flush(true) })
 	a.timer.Stop()
 	return a
 }
 
-// deliver notes a delivery. They come in the order of their tags.
+// deliver notes a delivery. They come in the order of their tags. a.mu is held.
 func (a *ackBatcher) deliver(d *consumer.Delivery) {
-	a.mu.Lock()
 	d.Prev = a.tail
 	if a.tail == nil {
 		a.head = d
 	} else {
 		a.tail.Next = d
 	}
-	a.tail = d
+	a.tail, a.lastTag, a.lastDeliveredAt = d, d.Tag, d.Received
 	a.currentCount++
 	a.unsettled++
-	a.mu.Unlock()
+}
+
+func (a *ackBatcher) hasUnsettled() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unsettled > 0
 }
 
 // markHeld notes that a delivery will stay unsettled for a while.
@@ -122,15 +128,12 @@ func (a *ackBatcher) forget(d *consumer.Delivery) {
 	}
 	d.Prev, d.Next = nil, nil
 	a.unsettled--
-	if d.Tag > a.boundaryTag {
-		a.currentCount--
+	if d.Tag <= a.boundaryTag {
+		a.earlierCount--
+	} else if a.currentCount--; d.Held {
+		a.heldCount--
 	}
-	if d.Held {
-		d.Held = false
-		if d.Tag > a.boundaryTag {
-			a.heldCount--
-		}
-	}
+	d.Held = false
 }
 
 // ack queues a delivery's ack. It returns an error if this ack cannot be sent or an earlier ack failed. In both cases
@@ -173,6 +176,7 @@ func (a *ackBatcher) settle(d *consumer.Delivery, send func() error) error {
 	}
 	a.mu.Lock()
 	a.forget(d)
+	a.lastSettledAt = time.Now()
 	a.mu.Unlock()
 	return nil
 }
@@ -198,13 +202,14 @@ func (a *ackBatcher) flush(isTimeout bool) {
 		a.isTimerSet = true
 		a.timer.Reset(flushAfter)
 	}
-	a.mu.Unlock()
-	if coveredCount == 0 && len(singleTags) == 0 {
+	unsentCount := coveredCount + len(singleTags)
+	if unsentCount == 0 {
+		a.mu.Unlock()
 		return
 	}
-	a.lastFlush.Store(time.Now().UnixNano())
+	a.lastSettledAt = time.Now()
+	a.mu.Unlock()
 	var err error
-	unsentCount := coveredCount + len(singleTags)
 	if coveredCount > 0 {
 		if err = a.ch.Ack(highestTag, true); err == nil {
 			unsentCount -= coveredCount
@@ -265,9 +270,8 @@ func (a *ackBatcher) takeSingleAcks(shouldAge bool) []uint64 {
 	return a.singleTags
 }
 
-// close ends the coalescing, after a last flush of everything if flush is true. It returns how many acknowledgements
-// did not get through.
-func (a *ackBatcher) close(flush bool) (unsent int) {
+// close ends the coalescing, after a last flush of everything if flush is true.
+func (a *ackBatcher) close(flush bool) {
 	if flush {
 		a.flush(true) // the first flush ages the fresh acks, and the second sends them
 		a.flush(true)
@@ -279,5 +283,4 @@ func (a *ackBatcher) close(flush bool) (unsent int) {
 		a.closed = true
 		a.unsent += len(a.freshTags) + len(a.agedTags)
 	}
-	return a.unsent
 }

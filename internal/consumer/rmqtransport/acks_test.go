@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,8 +86,23 @@ func (c *fakeChannel) left() int {
 // delivered is a delivery that acks knows of.
 func delivered(a *ackBatcher, tag uint64) *consumer.Delivery {
 	d := &consumer.Delivery{Tag: tag}
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	a.deliver(d)
 	return d
+}
+
+func (c *fakeChannel) finishAndAck(t *testing.T, a *ackBatcher, d *consumer.Delivery) {
+	t.Helper()
+	c.finish(d.Tag)
+	if err := a.ack(d); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func unsentAfterClose(a *ackBatcher, flush bool) int {
+	a.close(flush)
+	return a.unsent
 }
 
 // TestAcksInAnyOrder settles deliveries from many goroutines in random order,
@@ -100,8 +114,7 @@ func TestAcksInAnyOrder(t *testing.T) {
 			t.Parallel()
 			const n = 2000
 			ch := newFakeChannel(n)
-			var written atomic.Int64
-			a := newAcks(ch, func() {}, prefetch, &written)
+			a := newAcks(ch, func() {}, &tally{prefetch: prefetch})
 			deliveries := make(chan *consumer.Delivery)
 			var workers sync.WaitGroup
 			for range 8 {
@@ -137,7 +150,7 @@ func TestAcksInAnyOrder(t *testing.T) {
 			}
 			close(deliveries)
 			workers.Wait()
-			if lost := a.close(true); lost != 0 || ch.left() != 0 {
+			if lost := unsentAfterClose(a, true); lost != 0 || ch.left() != 0 {
 				t.Errorf("%d acknowledgements left, %d deliveries outstanding", lost, ch.left())
 			}
 			frames, wrong := ch.written()
@@ -156,8 +169,7 @@ func TestAcksAboveAnUnsettledDelivery(t *testing.T) {
 	for _, held := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			ch := newFakeChannel(20)
-			var written atomic.Int64
-			a := newAcks(ch, func() {}, 100, &written)
+			a := newAcks(ch, func() {}, &tally{prefetch: 100})
 			var fifth *consumer.Delivery
 			for tag := uint64(1); tag <= 20; tag++ {
 				d := delivered(a, tag)
@@ -167,10 +179,7 @@ func TestAcksAboveAnUnsettledDelivery(t *testing.T) {
 					}
 					continue
 				}
-				ch.finish(tag)
-				if err := a.ack(d); err != nil {
-					t.Fatal(err)
-				}
+				ch.finishAndAck(t, a, d)
 			}
 			time.Sleep(flushAfter)
 			synctest.Wait()
@@ -186,13 +195,10 @@ func TestAcksAboveAnUnsettledDelivery(t *testing.T) {
 			if ch.left() != 1 {
 				t.Errorf("held %t: after two flushes %d are outstanding, want the one", held, ch.left())
 			}
-			ch.finish(5)
-			if err := a.ack(fifth); err != nil {
-				t.Fatal(err)
-			}
+			ch.finishAndAck(t, a, fifth)
 			time.Sleep(flushAfter)
 			synctest.Wait()
-			if _, wrong := ch.written(); ch.left() != 0 || len(wrong) > 0 || a.close(true) != 0 {
+			if _, wrong := ch.written(); ch.left() != 0 || len(wrong) > 0 || unsentAfterClose(a, true) != 0 {
 				t.Errorf("held %t: %d are outstanding; %v", held, ch.left(), wrong)
 			}
 		})
@@ -204,23 +210,18 @@ func TestAcksAboveAnUnsettledDelivery(t *testing.T) {
 func TestAcksWhileMostIsHeld(t *testing.T) {
 	t.Parallel()
 	ch := newFakeChannel(72)
-	var written atomic.Int64
-	a := newAcks(ch, func() {}, 72, &written)
+	a := newAcks(ch, func() {}, &tally{prefetch: 72})
 	for tag := uint64(1); tag <= 64; tag++ {
 		a.markHeld(delivered(a, tag))
 	}
 	const free = 8
 	for tag := uint64(65); tag <= 64+free/flushDivisor; tag++ {
-		d := delivered(a, tag)
-		ch.finish(tag)
-		if err := a.ack(d); err != nil {
-			t.Fatal(err)
-		}
+		ch.finishAndAck(t, a, delivered(a, tag))
 	}
 	if want := 64 + free - free/flushDivisor; ch.left() != want {
 		t.Errorf("%d are outstanding, want %d", ch.left(), want)
 	}
-	if a.close(true) != 0 {
+	if unsentAfterClose(a, true) != 0 {
 		t.Error("acknowledgements are left")
 	}
 }
@@ -229,28 +230,22 @@ func TestAcksWhileMostIsHeld(t *testing.T) {
 func TestAcksOfALostChannel(t *testing.T) {
 	t.Parallel()
 	ch := newFakeChannel(10)
-	var written atomic.Int64
-	a := newAcks(ch, func() {}, 100, &written)
+	a := newAcks(ch, func() {}, &tally{prefetch: 100})
 	for tag := uint64(1); tag <= 3; tag++ {
-		ch.finish(tag)
-		if err := a.ack(delivered(a, tag)); err != nil {
-			t.Fatal(err)
-		}
+		ch.finishAndAck(t, a, delivered(a, tag))
 	}
-	if unsent := a.close(false); unsent != 3 {
+	if unsent := unsentAfterClose(a, false); unsent != 3 {
 		t.Errorf("%d acknowledgements were not sent, want 3", unsent)
 	}
-	if err := a.ack(delivered(a, 4)); !errors.Is(err, errAcksClosed) || a.close(true) != 3 {
+	if err := a.ack(delivered(a, 4)); !errors.Is(err, errAcksClosed) || unsentAfterClose(a, true) != 3 {
 		t.Errorf("after the end: %v", err)
 	}
 	ch.fail = errors.New("closed")
-	a = newAcks(ch, func() {}, 2*flushDivisor, &written)
+	a = newAcks(ch, func() {}, &tally{prefetch: 2 * flushDivisor})
 	for tag := uint64(1); tag <= 2; tag++ {
-		if err := a.ack(delivered(a, tag)); err != nil {
-			t.Fatal(err) // it is the second that finds out
-		}
+		ch.finishAndAck(t, a, delivered(a, tag)) // it is the second that finds out
 	}
-	if err := a.ack(delivered(a, 3)); !errors.Is(err, ch.fail) || a.close(true) != 2 {
-		t.Errorf("after a flush that failed: %v, %d not sent", err, a.close(true))
+	if err := a.ack(delivered(a, 3)); !errors.Is(err, ch.fail) || unsentAfterClose(a, true) != 2 {
+		t.Errorf("after a flush that failed: %v, %d not sent", err, unsentAfterClose(a, true))
 	}
 }

@@ -31,12 +31,12 @@ type channel struct {
 // Ack implements acknowledger.
 func (c *channel) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag-c.tagOffset, multiple) }
 
-func (s *session) newChannel(conn *amqp.Conn, ch *amqp091.Channel, prefetch int) *channel {
+func (s *session) newChannel(conn *amqp.Conn, ch *amqp091.Channel) *channel {
 	c := &channel{
 		conn: conn, ch: ch, closes: ch.NotifyClose(make(chan *amqp091.Error, 1)),
 		cancels: ch.NotifyCancel(make(chan string, 2)), // the consumer, and a probe
 	}
-	c.acks = newAcks(c, conn.Flush, prefetch, &s.lastSettledAt)
+	c.acks = newAcks(c, conn.Flush, &s.tally)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.openChannels = append(s.openChannels, c)
@@ -58,8 +58,8 @@ func (s *session) channelOf(tag uint64) *channel {
 
 // activate makes next the channel that deliveries come from, and retires the previous channel.
 func (s *session) activate(next *channel) {
-	next.tagOffset = s.lastTag.Load()
 	s.mu.Lock()
+	next.tagOffset = s.lastTag
 	s.channels = append(s.channels, next)
 	s.mu.Unlock()
 	old := s.active.Swap(next)
@@ -69,8 +69,8 @@ func (s *session) activate(next *channel) {
 	// End the session if the broker closes the retired channel while it has unacked messages, because the broker
 	// requeues them.
 	go func() {
-		if reply := <-old.closes; reply != nil && old.acks.len() > 0 {
-			s.retiredErr.CompareAndSwap(nil, reply)
+		if reply := <-old.closes; reply != nil && old.acks.hasUnsettled() {
+			s.endLifetime(lostError(reply))
 			s.abandon()
 		}
 	}()
@@ -79,18 +79,8 @@ func (s *session) activate(next *channel) {
 
 // closeIfDone closes a retired channel whose deliveries are all settled.
 func (s *session) closeIfDone(c *channel) {
-	if c == s.active.Load() || c.acks.len() > 0 {
-		return
-	}
-	s.mu.Lock()
-	i := slices.Index(s.channels, c)
-	if i >= 0 {
-		s.channels = slices.Delete(s.channels, i, i+1)
-	}
-	s.mu.Unlock()
-	if i >= 0 {
-		// Flush the acks outside s.mu, because the flush can block and abandon needs that lock.
-		s.unsent.Add(int64(c.acks.close(true)))
+	if c != s.active.Load() && !c.acks.hasUnsettled() && s.unlist(&s.channels, c) {
+		c.acks.close(true)
 		time.AfterFunc(closeRetiredAfter, func() { s.closeChannel(c) })
 	}
 }
@@ -103,15 +93,18 @@ func (s *session) closeChannel(c *channel) {
 	defer c.acks.sendMu.Unlock()
 	s.consumerMu.Lock()
 	defer s.consumerMu.Unlock()
-	s.mu.Lock()
-	i := slices.Index(s.openChannels, c)
-	if i >= 0 {
-		s.openChannels = slices.Delete(s.openChannels, i, i+1)
-	}
-	s.mu.Unlock()
-	if i >= 0 {
+	if s.unlist(&s.openChannels, c) {
 		s.sharedConn.closeChannel(c)
 	}
+}
+
+// unlist removes a channel from one of the session's lists, and reports whether it was there.
+func (s *session) unlist(list *[]*channel, c *channel) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := len(*list)
+	*list = slices.DeleteFunc(*list, func(other *channel) bool { return other == c })
+	return len(*list) < before
 }
 
 // closeChannels closes all channels, the newest first. The newest has the consumer, which would otherwise receive the
@@ -133,7 +126,7 @@ func (s *session) closeChannels() {
 // abandon ends the session at once. On a shared connection, its channels close when the broker answers.
 func (s *session) abandon() {
 	s.hasEnded.Store(true)
-	s.markAbandoned()
+	s.endLifetime(nil)
 	if !s.release() {
 		go s.closeChannels()
 		return
@@ -143,13 +136,12 @@ func (s *session) abandon() {
 	}
 }
 
-// closeAcks ends the coalescing on all channels, and returns how many acks did not reach the broker.
-func (s *session) closeAcks(flush bool) (unsent int) {
+// closeAcks ends the coalescing on all channels.
+func (s *session) closeAcks(flush bool) {
 	s.mu.Lock()
 	channels := slices.Clone(s.channels)
 	s.mu.Unlock()
 	for _, c := range channels {
-		unsent += c.acks.close(flush)
+		c.acks.close(flush)
 	}
-	return unsent
 }

@@ -16,8 +16,8 @@
 //
 // # Lock order
 //
-// A goroutine takes ackBatcher.sendMu, then session.consumerMu, then sharedConn.mu, then session.mu or
-// ackBatcher.mu. It unlocks each of them itself.
+// A goroutine takes ackBatcher.sendMu, then session.consumerMu, then sharedConn.mu, then tally.mu. It unlocks
+// each of them itself.
 //
 // # Why a session ends with its channel
 //

@@ -35,7 +35,7 @@ type extraConn struct {
 
 // takeSpareChannel returns an unused channel, or nil. It opens the next extra connection in the background, before
 // that is needed.
-func (s *session) takeSpareChannel(prefetch int) (c *channel) {
+func (s *session) takeSpareChannel() (c *channel) {
 	if s.hasEnded.Load() {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (s *session) takeSpareChannel(prefetch int) (c *channel) {
 			continue
 		}
 		if c == nil && len(extra.spareChannels) > 0 {
-			c, extra.spareChannels = s.newChannel(extra.conn, extra.spareChannels[0], prefetch), extra.spareChannels[1:]
+			c, extra.spareChannels = s.newChannel(extra.conn, extra.spareChannels[0]), extra.spareChannels[1:]
 			c.extraConn = extra
 		}
 		spareCount += len(extra.spareChannels)

@@ -13,11 +13,11 @@ import (
 // pattern. A migration diverts new messages first, so a session that receives deliveries does not poll.
 func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bool {
 	for s.watchesMigration && !s.stopped.Load() {
-		last := s.lastTag.Load()
+		last := s.lastDelivery()
 		if sleep.For(ctx, rmqtopology.PulsePoll) != nil {
 			break
 		}
-		if s.lastTag.Load() != last || !hasWaiting() {
+		if s.lastDelivery().After(last) || !hasWaiting() {
 			s.migrationDetector = rmqtopology.PulseDetector{}
 		} else if s.migrationDetector.Observe(s.countConsumers()) {
 			return true
@@ -31,10 +31,10 @@ func (s *session) AwaitMigration(ctx context.Context, hasWaiting func() bool) bo
 func (s *session) countConsumers() int {
 	s.consumerMu.Lock()
 	defer s.consumerMu.Unlock()
-	if s.stopped.Load() || s.isReplacing.Load() {
+	if s.stopped.Load() || s.currentPhase() != phaseIdle {
 		return 0
 	}
-	// Abandon the session if the broker does not answer, because Stop and replace wait for consumerMu.
+	// Abandon the session if the broker does not answer, because Stop and a resize wait for consumerMu.
 	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
 	queue, _ := s.active.Load().ch.QueueDeclarePassive(s.queue, true, false, false, false, nil) // Receive reports errors
 	return queue.Consumers

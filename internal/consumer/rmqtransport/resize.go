@@ -1,6 +1,7 @@
 package rmqtransport
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -24,6 +25,17 @@ const (
 	maxPrefetch = 65535
 )
 
+// resizePhase is the progress of a resize. Once a resize has begun, only its goroutine changes the phase.
+type resizePhase uint8
+
+const (
+	phaseIdle resizePhase = iota
+	// phaseFilling: acks are held back, so that the window fills.
+	phaseFilling
+	// phaseReplacing: the consumer is cancelled, and Receive waits for its successor.
+	phaseReplacing
+)
+
 // Resize implements consumer.Session. An AMQP consumer's prefetch cannot change, so a new consumer replaces it. The new
 // consumer gets a new channel if many messages wait on the old channel: RabbitMQ searches a channel's unacked messages
 // for every ack. The old consumer is cancelled. Otherwise, when the connection is lost, the broker would redeliver each
@@ -33,20 +45,21 @@ const (
 // consumer is replaced only while its window is full and nothing can be on its way. [session.mayReplace] has the
 // exception.
 func (s *session) Resize(w consumer.Window) {
-	s.window.Store(&w)
-	s.replaceIfNeeded(time.Now().UnixNano() >= s.nextFillAt.Load())
+	now := time.Now()
+	s.mu.Lock()
+	s.window = &w
+	s.unlockAndResize(!now.Before(s.nextFillAt))
 }
 
-// wantedPrefetch returns the prefetch of the consumer that should replace the present one, or 0.
+// wantedPrefetch returns the prefetch of the consumer that should replace the present one, or 0. s.mu is held.
 func (s *session) wantedPrefetch() int {
-	w := s.window.Load()
+	w := s.window
 	if w == nil {
 		return 0
 	}
-	prefetch, currentCount := s.active.Load().acks.usage()
 	// capacity is the present prefetch, less the messages that wait for a delay. The deliveries of earlier consumers
 	// use none of this prefetch, so they are added back.
-	waiting, earlierCount := w.Held, s.unsettled()-currentCount
+	prefetch, waiting, earlierCount, currentCount := s.prefetch, w.Held, s.earlierCount, s.currentCount
 	capacity := prefetch - (waiting - earlierCount)
 	switch {
 	case w.Exact && capacity >= w.Capacity && min(capacity, prefetch) <= w.Capacity+w.Slack:
@@ -66,120 +79,146 @@ func (s *session) wantedPrefetch() int {
 	}
 }
 
-func (s *session) unsettled() int {
-	return int(s.lastTag.Load() - s.settledCount.Load()) //nolint:gosec // at most the window
-}
-
-// replaceIfNeeded starts to replace the consumer, if that is wanted and its window is full. If shouldFill is true, it
-// holds back acks to fill the window.
-func (s *session) replaceIfNeeded(shouldFill bool) {
-	prefetch := s.wantedPrefetch()
-	s.needsResize.Store(prefetch > 0)
-	if prefetch == 0 || s.stopped.Load() || s.hasEnded.Load() {
+// unlockAndResize releases s.mu. It starts a resize if one is wanted and the consumer may be replaced. If shouldFill is
+// true, it also starts one that must fill the window first.
+func (s *session) unlockAndResize(shouldFill bool) {
+	if s.phase != phaseIdle || s.wantedPrefetch() == 0 || s.stopped.Load() || s.hasEnded.Load() ||
+		!shouldFill && !s.mayReplace() {
+		s.mu.Unlock()
 		return
 	}
-	if c := s.active.Load(); !s.isReplacing.Load() && (shouldFill || s.mayReplace(c)) && !s.isReplacing.Swap(true) {
-		acksPaused := make(chan struct{})
-		go s.replace(s.active.Load(), acksPaused)
-		<-acksPaused // the caller's next settlement would make room in the window
-	}
+	s.phase = phaseFilling
+	s.mu.Unlock()
+	acksPaused := make(chan struct{})
+	go s.resize(s.active.Load(), acksPaused)
+	<-acksPaused // the caller's next settlement would make room in the window
 }
 
 // mayReplace reports whether the consumer can be cancelled now. A window that is too wide for slow handlers may never
-// fill, so it also shrinks while the queue is quiet, or if the queue does not count the deliveries in transit.
-func (s *session) mayReplace(c *channel) bool {
-	if c.acks.isWindowFull() {
-		return true
-	}
-	w := s.window.Load()
-	prefetch, currentCount := c.acks.usage()
-	isQuiet := time.Since(time.Unix(0, s.lastDeliveredAt.Load())) >= quietAfter
-	return w.Exact && prefetch-min(currentCount, w.Held) > w.Capacity+w.Slack &&
-		(isQuiet || !s.broker.cfg.Quorum || s.quorum43)
+// fill, so it also shrinks while the queue is quiet, or if the queue does not count the deliveries in transit. s.mu is
+// held.
+func (s *session) mayReplace() bool {
+	w := s.window
+	return s.isWindowFull() || w.Exact && s.prefetch-min(s.currentCount, w.Held) > w.Capacity+w.Slack &&
+		(!s.broker.cfg.Quorum || s.quorum43 || time.Since(s.lastDeliveredAt) >= quietAfter)
 }
 
-// replace cancels the consumer and starts the next one, if the window fills in time. Its goroutine owns the resize,
-// and closes acksPaused once it holds back acks. Receive ends the replacement when it gets to the next consumer.
-func (s *session) replace(c *channel, acksPaused chan<- struct{}) {
-	c.acks.sendMu.Lock()
-	close(acksPaused)
-	for startedAt := time.Now(); !s.mayReplace(c) && time.Since(startedAt) < fillWait; {
-		time.Sleep(fillCheckInterval)
-	}
-	prefetch := s.wantedPrefetch()
-	if !s.mayReplace(c) || prefetch == 0 {
-		c.acks.sendMu.Unlock()
-		if prefetch > 0 {
-			s.nextFillAt.Store(time.Now().Add(fillRetryDelay).UnixNano())
-		}
-		s.isReplacing.Store(false)
-		s.replaceIfNeeded(false) // it may have filled just now
-		return
-	}
-	s.consumerMu.Lock()
-	defer s.consumerMu.Unlock()
-	if s.stopped.Load() {
-		c.acks.sendMu.Unlock()
-		return
-	}
-	// Abandon the session after a timeout, because a queue without a leader never answers.
-	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
-	// Pad the number so that the consumer tags sort by age. On the loss of a channel, a quorum queue requeues the
-	// deliveries of its consumers in the order of their consumer tags.
-	tag := fmt.Sprintf("%s%05d", consumerTag, s.successors.Add(1))
-	next := successor{channel: c, prefetch: prefetch, err: s.cancel()}
-	c.acks.sendMu.Unlock()
-	if w := s.window.Load(); w.Held-(s.unsettled()-c.acks.len()) >= maxWaitingPerChannel {
-		if spare := s.takeSpareChannel(prefetch); spare != nil {
-			next.channel = spare
-		}
-	}
-	if next.err == nil {
-		next.deliveries, next.err = s.consume(next.channel, tag, prefetch)
-	}
-	s.next <- next
-}
-
-// successor is a consumer that replaces another one, or the error from starting it.
-type successor struct {
-	channel    *channel
-	deliveries *amqp.Subscription
-	prefetch   int
-	err        error
-}
-
-// len counts the channel's unsettled deliveries.
-func (a *ackBatcher) len() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.unsettled
-}
-
-// usage returns the present consumer's prefetch, and counts its unsettled deliveries.
-func (a *ackBatcher) usage() (prefetch, currentCount int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.prefetch, a.currentCount
-}
-
-// isWindowFull reports whether the broker may send the present consumer no more.
-func (a *ackBatcher) isWindowFull() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	n := a.currentCount
+// isWindowFull reports whether the broker may send the present consumer no more. s.mu is held.
+func (s *session) isWindowFull() bool {
+	a, n := s.active.Load().acks, s.currentCount
 	for _, tags := range [][]uint64{a.freshTags, a.agedTags} {
 		for _, tag := range tags {
-			if tag > a.boundaryTag {
+			if tag > s.boundaryTag {
 				n++
 			}
 		}
 	}
-	return n >= a.prefetch
+	return n >= s.prefetch
 }
 
-// switchConsumer notes that the deliveries after a tag are those of a new consumer.
-func (a *ackBatcher) switchConsumer(boundaryTag uint64, prefetch int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.boundaryTag, a.prefetch, a.currentCount, a.heldCount = boundaryTag, prefetch, 0, 0
+// resize is the goroutine that owns a resize from its beginning to its end. It closes acksPaused once it holds back
+// acks. It switches to the next consumer while Receive waits, so each delivery is counted for its own consumer.
+func (s *session) resize(c *channel, acksPaused chan<- struct{}) {
+	c.acks.sendMu.Lock()
+	close(acksPaused)
+	prefetch := s.awaitFullWindow()
+	if prefetch == 0 {
+		c.acks.sendMu.Unlock()
+		s.endResize()
+		return
+	}
+	next, deliveries, err := s.replaceConsumer(c, prefetch, c.acks.sendMu.Unlock)
+	if err != nil {
+		s.endLifetime(err)
+	}
+	if deliveries == nil {
+		return
+	}
+	select {
+	case <-s.drained:
+	case <-s.lifetime.Done():
+		return
+	}
+	s.mu.Lock()
+	s.boundaryTag, s.earlierCount = s.lastTag, s.earlierCount+s.currentCount
+	s.prefetch, s.currentCount, s.heldCount = prefetch, 0, 0
+	s.mu.Unlock()
+	if next != c {
+		s.activate(next)
+	}
+	s.endResize()
+	s.next <- deliveries
+}
+
+// endResize starts the next resize if the window has changed or filled meanwhile.
+func (s *session) endResize() {
+	s.mu.Lock()
+	s.phase = phaseIdle
+	s.unlockAndResize(false)
+}
+
+// awaitFullWindow returns the next consumer's prefetch. It returns 0 if none is wanted, or the window did not fill.
+func (s *session) awaitFullWindow() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for startedAt := time.Now(); !s.mayReplace() && time.Since(startedAt) < fillWait; {
+		s.mu.Unlock()
+		time.Sleep(fillCheckInterval)
+		s.mu.Lock()
+	}
+	if s.wantedPrefetch() > 0 && !s.mayReplace() {
+		s.nextFillAt = time.Now().Add(fillRetryDelay)
+		return 0
+	}
+	return s.wantedPrefetch()
+}
+
+// replaceConsumer cancels the consumer, calls resumeAcks, and starts the next consumer. It returns no subscription if
+// the session was stopped.
+func (s *session) replaceConsumer(c *channel, prefetch int, resumeAcks func()) (*channel, *amqp.Subscription, error) {
+	s.consumerMu.Lock()
+	defer s.consumerMu.Unlock()
+	if s.stopped.Load() {
+		resumeAcks()
+		return nil, nil, nil
+	}
+	// Abandon the session after a timeout, because a queue without a leader never answers.
+	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
+	s.mu.Lock()
+	s.phase = phaseReplacing
+	waitingOnChannel := s.window.Held - (s.earlierCount + s.currentCount - c.acks.unsettled)
+	s.mu.Unlock()
+	err := s.cancel()
+	resumeAcks()
+	if err != nil {
+		return nil, nil, err
+	}
+	if waitingOnChannel >= maxWaitingPerChannel {
+		c = cmp.Or(s.takeSpareChannel(), c)
+	}
+	// Pad the number so that the consumer tags sort by age. On the loss of a channel, a quorum queue requeues the
+	// deliveries of its consumers in the order of their consumer tags.
+	s.replacements++
+	deliveries, err := s.consume(c, fmt.Sprintf("%s%05d", consumerTag, s.replacements), prefetch)
+	return c, deliveries, err
+}
+
+// awaitSuccessor moves Receive to the next consumer, if a resize has ended the present one. It reports whether it did.
+func (s *session) awaitSuccessor() bool {
+	if s.currentPhase() != phaseReplacing {
+		return false
+	}
+	select {
+	case s.drained <- struct{}{}:
+		s.deliveries = <-s.next
+		return true
+	case <-s.lifetime.Done():
+		return false
+	}
+}
+
+func (s *session) currentPhase() resizePhase {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.phase
 }

@@ -44,63 +44,45 @@ type session struct {
 	release    shared.Release
 	// tagSuffix makes the consumer tags unique on the shared connection.
 	tagSuffix string
-	// abandoned is closed when all waits for the broker must end.
-	abandoned     <-chan struct{}
-	markAbandoned func()
-
-	// active is the channel that deliveries come from. channels lists the channels that may have unsettled deliveries,
-	// and openChannels lists all open channels. Both begin with the oldest.
-	active       atomic.Pointer[channel]
-	mu           sync.Mutex
-	channels     []*channel
-	openChannels []*channel
-	// retiredErr is why the broker closed a retired channel, which is a channel that is no longer the active channel.
-	retiredErr atomic.Pointer[amqp091.Error]
-
-	// deliveries is the subscription of the consumer that Receive reads.
-	deliveries *amqp.Subscription
-	// newest is the newest consumer, and cancel cancels it. consumerMu is held while it is replaced: see Resize.
-	newest     *amqp.Subscription
-	cancel     func() error
-	consumerMu sync.Mutex
-	// successors counts the replacement consumers, and switchCount counts how many of them Receive has switched to. The
-	// channel next passes the remaining consumers to Receive.
-	successors  atomic.Int64
-	switchCount int64
-	next        chan successor
-	// window is the prefetch window that the engine wants, and needsResize is true if the consumer should be replaced
-	// for it. isReplacing is true during the replacement. Acks are not held back to fill the window before the time
-	// nextFillAt, in nanoseconds since 1970.
-	window      atomic.Pointer[consumer.Window]
-	needsResize atomic.Bool
-	isReplacing atomic.Bool
-	nextFillAt  atomic.Int64
-	// lastDeliveredAt is the time of the last delivery, in the same unit.
-	lastDeliveredAt atomic.Int64
 	// acksEach is true if acks are not batched.
 	acksEach bool
-	// hasEnded is true once the broker has requeued the session's deliveries, whether or not the channel still takes
-	// settlements.
-	hasEnded atomic.Bool
-	// stopped is true once Stop was called.
-	stopped atomic.Bool
-	// lastSettledAt is the time of the last settlement, in nanoseconds since 1970; grace is how long Close waits after
-	// that.
-	lastSettledAt atomic.Int64
-	grace         atomic.Int64
-	// unsent is how many acknowledgements were accepted by Settle but did not reach the broker; it is complete after
-	// Close.
-	unsent atomic.Int64
 	// quorum43 is true if the queue is a quorum queue of RabbitMQ 4.3 or later. It cancels a consumer that exceeds the
 	// consumer timeout, and keeps separate counts of all deliveries and of failed deliveries.
 	quorum43 bool
 
-	// lastTag is the tag of the last delivery, and settledCount is how many deliveries were settled.
-	lastTag, settledCount atomic.Uint64
-	// boundaryTag is the last delivery tag of the earlier consumers.
-	boundaryTag atomic.Uint64
-	// watchErr is why [session.watch] has ended the session.
-	watchErr atomic.Pointer[consumer.LostError]
+	// lifetime ends when all waits for the broker must end. Its cause says why, if that is known.
+	lifetime    context.Context //nolint:containedctx // it is the session's lifetime
+	endLifetime context.CancelCauseFunc
+	// hasEnded is true once the broker has requeued the session's deliveries, whether or not the channel still takes
+	// settlements. stopped is true once Stop was called.
+	hasEnded, stopped atomic.Bool
+	// active is the channel that deliveries come from.
+	active atomic.Pointer[channel]
+
+	// deliveries is the subscription that Receive reads. When a resize has cancelled it, Receive sends to drained, and
+	// gets its successor from next.
+	deliveries *amqp.Subscription
+	drained    chan struct{}
+	next       chan *amqp.Subscription
+
+	// consumerMu is held during a request on a consuming channel. newest is the newest consumer, and cancel cancels it.
+	// replacements counts the consumers after the first.
+	consumerMu   sync.Mutex
+	newest       *amqp.Subscription
+	cancel       func() error
+	replacements int
+
+	// The tally's lock also guards the fields up to cancelTime.
+	tally
+	// channels lists the channels that may have unsettled deliveries, and openChannels lists all open channels. Both
+	// begin with the oldest.
+	channels, openChannels []*channel
+	// window is the prefetch window that the engine wants. Acks are not held back to fill it before nextFillAt.
+	window     *consumer.Window
+	nextFillAt time.Time
+	phase      resizePhase
+	// cancelTime is how long the broker took to answer Stop.
+	cancelTime time.Duration
 
 	// watchesMigration is true if the RabbitMQ user may read the queue's consumer count. A migration, which recreates
 	// the queue, varies that count to ask consumers to requeue their waiting messages. migrationDetector recognizes
@@ -125,51 +107,33 @@ func runUntilDone(ctx context.Context, do func() error) error {
 // because the broker has requeued them. The client library reports the cancel before it ends the deliveries.
 func (s *session) Receive(d *consumer.Delivery) error {
 	delivery := s.deliveries.Next()
-	for delivery == nil && s.switchCount < s.successors.Load() {
-		s.switchCount++
-		next := successor{err: errSessionEnded}
-		select {
-		case next = <-s.next:
-		case <-s.abandoned:
-		}
-		if next.err != nil {
-			s.end()
-			if lost := s.watchErr.Load(); lost != nil {
-				return lost
-			}
-			return lostError(cmp.Or(s.closeError(), replyOf(next.err)))
-		}
-		s.boundaryTag.Store(s.lastTag.Load())
-		if next.channel != s.active.Load() {
-			s.activate(next.channel)
-		}
-		next.channel.acks.switchConsumer(s.lastTag.Load(), next.prefetch)
-		s.deliveries = next.deliveries
-		s.isReplacing.Store(false)
-		s.replaceIfNeeded(false)
+	for delivery == nil && s.awaitSuccessor() {
 		delivery = s.deliveries.Next()
 	}
 	c := s.active.Load()
-	switch {
-	case s.watchErr.Load() != nil:
-		s.end()
-		return s.watchErr.Load()
-	case len(c.cancels) > 0:
-		return s.endError(true)
-	case delivery == nil:
-		return s.endError(false)
+	if delivery == nil || len(c.cancels) > 0 {
+		err := c.endError(context.Cause(s.lifetime), s.stopped.Load())
+		if _, isLost := errors.AsType[*consumer.LostError](err); isLost {
+			s.end()
+		}
+		return err
 	}
 	fillDelivery(d, delivery, time.Now(), s.quorum43)
 	d.Tag += c.tagOffset
-	if s.lastTag.Swap(d.Tag) == 0 {
+	s.mu.Lock()
+	if s.lastTag == 0 {
 		s.broker.nodeLostAt.Store(0)
 	}
-	s.lastDeliveredAt.Store(d.Received.UnixNano())
 	c.acks.deliver(d)
-	if s.needsResize.Load() {
-		s.replaceIfNeeded(false)
-	}
+	s.unlockAndResize(false)
 	return nil
+}
+
+// lastDelivery returns the time of the last delivery.
+func (s *session) lastDelivery() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastDeliveredAt
 }
 
 // RequeueUsesRetry implements consumer.RequeueCounter.
@@ -178,36 +142,23 @@ func (s *session) RequeueUsesRetry() bool { return !s.quorum43 }
 // Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.markHeld(d) }
 
-// closeError is the error that closed a channel, if there was one.
-func (s *session) closeError() *amqp091.Error {
-	if closeError := s.retiredErr.Load(); closeError != nil {
-		return closeError
+// endError returns why the consumer of a channel has ended. cause is the cause of the session's lifetime.
+func (c *channel) endError(cause error, isStopped bool) error {
+	if lost, ok := errors.AsType[*consumer.LostError](cause); ok {
+		return lost
 	}
-	select {
-	case closeError := <-s.active.Load().closes:
-		return closeError
-	default:
-		return nil
-	}
-}
-
-func replyOf(err error) *amqp091.Error {
-	reply, _ := errors.AsType[*amqp091.Error](err)
-	return reply
-}
-
-// endError returns the error with which Receive ends. cancelled is true if the broker
-// cancelled the consumer.
-func (s *session) endError(cancelled bool) error {
-	if cancelled {
-		s.end()
+	reply, _ := errors.AsType[*amqp091.Error](cause)
+	if reply == nil && len(c.cancels) > 0 {
 		return &consumer.LostError{Reason: consumer.LostCancelled}
 	}
-	reply := s.closeError()
-	if reply == nil && s.stopped.Load() {
+	select {
+	case closeError := <-c.closes:
+		reply = cmp.Or(closeError, reply)
+	default:
+	}
+	if reply == nil && isStopped {
 		return io.EOF
 	}
-	s.end()
 	return lostError(reply)
 }
 
@@ -284,18 +235,19 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	}
 	c, tag := s.channelOf(d.Tag), d.Tag
 	defer func() {
-		s.settledCount.Add(1)
-		if tag <= s.boundaryTag.Load() {
-			// The delivery came from an earlier consumer, so the broker sends no new delivery in its place. Check
-			// whether the window must be resized for that.
-			s.closeIfDone(c)
-			s.replaceIfNeeded(false)
+		s.mu.Lock()
+		if tag > s.boundaryTag {
+			s.mu.Unlock()
+			return
 		}
+		// The delivery came from an earlier consumer, so the broker sends no new delivery in its place. Check whether
+		// the window must be resized for that.
+		s.unlockAndResize(false)
+		s.closeIfDone(c)
 	}()
 	if verb == consumer.VerbAck && !s.acksEach {
 		return c.acks.ack(d)
 	}
-	s.lastSettledAt.Store(time.Now().UnixNano())
 	return c.acks.settle(d, func() error { return send(c.ch, d.Tag-c.tagOffset, verb) })
 }
 
@@ -315,7 +267,11 @@ func send(ch *amqp091.Channel, tag uint64, verb consumer.Verb) error {
 }
 
 // Unsent implements consumer.AckBatcher.
-func (s *session) Unsent() int { return int(s.unsent.Load()) }
+func (s *session) Unsent() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unsent
+}
 
 // Stop implements consumer.Session. After it, Receive returns what was on its
 // way and then io.EOF.
@@ -326,11 +282,9 @@ func (s *session) Stop(ctx context.Context) error {
 		s.consumerMu.Lock()
 		defer s.consumerMu.Unlock()
 		err := s.cancel()
-		// Extend the grace period if the cancel was slow. A quorum queue commits a cancel to its log like a settlement,
-		// so the settlements may take as long.
-		if grace := s.grace.Load(); grace > 0 {
-			s.grace.Store(max(grace, 4*int64(time.Since(startedAt))))
-		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.cancelTime = max(s.cancelTime, time.Since(startedAt))
 		return err
 	})
 }
@@ -343,8 +297,8 @@ func (s *session) Close(ctx context.Context) error {
 		s.closeAcks(wasAlive)
 		return nil
 	})
-	s.unsent.Add(int64(s.closeAcks(false)))
-	if wasAlive {
+	s.closeAcks(false)
+	if wasAlive && s.broker.cfg.Quorum {
 		s.awaitSettleGrace(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, amqp.CloseTimeout)
@@ -359,9 +313,11 @@ func (s *session) Close(ctx context.Context) error {
 }
 
 // awaitSettleGrace waits until the last settlements have had amqp.SettleGrace to be committed, but for at most half of
-// ctx's remaining time.
+// ctx's remaining time. It waits longer if the cancel was slow, which a quorum queue commits like a settlement.
 func (s *session) awaitSettleGrace(ctx context.Context) {
-	wait := time.Until(time.Unix(0, s.lastSettledAt.Load()).Add(time.Duration(s.grace.Load())))
+	s.mu.Lock()
+	wait := time.Until(s.lastSettledAt.Add(max(amqp.SettleGrace, 4*s.cancelTime)))
+	s.mu.Unlock()
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}

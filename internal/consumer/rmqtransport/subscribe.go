@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -69,12 +68,11 @@ func (b *Broker) newSession(ctx context.Context, key *shared.Key) (*session, err
 	if err != nil {
 		return nil, err
 	}
-	abandoned := make(chan struct{})
 	s := &session{
 		broker: b, queue: b.cfg.Queue, sharedConn: t, release: release, tagSuffix: fmt.Sprint(".", t.sessions.Add(1)),
-		abandoned: abandoned, markAbandoned: sync.OnceFunc(func() { close(abandoned) }),
-		next: make(chan successor, 1), acksEach: b.cfg.AckEach,
+		drained: make(chan struct{}), next: make(chan *amqp.Subscription), acksEach: b.cfg.AckEach,
 	}
+	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
 	if b.cfg.Check != nil {
 		if err := b.cfg.Check(s.version()); err != nil {
 			s.abandon()
@@ -119,15 +117,12 @@ func (s *session) subscribe(prefetch int) error {
 		}
 	}
 	s.quorum43 = b.cfg.Quorum && rmqtopology.AtLeast(s.version(), "4.3")
-	s.watchesMigration = findErr == nil
-	if b.cfg.Quorum {
-		s.grace.Store(int64(amqp.SettleGrace))
-	}
+	s.watchesMigration, s.prefetch = findErr == nil, prefetch
 	ch, err := conn.Channel()
 	if err != nil {
 		return err
 	}
-	c := s.newChannel(conn, ch, prefetch)
+	c := s.newChannel(conn, ch)
 	s.activate(c)
 	if s.deliveries, err = s.consume(c, consumerTag, prefetch); err != nil {
 		return err
@@ -148,7 +143,7 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 	s.cancel = func() error { return c.ch.Cancel(tag, false) }
 	deliveries, err := c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.watchesMigration})
 	if err == nil {
-		deliveries.Abandoned, s.newest = s.abandoned, deliveries
+		deliveries.Abandoned, s.newest = s.lifetime.Done(), deliveries
 	}
 	return deliveries, err
 }

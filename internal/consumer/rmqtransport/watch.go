@@ -32,17 +32,17 @@ const (
 //     delivered, and the others stay ready.
 func (s *session) watch() {
 	for checkedAt, stalledChecks := time.Now(), 0; ; {
-		lastTag := s.lastTag.Load()
-		if deliveredAt := time.Unix(0, s.lastDeliveredAt.Load()); deliveredAt.After(checkedAt) {
+		deliveredAt := s.lastDelivery()
+		if deliveredAt.After(checkedAt) {
 			checkedAt, stalledChecks = deliveredAt, 0
 		}
 		// The jitter lets one session check the node for all that share its connection.
 		select {
-		case <-s.abandoned:
+		case <-s.lifetime.Done():
 			return
 		case <-time.After(time.Until(checkedAt.Add(checkInterval)) + rand.N(checkInterval/10)): //nolint:gosec // no secret
 		}
-		if s.lastTag.Load() != lastTag {
+		if s.lastDelivery().After(deliveredAt) {
 			continue
 		}
 		c := s.active.Load()
@@ -56,7 +56,7 @@ func (s *session) watch() {
 		switch {
 		case s.stopped.Load(), s.hasEnded.Load():
 			return
-		case s.lastTag.Load() != lastTag:
+		case s.lastDelivery().After(deliveredAt):
 			continue
 		case !isAnswered:
 			lost = consumer.LostError{Reason: consumer.LostNode, Err: fmt.Errorf(
@@ -68,7 +68,7 @@ func (s *session) watch() {
 			continue
 		}
 		c.conn.Avoid()
-		s.watchErr.Store(&lost)
+		s.endLifetime(&lost)
 		s.abandon()
 		return
 	}
@@ -85,7 +85,7 @@ func (s *session) awaitCheck(c *channel) (isStalled, isAnswered bool) {
 		select {
 		case isStalled = <-answer:
 			return isStalled, true
-		case <-s.abandoned:
+		case <-s.lifetime.Done():
 			return false, false
 		case <-time.After(answerTimeout):
 			if isNodeHeard.Load() || c.conn.BytesRead()-bytesRead < busyBytes {
@@ -104,7 +104,10 @@ func (s *session) check(c *channel, isNodeHeard *atomic.Bool) (isStalled bool) {
 	cfg := &s.broker.cfg
 	// A full window explains the silence. A single active consumer must notice the fault even then, because its
 	// successor runs the same messages.
-	if s.stopped.Load() || s.isReplacing.Load() || c != s.active.Load() || c.acks.isWindowFull() && !cfg.SingleActive {
+	s.mu.Lock()
+	isExplained := s.phase != phaseIdle || c != s.active.Load() || s.isWindowFull() && !cfg.SingleActive
+	s.mu.Unlock()
+	if s.stopped.Load() || isExplained {
 		return false
 	}
 	if s.watchesMigration && !s.quorum43 {
