@@ -234,7 +234,7 @@ func (c *Consumer) Bind(ctx context.Context) error {
 		return err
 	}
 	c.startTelemetry()
-	c.activity.add(1)
+	c.activity.add(c.cfg.Workers) // each worker counts until Run has started it and it finds no task
 	c.startSession(s)
 	c.mu.Lock()
 	c.state = stateBound
@@ -310,7 +310,6 @@ func (c *Consumer) Run(ctx context.Context) error {
 
 	c.scheduler.markStarted()
 	c.workers.Add(c.cfg.Workers)
-	c.activity.add(c.cfg.Workers - 1) // Bind has counted this goroutine, which now becomes idle
 	for i := range c.cfg.Workers {
 		go func() {
 			c.predecessor.await()
