@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -126,7 +127,9 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, paths []
 		byBroker[m.Broker] = append(byBroker[m.Broker], m)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byBroker)) {
-		create := func() error { return a.brokers[name].CreateMissing(ctx, byBroker[name], report) }
+		create := func() error {
+			return opsbrokers.MarkStarting(a.brokers[name], a.brokers[name].CreateMissing(ctx, byBroker[name], report))
+		}
 		if err := a.awaitBroker(ctx, wait, create); err != nil {
 			return err
 		}

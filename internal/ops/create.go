@@ -13,7 +13,7 @@ type Creator interface {
 	// Addresses lists the configured servers of a topic as HOST or HOST:PORT. It neither connects nor resolves a name.
 	Addresses(ctx context.Context, m topology.Manifest) ([]string, error)
 	// CreateMissing creates the objects that the manifests need, and reports each. It changes no existing object, so it
-	// can be repeated after any error. Its error is transient, by package connerr, while the broker is starting.
+	// can be repeated after any error. While the broker starts, its error is transient or IsStarting reports it.
 	CreateMissing(ctx context.Context, manifests []topology.Manifest, report func(CreatedObject)) error
 	// IsStarting reports whether an error is the broker's own answer that it is not ready, which connerr does not know.
 	IsStarting(error) bool

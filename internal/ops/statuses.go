@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -25,16 +26,23 @@ func EachStatus(ctx context.Context, open Opener, manifests []topology.Manifest)
 }
 
 // ReadStatuses returns the status of each topic. A topic's error is in its own status. ReadStatuses fails only if no
-// topic can be read, or if the broker cannot be reached.
+// topic can be read. It gives up early on a broker that answers for none of its first topics.
 func ReadStatuses(
 	ctx context.Context, manifests []topology.Manifest, read func(context.Context, topology.Manifest) (Status, error),
 ) ([]Status, error) {
 	out, errs := make([]Status, len(manifests)), make([]error, len(manifests))
+	var isReached atomic.Bool
+	var failedDials atomic.Int64
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(statusReaders)
 	for i, m := range manifests {
+		if groupCtx.Err() != nil && ctx.Err() == nil {
+			break
+		}
 		group.Go(func() error {
-			if out[i], errs[i] = read(groupCtx, m); connerr.IsDial(errs[i]) {
+			if out[i], errs[i] = read(groupCtx, m); !connerr.IsDial(errs[i]) {
+				isReached.Store(true)
+			} else if failedDials.Add(1) >= statusReaders && !isReached.Load() {
 				return errs[i]
 			}
 			return nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -20,16 +19,6 @@ func (b *Broker) Addresses(context.Context, topology.Manifest) ([]string, error)
 
 // CreateMissing implements [ops.Creator].
 func (b *Broker) CreateMissing(
-	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
-) error {
-	err := b.createMissing(ctx, manifests, report)
-	if kafkaapi.IsStarting(err) {
-		return connerr.Transient(err)
-	}
-	return err
-}
-
-func (b *Broker) createMissing(
 	ctx context.Context, manifests []topology.Manifest, report func(ops.CreatedObject),
 ) error {
 	c, err := b.connect(ctx)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -52,8 +51,6 @@ func (b *Broker) CreateMissing(
 			err = createQueue(ctx, conn, q, report)
 		}
 		switch {
-		case natsapi.IsStarting(err):
-			return connerr.Transient(err)
 		case errors.Is(err, nats.ErrNoResponders) && conn.Domain != "":
 			return fmt.Errorf("the NATS server lacks the JetStream domain %q, which consumers and publishers use: "+
 				"put `jetstream { domain: %[1]q }` into its configuration file", conn.Domain)

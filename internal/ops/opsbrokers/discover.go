@@ -26,11 +26,11 @@ func (b Brokers) Discover(ctx context.Context, place ops.Place) (ops.Discovered,
 		return ops.Discovered{}, err
 	}
 	discovery, err := broker.Discover(ctx, place.Scope)
-	return discovery, markStarting(broker, err)
+	return discovery, MarkStarting(broker, err)
 }
 
-// markStarting marks a broker's answer that it is not ready as transient.
-func markStarting(broker Broker, err error) error {
+// MarkStarting marks a broker's answer that it is not ready as transient.
+func MarkStarting(broker Broker, err error) error {
 	if err != nil && broker.IsStarting(err) {
 		return connerr.Transient(err)
 	}
@@ -60,11 +60,8 @@ func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 			return nil, err
 		}
 		statuses, err := broker.Statuses(ctx, byBroker[name])
-		if err = markStarting(broker, err); err != nil && !connerr.IsTransient(err) { // a wrong setting
-			return nil, err
-		}
 		for n, i := range positions[name] {
-			if errs[i] = err; err == nil {
+			if errs[i] = MarkStarting(broker, err); err == nil {
 				out[i] = statuses[n]
 			}
 		}

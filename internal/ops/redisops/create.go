@@ -5,7 +5,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -35,9 +34,6 @@ func (b *Broker) CreateMissing(
 				}
 			}
 		}
-	}
-	if redisapi.IsStarting(err) {
-		return connerr.Transient(err)
 	}
 	return err
 }

@@ -60,9 +60,7 @@ func (b *Broker) CreateMissing(
 		c := vhostCreator{client, vhost, report}
 		isBeingCreated := c.lacksUsers(ctx)
 		err := c.createTopics(ctx, byVHost[vhost])
-		// A quorum queue has no leader yet while another run declares it.
-		if errors.As(err, new(*rmqadmin.NoLeaderError)) ||
-			isBeingCreated && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
+		if isBeingCreated && (errors.Is(err, rmqadmin.ErrUnauthorized) || errors.Is(err, rmqadmin.ErrVHostUnreadable)) {
 			return connerr.Transient(err)
 		} else if err != nil {
 			return err
@@ -223,5 +221,5 @@ func (c vhostCreator) ensureBinding(ctx context.Context, b rmqtopology.Binding) 
 	return err
 }
 
-// IsStarting implements [ops.Creator].
+// IsStarting implements [ops.Creator]. A quorum queue has no leader yet while another run declares it.
 func (*Broker) IsStarting(err error) bool { return errors.As(err, new(*rmqadmin.NoLeaderError)) }
