@@ -112,6 +112,11 @@ func startUnlessSignalled(ctx context.Context, cancel func(), signals <-chan os.
 	results := make(chan result, 1)
 	go func() {
 		b, err := rmqtest.Start(ctx, opts)
+		if err == nil {
+			if err = b.IsolateDeadLettering(ctx); err != nil {
+				b, err = nil, errors.Join(err, b.Stop())
+			}
+		}
 		results <- result{b, err}
 	}()
 	select {
