@@ -27,7 +27,8 @@ func refuseRecreateOnImport(
 }
 
 const importAdvice = "Change the configuration to match: set the queue's convention in the resource and the import id (such as ?convention=shove), " +
-	"extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true."
+	"extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. " +
+	`To change its arguments and keep its messages, set on_argument_change = "migrate".`
 
 // warnOfKeptBindings warns that Update keeps imported bindings that the configuration lacks. Their owner is unknown: a
 // binding resource may manage them, and a publisher may rely on them. The parameter noun is "Topic" or "Queue".

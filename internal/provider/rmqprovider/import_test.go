@@ -279,8 +279,12 @@ func TestImportDoesNotRecreateAQueue(t *testing.T) {
 	eachWayToImport(t, config, func(t *testing.T, _ *bundle, c *commandLine, reimport func(map[string]string)) {
 		c.Edit(`extra_arguments = { "x-made-up" = 1 }`, "adopt_existing = false")
 		reimport(map[string]string{"redeliver_rabbitmq_dead_letter_queue.orders": "orders"})
-		tftest.Expect(t, c.PlanFails(), `Queue "orders-dlq" is imported and would be replaced`, "adopt_existing = true")
-		c.Edit("adopt_existing = false", "adopt_existing = true")
+		const adopt, migrate = "adopt_existing = true", `on_argument_change = "migrate"`
+		tftest.Expect(t, c.PlanFails(), `Queue "orders-dlq" is imported and would be replaced`,
+			"set "+adopt, "set "+migrate)
+		c.Edit("adopt_existing = false", adopt)
+		tftest.Expect(t, c.Plan(), "1 to change")
+		c.Edit(adopt, migrate)
 		tftest.Expect(t, c.Plan(), "1 to change")
 	})
 }
