@@ -3,6 +3,8 @@ package rmqprovider_test
 import (
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -292,7 +294,11 @@ func TestImportDoesNotRecreateAQueue(t *testing.T) {
 // TestImportWhileTheBrokerIsAway: every import fails for the reason that is one.
 func TestImportWhileTheBrokerIsAway(t *testing.T) {
 	b := setup(t)
-	config := b.blockAt("http://127.0.0.1:1", "guest", "guest", "")
+	away := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		panic(http.ErrAbortHandler)
+	}))
+	t.Cleanup(away.Close)
+	config := b.blockAt(away.URL, "guest", "guest", "")
 	for _, topic := range []string{"orders", "bills"} {
 		config += fmt.Sprintf(`
 resource "redeliver_rabbitmq_dead_letter_queue" %[1]q { topic = %[1]q }
@@ -303,7 +309,9 @@ import {
 `, topic)
 	}
 	out := b.commandLine(config).PlanFails()
-	if all, say := strings.Count(out, "Error: "), strings.Count(out, "Error: RabbitMQ does not answer"); all != 2 || say != 2 {
+	// Terraform 1.15 prints identical errors once.
+	all, say := strings.Count(out, "Error: "), strings.Count(out, "Error: RabbitMQ does not answer")
+	if strings.Count(out, "Preparing import") != 2 || say == 0 || all != say {
 		t.Errorf("want an error that the broker does not answer for each import, and no other:\n%s", out)
 	}
 }
