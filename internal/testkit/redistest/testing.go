@@ -66,7 +66,7 @@ func (s *Server) Apply(ctx context.Context, spec redistopology.Spec) (topology.M
 	defer conn.Close()
 	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked, topology.RoleWork} {
 		if q := redistopology.QueueOf(m, role); q != nil && err == nil {
-			err = redisadmin.Apply(ctx, conn, *q, redisadmin.StartAtFirst)
+			_, err = redisadmin.CreateMissing(ctx, conn, *q)
 		}
 	}
 	return m, err

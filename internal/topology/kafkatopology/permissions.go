@@ -15,14 +15,13 @@ type ACL struct {
 	Operation    string `json:"operation"`
 }
 
-// The resource types and operations of an [ACL]. Read, Write and Delete imply Describe.
+// The resource types and operations of an [ACL]. Read and Write imply Describe.
 const (
 	ResourceTopic = "Topic"
 	ResourceGroup = "Group"
 
 	OperationRead            = "Read"
 	OperationWrite           = "Write"
-	OperationDelete          = "Delete"
 	OperationDescribe        = "Describe"
 	OperationDescribeConfigs = "DescribeConfigs"
 )

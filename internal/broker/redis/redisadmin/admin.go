@@ -17,26 +17,6 @@ const (
 	StartAtEnd   = "$"
 )
 
-// Apply creates a queue's consumer group if it is missing. It also creates the stream and removes its expiry. If
-// q.Existing is set, the stream is managed elsewhere, and Apply creates only the group.
-func Apply(ctx context.Context, c *redisapi.Conn, q topology.RedisQueue, start string) error {
-	create := c.XGroupCreateMkStream
-	if q.Existing {
-		create = c.XGroupCreate
-	}
-	err := create(ctx, q.Stream, q.Group, start).Err()
-	if redis.HasErrorPrefix(err, "BUSYGROUP") {
-		err = nil
-	}
-	if err == nil && !q.Existing {
-		err = c.Persist(ctx, q.Stream).Err()
-	}
-	if err != nil {
-		return fmt.Errorf("creating group %q of stream %q: %w", q.Group, q.Stream, err)
-	}
-	return nil
-}
-
 // CreateMissing creates a queue's stream and group if they are missing, even if the stream is managed elsewhere.
 func CreateMissing(ctx context.Context, c *redisapi.Conn, q topology.RedisQueue) (created bool, err error) {
 	err = c.XGroupCreateMkStream(ctx, q.Stream, q.Group, StartAtFirst).Err()

@@ -30,13 +30,7 @@ func (r Route) String() string {
 	return exchange + " " + key
 }
 
-// DeadLetterRoute returns a queue's dead-letter route under its arguments and the vhost's policies. livePolicy names
-// the policy that the broker reports for the queue, or is "". ok is false if dead letters are discarded.
-func (m *Map) DeadLetterRoute(q rmqtopology.Queue, livePolicy string) (route Route, ok bool) {
-	return RouteOf(m.Settings(q, livePolicy))
-}
-
-// RouteOf is the dead-letter route in the result of [Map.Settings].
+// RouteOf is the dead-letter route in the result of [Map.Settings]. ok is false if dead letters are discarded.
 func RouteOf(settings topology.Arguments) (route Route, ok bool) {
 	exchange, ok := settings[rmqtopology.ArgDeadLetterExchange].(string)
 	key, hasKey := settings[rmqtopology.ArgDeadLetterKey].(string)

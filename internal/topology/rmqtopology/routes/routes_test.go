@@ -112,7 +112,7 @@ func TestDeadLetters(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := shop(tc.in)
-			route, dead := m.DeadLetterRoute(tc.queue, "")
+			route, dead := RouteOf(m.Settings(tc.queue, ""))
 			var got Reached
 			if dead {
 				got = m.DeadLetters("jobs", route)
@@ -170,7 +170,7 @@ func BenchmarkDeadLetters(b *testing.B) {
 			for b.Loop() {
 				m := New(v)
 				for _, q := range v.Queues {
-					if route, dead := m.DeadLetterRoute(q, ""); dead && len(m.DeadLetters(q.Name, route).Certain) != 1 {
+					if route, dead := RouteOf(m.Settings(q, "")); dead && len(m.DeadLetters(q.Name, route).Certain) != 1 {
 						b.Fatal(q.Name)
 					}
 				}
