@@ -60,6 +60,11 @@ func (r *run) judgeEarly(e earlyCall) {
 	if r.Instances > 1 && slices.ContainsFunc(r.byID[e.id].timeouts, isInWait) {
 		return
 	}
+	// Once handovers have used half of the delivery limit, the retry policy's delay replaces the handler's.
+	handovers := slices.IndexFunc(r.sessionEnds, func(at time.Duration) bool { return at > e.at })
+	if r.hasFixedWindow() && handovers > r.deliveryLimit()/2 && e.at-e.lastCallEnd >= r.minDelay(0) {
+		return
+	}
 	margin := time.Second + e.HandlerTime + r.slack/2
 	from, to := e.lastCallEnd-redeliver.DefaultDrainTimeout-margin, e.at+redeliver.DefaultDrainTimeout+margin
 	waitsInBroker := r.Version == "" && e.Kind != Defers || r.Topic.Strategy == "republish"
@@ -126,9 +131,13 @@ func (r *run) judgeHealth(p *process, health redeliver.Health, now time.Duration
 }
 
 // hasBacklog reports whether a message has waited for its first call since a time, with only one instance to take it.
+// A message behind a waiting retry of its key is not due.
 func (r *run) hasBacklog(since time.Duration) bool {
 	return r.Instances == 1 && slices.ContainsFunc(r.entries, func(e *entry) bool {
-		return e.calls == 0 && !r.deadLetterIDs[e.id] && e.publishedAt < since
+		isBehindRetry := e.Key != "" && slices.ContainsFunc(r.entries[:e.index], func(head *entry) bool {
+			return head.Key == e.Key && head.dueAt != never && head.dueAt > r.now()
+		})
+		return e.calls == 0 && !r.deadLetterIDs[e.id] && e.publishedAt < since && !isBehindRetry
 	})
 }
 
@@ -292,6 +301,14 @@ func (r *run) judgeFlow() {
 		for _, earlier := range r.entries[:i] {
 			if earlier.calls == 0 || earlier.firstCallStart+earlier.HandlerTime > e.publishedAt {
 				workTime += earlier.HandlerTime
+			}
+		}
+		// A partition that moves to another instance may find the later records of other partitions there.
+		if r.Instances > 1 && r.Topic.Sequenced && r.broker.Counts().Partitions {
+			for _, later := range r.entries[i+1:] {
+				if later.Kind == Healthy && later.calls > 0 && later.firstCallStart < e.firstCallStart {
+					workTime += later.HandlerTime
+				}
 			}
 		}
 		succeeded := false
