@@ -49,7 +49,9 @@ var (
 	_ resource.ResourceWithIdentity = (*bindingResource)(nil)
 )
 
-func (l *lifecycle) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
+func (l *lifecycle) IdentitySchema(
+	_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse,
+) {
 	resp.IdentitySchema = l.identity.Schema()
 }
 

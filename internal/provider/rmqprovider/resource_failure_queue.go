@@ -78,9 +78,10 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"The conventions `redeliver`, `acemq` and `custom` support it."
 		nameDescription = "The queue's name. Defaults to what the convention derives from the topic, such as `orders-parked`; required under `custom`. Changing it renames the queue."
 	}
+	const importID = "VHOST/TOPIC?convention=...&consumer_group=...&name=..."
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
-		Attributes: partAttributes("the "+r.noun, "VHOST/TOPIC?convention=...&consumer_group=...&name=...", sideQueueAttributes(map[string]schema.Attribute{
+		Attributes: partAttributes("the "+r.noun, importID, sideQueueAttributes(map[string]schema.Attribute{
 			"name": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.NameValidators(r.noun),
 				MarkdownDescription: nameDescription,
