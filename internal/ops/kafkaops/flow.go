@@ -65,7 +65,8 @@ func (w *watcher) detectStalls(backlogs []*backlog, now time.Time) map[*backlog]
 		return now.Sub(s.since) >= stallTimeout, false
 	}
 	for _, b := range backlogs {
-		if b.IsFailureQueue() || !b.group.Consumes(b.Topic) {
+		// Older versions of Kafka hide a rebalancing group's subscriptions.
+		if b.IsFailureQueue() || !b.group.Consumes(b.Topic) && !b.group.Rebalancing {
 			continue
 		}
 		var v stallVerdict
