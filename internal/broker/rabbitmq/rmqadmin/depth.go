@@ -28,6 +28,8 @@ type count struct {
 	// isCurrent is true if the total was counted when it was asked for. The broker asks a classic queue's process
 	// directly, but a quorum queue refreshes its counts only periodically (quorum_tick_interval).
 	isCurrent bool
+	// isDown is true if the queue's node is away.
+	isDown bool
 	// amqp is the result of a passive declare, or zero without one.
 	amqp amqpDepth
 	// readyBytes is the size of the ready messages. Only watchCounts sets it.
@@ -44,7 +46,7 @@ func (w wireQueue) count() count {
 			Queue: w.Name, Exists: true, Known: w.Messages != nil && isRunning(w.State),
 			Total: valueOrZero(w.Messages), Ready: valueOrZero(w.Ready), Unacknowledged: valueOrZero(w.Unacknowledged),
 		},
-		kind: w.Type, readyBytes: valueOrZero(w.ReadyBytes),
+		kind: w.Type, isDown: w.State == stateDown, readyBytes: valueOrZero(w.ReadyBytes),
 	}
 }
 
@@ -86,6 +88,9 @@ func (c *Client) readCounts(ctx context.Context, vhost string) (totals, error) {
 	}
 	return out, nil
 }
+
+// stateDown is the state of a queue whose node is away.
+const stateDown = "down"
 
 // isRunning reports whether a queue in this state has counts that mean something. Queues that are down, stopped,
 // crashed or in a minority may be reported as empty.
@@ -164,10 +169,12 @@ func (c *Client) counts(
 
 // verifyCount reads a queue individually, because the list of totals does not prove that it is empty or gone. The list
 // says 0 for a quorum queue that has never reported, whereas the statistics have no count. It omits queues whose
-// leader's node is down. And only a 404 proves that a queue is gone.
+// leader's node is down. And only a 404 proves that a queue is gone, unless the list says that it is down.
 func (c *Client) verifyCount(ctx context.Context, vhost string, n count) (count, error) {
 	live, err := c.queue(ctx, vhost, n.Queue)
-	if err != nil {
+	if err != nil && n.isDown {
+		return n, ignoreNotFound(err)
+	} else if err != nil {
 		return count{Depth: Depth{Queue: n.Queue, Known: true}}, ignoreNotFound(err)
 	}
 	n.Exists, n.Known = true, n.Known && isRunning(live.State)

@@ -2,6 +2,7 @@ package rmqadmin
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -48,6 +49,7 @@ type View struct {
 // vhostView is a view of one vhost.
 type vhostView struct {
 	queues         *readCache[LiveQueue]
+	downQueues     *readCache[[]LiveQueue]
 	exchanges      *readCache[LiveExchange]
 	bindings       *readCache[[]rmqtopology.Binding]
 	policies       *readCache[[]rmqtopology.Policy]
@@ -88,11 +90,15 @@ func (v *View) newVHostView(vhost string) *vhostView {
 	c := v.c
 	cache := &vhostView{
 		queues: newReadCache(singleQueueReads,
-			func(ctx context.Context, name string) (LiveQueue, error) { return c.Queue(ctx, vhost, name) },
+			func(ctx context.Context, name string) (LiveQueue, error) { return v.readQueue(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveQueue, error) {
 				all, err := c.Queues(ctx, vhost)
 				return indexByName(all, func(q LiveQueue) string { return q.Name }), v.logListFailure(ctx, err)
 			}),
+		downQueues: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]LiveQueue, error) {
+			all, err := c.Queues(ctx, vhost)
+			return slices.DeleteFunc(all, func(q LiveQueue) bool { return q.State != stateDown }), err
+		}, nil),
 		exchanges: newReadCache(singleExchangeReads,
 			func(ctx context.Context, name string) (LiveExchange, error) { return c.Exchange(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveExchange, error) {
@@ -126,6 +132,23 @@ func (v *View) newVHostView(vhost string) *vhostView {
 		return slices.Collect(maps.Keys(indexByEnd(bindings)))
 	}
 	return cache
+}
+
+// readQueue reads one queue. RabbitMQ 3 answers 404 for a classic queue whose node is down, and only lists it.
+func (v *View) readQueue(ctx context.Context, vhost, name string) (LiveQueue, error) {
+	q, err := v.c.Queue(ctx, vhost, name)
+	if !errors.Is(err, ErrNotFound) {
+		return q, err
+	}
+	if broker, pingErr := v.c.Ping(ctx); pingErr != nil || rmqtopology.AtLeast(broker.Version, "4") {
+		return q, err
+	}
+	// A failed list leaves the 404 as the only answer.
+	down, _, _ := v.vhosts.get(vhost).downQueues.get(ctx, onlyKey)
+	if i := slices.IndexFunc(down, func(q LiveQueue) bool { return q.Name == name }); i >= 0 {
+		return down[i], nil
+	}
+	return q, err
 }
 
 // logListFailure logs why a list failed. RabbitMQ answers 500 to the list of the bindings if the vhost has a binding
