@@ -2,7 +2,6 @@ package rmqprovider
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -98,22 +97,7 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 		return // the binding moves with its destination
 	}
 	r.Runtime.WarnOfNeededBindings(ctx, j, vhost, []rmqtopology.Binding{oldBinding}, diags)
-	if oldBinding.Destination != b.Destination {
-		diags.AddWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", oldBinding.Destination, b.Destination),
-			fmt.Sprintf("In vhost %q apply creates the new binding before it removes the old one. A message that is "+
-				"published in between reaches both. That lasts for as long as dead letters need the old binding.", vhost))
-	}
-}
-
-// checkHandover refuses to move a binding from another resource to this resource while its queue is in use. The other
-// resource would remove the binding first, so it would be missing for a moment.
-func (r *bindingResource) checkHandover(ctx context.Context, vhost string, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	if usage, _ := migration.DescribeUsage(ctx, r.Runtime.Admin, vhost, b.Destination, true); usage != "" {
-		diags.AddError(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination),
-			fmt.Sprintf("In vhost %q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\n"+
-				"Give this resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
-				vhost, usage, rmqplan.ListBindings([]rmqtopology.Binding{b})))
-	}
+	rmqchange.AddFindings(diags, rmqplan.CheckRebind(vhost, oldBinding.Destination, b.Destination)...)
 }
 
 // checkExisting refuses to create a binding that exists.
@@ -125,7 +109,8 @@ func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResour
 	}
 	key := plan.objects()[0].Key()
 	if r.Runtime.Claims.Has(key, rmqchange.RenamesFrom) {
-		r.checkHandover(ctx, plan.VHost.ValueString(), b, diags)
+		usage, _ := migration.DescribeUsage(ctx, r.Runtime.Admin, plan.VHost.ValueString(), b.Destination, true)
+		rmqchange.AddFindings(diags, rmqplan.CheckHandover(plan.VHost.ValueString(), usage, b)...)
 	}
 	if r.Runtime.IsInState(key) || r.Runtime.Claims.Has(key, rmqchange.RenamesFrom|rmqchange.Destroys) {
 		return

@@ -3,7 +3,6 @@ package rmqprovider
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -108,10 +107,11 @@ func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel
 
 // refuseRecreate refuses to recreate an exchange that is in use.
 func (r *exchangeResource) refuseRecreate(ctx context.Context, want rmqadmin.LiveExchange, diags *diag.Diagnostics) {
-	if users := r.users(ctx, want.VHost, want.Name, diags); len(users) > 0 {
-		diags.AddError(fmt.Sprintf("Exchange %q cannot be changed while it is used", want.Name),
-			rmqchange.DescribeRecreateRefusal(want, users)+"."+r.Runtime.AlternateAdvice(ctx, want))
+	users, advice := rmqchange.ListUsers(r.users(ctx, want.VHost, want.Name, diags)), ""
+	if users != "" {
+		advice = r.Runtime.AlternateAdvice(ctx, want)
 	}
+	rmqchange.AddFindings(diags, rmqplan.CheckExchangeRecreate(want.VHost, want.Name, users, advice)...)
 }
 
 // planRename adds a warning that describes a rename. Apply will copy the old exchange's bindings to the new exchange,
@@ -123,17 +123,13 @@ func (r *exchangeResource) planRename(ctx context.Context, s rmqplan.Step, vhost
 	}
 	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), vhost, s.From) // r.users below reports the error
 	err = rmqchange.CheckExchangeRename(ctx, client, vhost, s, bindings)
-	if err != nil && !r.Runtime.PlansReadOnly(ctx, vhost, s.From, diags) {
-		diags.AddError(fmt.Sprintf("Exchange %q cannot be renamed", s.From), tfutil.Sentence(err))
+	isReadOnly := err != nil && r.Runtime.PlansReadOnly(ctx, vhost, s.From, diags)
+	if found := rmqplan.CheckExchangeRename(s.From, err, isReadOnly); found.Refuses() {
+		rmqchange.AddFindings(diags, found...)
 		return
 	}
 	r.Runtime.RoutingOf(vhost).Plan(routes.VHost{Bindings: s.RenameBindings(bindings)})
-	text := fmt.Sprintf("In vhost %q apply creates exchange %q with all bindings of %q, and deletes %[3]q once nothing "+
-		"refers to it. RabbitMQ then rejects messages that are published to the old name.", vhost, s.To, s.From)
-	if users := r.users(ctx, vhost, s.From, diags); len(users) > 0 {
-		text += " It keeps working while any of these remain:\n" + rmqchange.ListUsers(users)
-	}
-	diags.AddWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
+	rmqchange.AddFindings(diags, rmqplan.ExchangeMoves(vhost, s, rmqchange.ListUsers(r.users(ctx, vhost, s.From, diags))))
 }
 
 // users returns the bindings, queues and exchanges that refer to an exchange. It returns nothing during an apply, which
@@ -203,11 +199,7 @@ func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveEx
 		Kind: "exchange", VHost: want.VHost, Name: want.Name,
 	}, replaces,
 		err)
-	if refusal != "" {
-		diags.AddError("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
-			"Change type or extra_arguments, or enable the plugin that provides them.",
-			want.Name, want.VHost, describeExchange(want), refusal))
-	}
+	rmqchange.AddFindings(diags, rmqplan.CheckExchangeTrial(want.VHost, want.Name, describeExchange(want), refusal)...)
 }
 
 // builtInTypes are the exchange types that need no plugin.

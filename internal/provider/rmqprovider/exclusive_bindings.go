@@ -2,11 +2,9 @@ package rmqprovider
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
@@ -72,25 +70,19 @@ func (r *topicResource) planExclusiveBindings(ctx context.Context, p topicPlan, 
 	}
 	if err := r.readUnmanagedBindings(ctx, state, plan.Bindings); err != nil {
 		r.Runtime.WarnUnchecked(diags, err)
-	} else if unmanaged := state.bindingsIn(state.UnmanagedBindings); len(unmanaged) > 0 {
-		diags.AddAttributeWarning(path.Root("exclusive_bindings"),
-			fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
-			fmt.Sprintf("With exclusive_bindings, apply removes these bindings in vhost %q:\n%s\nTo keep one, add it to "+
-				"bindings.", state.VHost.ValueString(), rmqplan.ListBindings(unmanaged)))
+		return
 	}
+	rmqchange.AddFindings(diags, rmqplan.CheckTurnExclusive(state.VHost.ValueString(), state.Name.ValueString(),
+		state.bindingsIn(state.UnmanagedBindings))...)
 }
 
-// claimBindingsTo refuses a plan in which a topic with exclusive_bindings and a binding resource would undo each
-// other's work. The topic claims [tfutil.Keeps] on b's destination, and the binding resource [tfutil.Uses].
+// claimBindingsTo reports [rmqplan.CheckBindingOwners]. A topic with exclusive_bindings claims [tfutil.Keeps] on b's
+// destination, and a binding resource [tfutil.Uses].
 func claimBindingsTo(rt *Runtime, vhost string, b rmqtopology.Binding, claim tfutil.Claim, diags *diag.Diagnostics) {
 	if vhost == "" || b.Destination == "" || len(b.Arguments) > 0 {
 		return
 	}
-	earlierClaims := rt.Claims.Add(tfutil.ObjectKey("bindings to "+b.DestinationType, vhost, b.Destination), claim)
-	if earlierClaims&^claim != 0 {
-		diags.AddError(fmt.Sprintf("The bindings of %q have two owners", b.Destination),
-			fmt.Sprintf("In vhost %q the topic has exclusive_bindings, so it would remove the binding of a %s. Give that "+
-				"resource an argument, such as arguments = { owner = \"terraform\" }. If its binding exists, apply that "+
-				"before you set exclusive_bindings.", vhost, bindingTypeName))
-	}
+	claim |= rt.Claims.Add(tfutil.ObjectKey("bindings to "+b.DestinationType, vhost, b.Destination), claim)
+	rmqchange.AddFindings(diags, rmqplan.CheckBindingOwners(vhost, b.Destination, bindingTypeName,
+		claim&tfutil.Keeps != 0, claim&tfutil.Uses != 0)...)
 }

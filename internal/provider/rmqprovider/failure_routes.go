@@ -96,10 +96,9 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
-		if !plan.isCustom() && r.unbinds(m.VHost, route) {
-			diags.AddError(fmt.Sprintf("Topic %q needs queue %q", m.Topic, hold.Name), fmt.Sprintf("This plan unbinds the "+
-				"queue from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder "+
-				"the same convention.", route.Source, m.VHost))
+		isUnbound := !plan.isCustom() && r.unbinds(m.VHost, route)
+		if found := rmqplan.CheckHoldRoute(m.VHost, m.Topic, hold.Name, route.Source, isUnbound); found.Refuses() {
+			rmqchange.AddFindings(diags, found...)
 			return
 		}
 	}

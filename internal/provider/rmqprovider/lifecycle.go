@@ -294,7 +294,7 @@ func (l *lifecycle) readQueues(
 	}
 	policies, err := m.readPolicies(ctx, view, names)
 	if len(liveArgs) == 0 {
-		warnOfOrphanedPolicies(diags, vhost, policies)
+		rmqchange.AddFindings(diags, rmqplan.CheckOrphanedPolicies(vhost, policies)...)
 		resp.State.RemoveResource(ctx)
 		return false
 	}

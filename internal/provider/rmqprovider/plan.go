@@ -2,7 +2,6 @@ package rmqprovider
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -32,19 +32,13 @@ func planUnknownChange(
 	ctx context.Context, rt *Runtime, c rmqplan.Change, inputs map[string]attr.Value, diags *diag.Diagnostics,
 ) {
 	queues := slices.Sorted(maps.Keys(c.LiveArguments))
-	for _, name := range slices.Sorted(maps.Keys(inputs)) {
-		if tfutil.FullyKnown(inputs[name]) || len(queues) == 0 {
-			continue
-		}
-		diags.AddAttributeWarning(path.Root(name), fmt.Sprintf("Queue %q may have to be migrated", queues[0]),
-			fmt.Sprintf("The queue depends on %s, which is not known yet. If its name or an argument changes, apply "+
-				"migrates it. If that could lose messages, apply fails and leaves the queue as it is.", name))
-		if !c.KeepsBacklog {
-			rt.RefuseLoss(ctx, diags, rmqplan.Loss{
-				VHost: c.VHost, Queues: queues, Action: rmqplan.ActionRecreate, Accepted: c.Options.Discard,
-			})
-		}
-		return
+	isKnown := func(name string) bool { return tfutil.FullyKnown(inputs[name]) }
+	found := rmqplan.CheckUnknownInputs(queues, slices.DeleteFunc(slices.Sorted(maps.Keys(inputs)), isKnown))
+	rmqchange.AddFindings(diags, found...)
+	if len(found) > 0 && !c.KeepsBacklog {
+		rt.RefuseLoss(ctx, diags, rmqplan.Loss{
+			VHost: c.VHost, Queues: queues, Action: rmqplan.ActionRecreate, Accepted: c.Options.Discard,
+		})
 	}
 }
 

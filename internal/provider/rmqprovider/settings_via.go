@@ -2,13 +2,10 @@ package rmqprovider
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -154,10 +151,9 @@ func planPolicies(
 	writesPolicy := len(changed) > 0 || statePolicies == nil && len(policies) > 0
 	if client, err := rt.ClientForChecks(); err == nil && writesPolicy {
 		mayWrite, err := client.MayWritePolicies(ctx)
-		if err == nil && !mayWrite && !rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags) {
-			diags.AddAttributeError(path.Root("settings_via"), "Policies cannot be written",
-				tfutil.Sentence(ownpolicy.ErrNoPolicymaker))
-		}
+		lacksTag := err == nil && !mayWrite
+		rmqchange.AddFindings(diags, rmqplan.CheckPolicymaker("settings_via", ownpolicy.ErrNoPolicymaker, lacksTag,
+			lacksTag && rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags))...)
 	}
 	return policies
 }
@@ -237,16 +233,6 @@ func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[
 		}
 	}
 	return byQueue
-}
-
-// warnOfOrphanedPolicies warns of policies whose queues no longer exist.
-func warnOfOrphanedPolicies(diags *diag.Diagnostics, vhost string, policies map[string]map[string]string) {
-	for _, queue := range slices.Sorted(maps.Keys(policies)) {
-		name := rmqtopology.OwnPolicyName(queue)
-		diags.AddWarning(fmt.Sprintf("Policy %q belongs to a deleted queue", name),
-			fmt.Sprintf("Queue %q in vhost %q no longer exists, but its policy does and would apply to a new queue of that name. "+
-				"If the configuration has the queue, apply adopts the policy. Otherwise delete the policy.", queue, vhost))
-	}
 }
 
 // importSettingsVia infers settings_via during an import. It returns the queues' arguments, combined with the settings

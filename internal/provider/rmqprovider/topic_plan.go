@@ -157,21 +157,17 @@ func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicMode
 	if err != nil || stateErr != nil {
 		return
 	}
-	var lostBindings []rmqtopology.Binding
+	var bindings []rmqtopology.Binding
 	for _, queue := range state.queueNames() {
 		live, err := view.QueueBindings(ctx, state.VHost.ValueString(), queue)
 		if err != nil {
 			r.Runtime.WarnUnchecked(diags, err)
 			return
 		}
-		lostBindings = append(lostBindings, rmqplan.SubtractBindings(live, ownObjects.Bindings)...)
+		bindings = append(bindings, live...)
 	}
-	lostBindings = slices.DeleteFunc(lostBindings, func(b rmqtopology.Binding) bool { return b.Source == "" })
-	if len(lostBindings) > 0 {
-		diags.AddWarning(fmt.Sprintf("Topic %q loses bindings", state.Name.ValueString()),
-			fmt.Sprintf("The new queue gets only the bindings of this configuration. These are deleted with the old queue:\n%s\n"+
-				"Add them to bindings, unless a %s already has them.", rmqplan.ListBindings(lostBindings), bindingTypeName))
-	}
+	rmqchange.AddFindings(diags,
+		rmqplan.CheckLostBindings(state.Name.ValueString(), bindingTypeName, bindings, ownObjects.Bindings)...)
 }
 
 // planChange checks the broker changes that the planned work queue or shards require.
@@ -195,31 +191,21 @@ func (r *topicResource) planChange(
 	}
 }
 
-// checkShards refuses to change the set of shards while the topic is in use, or while other bindings route to the old
-// set.
+// checkShards gathers the facts of [rmqplan.ShardChange], and returns its refusal or the broker's error.
 func (r *topicResource) checkShards(ctx context.Context, c rmqplan.Change, state *topicModel) error {
-	oldShards := rmqplan.QueueNames(c.Before.Queues)
+	s := rmqplan.ShardChange{Change: c, WasSharded: !state.SequenceShards.IsNull()}
 	client, err := r.Runtime.ReachableClient()
-	if err != nil || state.SequenceShards.IsNull() || slices.Equal(oldShards, rmqplan.QueueNames(c.After.Queues)) ||
-		c.Options.Discard {
+	if err != nil || !s.NeedsCheck() {
 		return nil //nolint:nilerr // the change itself reports an unreachable broker
 	}
-	for _, queue := range oldShards {
-		if usage, err := migration.DescribeUsage(ctx, client, c.VHost, queue, true); err != nil {
-			return err
-		} else if usage != "" {
-			return fmt.Errorf("in vhost %q %s. Keys would move to other shards and lose their order. "+
-				"Stop the topic's publishers and consumers, and drain it first", c.VHost, usage)
+	for _, q := range c.Before.Queues {
+		if s.Usage, err = migration.DescribeUsage(ctx, client, c.VHost, q.Name, true); err != nil || s.Usage != "" {
+			return cmp.Or(err, s.Refuse())
 		}
 	}
-	hashExchange := state.identityOf(state.Name).SequenceExchangeName()
-	_, inbound, err := client.View().ExchangeBindings(ctx, c.VHost, hashExchange)
-	if foreignBindings := rmqplan.SubtractBindings(inbound, state.bindings()); len(foreignBindings) > 0 &&
-		slices.Contains(c.OldExchanges(), hashExchange) {
-		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
-			"these bindings:\n%s\nRemove them first", c.VHost, hashExchange, rmqplan.ListBindings(foreignBindings))
-	}
-	return err
+	s.Exchange, s.Own = state.identityOf(state.Name).SequenceExchangeName(), state.bindings()
+	_, s.Inbound, err = client.View().ExchangeBindings(ctx, c.VHost, s.Exchange)
+	return cmp.Or(s.Refuse(), err)
 }
 
 // markPoliciesUnknown marks the policies as unknown.
@@ -269,8 +255,5 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 			&resp.Diagnostics)
 	}
 	plan.markComputedUnknown(ctx)
-	if plan.isCustom() && !r.Runtime.Applying.Load() {
-		resp.Diagnostics.AddWarning("The routes were not checked",
-			"The topic depends on values that are not known yet. Plan again after the apply, before you publish to it.")
-	}
+	rmqchange.AddFindings(&resp.Diagnostics, rmqplan.CheckUnknownRoutes(plan.isCustom(), r.Runtime.Applying.Load())...)
 }

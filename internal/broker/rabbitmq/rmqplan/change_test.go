@@ -59,6 +59,7 @@ func TestChangeWarnings(t *testing.T) {
 	c := changeOf(ladder(5), ladder(5, 30))
 	move, update := Step{Kind: Move, From: "5", To: "30"}, Step{Kind: Update, From: "5", To: "5"}
 	discard := Step{Kind: Update, From: "5", To: "5", Options: Options{Discard: true}}
+	hold := Step{Kind: Move, From: "5", To: "30", Role: topology.RoleHold}
 	migrating := c
 	migrating.KeepsBacklog, migrating.Unfinished = true, true
 	for i, test := range []struct {
@@ -71,6 +72,7 @@ func TestChangeWarnings(t *testing.T) {
 		{c.CheckRevertedMoves([]Step{{Kind: Move, From: "4", To: "5"}}), ""},
 		{c.Explain(move, RequeueingConsumers), `Warning: Queue "5" moves to "30"|no backlog|until they subscribe`},
 		{c.Explain(update, OtherConsumers), `Warning[arguments]: Queue "5" differs|20 seconds|older releases`},
+		{c.Explain(hold, NoConsumers), `Warning: Queue "5" moves to "30"|wait the new queue's full delay`},
 		{c.Explain(discard, NoConsumers), `Warning[arguments]: Queue "5" differs|messages are deleted`},
 		{migrating.Explain(update, NoConsumers), `Warning[arguments]: Queue "5" will be migrated|messages are moved`},
 		{c.Explain(Step{Kind: Update, From: "30", To: "30"}, NoConsumers), ""},

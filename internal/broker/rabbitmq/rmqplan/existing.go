@@ -60,3 +60,14 @@ func CheckUsedExchange(vhost, name, users string, isBlocked bool) Finding {
 	}
 	return newWarning(summary, detail+LeftInPlaceNote+"To delete it, remove them first or set delete_in_use = true.")
 }
+
+// CheckRecreateOnImport refuses to recreate a queue in its first update after an import. The difference is usually a
+// mistake, such as the wrong convention.
+func CheckRecreateOnImport(vhost, queue string, wasImported, adopt bool) Findings {
+	return newRefusal(fmt.Sprintf("Queue %q is imported and would be replaced", queue), fmt.Sprintf("Queue %q in vhost "+
+		"%q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. Change the "+
+		"configuration to match: set the queue's convention in the resource and the import id (such as "+
+		"?convention=shove), extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. To "+
+		`change its arguments and keep its messages, set on_argument_change = "migrate".`, queue, vhost),
+	).at("arguments").when(wasImported && !adopt)
+}

@@ -23,3 +23,11 @@ func TestExistingAndUsedObjects(t *testing.T) {
 		expect(t, "object", Findings{found}, want)
 	}
 }
+
+func TestRecreateOnImport(t *testing.T) {
+	t.Parallel()
+	rules{`Error[arguments]: Queue "q" is imported and would be replaced|adopt_existing`: {
+		CheckRecreateOnImport("/", "q", true, false),
+		CheckRecreateOnImport("/", "q", true, true), CheckRecreateOnImport("/", "q", false, false),
+	}}.check(t)
+}

@@ -48,6 +48,13 @@ func (f Finding) once(key string) Finding {
 	return f
 }
 
+func (f Finding) when(applies bool) Findings {
+	if !applies {
+		return nil
+	}
+	return Findings{f}
+}
+
 // RefuseExisting refuses to create an object that exists. It only warns unless Terraform is certainly running a plan.
 // An apply plans its creates again, and with create_before_destroy the old object still exists then. An error would
 // keep Terraform from restoring that object to the state.

@@ -31,3 +31,16 @@ func expect(t *testing.T, name string, found Findings, want string) {
 		t.Errorf("%s: found %+v, want %q", name, f, want)
 	}
 }
+
+// rules maps the text of a finding, as [expect] takes it, to the case that has it and the nearest cases that pass.
+type rules map[string][]Findings
+
+func (rs rules) check(t *testing.T) {
+	t.Helper()
+	for want, cases := range rs {
+		expect(t, "reported", cases[0], want)
+		for _, found := range cases[1:] {
+			expect(t, "beside "+want, found, "")
+		}
+	}
+}

@@ -3,6 +3,7 @@ package rmqplan
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -101,6 +102,7 @@ func TestResourceRules(t *testing.T) {
 	ignoreAll := func(r *Resource, _ *Facts) { r.Ignore = slices.Collect(maps.Keys(r.Objects.Queues[0].Arguments)) }
 	managed := func(_ *Resource, f *Facts) { f.ManagedPolicies = []string{"p"} }
 	viaPolicy := func(r *Resource, _ *Facts) { r.Objects.Queues[0] = r.Objects.Queues[0].ViaPolicy() }
+	priority := func(n int) edit { return func(_ *Resource, f *Facts) { f.Policies.Value[0].Priority = n } }
 	outranks := func(r *Resource, f *Facts) { f.Policies.Value = append(f.Policies.Value, *r.Objects.Queues[0].Policy) }
 	for _, test := range []struct {
 		want       string
@@ -113,6 +115,11 @@ func TestResourceRules(t *testing.T) {
 			"Error[extra_arguments]: The broker does not support|3.12", work, "",
 			[]edit{argument("x-consumer-timeout", 7200000), version("3.10.8")},
 			version("3.12.0"),
+		},
+		{
+			"Error[extra_arguments]: The broker does not support|3.12", work, "",
+			[]edit{argument("x-consumer-timeout", 7200000), version("3.10.8"), inState},
+			func(r *Resource, _ *Facts) { r.Objects.Queues[0].Custom = true },
 		},
 		{
 			"Error[extra_arguments]: The cluster is too small|has 2 nodes", work, "",
@@ -146,6 +153,11 @@ func TestResourceRules(t *testing.T) {
 			"Error[settings_via]: Another policy matches|would override", work, "",
 			[]edit{viaPolicy, policy("max-length", 5), managed},
 			func(r *Resource, _ *Facts) { r.Merge = true },
+		},
+		{
+			"Error[settings_via]: Another policy matches|the other policy would override", work, "",
+			[]edit{viaPolicy, policy("max-length", 5), managed, outranks, priority(math.MaxInt32), acknowledged(WarningPolicy)},
+			priority(0),
 		},
 		{
 			"Warning[settings_via]: Another policy is overridden", work, "",

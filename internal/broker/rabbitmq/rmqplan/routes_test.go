@@ -78,3 +78,29 @@ func TestCycles(t *testing.T) {
 		expect(t, test.key, r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings), test.want)
 	}
 }
+
+func TestRoutesOfRetries(t *testing.T) {
+	t.Parallel()
+	hold := func(exchange string) Findings {
+		q := deadLettering("h", exchange, "t")
+		q.Role = topology.RoleHold
+		m, settings := routesOf(q, rmqtopology.Queue{Name: "t"})
+		found, _ := CheckRoute("/", "", q, nil, m, settings)
+		return found
+	}
+	loop := func(ttl bool) Findings {
+		q := deadLettering("q", "", "h")
+		q.Type = rmqtopology.Classic
+		if ttl {
+			q.Arguments["x-message-ttl"] = int64(1000)
+		}
+		spec := rmqtopology.Spec{Retry: topology.RetryPolicy{Strategy: topology.DeadLetterLoop}}
+		r := Resource{Objects: rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}, Spec: &spec}
+		m, settings := routesOf(q, deadLettering("h", "", "q"))
+		return r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
+	}
+	rules{
+		`Error[ignore_arguments]: Messages of hold queue "h" are lost|reach queue "t"`: {hold("hash"), hold("")},
+		`Warning: Dead-lettering forms a cycle|q -> h -> q`:                            {loop(true), loop(false)},
+	}.check(t)
+}

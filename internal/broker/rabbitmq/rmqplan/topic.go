@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -88,4 +89,19 @@ func CheckTopicSources(vhost, queue, action string, sources []string, depths []D
 			ListDepths(depths)))
 	}
 	return newWarning(summary, detail+"Apply refuses unless they are empty.")
+}
+
+// CheckConsumers warns before a topic's queue with n consumers is deleted. Consumers keep the queue empty, so its
+// message count does not show that it is in use.
+func CheckConsumers(vhost, topic, queue string, n int, addressAdvice string) Findings {
+	return newWarning(fmt.Sprintf("Topic %q is in use", topic), fmt.Sprintf("This plan deletes queue %q in vhost %q, "+
+		"which has %d %s. RabbitMQ then drops new messages that no other queue is bound for. Stop the topic's publishers "+
+		"and consumers first. %s", queue, vhost, n, plural.Of(n, "consumer", "consumers"), addressAdvice)).when(n > 0)
+}
+
+// CheckHoldRoute refuses a plan that removes the route through which a topic's retries reach a hold queue.
+func CheckHoldRoute(vhost, topic, queue, exchange string, isUnbound bool) Findings {
+	return newRefusal(fmt.Sprintf("Topic %q needs queue %q", topic, queue), fmt.Sprintf("This plan unbinds the queue "+
+		"from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder the same "+
+		"convention.", exchange, vhost)).when(isUnbound)
 }

@@ -55,3 +55,15 @@ func TestTopicSources(t *testing.T) {
 		expect(t, "sources", Findings{CheckTopicSources("/", "t", ActionDestroy, []string{"s"}, depths)}, want)
 	}
 }
+
+func TestTopicInUse(t *testing.T) {
+	t.Parallel()
+	rules{
+		`Warning: Topic "t" is in use|queue "q"|has 1 consumer.|ADVICE`: {
+			CheckConsumers("/", "t", "q", 1, "ADVICE"), CheckConsumers("/", "t", "q", 0, "ADVICE"),
+		},
+		`Error: Topic "t" needs queue "q"|from exchange "e"`: {
+			CheckHoldRoute("/", "t", "q", "e", true), CheckHoldRoute("/", "t", "q", "e", false),
+		},
+	}.check(t)
+}

@@ -47,3 +47,19 @@ func CheckForbiddenTrial(kind, vhost, name string, replaces, isReadOnly bool) Fi
 			"apply fails. Give the user the configure permission on names that start with %q, and plan again.",
 			kind, vhost, name+"-trial-"))}
 }
+
+// CheckUnknownRoutes warns that the routes of a custom topic that depends on unknown values were not checked.
+func CheckUnknownRoutes(isCustom, isApplying bool) Findings {
+	return newWarning("The routes were not checked", "The topic depends on values that are not known yet. Plan again "+
+		"after the apply, before you publish to it.").when(isCustom && !isApplying)
+}
+
+// CheckUnknownInputs warns that existing queues depend on attributes that are not known yet. It names the first ones.
+func CheckUnknownInputs(queues, unknown []string) Findings {
+	if len(queues) == 0 || len(unknown) == 0 {
+		return nil
+	}
+	return Findings{newWarning(fmt.Sprintf("Queue %q may have to be migrated", queues[0]), fmt.Sprintf("The queue "+
+		"depends on %s, which is not known yet. If its name or an argument changes, apply migrates it. If that could lose "+
+		"messages, apply fails and leaves the queue as it is.", unknown[0])).at(unknown[0])}
+}

@@ -2,6 +2,7 @@ package rmqplan
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -23,6 +24,17 @@ func RefuseVHostSettings(vhost, defaultType string, isProtected bool, version st
 		return fmt.Errorf(text, "deletion_protection", vhost, DeletionProtectionSince, version)
 	}
 	return nil
+}
+
+// CheckDefaultTypeChange warns of queues that have the vhost's old default type. After the change, redeclaring such a
+// queue without a type fails. The broker does not show whether applications declare them that way. The parameter
+// object describes the vhost, and lasting has its queues that are neither exclusive nor auto-delete.
+func CheckDefaultTypeChange(object, oldType string, lasting []rmqtopology.Queue) Findings {
+	old := slices.DeleteFunc(slices.Clone(lasting), func(q rmqtopology.Queue) bool { return string(q.Type) != oldType })
+	return newWarning("Existing queues have the old default type", fmt.Sprintf("In %s, the type stays %q for %s. After "+
+		"this change, an application that declares one of them without x-queue-type fails with 406 PRECONDITION_FAILED. "+
+		"Have applications state the type first.", object, oldType, NameQueues(QueueNames(old))),
+	).at("default_queue_type").when(len(old) > 0)
 }
 
 // VHostRemoval is the destroy or the rename of a vhost.

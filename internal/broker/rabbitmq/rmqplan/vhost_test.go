@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func TestVHostSettings(t *testing.T) {
@@ -41,4 +43,12 @@ func TestVHostRemoval(t *testing.T) {
 		v.Name = "v"
 		expect(t, fmt.Sprint(v), v.Check(), want)
 	}
+}
+
+func TestDefaultTypeChange(t *testing.T) {
+	t.Parallel()
+	queues := []rmqtopology.Queue{{Name: "a", Type: "classic"}, {Name: "b", Type: "quorum"}, {Name: "c", Type: "classic"}}
+	rules{`Warning[default_queue_type]: Existing queues have the old|stays "classic" for the queues "a", "c".`: {
+		CheckDefaultTypeChange("V", "classic", queues), CheckDefaultTypeChange("V", "classic", queues[1:2]),
+	}}.check(t)
 }

@@ -3,10 +3,8 @@ package rmqaccess
 import (
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -19,6 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -105,42 +104,29 @@ func (r *accessResource) clientForApply(ctx context.Context) (admin *rmqadmin.Cl
 	return admin, providerUser, err
 }
 
-// checkCreate refuses to create an object that exists, or that another resource creates. It also refuses to replace an object under
-// its own name: RabbitMQ would delete permissions that this plan does not restore.
+// checkCreate reports [rmqplan.CheckAccessCreate]. The parameter err is the error of reading whether the object exists.
 func (r *accessResource) checkCreate(
 	key, description string, id types.String, exists bool, err error, diags *diag.Diagnostics,
 ) {
-	switch {
-	case err != nil:
+	if err != nil {
 		r.Runtime.WarnUnchecked(diags, err)
-	case exists:
-		rmqchange.AddBrokerError(diags, "The object already exists", r.errExists(description, id))
-	case r.Runtime.Claims.Add(key, rmqchange.Creates)&rmqchange.Creates != 0:
-		diags.AddError("Two resources create one object",
-			fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", description))
+		return
 	}
+	isCreatedTwice := !exists && r.Runtime.Claims.Add(key, rmqchange.Creates)&rmqchange.Creates != 0
+	rmqchange.AddFindings(diags, rmqplan.CheckAccessCreate(description, r.importBlock(id), exists, isCreatedTwice)...)
 }
 
-// claimRemoval records that the plan removes a vhost or user. It adds an error if a permissions or policy resource
-// still names that vhost or user, because RabbitMQ would delete the permissions or policy too. The parameter
+// claimRemoval records that the plan removes a vhost or user, and reports [rmqplan.CheckAccessRemoval]. The parameter
 // description names the vhost or user.
 func (r *accessResource) claimRemoval(key, description string, diags *diag.Diagnostics) {
-	if r.Runtime.Claims.Add(key, rmqchange.Destroys)&tfutil.Uses != 0 {
-		refuseRemoval(description, diags)
-	}
+	isUsed := r.Runtime.Claims.Add(key, rmqchange.Destroys)&tfutil.Uses != 0
+	rmqchange.AddFindings(diags, rmqplan.CheckAccessRemoval(description, true, isUsed)...)
 }
 
 // claimUse records that a resource needs a vhost or user. It adds an error if the plan removes that vhost or user.
 func (r *accessResource) claimUse(key, description string, diags *diag.Diagnostics) {
-	if r.Runtime.Claims.Add(key, tfutil.Uses)&rmqchange.Destroys != 0 {
-		refuseRemoval(description, diags)
-	}
-}
-
-func refuseRemoval(description string, diags *diag.Diagnostics) {
-	diags.AddError("A resource needs what this plan removes", fmt.Sprintf("This plan destroys or renames %s, but a "+
-		"permissions or policy resource still names it. Remove that resource too, or take the name from the %s "+
-		"resource.", description, strings.Fields(description)[0]))
+	isRemoved := r.Runtime.Claims.Add(key, tfutil.Uses)&rmqchange.Destroys != 0
+	rmqchange.AddFindings(diags, rmqplan.CheckAccessRemoval(description, isRemoved, true)...)
 }
 
 // refuseDisconnect refuses a change that cuts off a user's open connections to a vhost, or to any if vhost is "".
@@ -152,17 +138,13 @@ func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, chan
 	counts, err := client.UserConnections(ctx, user)
 	if err != nil {
 		r.Runtime.WarnUnchecked(diags, err)
-	} else if counts[vhost] > 0 || vhost == "" && len(counts) > 0 {
-		diags.AddError(fmt.Sprintf("User %q has open connections", user), fmt.Sprintf("This plan %s, which cuts off "+
-			"the applications that are connected as %q. Add a second user with its own permissions, move the "+
-			"applications to it, and then remove the first.", change, user))
+		return
 	}
+	rmqchange.AddFindings(diags, rmqplan.CheckDisconnect(user, vhost, change, counts)...)
 }
 
-func (r *accessResource) errExists(description string, id types.String) error {
-	return fmt.Errorf("RabbitMQ already has %s. To manage it, import it:\n%s\n"+
-		"If only the resource's address changed, add a moved block. If it is tainted or named in -replace, update it in place instead",
-		description, tfutil.ImportBlock(r.typeName, id.ValueString()))
+func (r *accessResource) importBlock(id types.String) string {
+	return tfutil.ImportBlock(r.typeName, id.ValueString())
 }
 
 // tagsAttribute returns the schema of a set of tags. The management API takes them as one comma-separated string.

@@ -141,7 +141,9 @@ func (r *policyResource) checkStep(
 ) error {
 	live, err := client.Snapshot(ctx, step.vhost)
 	if err == nil && step.New != nil {
-		err = r.refuseTakenName(plan, step, live.Policies)
+		if found := r.checkName(plan, step, live.Policies); found.Refuses() {
+			err = found[0].Cause
+		}
 	}
 	if err != nil {
 		return err

@@ -113,20 +113,15 @@ func (r *policyResource) ModifyPlan(
 // claim records that the resource manages its policy. It adds an error and returns false if the policy is claimed
 // twice, either by two resources or by -replace, which plans a resource twice.
 func (r *policyResource) claim(plan, state *policyModel, diags *diag.Diagnostics) bool {
-	var conflict *policyModel
-	if state != nil && (plan == nil || plan.key() != state.key()) &&
-		r.Runtime.Claims.Add(state.key(), rmqchange.Destroys) != 0 {
-		conflict = state
+	var found rmqplan.Findings
+	if state != nil && (plan == nil || plan.key() != state.key()) {
+		found = rmqplan.CheckPolicyOwners(state.String(), r.Runtime.Claims.Add(state.key(), rmqchange.Destroys) != 0)
 	}
 	if plan != nil && r.Runtime.Claims.Add(plan.key(), rmqchange.Keeps) != 0 {
-		conflict = plan
+		found = rmqplan.CheckPolicyOwners(plan.String(), true)
 	}
-	if conflict != nil {
-		diags.AddError("Two resources manage one policy", fmt.Sprintf("This plan has %s twice. If only the address "+
-			"changed, add a moved block. If it is named in -replace, update it in place instead. Otherwise "+
-			"rename one.", conflict))
-	}
-	return conflict == nil
+	rmqchange.AddFindings(diags, found...)
+	return !found.Refuses()
 }
 
 var errNeedsPolicymaker = errors.New(`the provider's user may not write policies. Add "policymaker" to its tags`)
@@ -141,11 +136,10 @@ func (r *policyResource) checkWrite(
 	}
 	mayWrite, err := client.MayWritePolicies(ctx)
 	readOnly := err == nil && !mayWrite
-	if readOnly && !r.Runtime.PlansReadOnly(ctx, step.vhost, name, diags) {
-		rmqchange.AddBrokerError(diags, "Policies cannot be written", errNeedsPolicymaker)
-		return nil
-	}
-	if plan == nil {
+	found := rmqplan.CheckPolicymaker("", errNeedsPolicymaker, readOnly,
+		readOnly && r.Runtime.PlansReadOnly(ctx, step.vhost, name, diags))
+	rmqchange.AddFindings(diags, found...)
+	if found.Refuses() || plan == nil {
 		return nil
 	}
 	vhost := step.vhost
@@ -155,32 +149,22 @@ func (r *policyResource) checkWrite(
 		vhost = r.Runtime.DefaultVHost.ValueString()
 	} else if policies, err := client.View().Policies(ctx, vhost); err != nil {
 		return err
-	} else if err := r.refuseTakenName(plan, step, policies); err != nil {
-		rmqchange.AddBrokerError(diags, "The policy already exists", err)
-		return nil
-	} else if step.Old != step.New.Name && findPolicy(policies, step.New.Name) != nil {
-		diags.AddWarning("The policy exists and is adopted", fmt.Sprintf("RabbitMQ already has %s, exactly as "+
-			"configured. If another configuration manages it, choose another name.", plan))
+	} else {
+		found = r.checkName(plan, step, policies)
 	}
-	if readOnly {
+	rmqchange.AddFindings(diags, found...)
+	if found.Refuses() || readOnly {
 		return nil
 	}
 	refusal, err := client.ValidatePolicy(ctx, vhost, *step.New)
-	if refusal != "" {
-		diags.AddError("RabbitMQ refuses the policy", fmt.Sprintf("RabbitMQ would refuse %s: %s. Correct definition, "+
-			"pattern or apply_to, or enable the plugin that provides the setting.", plan, refusal))
-	}
+	rmqchange.AddFindings(diags, rmqplan.CheckPolicyTrial(plan.String(), refusal)...)
 	return err
 }
 
-// refuseTakenName refuses to overwrite another policy. An identical policy is adopted, because a killed apply may have
-// left it.
-func (r *policyResource) refuseTakenName(plan *policyModel, step policyStep, policies []rmqtopology.Policy) error {
-	live := findPolicy(policies, step.New.Name)
-	if live == nil || step.Old == step.New.Name || rmqplan.SamePolicy(live, step.New) {
-		return nil
-	}
-	return r.errExists(plan.String(), plan.ID)
+// checkName is [rmqplan.CheckPolicyName] for a step that writes a policy.
+func (r *policyResource) checkName(plan *policyModel, step policyStep, live []rmqtopology.Policy) rmqplan.Findings {
+	return rmqplan.CheckPolicyName(plan.String(), r.importBlock(plan.ID), step.Old, step.New,
+		findPolicy(live, step.New.Name))
 }
 
 // checkRisks reports a step's risks to messages. It returns the queues that are allowed to lose messages, because this

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -278,7 +279,7 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 			return err
 		}
 		if _, exists := livePermissions[plan.userInVHost()]; exists {
-			return r.errExists(plan.String(), plan.ID)
+			return rmqplan.ExistsError(plan.String(), r.importBlock(plan.ID))
 		}
 	}
 	return admin.PutPermissions(ctx, plan.userInVHost(), plan.patterns())

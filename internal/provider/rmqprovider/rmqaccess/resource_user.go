@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
@@ -192,7 +193,7 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 	case err != nil:
 		return err
 	case state == nil && exists:
-		return r.errExists(plan.String(), plan.ID)
+		return rmqplan.ExistsError(plan.String(), r.importBlock(plan.ID))
 	case state == nil:
 		user = rmqadmin.User{Name: plan.Name.ValueString(), PasswordHash: new(string)}
 	case !exists:

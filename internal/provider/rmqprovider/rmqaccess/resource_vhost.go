@@ -137,7 +137,7 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isC
 	case !exists:
 		err = admin.CreateVHost(ctx, vhost)
 	case isCreate:
-		err = r.errExists(plan.String(), plan.ID)
+		err = rmqplan.ExistsError(plan.String(), r.importBlock(plan.ID))
 	default:
 		err = admin.PutVHost(ctx, vhost)
 	}

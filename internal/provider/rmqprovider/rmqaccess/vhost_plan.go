@@ -3,18 +3,17 @@ package rmqaccess
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func (r *vhostResource) ModifyPlan(
@@ -66,8 +65,7 @@ func (m *vhostModel) refuseUnsupported(version string) error {
 		m.DeletionProtection.ValueBool(), version)
 }
 
-// checkDefaultType warns of queues that have the vhost's old default type. After the change, redeclaring such a queue
-// without a type fails. The broker does not show whether applications declare them that way.
+// checkDefaultType reports [rmqplan.CheckDefaultTypeChange].
 func (r *vhostResource) checkDefaultType(
 	ctx context.Context, view *rmqadmin.View, plan, state *vhostModel, diags *diag.Diagnostics,
 ) {
@@ -76,15 +74,14 @@ func (r *vhostResource) checkDefaultType(
 		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	queues = slices.DeleteFunc(queues, func(q rmqadmin.LiveQueue) bool {
-		return string(q.Type) != state.DefaultQueueType.ValueString() || q.Exclusive || q.AutoDelete
-	})
-	if len(queues) > 0 {
-		diags.AddAttributeWarning(path.Root("default_queue_type"), "Existing queues have the old default type",
-			fmt.Sprintf("In %s, the type stays %s for %s. After this change, an application that declares one "+
-				"of them without x-queue-type fails with 406 PRECONDITION_FAILED. Have applications state the type "+
-				"first.", plan, state.DefaultQueueType, rmqplan.NameQueues(queueNames(queues))))
+	var lasting []rmqtopology.Queue
+	for _, q := range queues {
+		if !q.Exclusive && !q.AutoDelete {
+			lasting = append(lasting, rmqtopology.Queue{Name: q.Name, Type: q.Type})
+		}
 	}
+	rmqchange.AddFindings(diags,
+		rmqplan.CheckDefaultTypeChange(plan.String(), state.DefaultQueueType.ValueString(), lasting)...)
 }
 
 // checkDelete reports the queues that would block the delete.

@@ -100,7 +100,7 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 		return err
 	}
 	if len(users) > 0 && !deleteInUse {
-		return errors.New(DescribeRecreateRefusal(want, users))
+		return errors.New(rmqplan.DescribeRecreateRefusal(want.VHost, want.Name, ListUsers(users)))
 	}
 	// Ignore cancellation, because an interruption would lose the bindings.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
@@ -120,14 +120,6 @@ func RecreateExchange(ctx context.Context, admin *rmqadmin.Client, want rmqadmin
 			"that no resource manages:\n%s", want.Name, rmqplan.ListBindings(lostBindings)))
 	}
 	return createErr
-}
-
-// DescribeRecreateRefusal explains why an exchange that is in use cannot be changed.
-func DescribeRecreateRefusal(want rmqadmin.LiveExchange, users []rmqadmin.ExchangeUser) string {
-	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
-		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
-		"and publishers must use the new name. To accept the loss instead, set delete_in_use = true",
-		want.Name, want.VHost, ListUsers(users))
 }
 
 // ListUsers describes the users of an exchange, one on each line.

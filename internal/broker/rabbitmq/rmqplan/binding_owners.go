@@ -1,0 +1,63 @@
+package rmqplan
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+)
+
+// In this file, bindingType is the name of the binding resource's type.
+
+// CheckRebind warns of a binding resource whose destination changes.
+func CheckRebind(vhost, from, to string) Findings {
+	return newWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", from, to), fmt.Sprintf("In vhost %q "+
+		"apply creates the new binding before it removes the old one. A message that is published in between reaches "+
+		"both. That lasts for as long as dead letters need the old binding.", vhost)).when(from != to)
+}
+
+// CheckHandover refuses to move a binding from another resource to a binding resource while its queue is in use. The
+// other resource would remove the binding first. usage is "" if the queue is idle.
+func CheckHandover(vhost, usage string, b rmqtopology.Binding) Findings {
+	return newRefusal(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination), fmt.Sprintf("In vhost "+
+		"%q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\nGive this "+
+		"resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
+		vhost, usage, ListBindings([]rmqtopology.Binding{b}))).when(usage != "")
+}
+
+// CheckBindingOwners refuses a plan in which a topic with exclusive_bindings and a binding resource would undo each
+// other's work.
+func CheckBindingOwners(vhost, destination, bindingType string, isExclusive, hasResource bool) Findings {
+	return newRefusal(fmt.Sprintf("The bindings of %q have two owners", destination), fmt.Sprintf("In vhost %q the topic "+
+		"has exclusive_bindings, so it would remove the binding of a %s. Give that resource an argument, such as "+
+		"arguments = { owner = \"terraform\" }. If its binding exists, apply that before you set exclusive_bindings.",
+		vhost, bindingType)).when(isExclusive && hasResource)
+}
+
+// CheckTurnExclusive names the bindings that apply removes if the plan turns exclusive_bindings on.
+func CheckTurnExclusive(vhost, topic string, unmanaged []rmqtopology.Binding) Findings {
+	return newWarning(fmt.Sprintf("Topic %q loses bindings", topic), fmt.Sprintf("With exclusive_bindings, apply removes "+
+		"these bindings in vhost %q:\n%s\nTo keep one, add it to bindings.", vhost, ListBindings(unmanaged)),
+	).at("exclusive_bindings").when(len(unmanaged) > 0)
+}
+
+// CheckLostBindings warns of live bindings that are not a topic's own. They are lost if it moves to another vhost.
+func CheckLostBindings(topic, bindingType string, live, own []rmqtopology.Binding) Findings {
+	lost := SubtractBindings(live, own)
+	return newWarning(fmt.Sprintf("Topic %q loses bindings", topic), fmt.Sprintf("The new queue gets only the bindings "+
+		"of this configuration. These are deleted with the old queue:\n%s\nAdd them to bindings, unless a %s already has "+
+		"them.", ListBindings(lost), bindingType)).when(len(lost) > 0)
+}
+
+// CheckKeptBindings warns that an update keeps imported bindings that the configuration lacks. Their owner is unknown:
+// a binding resource may manage them, and a publisher may rely on them. The parameter noun is "Topic" or "Queue".
+func CheckKeptBindings(noun, vhost, name, bindingType string, imported, configured []rmqtopology.Binding) Findings {
+	var kept []string
+	for _, b := range SubtractBindings(imported, configured) {
+		kept = append(kept, fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey))
+	}
+	return newWarning(fmt.Sprintf("%s %q has unmanaged bindings", noun, name), fmt.Sprintf("%s %q in vhost %q has "+
+		"imported bindings that its configuration lacks: %s. The first update after an import removes no binding, so they "+
+		"keep routing, unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.",
+		noun, name, vhost, strings.Join(kept, ", "), bindingType)).at("bindings").when(len(kept) > 0)
+}

@@ -1,0 +1,43 @@
+package rmqplan
+
+import (
+	"fmt"
+)
+
+// In this file, users has a line for each user of the exchange, and is "" if there is none.
+
+// DescribeRecreateRefusal explains why an exchange that is in use cannot be changed.
+func DescribeRecreateRefusal(vhost, name, users string) string {
+	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
+		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
+		"and publishers must use the new name. To accept the loss instead, set delete_in_use = true", name, vhost, users)
+}
+
+// CheckExchangeRecreate refuses to recreate an exchange that is in use.
+func CheckExchangeRecreate(vhost, name, users, advice string) Findings {
+	return newRefusal(fmt.Sprintf("Exchange %q cannot be changed while it is used", name),
+		DescribeRecreateRefusal(vhost, name, users)+"."+advice).when(users != "")
+}
+
+// CheckExchangeRename refuses a rename that has an obstacle, unless the plan runs as a user that may only read.
+func CheckExchangeRename(name string, obstacle error, isReadOnly bool) Findings {
+	return newRefusal(fmt.Sprintf("Exchange %q cannot be renamed", name), "").because(obstacle).
+		when(obstacle != nil && !isReadOnly)
+}
+
+// ExchangeMoves describes the rename of an exchange.
+func ExchangeMoves(vhost string, s Step, users string) Finding {
+	text := fmt.Sprintf("In vhost %q apply creates exchange %q with all bindings of %q, and deletes %[3]q once nothing "+
+		"refers to it. RabbitMQ then rejects messages that are published to the old name.", vhost, s.To, s.From)
+	if users != "" {
+		text += " It keeps working while any of these remain:\n" + users
+	}
+	return newWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
+}
+
+// CheckExchangeTrial refuses an exchange whose settings RabbitMQ refused in a trial.
+func CheckExchangeTrial(vhost, name, settings, refusal string) Findings {
+	return newRefusal("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+
+		"Change type or extra_arguments, or enable the plugin that provides them.", name, vhost, settings, refusal),
+	).when(refusal != "")
+}
