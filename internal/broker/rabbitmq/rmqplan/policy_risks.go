@@ -28,7 +28,8 @@ func CheckRisks(vhost string, c impact.Change, risks []impact.Risk, isDelete boo
 	var groups [][]impact.Risk
 	for _, risk := range risks {
 		index := slices.IndexFunc(groups, func(g []impact.Risk) bool {
-			return g[0].Kind == risk.Kind && g[0].Fix == risk.Fix && g[0].Accepted == risk.Accepted
+			return g[0].Kind == risk.Kind && g[0].Fix == risk.Fix && g[0].Accepted == risk.Accepted &&
+				g[0].OtherPolicy == risk.OtherPolicy
 		})
 		if index < 0 {
 			index, groups = len(groups), append(groups, nil)
@@ -60,6 +61,9 @@ func describeRisks(vhost string, c impact.Change, group []impact.Risk, isDelete 
 		return strings.TrimSpace(text.String())
 	case overrideAttribute == "":
 		fmt.Fprintf(&text, "%s.", risk.Fix)
+	case risk.OtherPolicy != "":
+		fmt.Fprintf(&text, "%s. To accept the loss, policy %q needs %s = true. Apply that first if the plan removes it.",
+			risk.Fix, risk.OtherPolicy, overrideAttribute)
 	case isDelete:
 		fmt.Fprintf(&text, "Keep the policy, or replace its settings first. To accept the loss, apply %s = true "+
 			"before you remove it.", overrideAttribute)

@@ -24,5 +24,8 @@ func TestRisks(t *testing.T) {
 		risks := slices.Repeat([]impact.Risk{{Kind: test.kind, Accepted: test.accepted, Problem: "p", Fix: "Fix"}}, 12)
 		expect(t, "risks", CheckRisks("/", impact.Change{Old: "p"}, risks, test.isDelete), test.want+"|- p\n- and 2 more")
 	}
+	other := []impact.Risk{{Kind: impact.Discards, OtherPolicy: "q"}}
+	expect(t, "another's risk", CheckRisks("/", impact.Change{Old: "p"}, other, false),
+		`Error: The change of a policy loses|policy "q" needs allow_message_loss`)
 	expect(t, "no risk", CheckRisks("/", impact.Change{}, nil, false), "")
 }

@@ -73,6 +73,8 @@ type Risk struct {
 	MaxMessages int64
 	// Accepted is true if the change opts out of this kind of risk.
 	Accepted bool
+	// OtherPolicy is set if the risk comes from a concurrent change. Only that policy can accept it.
+	OtherPolicy string
 }
 
 // VHost is a vhost before a change.
@@ -191,6 +193,11 @@ func (o object) risks(change Change, concurrent []Change, compare func(before, a
 			}
 			for _, r := range o.stepRisks(policies, next, compare) {
 				r.Accepted = r.Kind == Discards && next.AcceptsDiscards || r.Kind == Deletes && next.AcceptsDeletes
+				if i > 0 && next.New != nil {
+					r.OtherPolicy = next.New.Name
+				} else if i > 0 {
+					r.OtherPolicy = next.Old
+				}
 				if appliedMask != 0 {
 					r.Problem += fmt.Sprintf(", if %s follows %s", next, lastApplied)
 					r.Fix += ", or make the two changes in separate applies"

@@ -223,6 +223,9 @@ func TestRisks(t *testing.T) {
 				if kinds[r.Kind] != kind || !strings.Contains(r.Problem, text) || r.Accepted {
 					t.Errorf("got %+v, want %q", r, test.want[i])
 				}
+				if (r.OtherPolicy == "p") != strings.Contains(r.Problem, `"p" follows`) {
+					t.Errorf("the wrong policy would have to accept %+v", r)
+				}
 			}
 		})
 	}
