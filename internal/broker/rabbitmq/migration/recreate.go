@@ -86,14 +86,19 @@ func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
 		return nil
 	}
 	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.TempQueue.Name)
-	s.hasTemp = !deleted
-	return err
+	if s.hasTemp = !deleted; deleted || err != nil {
+		return err
+	}
+	return m.Client.RequireAnswer(ctx, m.VHost, m.names.TempQueue.Name)
 }
 
 // resume finishes an interrupted migration and returns the new state. If that migration was still moving messages to
 // the temporary queue, the caller must continue it instead.
 func (m *run) resume(ctx context.Context, s state) (state, error) {
-	err := errors.Join(m.dropHalfDeclared(ctx, &s), m.dropProbe(ctx, &s))
+	err := m.dropHalfDeclared(ctx, &s)
+	if err == nil {
+		err = m.dropProbe(ctx, &s)
+	}
 	if err == nil {
 		err = m.Client.RequireLeaders(ctx, m.VHost, m.Queue.Name, m.names.TempQueue.Name)
 	}

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -191,6 +192,38 @@ func TestResumingAKilledDeclaration(t *testing.T) {
 	}
 	y.request(http.MethodDelete, "queues/%s/orders", nil) // as the error advises
 	y.runTo(y.options())
+	y.settled(y.after())
+	y.exactly(y.deliveries(), ids, 0)
+}
+
+// The statistics of an earlier temporary queue can outlive it, and make a probe without a leader look healthy.
+func TestNothingIsRoutedToAKilledProbe(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, rmqtest.Shared(t), rmqtopology.Quorum)
+	ids, temp := y.fill(10), y.left(y.before()).names.TempQueue.Name
+	rmqtest.HalfDeclare(t, y.b, y.vhost, temp, topology.CanonicalJSON(y.after().Arguments))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	g := newGate(t, y.b, 0, func() {})
+	g.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		switch {
+		case r.Method == http.MethodGet && r.URL.Path == "/api/queues/"+y.vhost+"/"+temp:
+			_, _ = fmt.Fprintf(w, `{"name": %q, "vhost": %q, "type": "quorum", "state": "running", "messages": 3, `+
+				`"messages_ready": 3, "reductions": 5000}`, temp, y.vhost)
+		case r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/q/"+temp):
+			t.Errorf("the probe was bound: %s", r.URL.Path)
+			cancel()
+		default:
+			return false
+		}
+		return true
+	}
+	o := y.options()
+	o.Client = y.client(g.management, g.amqp)
+	if _, err := Run(ctx, o); !errors.As(err, new(*rmqadmin.NoLeaderError)) {
+		t.Fatalf("Run = %v", err)
+	}
+	y.runTo(y.options()) // the statistics are gone
 	y.settled(y.after())
 	y.exactly(y.deliveries(), ids, 0)
 }

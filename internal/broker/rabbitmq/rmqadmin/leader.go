@@ -60,6 +60,16 @@ func (c *Client) requireLeader(ctx context.Context, vhost, name string) error {
 	}
 }
 
+// RequireAnswer is [Client.RequireLeaders] for a queue that is about to get another queue's traffic. It trusts no
+// statistics, because they can be those of a deleted queue of the same name.
+func (c *Client) RequireAnswer(ctx context.Context, vhost, queue string) error {
+	answered, _, err := c.askLeader(ctx, vhost, queue)
+	if err == nil && !answered {
+		return &NoLeaderError{vhost, queue}
+	}
+	return err
+}
+
 // DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed Terraform run was declaring
 // it, so that it never had a message.
 func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (deleted bool, err error) {
