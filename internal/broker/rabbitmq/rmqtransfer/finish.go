@@ -47,7 +47,18 @@ func (m *mover) finish(ctx context.Context) error {
 		m.guard.reportOverflow(m)
 	}
 	m.report.Left = s.close(ctx)
+	if m.guard.requeuesByClosing() && len(s.heldTags) > 0 && m.report.Left >= 0 {
+		m.awaitRequeueAfterClose(ctx, m.report.Left+len(s.heldTags))
+	}
 	return errors.Join(err, m.publisher.Close(ctx))
+}
+
+// awaitRequeueAfterClose waits until want messages are ready again, because the next run would miss the others.
+func (m *mover) awaitRequeueAfterClose(ctx context.Context, want int) {
+	if s, err := openSource(ctx, m.opts); err == nil {
+		_ = s.awaitReady(want, lastExpiringRequeueTimeout) // some may have expired
+		_ = s.conn.Close(ctx)
+	}
 }
 
 // settleAll waits for the copies in flight, and fails them when ctx ends.

@@ -27,8 +27,10 @@ const (
 	nacksPerPoll   = 16
 	requeueTimeout = 5 * time.Second
 	requeuePoll    = 5 * time.Millisecond
-	// expiringRequeueTimeout replaces requeueTimeout in a hold queue.
-	expiringRequeueTimeout = 100 * time.Millisecond
+	// expiringRequeueTimeout replaces requeueTimeout in a hold queue. The last wait is longer, because it keeps no retry
+	// back.
+	expiringRequeueTimeout     = 100 * time.Millisecond
+	lastExpiringRequeueTimeout = time.Second
 	// maxStableCountPolls limits how often awaitStableCount polls a queue whose count keeps changing.
 	maxStableCountPolls = 10
 )
@@ -293,7 +295,9 @@ func (s *source) requeueHeld(mayExpire bool) error {
 		}
 	}
 	s.expectedReady = want
-	if err == nil && len(s.heldTags) > 1 && !mayExpire {
+	if err == nil && len(s.heldTags) > 0 && mayExpire {
+		_ = s.awaitReady(want, lastExpiringRequeueTimeout)
+	} else if err == nil && len(s.heldTags) > 1 {
 		// Ignore a failed wait, because the report gets the queue's final ready count in any case.
 		_ = s.awaitReady(want, requeueTimeout)
 	}
