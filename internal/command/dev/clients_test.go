@@ -87,14 +87,14 @@ func clients() map[string]client {
 			spec: nats, plain: "nats", tls: "tls", caVariable: "REDELIVER_NATS_CA_CERT",
 			settings: "REDELIVER_NATS_URL=SCHEME://user:hunter2@ADDRESS", half: "PO",
 			greeting: natsInfo("2.12.0", false), tlsGreeting: natsInfo("2.12.0", true),
-			starting: servers{"no leader": natsServer(10008, "JetStream system temporarily unavailable")},
+			starting: servers{"no leader": natsServer("2.12.0", 10008, "JetStream system temporarily unavailable")},
 			refusals: servers{
-				"not enabled": natsServer(10039, "JetStream not enabled for account"),
+				"not enabled": natsServer("2.12.0", 10039, "JetStream not enabled for account"),
 				"password": func(conn *net.TCPConn) {
 					answer(conn, natsInfo("2.12.0", false), "-ERR 'Authorization Violation'\r\n")
 				},
 			},
-			unusable: servers{"upgrade it": func(conn *net.TCPConn) { answer(conn, natsInfo("2.2.0", false), "PONG\r\n") }},
+			unusable: servers{"upgrade it": natsServer("2.2.0", 0, "")},
 		},
 		"redis": {
 			spec: redis, plain: "redis", tls: "rediss", caVariable: "REDELIVER_REDIS_CA_CERT",
@@ -153,10 +153,10 @@ func natsInfo(version string, needsTLS bool) string {
 }
 
 // natsServer answers each request with a JetStream error of status 503.
-func natsServer(code int, description string) func(*net.TCPConn) {
+func natsServer(version string, code int, description string) func(*net.TCPConn) {
 	body := fmt.Sprintf(`{"error":{"code":503,"err_code":%d,"description":%q}}`, code, description)
 	return func(conn *net.TCPConn) {
-		_, _ = io.WriteString(conn, natsInfo("2.12.0", false))
+		_, _ = io.WriteString(conn, natsInfo(version, false))
 		subscriptions := map[string]string{}
 		for lines := bufio.NewScanner(conn); lines.Scan(); {
 			switch words := append(strings.Fields(lines.Text()), ""); words[0] {
