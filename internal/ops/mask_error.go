@@ -1,10 +1,12 @@
 package ops
 
 import (
+	"hash/crc32"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // The patterns in this file mask the variable parts of an error, so that a summary can group similar errors. A group's
@@ -61,11 +63,21 @@ var (
 // maskError replaces the names, ids and numbers in an error. It keeps status codes and error codes.
 func maskError(line string) string {
 	line = mask(line, variableWords, isCode)
-	line = mask(line, nameInContext, func(before, name, _ string) bool {
+	slot := &recentErrors[crc32.ChecksumIEEE([]byte(line))%uint32(len(recentErrors))]
+	if recent := slot.Load(); recent != nil && recent.line == line {
+		return recent.masked
+	}
+	masked := maskedCompounds.ReplaceAllString(mask(line, nameInContext, func(before, name, _ string) bool {
 		return strings.HasSuffix(before, " ") && attributeWords.MatchString(name) || strings.Contains(name, "#")
-	})
-	return maskedCompounds.ReplaceAllString(line, "#")
+	}), "#")
+	slot.Store(&maskedError{line, masked})
+	return masked
 }
+
+// recentErrors caches the search for names, which is slow. Most errors of a queue differ only in their numbers.
+var recentErrors [256]atomic.Pointer[maskedError]
+
+type maskedError struct{ line, masked string }
 
 // mask writes # for each match that is not kept. In a match of [nameInContext], it replaces only the name.
 func mask(line string, pattern *regexp.Regexp, keep func(before, word, after string) bool) string {
