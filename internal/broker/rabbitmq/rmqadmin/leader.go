@@ -30,24 +30,28 @@ func (e *NoLeaderError) Error() string {
 // queue is not an error.
 func (c *Client) RequireLeaders(ctx context.Context, vhost string, queues ...string) error {
 	for _, name := range queues {
-		if err := c.requireLeader(ctx, vhost, name); err != nil {
+		if err := c.requireLeader(ctx, vhost, name, true); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *Client) requireLeader(ctx context.Context, vhost, name string) error {
+func (c *Client) requireLeader(ctx context.Context, vhost, name string, trustsStatistics bool) error {
 	for start := time.Now(); ; {
 		q, err := c.queue(ctx, vhost, name)
-		// A queue that reports reductions (Erlang's measure of a process's work) has a leader. Message counts of 0 do
-		// not prove that, because they may be left from a deleted queue of the same name.
-		if err != nil || q.Type != rmqtopology.Quorum || valueOrZero(q.Reductions) > 0 {
+		if err != nil || q.Type != rmqtopology.Quorum {
 			return ignoreNotFound(err)
 		}
-		list, err := c.countList.readFresh(ctx, vhost)
-		if err != nil || list[name].Total > 0 {
-			return err
+		if trustsStatistics {
+			// A queue that reports reductions (Erlang's measure of a process's work) has a leader. Message counts of 0
+			// do not prove that, because they may be left from a deleted queue of the same name.
+			if valueOrZero(q.Reductions) > 0 {
+				return nil
+			}
+			if list, err := c.countList.readFresh(ctx, vhost); err != nil || list[name].Total > 0 {
+				return err
+			}
 		}
 		if answered, _, err := c.askLeader(ctx, vhost, name); answered || err != nil {
 			return err
@@ -63,11 +67,7 @@ func (c *Client) requireLeader(ctx context.Context, vhost, name string) error {
 // RequireAnswer is [Client.RequireLeaders] for a queue that is about to get another queue's traffic. It trusts no
 // statistics, because they can be those of a deleted queue of the same name.
 func (c *Client) RequireAnswer(ctx context.Context, vhost, queue string) error {
-	answered, _, err := c.askLeader(ctx, vhost, queue)
-	if err == nil && !answered {
-		return &NoLeaderError{vhost, queue}
-	}
-	return err
+	return c.requireLeader(ctx, vhost, queue, false)
 }
 
 // DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed Terraform run was declaring
