@@ -2,6 +2,7 @@ package opsbrokers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -78,6 +80,32 @@ func TestPollingSeesChangesInFewRequests(t *testing.T) {
 		if worst := slices.MinFunc(statuses, ops.CompareUrgency); deleted && worst.Topic != statuses[0].Topic {
 			t.Errorf("%s is the most urgent topic", worst.Topic)
 		}
+	}
+}
+
+// refusingBroker fails each poll with err, unless that is nil.
+type refusingBroker struct {
+	opsbrokers.Broker
+	err error
+}
+
+func (refusingBroker) IsStarting(error) bool { return false }
+
+func (b refusingBroker) Statuses(_ context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
+	return slices.Repeat([]ops.Status{{Topic: "read"}}, len(manifests)), b.err
+}
+
+func TestOneBrokersErrorStaysWithItsTopics(t *testing.T) {
+	t.Parallel()
+	refusal := errors.New("wrong password")
+	all := opsbrokers.Brokers{"a": refusingBroker{err: refusal}, "b": refusingBroker{}}
+	manifests := []topology.Manifest{{Broker: "b"}, {Broker: "a"}}
+	got, err := all.Statuses(t.Context(), manifests)
+	if err != nil || got[0].Topic != "read" || !slices.Equal(got[1].Unchecked, []string{"wrong password"}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if _, err := all.Statuses(t.Context(), manifests[1:]); !errors.Is(err, refusal) {
+		t.Errorf("without a readable topic: %v", err)
 	}
 }
 

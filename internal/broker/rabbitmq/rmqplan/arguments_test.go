@@ -3,6 +3,7 @@ package rmqplan
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -128,5 +129,20 @@ func TestBeyondIsWhatAllQueuesHaveMore(t *testing.T) {
 	shown["b"]["x-max-length"] = "6"
 	if got := ExtraArguments([]rmqtopology.Queue{a, b}, shown); len(got) > 0 {
 		t.Errorf("no two queues agree, and yet: %v", got)
+	}
+}
+
+func TestAnArgumentMovesToAPolicy(t *testing.T) {
+	t.Parallel()
+	q := quorum(topology.Arguments{"x-max-length": int64(5)}).ViaPolicy()
+	for want, d := range map[string]topology.Difference{
+		"x-max-length: 5 moves to policy": {Key: "x-max-length", Live: "5"},
+		"as 5 instead of 7":               {Key: "x-max-length", Live: "7"},
+		"x-other: ":                       {Key: "x-other", Live: "7"},
+	} {
+		got := describeQueue(q, []topology.Difference{d})
+		if !strings.Contains(got, want) || strings.Contains(got, "moves") != (d.Key == "x-max-length") {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -103,6 +103,8 @@ func TestResourceRules(t *testing.T) {
 	managed := func(_ *Resource, f *Facts) { f.ManagedPolicies = []string{"p"} }
 	viaPolicy := func(r *Resource, _ *Facts) { r.Objects.Queues[0] = r.Objects.Queues[0].ViaPolicy() }
 	priority := func(n int) edit { return func(_ *Resource, f *Facts) { f.Policies.Value[0].Priority = n } }
+	pattern := func(p string) edit { return func(_ *Resource, f *Facts) { f.Policies.Value[0].Pattern = p } }
+	renamed := func(r *Resource, _ *Facts) { r.Objects.Queues[0].Name += "2" }
 	outranks := func(r *Resource, f *Facts) { f.Policies.Value = append(f.Policies.Value, *r.Objects.Queues[0].Policy) }
 	for _, test := range []struct {
 		want       string
@@ -160,6 +162,11 @@ func TestResourceRules(t *testing.T) {
 			priority(0),
 		},
 		{
+			"Error[settings_via]: Another policy matches|cannot be evaluated and may match", work, "",
+			[]edit{viaPolicy, policy("max-length", 5), managed, pattern(`^(?R)?x`)},
+			pattern("^x"),
+		},
+		{
 			"Warning[settings_via]: Another policy is overridden", work, "",
 			[]edit{viaPolicy, policy("max-length", 5), outranks},
 			acknowledged(WarningPolicy),
@@ -185,6 +192,15 @@ func TestResourceRules(t *testing.T) {
 			[]edit{argument("x-delivery-limit", 3)},
 			acknowledged(WarningDeliveryLimit),
 		},
+		{
+			"Warning: The queue drops messages at its delivery limit|limit of 3", dead, "",
+			[]edit{argument("x-delivery-limit", 3), inState, func(r *Resource, _ *Facts) {
+				r.Ignore = []string{"x-delivery-limit"}
+				delete(r.Objects.Queues[0].Arguments, "x-delivery-limit")
+			}},
+			func(_ *Resource, f *Facts) { f.Queues.Value["t-dlq"].Arguments["x-delivery-limit"] = "-1" },
+		},
+		{`Error: Vhost "/" has too many|needs 7`, work, "", []edit{inState, renamed, limit(6)}, limit(7)},
 		{`Error: Vhost "/" has too many queues|needs 6`, work, "", []edit{limit(5)}, limit(6)},
 		{`Error: Vhost "/" has too many|needs 7`, work, "", []edit{inState, argument("x-max-length", 5), limit(6)}, inState},
 		{"Warning: A quorum queue has one replica", work, "", []edit{inState, names("a", "b")}, names("a")},

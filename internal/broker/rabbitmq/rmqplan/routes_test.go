@@ -99,7 +99,15 @@ func TestRoutesOfRetries(t *testing.T) {
 		m, settings := routesOf(q, deadLettering("h", "", "q"))
 		return r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
 	}
+	byPolicy := func(key string) Findings {
+		q := rmqtopology.Queue{Name: "p"}
+		policies := []rmqtopology.Policy{{Name: "all", Pattern: "^p", Definition: topology.Arguments{key: ""}}}
+		r := Resource{Objects: rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}}
+		m, settings := routesOf(deadLettering("p", "", "p"))
+		return r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
+	}
 	rules{
+		`Warning: Dead-lettering forms a cycle|p -> p`:                                 {byPolicy("dead-letter-exchange"), byPolicy("overflow")},
 		`Error[ignore_arguments]: Messages of hold queue "h" are lost|reach queue "t"`: {hold("hash"), hold("")},
 		`Warning: Dead-lettering forms a cycle|q -> h -> q`:                            {loop(true), loop(false)},
 	}.check(t)
