@@ -60,7 +60,7 @@ func (e *LockLostError) Unwrap() error { return e.Err }
 
 // lock declares a queue that is exclusive to a new connection. The returned context ends with a [LockLostError] if the
 // lock is lost, or if the client leaves the management endpoint that it used when the run connected.
-func (m *run) lock(ctx context.Context, endpoint int) (lockCtx context.Context, release func(), err error) {
+func (m *run) lock(ctx context.Context, endpoint int) (_ context.Context, release func(), err error) {
 	conn, err := m.broker.Dial(ctx, " (migration of "+m.oldName()+")")
 	if err != nil {
 		return nil, nil, err
