@@ -20,9 +20,9 @@ import (
 const slotsInterval = 3 * time.Second
 
 // newClusterClient connects to the cluster of the node at o.Addr. It follows failovers until stop is called.
-func newClusterClient(ctx context.Context, o *redis.Options) (client *redis.ClusterClient, stop func()) {
+func newClusterClient(ctx context.Context, o *redis.Options) (_ *redis.ClusterClient, stop func()) {
 	v := &slotVote{tracker: tracker{next: o.Dialer}, nodes: map[string]*redis.Client{}}
-	client = redis.NewClusterClient(&redis.ClusterOptions{
+	client := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: []string{o.Addr}, Username: o.Username, Password: o.Password, TLSConfig: o.TLSConfig,
 		ReadTimeout: o.ReadTimeout, MaxRetries: -1, DialerRetries: 1, DisableIdentity: true, ContextTimeoutEnabled: true,
 		Protocol: o.Protocol, Dialer: v.dial,
