@@ -107,7 +107,8 @@ func TestRoutesOfRetries(t *testing.T) {
 		return r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
 	}
 	rules{
-		`Warning: Dead-lettering forms a cycle|p -> p`:                                 {byPolicy("dead-letter-exchange"), byPolicy("overflow")},
+		`Warning: Dead-lettering forms a cycle|p -> p`: {byPolicy("dead-letter-exchange"), byPolicy("overflow")},
+
 		`Error[ignore_arguments]: Messages of hold queue "h" are lost|reach queue "t"`: {hold("hash"), hold("")},
 		`Warning: Dead-lettering forms a cycle|q -> h -> q`:                            {loop(true), loop(false)},
 	}.check(t)
