@@ -104,15 +104,11 @@ func provisionOn(
 func TestHealthShowsTheWaitForATakeover(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true, Config: []string{"net_ticktime = 60"}})
-	var publishWait time.Duration
-	if !rmqtest.HasVersion(nodes[0], "4.0") {
-		publishWait = 90 * time.Second // a new connection gets no confirm until the broker gives up the leader's node
-	}
+	c := searchOn(rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true, Config: []string{"net_ticktime = 60"}}))
 	for _, fault := range []consumersearch.NodeFault{consumersearch.Partitioned, consumersearch.Killed} {
-		searchOn(nodes).Play(t, consumersearch.ClusterScenario{
+		c.Play(t, consumersearch.ClusterScenario{
 			Fault: fault, Leads: true, Sequenced: true, Strategy: topology.InPlace, Instances: 2,
-			BrokerWait: 150 * time.Second, PublishWait: publishWait,
+			BrokerWait: 150 * time.Second,
 		})
 	}
 }

@@ -37,8 +37,7 @@ type ClusterScenario struct {
 	Strategy  topology.Strategy
 	Instances int
 	// BrokerWait is how long the broker's own settings keep back the messages of a lost node's consumers.
-	// PublishWait is how long they keep back the confirms of a new connection.
-	BrokerWait, PublishWait time.Duration
+	BrokerWait time.Duration
 }
 
 // Retry returns the retry policy of the scenario's topic.
