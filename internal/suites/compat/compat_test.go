@@ -17,11 +17,12 @@ const (
 	b90bff2   release = "b90bff2"
 	r0bee47da release = "0bee47da"
 	dc70f74c  release = "dc70f74c"
-	latest            = dc70f74c
+	r19185e46 release = "19185e46"
+	latest            = r19185e46
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c}
+var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 

@@ -8,7 +8,8 @@
 //	schema_test.go     the provider's schema and functions
 //	flags_test.go      the commands and flags of redeliver
 //	headers_test.go    what consumers wrote into the headers of messages
-//	messages_test.go   exported dead letters, and retries that wait in Redis
+//	messages_test.go   exported dead letters, their carried fields, and retries that wait in Redis
+//	retries_test.go    the /retries protocol, as its server and as its client
 //	kafka_test.go      the records, commits and dead-letter cursors that are stored in Kafka
 //	dedupe_test.go     the duplicate guard's keys and values in Redis
 //	migration_test.go  the journal and the migrations that killed applies leave on RabbitMQ

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -19,6 +20,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
+
+// carried has the fields that travel in a header if a broker lacks them.
+var carried = redeliver.Outgoing{
+	Type: "payment.due", ContentType: "text/plain; charset=utf-8", ContentEncoding: "identity", ReplyTo: "replies",
+	CorrelationID: "a&b=ü", Priority: 5, MessageGroup: "eu",
+}
 
 // bodies returns the bodies of the exported dead letters.
 func bodies(broker string) []string {
@@ -62,6 +69,16 @@ func (r release) checkCommands(t *testing.T, broker string, env, selector []stri
 		if msg.ID != id && msg.Headers["x-message-id"] != id || msg.Headers["tenant"] != "eu" || msg.RetryCount != 0 {
 			r.broken(t, "their dead letter %q is replayed as %+v", body, msg)
 		}
+		fields := redeliver.Outgoing{
+			Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, ReplyTo: msg.ReplyTo,
+			CorrelationID: msg.CorrelationID, Priority: msg.Priority, MessageGroup: msg.MessageGroup,
+		}
+		if broker == "sqs" { // SQS has that field itself, but this emulator keeps it only on FIFO queues
+			fields.MessageGroup = carried.MessageGroup
+		}
+		if r.since(r19185e46) && !reflect.DeepEqual(fields, carried) {
+			r.broken(t, "their dead letter %q is replayed with the fields %+v", body, fields)
+		}
 	}
 }
 
@@ -75,7 +92,8 @@ func (r release) exportDeadLetters(t *testing.T, broker string, env []string, op
 	}
 	defer publisher.Close()
 	for i, body := range bodies(broker) {
-		msg := redeliver.Outgoing{ID: fmt.Sprint("m-", i), Body: []byte(body), Headers: map[string]any{"tenant": "eu"}}
+		msg := carried
+		msg.ID, msg.Body, msg.Headers = fmt.Sprint("m-", i), []byte(body), map[string]any{"tenant": "eu"}
 		if err := publisher.Publish(t.Context(), msg); err != nil {
 			t.Fatal(err)
 		}

@@ -135,6 +135,8 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 		for _, arg := range args {
 			if filepath.IsAbs(arg) { // a temporary file
 				name = strings.ReplaceAll(name, arg, filepath.Base(arg))
+			} else if strings.HasPrefix(arg, "http://") {
+				name = strings.ReplaceAll(name, arg, "URL")
 			}
 		}
 		now = append(now, fmt.Sprintf("%s: exit code %d", name, cmd.ProcessState.ExitCode()))

@@ -20,7 +20,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -53,6 +52,9 @@ func checkRabbitMQ(t *testing.T, r release) {
 	r.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
 	if r.since(dc70f74c) {
 		r.checkActionLog(t, env)
+	}
+	if r.since(r19185e46) {
+		r.checkRetries(t, env, broker.AMQPURL(vhost))
 	}
 }
 
@@ -101,9 +103,6 @@ func TestStateOfShards(t *testing.T) {
 
 func TestStateOfBrokerDelayed(t *testing.T) {
 	t.Parallel()
-	if b := rmqtest.Shared(t); !rmqtest.HasVersion(b, "4.3") {
-		testtier.Full(t) // make test-newest runs it
-	}
 	ca66f50.checkState(t, "rabbitmq-delayed", reach(t, rmqtest.AtLeast(t, "4.3"), "compat-delayed"))
 }
 

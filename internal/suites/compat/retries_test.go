@@ -1,0 +1,133 @@
+package compat_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+)
+
+const (
+	actionToken = "the-token-of-the-test"
+	// actionRequest is what the command posts to /retries, with an action and a handle.
+	actionRequest = `{"action":%q,"handles":[%q]}`
+)
+
+// checkRetries speaks the /retries protocol in both directions: the release's command asks this consumer, and this
+// command asks the release's consumer.
+func (r release) checkRetries(t *testing.T, env []string, url string) {
+	t.Helper()
+	topic := r.manifest("rabbitmq", "refunds")
+	r.askAsRelease(t, failingReplica(t, topic, url))
+
+	report := read(t, r.fixture("retries", "report.json"))
+	answers := map[string][]byte{"": report}
+	for _, action := range []string{"retry", "dead_letter"} {
+		answers[fmt.Sprintf(actionRequest, action, waitingHandle(report))] = read(t, r.fixture("retries", action+".json"))
+	}
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		answer, isKnown := answers[string(body)]
+		isAllowed := request.Method == http.MethodGet || request.Header.Get("Authorization") == "Bearer "+actionToken
+		if !isKnown || !isAllowed || request.URL.Path != "/retries" {
+			r.broken(t, "their consumer refuses %s %s %s", request.Method, request.URL, body)
+		}
+		_, _ = w.Write(answer)
+	}))
+	defer old.Close()
+	r.checkOutput(t, "retries.txt", append(env, "REDELIVER_ACTION_TOKEN="+actionToken), [][]string{
+		{"retries", "summary", topic, "--replica", old.URL},
+		{"retries", "inspect", topic, "--replica", old.URL},
+		{"retries", "run", topic, "--replica", old.URL, "--reason", "boom"},
+		{"retries", "dead-letter", topic, "--replica", old.URL, "--id", "m-0"},
+	})
+}
+
+// askAsRelease lists, retries and dead-letters a replica's message, and compares the answers with the release's.
+func (r release) askAsRelease(t *testing.T, replica http.Handler) {
+	t.Helper()
+	ask := func(method, body string) response {
+		request := httptest.NewRequestWithContext(t.Context(), method, "/retries", strings.NewReader(body))
+		if method == http.MethodPost {
+			request.Header.Set("Authorization", "Bearer "+actionToken)
+		}
+		answer := httptest.NewRecorder()
+		replica.ServeHTTP(answer, request)
+		return response{answer.Code, answer.Header().Get("Content-Type"), answer.Body.Bytes()}
+	}
+	compare := func(name string, now response) {
+		file := r.fixture("retries", name+".json")
+		if r.updating() {
+			write(t, file, now.body)
+		}
+		old := response{http.StatusOK, "application/json", read(t, file)}
+		for _, line := range missing(old.describe(t), now.describe(t)) {
+			r.broken(t, "the answer %q of /retries has no %q any more", name, line)
+		}
+	}
+	for _, action := range []string{"retry", "dead_letter"} {
+		var report response
+		testkit.WaitFor(t, func() (bool, string) {
+			report = ask(http.MethodGet, "")
+			return waitingHandle(report.body) != "", string(report.body)
+		})
+		compare("report", report)
+		answer := ask(http.MethodPost, fmt.Sprintf(actionRequest, action, waitingHandle(report.body)))
+		if compare(action, answer); !strings.Contains(string(answer.body), `"status":"done"`) {
+			r.broken(t, "their action %q is answered with %s", action, answer.body)
+		}
+	}
+}
+
+// waitingHandle returns the handle of a report's only message, or "" if that message does not wait in the consumer.
+func waitingHandle(text []byte) string {
+	var report struct {
+		Messages []struct {
+			Handle string `json:"handle"`
+			Place  string `json:"place"`
+		} `json:"messages"`
+	}
+	if json.Unmarshal(text, &report) != nil || len(report.Messages) != 1 || report.Messages[0].Place != "consumer" {
+		return ""
+	}
+	return report.Messages[0].Handle
+}
+
+// failingReplica starts a consumer with one message that always fails, and returns its probes.
+func failingReplica(t *testing.T, topic, url string) http.Handler {
+	t.Helper()
+	config := rabbitmq.Config{
+		URL: url, Manifest: load(t, topic),
+		Consumer: redeliver.Config{
+			Logger: slog.New(slog.DiscardHandler), ActionToken: func() (string, error) { return actionToken, nil },
+		},
+		Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.Type != "due" { // another check has left it
+				return redeliver.Ack()
+			}
+			return redeliver.RetryAfter(2*time.Minute, errors.New("boom"))
+		}),
+	}
+	publisher, err := rabbitmq.OpenPublisher(t.Context(), config)
+	testkit.Must(t, err)
+	defer publisher.Close()
+	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "m-0", Type: "due", RoutingKey: "refund.due"}))
+	consumer, err := rabbitmq.Open(t.Context(), config)
+	testkit.Must(t, err)
+	var running sync.WaitGroup
+	running.Go(func() { _ = consumer.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	return redeliver.HealthHandler(consumer)
+}
