@@ -93,8 +93,8 @@ type Outgoing struct {
 
 	// These are the properties of [Message]. Only RabbitMQ delivers by Priority, and not on a sequenced topic.
 	Type, ContentType, ContentEncoding, CorrelationID, ReplyTo string
-	// A Priority of 0 is the lowest. A quorum queue of RabbitMQ 4.3 ranks other clients' messages without a priority at
-	// 4, so set 4 to keep level with them.
+	// A Priority of 0 sends no priority. A quorum queue of RabbitMQ 4.3 ranks such a message at 4, so 1 to 3 rank below
+	// it there. Use 5 or more for urgent messages.
 	Priority uint8
 }
 

@@ -2,6 +2,10 @@ package rabbitmq_test
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -12,24 +16,29 @@ import (
 )
 
 // A quorum queue of RabbitMQ 4.3 ranks a message without a priority at 4.
-func TestLowPriorityGoesBeforeZero(t *testing.T) {
+func TestDefaultMessagesKeepTheirPlaceAmongOtherClients(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	if !rmqtest.HasVersion(w.broker, "4.3") {
-		t.Skip("quorum queues tell low priorities apart from RabbitMQ 4.3")
-	}
-	w.mustPublish(w.publisherAt(w.urlAs(topology.AccessPublisher)),
-		redeliver.Outgoing{ID: "before"}, redeliver.Outgoing{ID: "urgent", Priority: 1}, redeliver.Outgoing{ID: "after"})
-	if first := w.drained("orders", "before", "urgent", "after")[0]; first.MessageId != "urgent" {
-		t.Errorf("message %q is delivered first", first.MessageId)
+	p := w.publisherAt(w.urlAs(topology.AccessPublisher))
+	w.mustPublish(p, redeliver.Outgoing{ID: "0"})
+	w.publish("1")
+	w.mustPublish(p, redeliver.Outgoing{ID: "2"})
+	w.publish("3")
+	for i, d := range w.drained("orders", "0", "1", "2", "3") {
+		if d.MessageId != strconv.Itoa(i) {
+			t.Errorf("message %s is delivered in place %d", d.MessageId, i)
+		}
 	}
 }
 
 func TestCopiesKeepAPriorityOfZeroAndItsAbsence(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, parking)
-	w.mustPublish(w.publisherAt(w.urlAs(topology.AccessPublisher)), redeliver.Outgoing{ID: "zero"})
-	w.publish("none")
+	w.mustPublish(w.publisherAt(w.urlAs(topology.AccessPublisher)), redeliver.Outgoing{ID: "none"})
+	// amqp091-go cannot send a priority of 0.
+	rmqtest.Request(t, w.broker, http.MethodPost, "/api/exchanges/"+url.PathEscape(w.vhost)+"/amq.default/publish",
+		json.RawMessage(`{"routing_key": "orders", "payload": "", "payload_encoding": "string",
+			"properties": {"message_id": "zero", "priority": 0}}`))
 	c := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 		return redeliver.Park(errBoom)
 	})

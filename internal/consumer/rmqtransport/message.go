@@ -17,9 +17,7 @@ func fillDelivery(d *consumer.Delivery, delivery *amqp091.Delivery, now time.Tim
 	d.Received = now
 	d.Count = rmqtopology.DeliveryCount(delivery.Headers, delivery.Redelivered, quorum43)
 	d.Message = MessageOf(delivery)
-	if empty := amqp.EmptyOf(delivery); empty == amqp.EmptyPriority {
-		d.Entry = amqp.EmptyPriority // nearly every message; a constant needs no allocation
-	} else if empty != 0 {
+	if empty := amqp.EmptyOf(delivery); empty != 0 {
 		d.Entry = empty
 	}
 }

@@ -39,11 +39,6 @@ func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done f
 		Headers: amqp.Table(msg.Headers), Body: msg.Body, MessageId: msg.ID, Timestamp: msg.Timestamp, Type: msg.Type, ContentType: msg.ContentType,
 		ContentEncoding: msg.ContentEncoding, CorrelationId: msg.CorrelationID, ReplyTo: msg.ReplyTo, Priority: msg.Priority,
 	}
-	// Send a priority of 0 too, because RabbitMQ 4.3 would rank the message at 4. On a sequenced topic all messages need
-	// the same rank, also those of publishers that send no priority.
-	if msg.Headers[topology.HeaderOrderingKey] == nil {
-		amqp.EmptyPriority.Send(&publishing)
-	}
 	s.out.Publish(route.Exchange, route.RoutingKey, publishing, func(err error) { done(sendError(route, err)) })
 }
 

@@ -86,6 +86,8 @@ type topic struct {
 	replay    func(redeliver.ReplayOptions) (redeliver.ReplayReport, error)
 	// sendForeign publishes with the broker's own client, and returns what a handler must get.
 	sendForeign func() []redeliver.Message
+	// stored describes a queue's message as the broker's own client reads it. It returns nil if the queue is empty.
+	stored func(queue string) []string
 	// renews, if set, reports whether a message cannot keep its timestamp.
 	renews func(*redeliver.Message) bool
 	// migrate recreates the work queue. checkStored compares what a Message does not show. Each may be nil.
@@ -162,6 +164,7 @@ func onRabbitMQ(t *testing.T, v variant) *topic {
 			return replay(options)
 		}
 	}
+	o.stored = func(queue string) []string { return storedOnRabbitMQ(t, b, vhost, queue) }
 	o.sendForeign = func() []redeliver.Message {
 		want := redeliver.Message{
 			Body: []byte("\xff\x00"), ID: "foreign", AppID: "shop", UserID: b.Username(), Expiration: "3600000",
@@ -230,6 +233,7 @@ func onSQS(t *testing.T, v variant) *topic {
 	}
 	// SQS renews the timestamp if it moves a message of a FIFO queue, and a copy needs an attribute to keep it.
 	o.renews = func(m *redeliver.Message) bool { return s.FIFO || m.Headers["price"] != nil || m.Type == "full" }
+	o.stored = func(queue string) []string { return storedOnSQS(service, queue) }
 	o.sendForeign = func() []redeliver.Message {
 		typed := func(kind, text string) types.MessageAttributeValue {
 			return types.MessageAttributeValue{DataType: &kind, StringValue: &text}
@@ -283,6 +287,7 @@ func onNATS(t *testing.T, v variant) *topic {
 		return nats.Config{URL: server.URL(), Manifest: m, Handler: h, Consumer: quiet}
 	}, nats.Open, nats.OpenPublisher, nats.Replay)
 	o.env, o.base.RoutingKey = []string{"REDELIVER_NATS_URL=" + server.URL()}, "order.created"
+	o.stored = func(queue string) []string { return storedOnNATS(t, server, queue) }
 	o.sendForeign = func() []redeliver.Message {
 		_, js := server.Connect(t)
 		for _, m := range []*natsio.Msg{{Subject: "order.empty"}, {
@@ -311,6 +316,7 @@ func onRedis(t *testing.T, v variant) *topic {
 		return redis.Config{URL: server.URL(), Manifest: m, Handler: h, Consumer: quiet}
 	}, redis.Open, redis.OpenPublisher, redis.Replay)
 	o.env = []string{"REDELIVER_REDIS_URL=" + server.URL()}
+	o.stored = func(queue string) []string { return storedOnRedis(t, server, queue) }
 	o.sendForeign = func() []redeliver.Message {
 		add := func(fields ...any) string {
 			id, err := server.Connect(t).Do(t.Context(), append([]any{"xadd", "orders", "*"}, fields...)...).Text()
@@ -353,6 +359,7 @@ func onKafka(t *testing.T, v variant) *topic {
 		}},
 	}
 	client, admin := cluster.Admin(t, kgo.ConsumeTopics(s.DeadLetterQueue), kgo.FetchMaxWait(delay/10))
+	o.stored = func(queue string) []string { return storedOnKafka(t, cluster, queue) }
 	o.sendForeign = func() []redeliver.Message {
 		for _, r := range records {
 			r.Topic = s.Topic

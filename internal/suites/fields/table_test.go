@@ -16,7 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
-var update = flag.Bool("update", false, "rewrite the table of fields in the publishing guide")
+var update = flag.Bool("update", false, "rewrite the golden files, and the table of fields in the publishing guide")
 
 func TestFields(t *testing.T) {
 	t.Parallel()

@@ -37,9 +37,7 @@ func (e Empty) Record(d *amqp091.Delivery) { d.MessageCount = uint32(e) }
 
 // Send makes a message have these properties even if they are empty.
 func (e Empty) Send(msg *amqp091.Publishing) {
-	if e == EmptyPriority { // nearly every message, so save the allocation
-		msg.UserId = "\x00\x08\x00"
-	} else if e != 0 {
+	if e != 0 {
 		msg.UserId = string([]byte{0, byte(e >> 8), byte(e)}) //nolint:gosec // both bytes
 	}
 }
