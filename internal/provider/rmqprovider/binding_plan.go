@@ -72,6 +72,8 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 	}
 	switch {
 	case isUnchanged:
+		isRemoved := r.Runtime.Claims.Has(oldObjects[0].Key(), rmqchange.RenamesFrom)
+		rmqchange.AddFindings(diags, rmqplan.CheckRemovedByQueue(vhost, b, isRemoved)...)
 	case state == nil || !state.VHost.Equal(plan.VHost):
 		r.checkExisting(ctx, plan, b, diags)
 		r.Runtime.WarnOfDuplicates(ctx, vhost, bindings, nil, false, diags)

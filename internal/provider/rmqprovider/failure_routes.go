@@ -26,18 +26,20 @@ import (
 // attribute names. Any other topic that shares the queue creates the binding itself, and stores it as a shared route.
 const sharedRoutesKey = "shared_routes"
 
-func sharedRoutes(ctx context.Context, private tfutil.PrivateState) (routes []rmqtopology.Binding) {
-	text, _ := private.GetKey(ctx, sharedRoutesKey)
+func storedBindings(ctx context.Context, private tfutil.PrivateState, key string) (routes []rmqtopology.Binding) {
+	text, _ := private.GetKey(ctx, key)
 	_ = json.Unmarshal(text, &routes) // the key is usually absent
 	return routes
 }
 
-func setSharedRoutes(ctx context.Context, private tfutil.PrivateState, routes []rmqtopology.Binding, diags *diag.Diagnostics) {
+func storeBindings(
+	ctx context.Context, private tfutil.PrivateState, key string, routes []rmqtopology.Binding, diags *diag.Diagnostics,
+) {
 	var text []byte // removes the key
 	if len(routes) > 0 {
 		text, _ = json.Marshal(routes)
 	}
-	diags.Append(private.SetKey(ctx, sharedRoutesKey, text)...)
+	diags.Append(private.SetKey(ctx, key, text)...)
 }
 
 // failureRoutes returns the vhost of a topic, and the bindings through which it reaches its dead-letter and parked queues.
@@ -186,10 +188,10 @@ func (r *topicResource) bindFailureQueues(
 	if err != nil {
 		return nil, err
 	}
-	oldRoutes := sharedRoutes(ctx, resp.Private)
+	oldRoutes := storedBindings(ctx, resp.Private, sharedRoutesKey)
 	allRoutes := rmqplan.SubtractBindings(slices.Concat(oldRoutes, missingRoutes), nil)
 	// Save both the old and the new routes now, so that the topic still tracks them if the update fails.
-	setSharedRoutes(ctx, resp.Private, allRoutes, &resp.Diagnostics)
+	storeBindings(ctx, resp.Private, sharedRoutesKey, allRoutes, &resp.Diagnostics)
 	_, routes, _ := failureRoutes(manifest)
 	ownRoutes := rmqplan.IntersectBindings(allRoutes, routes)
 	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)

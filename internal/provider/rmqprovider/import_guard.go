@@ -2,14 +2,17 @@ package rmqprovider
 
 import (
 	"context"
+	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // refuseRecreateOnImport reports [rmqplan.CheckRecreateOnImport].
@@ -21,13 +24,53 @@ func refuseRecreateOnImport(
 		rmqplan.CheckRecreateOnImport(vhost, queue, tfutil.WasImported(ctx, req.Private), adopt.ValueBool())...)
 }
 
-// warnOfKeptBindings reports [rmqplan.CheckKeptBindings] in the first update after an import.
-func warnOfKeptBindings(
-	ctx context.Context, noun, vhost, name string, state, plan types.Set, private tfutil.PrivateState,
-	diags *diag.Diagnostics,
+// postponedBindingsKey has, in the private state, the bindings that the first update after an import left for the next.
+const postponedBindingsKey = "postponed_bindings"
+
+// planImportedBindings handles the bindings that the first update after an import drops from the state. That update
+// removes none, because Terraform does not say whether a configuration ever had them. If the update looks like an edit
+// of the bindings, the next refresh returns them to the state. Otherwise they become unmanaged.
+func planImportedBindings(
+	ctx context.Context, noun, vhost, name string, state, plan types.Set, req resource.ModifyPlanRequest,
+	resp *resource.ModifyPlanResponse,
 ) {
-	if tfutil.WasImported(ctx, private) && tfutil.FullyKnown(plan) {
-		rmqchange.AddFindings(diags, rmqplan.CheckKeptBindings(noun, vhost, name, bindingTypeName,
-			bindingsOf(state, "", ""), bindingsOf(plan, "", ""))...)
+	if !tfutil.WasImported(ctx, req.Private) || !tfutil.FullyKnown(plan) {
+		return
+	}
+	imported, configured := bindingsOf(state, "", ""), bindingsOf(plan, "", "")
+	var list types.Set
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("bindings"), &list)...)
+	isOnlyChange := !list.IsNull() && matchesExcept("bindings", req.Config.Raw, req.State.Raw)
+	added := rmqplan.SubtractBindings(configured, imported)
+	postponed := slices.DeleteFunc(rmqplan.SubtractBindings(imported, configured), func(old rmqtopology.Binding) bool {
+		isReplaced := slices.ContainsFunc(added, func(b rmqtopology.Binding) bool { return b.Source == old.Source })
+		return tfutil.IsImporting(ctx, req.Private) || !isReplaced && !isOnlyChange
+	})
+	storeBindings(ctx, resp.Private, postponedBindingsKey, postponed, &resp.Diagnostics)
+	rmqchange.AddFindings(&resp.Diagnostics, slices.Concat(
+		rmqplan.CheckPostponedBindings(noun, vhost, name, postponed),
+		rmqplan.CheckKeptBindings(noun, vhost, name, bindingTypeName, imported, slices.Concat(configured, postponed)),
+	)...)
+}
+
+// matchesExcept reports whether the state has every value that the configuration sets, except for one attribute.
+func matchesExcept(attribute string, config, state tftypes.Value) bool {
+	var configured, stored map[string]tftypes.Value
+	if config.IsNull() || config.As(&configured) != nil || state.IsNull() || state.As(&stored) != nil {
+		return config.IsNull() || config.Equal(state)
+	}
+	for name, value := range configured {
+		if other, ok := stored[name]; name != attribute && (!ok || !matchesExcept("", value, other)) {
+			return false
+		}
+	}
+	return true
+}
+
+// restorePostponedBindings moves the bindings that [planImportedBindings] stored to a state's bindings.
+func restorePostponedBindings(ctx context.Context, bindings *types.Set, resp *resource.ReadResponse) {
+	if postponed := storedBindings(ctx, resp.Private, postponedBindingsKey); len(postponed) > 0 {
+		*bindings = bindingSet(append(rmqplan.SubtractBindings(bindingsOf(*bindings, "", ""), postponed), postponed...))
+		storeBindings(ctx, resp.Private, postponedBindingsKey, nil, &resp.Diagnostics)
 	}
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -26,7 +25,6 @@ var odd = []string{
 // TestOddNames provisions and imports names that hold what AMQP allows: as topic, dead-letter queue, exchange, routing
 // key, argument and vhost.
 func TestOddNames(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.vhost += ` /@%?#;ü"'`
 	path := "/api/vhosts/" + url.PathEscape(b.vhost)
@@ -114,7 +112,6 @@ output "ids" {
 func escaped(text string) string { return strings.ReplaceAll(text, "%", "%%") }
 
 func TestImportRefusesIDsItCannotRead(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders("") + shop + `
 resource "redeliver_rabbitmq_binding" "shop" {
@@ -146,7 +143,6 @@ resource "redeliver_rabbitmq_binding" "shop" {
 }
 
 func TestImportOfAQueueThatDiffersShowsWhatDiffers(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "queues/%s/orders", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "classic", "x-message-ttl": 1000}})
 	b.request("PUT", "queues/%s/orders-dlq", map[string]any{"durable": true, "arguments": map[string]any{"x-queue-type": "quorum", "x-delivery-limit": 5}})
@@ -270,6 +266,95 @@ resource "redeliver_rabbitmq_binding" "shop" {
 		tftest.Expect(t, bindings, `"to.orders"`, `"new"`, `"shop"`)
 		tftest.ExpectNot(t, bindings, `"own"`)
 	})
+}
+
+// The import changes nothing, so the user's first edit is the first update.
+func TestBindingThatIsRemovedAfterAnImportGoes(t *testing.T) {
+	const (
+		kept   = `{ exchange = "amq.topic", routing_key = "kept" }`
+		old    = `, { exchange = "amq.topic", routing_key = "order.*" }`
+		config = `
+locals {
+  narrowed = [` + kept + old + `]
+  shorter  = [` + kept + old + `]
+}
+resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
+  convention = "custom"
+  name       = "failed"
+  bindings   = local.shorter
+}
+resource "redeliver_rabbitmq_hold_ladder" "wait" {
+  convention      = "custom"
+  name            = "wait"
+  delays          = ["15s"]
+  extra_arguments = { "x-dead-letter-exchange" = "" }
+  bindings        = local.narrowed
+}
+resource "redeliver_rabbitmq_topic" "all" {
+  for_each           = { orders = local.narrowed, mails = local.shorter }
+  convention         = "custom"
+  name               = each.key
+  queue_type         = "classic"
+  allow_message_loss = true
+  retry              = { max_retries = 10, delays = ["5s", "30s", "2m"] }
+  bindings           = each.value
+}
+`
+	)
+	eachWayToImport(t, config, func(t *testing.T, b *bundle, c *commandLine, reimport func(map[string]string)) {
+		reimport(map[string]string{
+			`redeliver_rabbitmq_topic.all["orders"]`:      "orders?convention=custom",
+			`redeliver_rabbitmq_topic.all["mails"]`:       "mails?convention=custom",
+			"redeliver_rabbitmq_hold_ladder.wait":         "wait?convention=custom",
+			"redeliver_rabbitmq_dead_letter_queue.failed": "failed?convention=custom",
+		})
+		tftest.Expect(t, c.Apply(), "0 added, 0 changed")
+		c.Write("import.tf", "")
+		b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]string{"routing_key": "partner"})
+
+		c.Edit("shorter  = ["+kept+old, "shorter  = ["+kept)
+		c.Edit("order.*", "order.paid")
+		first := c.Apply()
+		tftest.Expect(t, c.Apply(), "4 changed")
+		tftest.Expect(t, first, "needs a second apply")
+		bindings := string(b.request("GET", "bindings/%s", nil))
+		tftest.Expect(t, bindings, `"kept"`, `"order.paid"`, `"partner"`)
+		tftest.ExpectNot(t, bindings, `"order.*"`)
+		tftest.Expect(t, c.Plan(), "No changes")
+	})
+}
+
+// After the command, a new binding looks like a replacement of the binding that a binding resource has.
+func TestImportRemovesNoBindingOfAnotherResource(t *testing.T) {
+	b := setup(t)
+	const own, shop = `{ exchange = "amq.topic", routing_key = "own" }`, `{ exchange = "amq.topic", routing_key = "shop" }`
+	c := b.commandLine(b.provider + `
+resource "redeliver_rabbitmq_topic" "orders" {
+  name               = "orders"
+  allow_message_loss = true
+  retry              = { delays = ["5s"] }
+  bindings           = []
+}
+resource "redeliver_rabbitmq_binding" "shop" {
+  source      = "amq.topic"
+  destination = redeliver_rabbitmq_topic.orders.name
+  routing_key = "shop" # more
+}
+`)
+	c.Apply()
+	c.Must("state", "rm", "redeliver_rabbitmq_topic.orders")
+	c.Must("import", "redeliver_rabbitmq_topic.orders", b.vhost+"/orders")
+	c.Edit("[]", "["+own+"]")
+	c.Apply()
+	tftest.Expect(t, c.ApplyFails(), `A binding of "orders" has two owners`)
+
+	c.Edit(own, own+", "+shop)
+	c.Edit("# more", "\narguments = { owner = \"terraform\" }")
+	c.Apply()
+	c.Edit(", "+shop, "")
+	c.Apply()
+	tftest.Expect(t, string(b.request("GET", "bindings/%s", nil)), `"shop"`)
+	tftest.Expect(t, c.Plan(), "No changes")
 }
 
 func TestImportDoesNotRecreateAQueue(t *testing.T) {

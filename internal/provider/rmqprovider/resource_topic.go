@@ -137,7 +137,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		return
 	}
 	r.create(ctx, &plan, withRoutes(objects, ownRoutes), plan.referencedQueues(ctx), resp, func([]string) {
-		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
+		storeBindings(ctx, resp.Private, sharedRoutesKey, ownRoutes, &resp.Diagnostics)
 	})
 }
 
@@ -167,6 +167,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}) {
 		return
 	}
+	restorePostponedBindings(ctx, &state.Bindings, resp)
 	objects, err := state.baseObjects(ctx)
 	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
@@ -189,7 +190,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	exchanges, err = markLostRoutes(ctx, admin, vhost, sharedRoutes(ctx, req.Private), exchanges)
+	exchanges, err = markLostRoutes(ctx, admin, vhost, storedBindings(ctx, req.Private, sharedRoutesKey), exchanges)
 	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
 		return
@@ -237,7 +238,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
 	if err == nil && r.update(ctx, &plan, c, resp) {
-		setSharedRoutes(ctx, resp.Private, ownRoutes, &resp.Diagnostics)
+		storeBindings(ctx, resp.Private, sharedRoutesKey, ownRoutes, &resp.Diagnostics)
 	}
 }
 
@@ -285,7 +286,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		}, objects.Exchanges, &resp.Diagnostics)
 	}
 	if err == nil {
-		err = r.unbindFailureQueues(ctx, &state, sharedRoutes(ctx, req.Private), &resp.Diagnostics)
+		err = r.unbindFailureQueues(ctx, &state, storedBindings(ctx, req.Private, sharedRoutesKey), &resp.Diagnostics)
 	}
 	if err != nil {
 		r.Runtime.AddRefusal(&resp.Diagnostics, "Could not delete the topic", err)

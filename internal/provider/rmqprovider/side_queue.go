@@ -85,8 +85,8 @@ func (l *sideLifecycle) planObjects(
 			refuseRecreateOnImport(ctx, c.VHost, state.side().Name.ValueString(), m.AdoptExisting, req, resp)
 		}
 		if m.isCustom() {
-			warnOfKeptBindings(ctx, "Queue", c.VHost, plan.side().Name.ValueString(), state.side().Bindings,
-				plan.side().Bindings, req.Private, diags)
+			planImportedBindings(ctx, "Queue", c.VHost, plan.side().Name.ValueString(), state.side().Bindings,
+				plan.side().Bindings, req, resp)
 		}
 	}
 	if m.isCustom() {
@@ -125,6 +125,7 @@ func (l *sideLifecycle) Create(ctx context.Context, req resource.CreateRequest, 
 func (l *sideLifecycle) readRoutes(
 	ctx context.Context, view *rmqadmin.View, state sideQueue, resp *resource.ReadResponse,
 ) {
+	restorePostponedBindings(ctx, &state.side().Bindings, resp)
 	objects, err := state.objects(ctx, l.role, nil)
 	AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
 	if err != nil {

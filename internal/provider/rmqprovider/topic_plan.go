@@ -83,8 +83,8 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	if requiresReplace {
 		r.planReplacement(ctx, plan, state, req, resp)
 	} else if state != nil && !plan.ExclusiveBindings.ValueBool() {
-		warnOfKeptBindings(ctx, "Topic", state.VHost.ValueString(), state.Name.ValueString(), state.Bindings,
-			plan.Bindings, req.Private, &resp.Diagnostics)
+		planImportedBindings(ctx, "Topic", state.VHost.ValueString(), state.Name.ValueString(), state.Bindings,
+			plan.Bindings, req, resp)
 	}
 	if state != nil {
 		tfutil.WarnOfRedeploy(ctx, req.Private, rmqtopology.Broker, state.Manifest, plan.Manifest, &resp.Diagnostics)

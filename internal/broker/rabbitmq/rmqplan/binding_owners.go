@@ -25,6 +25,14 @@ func CheckHandover(vhost, usage string, b rmqtopology.Binding) Findings {
 		vhost, usage, ListBindings([]rmqtopology.Binding{b}))).when(usage != "")
 }
 
+// CheckRemovedByQueue refuses a plan in which a queue's resource removes a binding that a binding resource keeps.
+func CheckRemovedByQueue(vhost string, b rmqtopology.Binding, isRemoved bool) Findings {
+	return newRefusal(fmt.Sprintf("A binding of %q has two owners", b.Destination), fmt.Sprintf("In vhost %q the queue's "+
+		"resource would remove the binding of this resource:\n%s\nAdd it to that resource's bindings, give this resource "+
+		"an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove it from bindings.",
+		vhost, ListBindings([]rmqtopology.Binding{b}))).when(isRemoved)
+}
+
 // CheckBindingOwners refuses a plan in which a topic with exclusive_bindings and a binding resource would undo each
 // other's work.
 func CheckBindingOwners(vhost, destination, bindingType string, isExclusive, hasResource bool) Findings {
@@ -52,12 +60,25 @@ func CheckLostBindings(topic, bindingType string, live, own []rmqtopology.Bindin
 // CheckKeptBindings warns that an update keeps imported bindings that the configuration lacks. Their owner is unknown:
 // a binding resource may manage them, and a publisher may rely on them. The parameter noun is "Topic" or "Queue".
 func CheckKeptBindings(noun, vhost, name, bindingType string, imported, configured []rmqtopology.Binding) Findings {
-	var kept []string
-	for _, b := range SubtractBindings(imported, configured) {
-		kept = append(kept, fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey))
-	}
+	kept := describeSources(SubtractBindings(imported, configured))
 	return newWarning(fmt.Sprintf("%s %q has unmanaged bindings", noun, name), fmt.Sprintf("%s %q in vhost %q has "+
 		"imported bindings that its configuration lacks: %s. The first update after an import removes no binding, so they "+
 		"keep routing, unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.",
-		noun, name, vhost, strings.Join(kept, ", "), bindingType)).at("bindings").when(len(kept) > 0)
+		noun, name, vhost, kept, bindingType)).at("bindings").when(kept != "")
+}
+
+// CheckPostponedBindings warns that an update leaves the removal of imported bindings to the next update.
+func CheckPostponedBindings(noun, vhost, name string, postponed []rmqtopology.Binding) Findings {
+	return newWarning(fmt.Sprintf("%s %q needs a second apply to remove bindings", noun, name), fmt.Sprintf("The first "+
+		"update after an import removes no binding. These bindings in vhost %q keep routing until the next apply, whose "+
+		"plan shows their removal again: %s. To keep one, add it to bindings.", vhost, describeSources(postponed)),
+	).at("bindings").when(len(postponed) > 0)
+}
+
+func describeSources(bindings []rmqtopology.Binding) string {
+	var texts []string
+	for _, b := range bindings {
+		texts = append(texts, fmt.Sprintf("exchange %q with key %q", b.Source, b.RoutingKey))
+	}
+	return strings.Join(texts, ", ")
 }

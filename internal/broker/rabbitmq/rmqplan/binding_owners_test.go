@@ -30,5 +30,11 @@ func TestBindingOwners(t *testing.T) {
 			CheckKeptBindings("Queue", "/", "q", "TYPE", one, nil),
 			CheckKeptBindings("Queue", "/", "q", "TYPE", one, one), CheckKeptBindings("Queue", "/", "q", "TYPE", nil, one),
 		},
+		`Warning[bindings]: Queue "q" needs a second apply to remove bindings|exchange "e" with key "k"`: {
+			CheckPostponedBindings("Queue", "/", "q", one), CheckPostponedBindings("Queue", "/", "q", nil),
+		},
+		`Error: A binding of "q" has two owners|key "k"`: {
+			CheckRemovedByQueue("/", b, true), CheckRemovedByQueue("/", b, false),
+		},
 	}.check(t)
 }
