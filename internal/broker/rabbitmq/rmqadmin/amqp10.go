@@ -11,14 +11,19 @@ import (
 // HasAMQP10Clients reports whether a vhost is known to have a client of AMQP 1.0, on a broker whose messages lose
 // properties in a copy. A user without the tag "monitoring" sees only their own connections.
 func (v *View) HasAMQP10Clients(ctx context.Context, vhost string) bool {
-	type connection struct {
-		Protocol string `json:"protocol"`
-	}
 	if version, _ := v.Version(ctx); !rmqtopology.AtLeast(version, "4") {
 		return false
 	}
 	// Ignore an error, because the answer only decides about a warning.
-	all, _ := get[[]connection](v.c.newCall(ctx, opList, "the connections", vhost), query("columns", "protocol"),
+	has, _, _ := v.vhosts.get(vhost).hasAMQP10.get(ctx, onlyKey)
+	return has
+}
+
+func (c *Client) hasAMQP10Clients(ctx context.Context, vhost string) (bool, error) {
+	type connection struct {
+		Protocol string `json:"protocol"`
+	}
+	all, err := get[[]connection](c.newCall(ctx, opList, "the connections", vhost), query("columns", "protocol"),
 		"vhosts", vhost, "connections")
-	return slices.ContainsFunc(all, func(c connection) bool { return strings.Contains(c.Protocol, "AMQP 1") })
+	return slices.ContainsFunc(all, func(c connection) bool { return strings.Contains(c.Protocol, "AMQP 1") }), err
 }

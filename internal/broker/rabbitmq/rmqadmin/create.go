@@ -50,6 +50,12 @@ func (c *Client) CreateQueue(ctx context.Context, vhost string, q rmqtopology.Qu
 //
 // If this client deleted the queue, DeclareQueue waits until a second has passed since: see recreate.go.
 func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (Outcome, error) {
+	defer c.view.onQueueDeclared(vhost, q.Name)
+	return c.declareQueue(ctx, vhost, q)
+}
+
+// declareQueue does not tell the view.
+func (c *Client) declareQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (Outcome, error) {
 	x := c.newCall(ctx, opCreate, describeQueue(q.Name), vhost)
 	if err := checkName(x.object, vhost, q.Name); err != nil {
 		return Unknown, err
@@ -57,7 +63,6 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 	if err := c.awaitConsumersGone(ctx, vhost, q.Name); err != nil {
 		return Unknown, x.newError(nil, 0, err)
 	}
-	defer c.view.onQueueDeclared(vhost, q.Name)
 	err := x.finish(x.api().DeclareQueue(vhost, q.Name, rabbithole.QueueSettings{
 		Durable: true, Arguments: maps.Clone(q.Arguments),
 	}))

@@ -97,7 +97,7 @@ func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
 
 // tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
 func (c *Client) tryPermissions(ctx context.Context, vhost, name string) error {
-	_, err := c.DeclareQueue(ctx, vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{
+	_, err := c.declareQueue(ctx, vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{
 		rmqtopology.ArgQueueType: string(rmqtopology.Classic), rmqtopology.ArgDeadLetterExchange: name,
 		rmqtopology.ArgMessageTTL: int64(-1),
 	}})

@@ -54,6 +54,7 @@ type vhostView struct {
 	bindings       *readCache[[]rmqtopology.Binding]
 	policies       *readCache[[]rmqtopology.Policy]
 	consumers      *readCache[map[string][]Consumer]
+	hasAMQP10      *readCache[bool]
 	counts         *readCache[totals]
 	depthReadQuota *quota
 	amqpCounter    *limitedAMQPCounter
@@ -119,6 +120,9 @@ func (v *View) newVHostView(vhost string) *vhostView {
 		}, nil),
 		consumers: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string][]Consumer, error) {
 			return c.listConsumers(ctx, vhost)
+		}, nil),
+		hasAMQP10: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (bool, error) {
+			return c.hasAMQP10Clients(ctx, vhost)
 		}, nil),
 		counts: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (totals, error) {
 			return c.readCounts(ctx, vhost)
