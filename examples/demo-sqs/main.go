@@ -40,10 +40,10 @@ func run(ctx context.Context) (err error) {
 	}
 	demo.Heading("2. " + cli.Name + " apply provisions the topic (examples/quickstart-sqs)")
 	key, secret := service.Credentials()
-	ws, err := demo.New(ctx, cli, "quickstart-sqs",
+	ws, err := demo.New(ctx, cli, "quickstart-sqs", append(demo.EnvWithOnly("AWS_", "ENDPOINT_URL", service.Endpoint()),
 		"TF_VAR_delays="+delays, "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCOUNT_ID="+service.Account(),
-		"AWS_REGION="+service.Region(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret, "AWS_PROFILE=", "AWS_SESSION_TOKEN=",
-	)
+		"AWS_REGION="+service.Region(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret,
+	)...)
 	if err != nil {
 		return err
 	}

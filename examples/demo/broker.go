@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -104,6 +105,16 @@ func startPrivateBroker(ctx context.Context) (*broker, error) {
 		endpoint: privateNode.ManagementURL(), amqp: address, username: privateNode.Username(),
 		password: privateNode.Password(), privateNode: privateNode,
 	}, nil
+}
+
+// env returns the variables that lead the provider to the broker. A private broker inherits no setting.
+func (b *broker) env() []string {
+	const prefix = "REDELIVER_RABBITMQ_"
+	env := []string{prefix + "ENDPOINTS=" + b.endpoint}
+	if b.privateNode != nil {
+		env = demo.EnvWithOnly(prefix, "ENDPOINTS", b.endpoint)
+	}
+	return append(env, prefix+"USERNAME="+b.username, prefix+"PASSWORD="+b.password)
 }
 
 // close stops the private broker, or else deletes the demo's vhost and user. It works even after an interrupt.

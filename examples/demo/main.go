@@ -33,10 +33,7 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	demo.Heading("2. " + cli.Name + " apply provisions the topology (examples/quickstart)")
-	ws, err := demo.New(ctx, cli, "quickstart",
-		"TF_VAR_vhost="+b.vhost, "TF_VAR_delays="+delays,
-		"REDELIVER_RABBITMQ_ENDPOINTS="+b.endpoint, "REDELIVER_RABBITMQ_USERNAME="+b.username, "REDELIVER_RABBITMQ_PASSWORD="+b.password,
-	)
+	ws, err := demo.New(ctx, cli, "quickstart", append(b.env(), "TF_VAR_vhost="+b.vhost, "TF_VAR_delays="+delays)...)
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (ws *Workspace) prepare(ctx context.Context, example string) error {
 	}
 	fmt.Println("building the provider ...")
 	binary := filepath.Join(ws.root, "terraform-provider-redeliver_v"+providerVersion)
-	if err := ws.run(ctx, ".", "go", "build", "-o", binary, "."); err != nil {
+	if err := ws.run(ctx, ".", "go", "build", "-modfile=tools/newest.mod", "-ldflags=-s", "-o", binary, "."); err != nil {
 		return err
 	}
 	for _, registry := range []string{"registry.terraform.io", "registry.opentofu.org"} {
