@@ -11,10 +11,19 @@ SHELL := bash
 # Tools are pinned in a module of their own, so that they are no dependency of the provider.
 TOOL := go tool -modfile=tools/go.mod
 
+# All targets compile with the same settings, so that they share Go's build cache. Debug information and frequent
+# garbage collection would only slow the compiler down.
+COMPILEFLAGS := -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(COMPILEFLAGS) $(filter-out $(COMPILEFLAGS),$(shell go env GOFLAGS))
+export CGO_ENABLED := 0
+export GOWORK := off
+build install demo test-quick withbroker lint fmt-check vet generate: export GOGC := 400
+
 # The version that build, install and dist give the programs. Only the command line overrides it: make VERSION=1.2.3
 VERSION := $(shell scripts/version.sh)
 # go.mod has the oldest versions that applications may use. The programs get the newest.
-BUILDFLAGS = -trimpath -modfile=tools/newest.mod -ldflags '-X main.version=$(VERSION)'
+NEWEST := -modfile=tools/newest.mod
+BUILDFLAGS = $(NEWEST) -ldflags '-w -X main.version=$(VERSION)'
 # The local plugin mirror, which Terraform and OpenTofu search without any configuration.
 PLUGIN_DIR ?= $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
 # The platforms that dist builds. Empty means all in .goreleaser.yml.
@@ -25,7 +34,7 @@ ARCHS = $(shell go env GOHOSTARCH)
 export GORELEASER ?=
 ACTIONLINT ?= go tool -modfile=tools/actionlint/go.mod actionlint
 
-# The RabbitMQ series that test-full covers.
+# The supported RabbitMQ series.
 VERSIONS ?= 3.10 4.0 4.3
 # How long each fuzz target runs.
 FUZZTIME ?= 10s
@@ -39,7 +48,7 @@ unexport TF_CLI_CONFIG_FILE
 export CHECKPOINT_DISABLE := 1
 
 FIRST := demo install build test test-brokers test-unit test-full fmt lint generate broker help-all
-describe = sed -n 's/^\($(1)\):.*\#\# \(.*\)/\1\t\2/p' $(firstword $(MAKEFILE_LIST)) | expand -t 18
+describe = awk -F ':.*\#\# ' '/^$(1):.*\#\# / { printf "%-17s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
 .PHONY: help
 help: ## the targets that a contributor needs first
@@ -51,11 +60,11 @@ help-all: ## list all targets: demos of other brokers, searches, benchmarks and 
 
 .PHONY: build
 build: ## build the provider and the commands into bin/, each one static file
-	GOWORK=off CGO_ENABLED=0 go build $(BUILDFLAGS) -o bin/ . $(patsubst %,./%,$(wildcard cmd/*))
+	go build $(BUILDFLAGS) -o bin/ . $(patsubst %,./%,$(wildcard cmd/*))
 
 .PHONY: install
 install: ## install the provider for terraform init and tofu init, and the commands into Go's bin directory
-	GOWORK=off CGO_ENABLED=0 go install $(BUILDFLAGS) . $(patsubst %,./%,$(wildcard cmd/*))
+	go install $(BUILDFLAGS) . $(patsubst %,./%,$(wildcard cmd/*))
 	@scripts/install.sh '$(VERSION)' '$(PLUGIN_DIR)'
 
 .PHONY: uninstall
@@ -81,7 +90,7 @@ emulators:
 # Built, not run with "go run", which neither passes TERM on nor returns the exit status.
 .PHONY: withbroker
 withbroker:
-	@go build -o bin/withbroker ./internal/testkit/rmqtest/withbroker
+	@go build $(NEWEST) -o bin/withbroker ./internal/testkit/rmqtest/withbroker
 
 .PHONY: broker
 broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variables to export
@@ -105,9 +114,10 @@ test: $(if $(PACKAGES),test-brokers,test-quick) ## the quick tests, and the main
 test-quick: withbroker
 	@bin/withbroker -- scripts/test-quick.sh $(TESTFLAGS)
 
+# Unless the user names a series, it uses the installed RabbitMQ.
 .PHONY: test-brokers
-test-brokers: need-npm withbroker ## the tests on all five brokers, with the race detector; PACKAGES and TESTFLAGS select some
-	bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
+test-brokers: need-npm withbroker ## every functional test, on all five brokers; PACKAGES and TESTFLAGS select some; RACE=1, RABBITMQ=4.3
+	bin/withbroker $(if $(filter file,$(origin RABBITMQ)),,-version '$(RABBITMQ)') -- scripts/test.sh -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-unit
 test-unit: MODULE = $(lastword . $(foreach m,$(shell scripts/modules.sh),$(if $(filter $m $m/%,$(PACKAGES)),$m)))
@@ -115,36 +125,20 @@ test-unit: ## the tests that need only Go
 	$(if $(PACKAGES),go test -C $(MODULE),scripts/each-module.sh go test) -short -vet=off -ldflags=-s $(TESTFLAGS) \
 		$(or $(PACKAGES:$(MODULE)%=.%),./...)
 
-# The first series runs everything. The others repeat what depends on RabbitMQ's version.
-RABBITMQ_PACKAGES := ./bench/... ./internal/testkit/rmqtest/... ./internal/command ./internal/suites/compat ./internal/consumer/rmqtransport \
-	./internal/command/dev ./internal/provider/rmqprovider/... \
-	./internal/ops/... ./internal/provider ./internal/broker/rabbitmq/... ./internal/topology/rmqtopology/... ./redeliver/rabbitmq \
-	./internal/suites/mainjob ./internal/suites/nested/browser ./internal/suites/nested/telemetry
 .PHONY: test-full
-test-full: ## all tests, also the long ones, on each supported RabbitMQ series and on the oldest Kafka
-	REDELIVER_TEST_FULL=1 $(MAKE) --keep-going test-long lint-workflows test-kafka test-amqp test-clients test-interop test-install
+test-full: ## what a release needs besides .ci/run: other versions, more seeds, the race detector; PARTS=list names the parts
+	@scripts/test-full.sh $(PARTS)
 
 .PHONY: test-long
-test-long: need-npm withbroker ## the full tier of Go tests, on each RabbitMQ series in VERSIONS
-	@elasticmq=$$(scripts/elasticmq.sh); \
-	export REDELIVER_TEST_ELASTICMQ=$$elasticmq REDELIVER_TEST_MOTO=$$(scripts/moto.sh) REDELIVER_TEST_FULL=1; failed= skip=; \
-	for version in $(VERSIONS); do \
-		echo "=== RabbitMQ $$version"; \
-		bin/withbroker -version $$version -- scripts/test.sh -timeout 80m $$skip $(TESTFLAGS) || failed="$$failed $$version"; \
-		export PACKAGES=$${PACKAGES:-$(RABBITMQ_PACKAGES)}; skip=-skip=^TestSQS; \
-	done; \
-	test -z "$$failed" || { echo "make: failed on RabbitMQ$$failed" >&2; exit 1; }
+test-long: ## the tests that test-brokers leaves out
+	@scripts/test-full.sh long
 
 .PHONY: test-matrix
 test-matrix: test-full
 
-# What a broker's version decides: consuming, and the life of a topic from its creation to its destruction.
-NEWEST = bin/withbroker -version $(lastword $(VERSIONS)) -- scripts/test.sh $(TESTFLAGS)
 .PHONY: test-newest
-test-newest: need-npm withbroker ## the consumer and the life of a topic, on the newest supported RabbitMQ
-	PACKAGES='./redeliver/rabbitmq ./internal/suites/nested/telemetry ./internal/suites/mainjob' $(NEWEST)
-	PACKAGES=./internal/provider/rmqprovider $(NEWEST) -run '^Test(Topic|EndToEnd|BrokerDelayed)'
-	PACKAGES=./internal/suites/compat $(NEWEST) -run '^TestStateOfBrokerDelayed'
+test-newest: ## test-brokers on the newest supported RabbitMQ, as in CI
+	$(MAKE) test-brokers RABBITMQ=$(lastword $(VERSIONS))
 
 .PHONY: test-kafka
 test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Kafka
@@ -157,7 +151,8 @@ test-kafka: ## the Kafka packages on three nodes, and on the oldest supported Ka
 
 .PHONY: test-interop
 test-interop: need-npm withbroker ## other libraries, web frameworks and the image; needs Python, PHP, Cargo and Maven
-	REDELIVER_TEST_INTEROP=1 PACKAGES=./internal/suites/interop $(NEWEST) -count 1 -timeout 60m
+	REDELIVER_TEST_INTEROP=1 PACKAGES=./internal/suites/interop \
+		bin/withbroker -version $(RABBITMQ) -- scripts/test.sh -count 1 -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-image
 test-image: ## build and unpack the image, and consume a message with it (Linux); test-interop includes it
@@ -173,21 +168,21 @@ test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, w
 test-install: withbroker ## install from the release files and from a git URL in a temporary home, apply, and consume
 	bin/withbroker -- scripts/test-install.sh
 
-# The oldest supported version is the one in go.mod: Go gives no application an older one.
-AMQP_VERSIONS ?= $(shell go list -m -f '{{.Version}}' github.com/rabbitmq/amqp091-go) latest
+AMQP_VERSIONS ?= latest
 .PHONY: test-amqp
-test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the oldest supported and the newest amqp091-go
+test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the latest amqp091-go if go.mod has an older one
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; failed=; \
 	for version in $(AMQP_VERSIONS); do \
 		cp go.mod go.sum "$$work"; \
 		go get -modfile="$$work/go.mod" github.com/rabbitmq/amqp091-go@$$version; \
 		echo "=== $$(go list -modfile="$$work/go.mod" -m github.com/rabbitmq/amqp091-go)"; \
+		! cmp -s go.mod "$$work/go.mod" || { echo "make test-brokers tests this version"; continue; }; \
 		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/broker/rabbitmq/amqp ./redeliver/rabbitmq' \
 			bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \
 	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
-# The other tests have the oldest versions, from go.mod.
+# make test-brokers has the oldest versions, from go.mod.
 CLIENT_PACKAGES := ./redeliver/... ./internal/broker/... ./internal/consumer/...
 .PHONY: test-clients
 test-clients: need-npm withbroker ## the library, with the clients in tools/newest.mod and the latest OpenTelemetry
@@ -198,11 +193,8 @@ test-clients: need-npm withbroker ## the library, with the clients in tools/newe
 	$(CURDIR)/bin/withbroker -- go test -modfile="$$work/go.mod" -mod=mod $(TESTFLAGS) ./telemetry
 
 .PHONY: update-newest
-update-newest: ## raise the clients and golang.org/x in tools/newest.mod to their latest versions
-	go list -modfile=tools/newest.mod -m -f '{{if not .Indirect}}{{.Path}}@latest{{end}}' all | \
-		grep -E '/aws/|/nats.go@|/amqp091-go@|/go-redis/|/franz-go|opentelemetry|^golang.org/x/' | \
-		xargs go get -modfile=tools/newest.mod golang.org/x/{crypto,net,sys}@latest
-	go mod tidy -modfile=tools/newest.mod
+update-newest: ## raise every module that ships to its latest version in tools/newest.mod
+	scripts/update-newest.sh
 
 # The search for an edit that breaks a promise about applies: see internal/suites/applysearch.
 BROKER ?= rabbitmq
@@ -256,13 +248,13 @@ bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; L
 .PHONY: bench-dlq
 bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,000 to 100,000 messages (Linux)
 	@go build -C bench -o ../bin/bench-dlq ./dlq
-	@CGO_ENABLED=0 go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
+	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-dlq $(BENCHFLAGS)
 
 .PHONY: bench-status
 bench-status: withbroker ## requests and peak memory of status --listen on 100 and 1,000 RabbitMQ topics (Linux)
 	@go build -C bench -o ../bin/bench-status ./status
-	@CGO_ENABLED=0 go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
+	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-status $(BENCHFLAGS)
 
 .PHONY: bench-sqs
@@ -323,6 +315,10 @@ lint: lint-lines ## linters and shell scripts
 		echo "make: skipping the shell scripts: shellcheck is not installed" >&2; \
 	fi
 
+.PHONY: vet
+vet: ## go vet, in every module
+	scripts/each-module.sh go vet ./...
+
 .PHONY: lint-workflows
 lint-workflows: ## check the GitHub workflows with actionlint
 	$(ACTIONLINT)
@@ -354,37 +350,37 @@ generate-check: ## fail when generate changes something
 .PHONY: demo
 demo: ## apply a topic, consume, retry and detect drift, on a private RabbitMQ or on REDELIVER_RABBITMQ_ENDPOINTS
 	@echo 'building the demo ...'
-	@go build -o bin/demo ./examples/demo
+	@go build $(NEWEST) -o bin/demo ./examples/demo
 	bin/demo
 
 .PHONY: demo-sqs
 demo-sqs: emulators ## the demonstration on Amazon SQS, without an AWS account
 	@echo 'building the demo ...'
-	@go build -o bin/demo-sqs ./examples/demo-sqs
+	@go build $(NEWEST) -o bin/demo-sqs ./examples/demo-sqs
 	bin/demo-sqs
 
 .PHONY: demo-nats
 demo-nats: ## the demonstration on a private NATS server
 	@echo 'building the demo ...'
-	@go build -o bin/demo-nats ./examples/demo-nats
+	@go build $(NEWEST) -o bin/demo-nats ./examples/demo-nats
 	bin/demo-nats
 
 .PHONY: demo-redis
 demo-redis: ## the demonstration on a private Redis server
 	@echo 'building the demo ...'
-	@go build -o bin/demo-redis ./examples/demo-redis
+	@go build $(NEWEST) -o bin/demo-redis ./examples/demo-redis
 	bin/demo-redis
 
 .PHONY: demo-kafka
 demo-kafka: ## the demonstration on a private Kafka node
 	@echo 'building the demo ...'
-	@go build -o bin/demo-kafka ./examples/demo-kafka
+	@go build $(NEWEST) -o bin/demo-kafka ./examples/demo-kafka
 	bin/demo-kafka
 
 .PHONY: demo-ui
 demo-ui: ## redeliver ui with live traffic on a private broker, until Ctrl-C
 	@echo 'building the demo ...'
-	@go build -o bin/demo-ui ./examples/demo-ui
+	@go build $(NEWEST) -o bin/demo-ui ./examples/demo-ui
 	bin/demo-ui
 
 .PHONY: clean

@@ -31,7 +31,7 @@ if [ -n "$replaced" ]; then
 	echo "Warning: this build replaced a different build of $version, so lock files have the wrong checksum."
 	echo 'Delete the redeliver/redeliver block from .terraform.lock.hcl, then run init again.'
 fi
-newest=$(cd "$provider" && printf '%s\n' */ | tr -d / | grep -v -e - | sort -V | tail -n 1) || true
+newest=$(cd "$provider" && printf '%s\n' */ | tr -d / | grep -v -e - | sort -t . -k 1,1n -k 2,2n -k 3,3n | tail -n 1) || true
 if [ "$newest" != "$version" ]; then
 	echo "Warning: init does not select $version by default${newest:+; it prefers the installed $newest}."
 	echo "Set version = \"$version\" in required_providers to use this build."

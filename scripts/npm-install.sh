@@ -16,9 +16,9 @@ command -v npm >/dev/null || {
 }
 [ "${1-}" != check ] || exit 0
 echo "installing the SQS emulators from npm: 230 MB, about a minute, once" >&2
-mkdir -p node_modules
+# macOS has no flock, but has Perl. The lock lasts until this shell closes the file.
 exec 9>.install.lock
-flock 9
+if command -v flock >/dev/null; then flock 9; else perl -e 'flock STDOUT, 2 or die $!' >&9; fi
 installed && exit # by another process, meanwhile
 npm ci --ignore-scripts
 cp package-lock.json node_modules/.installed

@@ -12,7 +12,7 @@ unset TF_CLI_CONFIG_FILE # it may name a file that is not there
 recent() {
 	local version
 	version=$("$1" version -json 2>/dev/null | sed -n 's/.*"terraform_version": *"\([0-9.]*\).*/\1/p') || return 1
-	[ -n "$version" ] && printf '1.8\n%s\n' "$version" | sort -V -C
+	case $version in '' | 0.* | 1.[0-7].*) return 1 ;; esac
 }
 
 missing='neither terraform nor tofu is on PATH'

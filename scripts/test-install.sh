@@ -22,7 +22,7 @@ GOCACHE=$(go env GOCACHE)
 GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
 PATH=$(go env GOROOT)/bin:$PATH
 work=$(mktemp -d)
-export GORELEASER GOCACHE GOPROXY GOPATH=$work/go GOMODCACHE=$work/modules GOFLAGS='-modcacherw -trimpath' CGO_ENABLED=0
+export GORELEASER GOCACHE GOPROXY GOPATH=$work/go GOMODCACHE=$work/modules GOFLAGS="-modcacherw ${GOFLAGS-}"
 export GOPRIVATE=$module GOSUMDB=off GNUPGHOME=$work/gnupg GIT_ALLOW_PROTOCOL=file CHECKPOINT_DISABLE=1
 # shellcheck disable=SC2086 # these expand to names
 unset ${!TF_*} ${!XDG_*} GOBIN GIT_CONFIG_GLOBAL MAKEFLAGS

@@ -10,19 +10,27 @@ permissions:
   contents: read
 
 jobs:
-  full:
-    name: ${{ matrix.command }}
+  parts:
     runs-on: ubuntu-latest
-    timeout-minutes: 300
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "names=$(scripts/test-full.sh list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  full:
+    name: ${{ matrix.part }}
+    needs: parts
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        command:
-          - make test-long VERSIONS=3.10
-          - make test-long VERSIONS=4.0
-          - make test-long VERSIONS=4.3
-          - make test-kafka REDELIVER_TEST_FULL=1
-          - make soak TIME=15m
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     container:
       image: golang:1.26-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.
@@ -36,11 +44,13 @@ jobs:
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           sh internal/testkit/rmqtest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
-            default-jdk-headless python3-venv debootstrap chromium prometheus maven iproute2
+            default-jdk-headless python3-venv debootstrap chromium prometheus maven iproute2 php-cli cmake
+      - if: matrix.part == 'interop'
+        uses: dtolnay/rust-toolchain@stable
       - uses: hashicorp/setup-terraform@v3
         with:
           terraform_wrapper: false
       - uses: opentofu/setup-opentofu@v1
         with:
           tofu_wrapper: false
-      - run: ${{ matrix.command }}
+      - run: make test-full PARTS=${{ matrix.part }}

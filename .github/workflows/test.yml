@@ -4,8 +4,6 @@ on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: "17 5 * * 1" # finds a new amqp091-go that breaks the decoder
   workflow_call:
 
 permissions:
@@ -13,13 +11,8 @@ permissions:
 
 jobs:
   test:
-    name: ${{ matrix.command }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        command: [bash .ci/run, make test-install, make test-amqp, make test-clients, make test-image]
     container:
       image: golang:1.26-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.
@@ -40,7 +33,7 @@ jobs:
       - uses: opentofu/setup-opentofu@v1
         with:
           tofu_wrapper: false
-      - run: ${{ matrix.command }}
+      - run: bash .ci/run
 
   # The go directive names the oldest Go that applications may use.
   oldest-go:

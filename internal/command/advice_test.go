@@ -13,7 +13,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -148,7 +147,6 @@ func TestAdviceForMixedFrameworks(t *testing.T) {
 }
 
 func TestAdviceOnSQS(t *testing.T) {
-	testtier.Full(t) // each scan ends with empty polls
 	b := setupSQS(t, sqstest.Faux(t))
 	b.env = append(b.env, "AWS_REGION="+b.service.Region())
 	name, work := b.spec.Topic+"-graveyard", b.m.WorkQueue

@@ -11,7 +11,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -170,9 +169,6 @@ func TestDiscoverSQS(t *testing.T) {
 	run("graph", dlq.ARN).exits(0).says(work.Name, other).lacks("at most")
 	run("status", strings.Replace(dlq.ARN, b.service.Account(), "999999999999", 1)).exits(2).says("in account 999999999999")
 	run("status", dlq.ARN, "--region", "eu-south-2").exits(2).says("remove --region")
-	if !testtier.IsFull() {
-		return // each scan ends with empty polls
-	}
 	run("dlq", "inspect", dlq.URL).exits(0).says("letter", "stray")
 	run("dlq", "replay", dlq.Name).exits(1).says("2 replayed, 1 failed")
 	sameIDs(t, work.Name, b.taken(work.URL), "order")

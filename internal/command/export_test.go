@@ -113,7 +113,6 @@ func TestExportRoundTrip(t *testing.T) {
 }
 
 func TestImportEditedMessages(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec())
 	b.deadOrders()
@@ -159,7 +158,6 @@ func TestImportToFullQueues(t *testing.T) {
 
 // TestInterruptedExportAndImport stops both with Ctrl-C. Nothing is lost or duplicated.
 func TestInterruptedExportAndImport(t *testing.T) {
-	testtier.Full(t)
 	const n = 10_000
 	b := setup(t)
 	b.provision(b.spec())

@@ -12,7 +12,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -175,7 +174,6 @@ func TestInspectRefuses(t *testing.T) {
 // TestInspectUnasked: without the management API nobody knows what the live queue and its policies allow, whatever the
 // manifest says, and looks may use it up.
 func TestInspectUnasked(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec()) // allows a million
 	b.request("PUT", "policies", "strict", map[string]any{"pattern": "^orders-dlq$", "apply-to": "queues", "definition": map[string]any{"delivery-limit": 0}})
@@ -358,7 +356,6 @@ func TestHandedOut(t *testing.T) {
 
 // TestAMQPRefusals: what the broker refuses over AMQP is said with the object and what to do.
 func TestAMQPRefusals(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec())
 	b.publish("orders-dlq", "one")

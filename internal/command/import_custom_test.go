@@ -55,7 +55,7 @@ func TestImportConfigOfAFile(t *testing.T) {
 
 // TestImportConfigOfAnEstate: the plan changes nothing, every manifest verifies, and verify notices a cut route.
 func TestImportConfigOfAnEstate(t *testing.T) {
-	testtier.Full(t)
+	testtier.Full(t) // it repeats TestImportConfig at scale
 	b := setup(t)
 	b.define(b.estate())
 	live := b.run("import-config", "--vhost", b.vhost).exits(0).says("20 of 22 queues")

@@ -19,7 +19,6 @@ import (
 
 // TestInterruptedInspect ends looks by Ctrl-C and by SIGKILL: every message is still there, once.
 func TestInterruptedInspect(t *testing.T) {
-	testtier.Full(t)
 	n := testtier.Size(4000, 8000)
 	b := setup(t)
 	b.provision(b.spec())

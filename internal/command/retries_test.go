@@ -24,7 +24,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -214,7 +213,6 @@ func TestRetriesOfASidecarInHoldQueues(t *testing.T) {
 }
 
 func TestRetriesInADeadLetterLoop(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.provision(b.spec(func(s *rmqtopology.Spec) {
 		s.Convention, s.HoldDelays = topology.Custom, nil

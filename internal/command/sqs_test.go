@@ -22,7 +22,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -331,7 +330,6 @@ func TestSQSPurge(t *testing.T) {
 
 // TestSQSInterrupted ends looks and replays by Ctrl-C: every message is there, once, and nothing is withheld.
 func TestSQSInterrupted(t *testing.T) {
-	testtier.Full(t)
 	const n = 2000
 	b := setupSQS(t, sqstest.Faux(t))
 	ids := numbered("m", n)

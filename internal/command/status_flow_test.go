@@ -12,7 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestStatusOfRabbitMQFlow has a plain client handle 40 messages in several ways.
@@ -24,7 +23,6 @@ func TestStatusOfRabbitMQFlow(t *testing.T) {
 		prefetch int
 		handle   func(d amqp091.Delivery, hold func()) error
 		want     string
-		slow     bool
 	}{
 		"requeued": {prefetch: 1, want: "deliveries was acked", handle: func(d amqp091.Delivery, _ func()) error {
 			time.Sleep(100 * time.Millisecond)
@@ -34,19 +32,16 @@ func TestStatusOfRabbitMQFlow(t *testing.T) {
 			hold()
 			return d.Ack(false)
 		}},
-		"unacked": {prefetch: 40, handle: keep, want: "40 messages are unacked", slow: true},
-		"hanging": {prefetch: 1, handle: keep, want: "stopped or hang", slow: true},
-		"idle":    {prefetch: 40, handle: ack, slow: true},
-		"busy": {prefetch: 30, slow: true, handle: func(d amqp091.Delivery, _ func()) error {
+		"unacked": {prefetch: 40, handle: keep, want: "40 messages are unacked"},
+		"hanging": {prefetch: 1, handle: keep, want: "stopped or hang"},
+		"idle":    {prefetch: 40, handle: ack},
+		"busy": {prefetch: 30, handle: func(d amqp091.Delivery, _ func()) error {
 			time.Sleep(15 * time.Second)
 			_ = d.Ack(false) // the test can end first
 			return nil
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if tc.slow {
-				testtier.Full(t)
-			}
 			b := setup(t)
 			m := b.provision(b.spec())
 			ch := rmqtest.Channel(t, b.broker, b.vhost)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // uiAnswer has the fields of the page's API that the test reads.
@@ -51,7 +50,6 @@ func uiClient(t *testing.T, link string) (queue string, run func(path, body stri
 
 // TestSQSUI checks that a message's key survives the scans between a peek, a preview and a replay.
 func TestSQSUI(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t, sqstest.Faux(t))
 	b.put(b.m.DeadLetter.URL, "a", "b", "c")
 	queue, run := uiClient(t, b.ui("orders.json", "--allow-writes"))

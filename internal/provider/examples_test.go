@@ -74,13 +74,12 @@ func TestExamplesAreApplied(t *testing.T) {
 // TestExamplesAreImported runs every import.sh against what resource.tf beside it made. After a refresh, the plan must
 // be the same as with an import block.
 func TestExamplesAreImported(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	scripts, err := filepath.Glob(filepath.Join(examplesDir, "resources", "*", "import.sh"))
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("no import.sh: %v", err)
 	}
-	for _, path := range scripts {
+	for _, path := range testtier.Sample(t, 6, scripts) {
 		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
 			script, err := os.ReadFile(path)
 			if err != nil {

@@ -68,7 +68,6 @@ func TestKillsLoseNothing(t *testing.T) {
 
 // TestChaos runs its cases in turn, because each kills a node of the same cluster.
 func TestChaos(t *testing.T) {
-	testtier.Full(t)
 	cluster := kafkatest.New(t, kafkatest.Options{Nodes: 3})
 	faults := func(o *topic) []func() {
 		changeLeader := func() {
@@ -87,8 +86,8 @@ func TestChaos(t *testing.T) {
 		}
 		return []func(){changeLeader, killLeader}
 	}
-	for _, strategy := range []topology.Strategy{topology.InPlace, topology.Republish} {
-		for _, protocol := range []string{"classic", "consumer"} {
+	for _, strategy := range testtier.Sample(t, 1, []topology.Strategy{topology.InPlace, topology.Republish}) {
+		for _, protocol := range []string{"classic", "consumer"}[:testtier.Size(1, 2)] {
 			t.Run(string(strategy)+"/"+protocol, func(t *testing.T) { runChaos(t, cluster, strategy, protocol, 0, faults) })
 		}
 	}

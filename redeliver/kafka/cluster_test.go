@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -27,7 +26,6 @@ type threeBrokers struct{ *kafkatest.Cluster }
 
 func newThreeBrokers(t *testing.T) threeBrokers {
 	t.Helper()
-	testtier.Full(t)
 	return threeBrokers{kafkatest.New(t, kafkatest.Options{Nodes: 3, Partitionable: true})}
 }
 

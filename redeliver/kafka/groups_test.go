@@ -15,7 +15,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -120,7 +119,6 @@ func TestMemberWithOneBalancerTakesNoRunningRecord(t *testing.T) {
 }
 
 func TestFailedKeyPausesOnlyItsPartition(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ keys, records int }{"20 keys": {20, 40_000}, "one key": {1, 12_000}} {
 		t.Run(name, func(t *testing.T) {

@@ -195,7 +195,6 @@ func TestMoreWaitThanACommitCanList(t *testing.T) {
 
 func TestBrokerWithASmallMetadataLimit(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	cluster := kafkatest.New(t, kafkatest.Options{Properties: map[string]string{"offset.metadata.max.bytes": "100"}})
 	o := provision(t, cluster, orders(t))
 	for i := range 100 {

@@ -16,7 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -97,7 +96,6 @@ func TestRunReportsUncommittedAcks(t *testing.T) {
 // The jobs outlast half of the client's default rebalance timeout.
 func TestRebalanceWaitsForLongJobsAndOthersFlow(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	protocols(t, func(t *testing.T, protocol []kgo.Opt) {
 		t.Helper()
 		const count = 6

@@ -20,7 +20,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -205,7 +204,6 @@ func TestConsumerFollowsARecreatedTopic(t *testing.T) {
 // The consumer's session ends in between, because its work topic is recreated too.
 func TestRemovedHoldTopicStopsNoConsumer(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	protocols(t, func(t *testing.T, protocol []kgo.Opt) {
 		t.Helper()
 		o := newTopic(t, republish)

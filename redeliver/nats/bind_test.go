@@ -12,7 +12,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -113,7 +112,6 @@ func TestOpenRefusesHarmfulSettings(t *testing.T) {
 
 func TestRunningConsumerFollowsItsDurable(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, orders())
 	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
 	config := o.durable().Config

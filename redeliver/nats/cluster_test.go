@@ -21,7 +21,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -171,7 +170,6 @@ func provisionScenario(t *testing.T, s consumersearch.ClusterScenario) consumers
 // A service starts with the absent server as its first address, or as a load balancer's.
 func TestServiceStartsWithoutItsFirstServer(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newReplicatedTopic(t, orders())
 	addresses, balancer := o.addresses(o.leader), tcpproxy.New(t, "", nil)
 	for _, leave := range []func(int) error{o.server.Partition, o.server.Freeze} {
@@ -204,7 +202,6 @@ func (o replicatedTopic) start(addresses func() []string) {
 // Four topics share their connections. One is idle, one is full, one is deleted, and one loses its only server.
 func TestOneTopicsTroubleDisconnectsNoOther(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newReplicatedTopic(t, orders())
 	specs := map[string]natstopology.Spec{"orders": orders()}
 	for _, name := range []string{"full", "deleted", "offline"} {
@@ -266,7 +263,6 @@ func TestOneTopicsTroubleDisconnectsNoOther(t *testing.T) {
 // The socket's buffers fill, so a write hangs with the client's lock.
 func TestBusyPublisherLeavesAFrozenServer(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newReplicatedTopic(t, orders())
 	away := (o.leader + 1) % clusterSize
 	cfg := o.through(topology.AccessPublisher, o.addresses(away)...)

@@ -12,7 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
@@ -91,7 +90,6 @@ func TestSessionOutlastsItsConnection(t *testing.T) {
 
 func TestSessionOutlastsARollingRestart(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	spec := orders()
 	spec.Replicas = 3
 	o := newTopicOn(t, natstest.New(t, natstest.Options{Nodes: 3}), spec)
@@ -181,7 +179,6 @@ func TestNoAckReachesAnotherMessage(t *testing.T) {
 
 func TestHeartbeatsContinueAfterARestart(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	spec := orders()
 	spec.AckWait = 10 * time.Second
 	o := newTopic(t, spec)

@@ -72,7 +72,6 @@ func TestPullsWithinTheServersLimits(t *testing.T) {
 // A pull request is lost, as in a leader change. Its places in the window come back.
 func TestLostPullDoesNotShrinkTheWindow(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	const workers = 4
 	o := newTopic(t, orders())
 	var blocking, dropped atomic.Bool
@@ -133,7 +132,6 @@ func TestLostSettlementsAreSentAgain(t *testing.T) {
 // Running, buffered and deferred messages outlast ack_wait. No heartbeat follows a nak, which would shorten its delay.
 func TestHeartbeats(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	spec := orders()
 	spec.AckWait = 20 * time.Second
 	o := newTopic(t, spec)
@@ -188,7 +186,6 @@ func TestLostLeaseCancelsTheHandler(t *testing.T) {
 
 func TestRetrySurvivesARestart(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, orders())
 	o.publish("later", nil, nil)
 	c := o.consume(redeliver.Config{}, always(redeliver.RetryAfter(time.Hour, errBoom)))

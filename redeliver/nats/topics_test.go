@@ -99,7 +99,6 @@ func TestTopicsShareConnections(t *testing.T) {
 // The server drops a connection that lags by 64 MiB.
 func TestTopicsWithLargeBacklogs(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	const messages = 16
 	s := newService(t, sharedtest.Topics, time.Minute)
 	for _, topic := range s.Topics {

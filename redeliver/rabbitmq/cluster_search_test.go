@@ -21,10 +21,6 @@ import (
 func partitionable(t *testing.T) rmqtest.Nodes {
 	t.Helper()
 	options := rmqtest.Options{Partitionable: true, Settings: []string{"consumer_disconnected_timeout 5000"}}
-	// Of the clusters that the tests start, only that of 4.3 keeps the clients of a cut-off node.
-	if !testtier.IsFull() && rmqtest.CanCluster(t.Context(), "4.3") {
-		options.Version = "4.3"
-	}
 	return rmqtest.Cluster(t, 3, options)
 }
 
@@ -104,19 +100,23 @@ func provisionOn(
 func TestHealthShowsTheWaitForATakeover(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
-	c := searchOn(rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true, Config: []string{"net_ticktime = 60"}}))
+	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true, Config: []string{"net_ticktime = 60"}})
+	var publishWait time.Duration
+	if !rmqtest.HasVersion(nodes[0], "4.0") {
+		publishWait = 90 * time.Second // a new connection gets no confirm until the broker gives up the leader's node
+	}
 	for _, fault := range []consumersearch.NodeFault{consumersearch.Partitioned, consumersearch.Killed} {
-		c.Play(t, consumersearch.ClusterScenario{
+		searchOn(nodes).Play(t, consumersearch.ClusterScenario{
 			Fault: fault, Leads: true, Sequenced: true, Strategy: topology.InPlace, Instances: 2,
-			BrokerWait: 150 * time.Second,
+			BrokerWait: 150 * time.Second, PublishWait: publishWait,
 		})
 	}
 }
 
 // A classic queue stays on its node, so only the service's own node can leave.
 func TestAClassicQueueIsReachedThroughAnotherNode(t *testing.T) {
+	testtier.Full(t) // it waits until a cluster of its own gives up a node
 	t.Parallel()
-	testtier.Full(t)
 	classic := func(spec *rmqtopology.Spec) { spec.QueueType, spec.Convention = rmqtopology.Classic, "shove" }
 	searchOn(partitionable(t), classic).Play(t, consumersearch.ClusterScenario{
 		Fault: consumersearch.Partitioned, Strategy: topology.InPlace, Instances: 1,
@@ -125,8 +125,8 @@ func TestAClassicQueueIsReachedThroughAnotherNode(t *testing.T) {
 
 // The first node is cut off before the service starts. It does not know the topic that was created since.
 func TestAServiceStartsBesideACutOffNode(t *testing.T) {
+	testtier.Full(t) // it waits until a cluster of its own gives up a node
 	t.Parallel()
-	testtier.Full(t)
 	nodes := partitionable(t)
 	away, rest := nodes[0], nodes.Without(nodes[0])
 	old, added := newWorldOn(t, away), newWorldOn(t, rest[0])

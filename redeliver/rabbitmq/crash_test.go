@@ -38,7 +38,6 @@ func TestSequencedConsumerKilled(t *testing.T) {
 	})
 	t.Run("shards", func(t *testing.T) {
 		t.Parallel()
-		testtier.Full(t)
 		w := newShardedWorld(t)
 		w.pace *= 5
 		run(w)
@@ -97,7 +96,6 @@ const deadLetterWindow = 32
 // TestBrokerKilled: kill -9 for the broker, twice where everything is tested.
 func TestBrokerKilled(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	b := rmqtest.Dedicated(t, hurried())
 	var trials []*trial
 	for _, change := range strategiesOn(b) {
@@ -155,8 +153,8 @@ const nodesPace = 2 * feedEvery
 // TestNodeLost: one of three nodes is killed, and another one is stopped in good order. They lead the work queue, or
 // are the node that the consumer is connected to, or both. Where the topic is sequenced, the order of every key counts.
 func TestNodeLost(t *testing.T) {
+	testtier.Full(t) // it keeps two processors busy for minutes; TestSearchOnACluster loses a node too
 	t.Parallel()
-	testtier.Full(t)
 	nodes := rmqtest.Cluster(t, 3, hurried())
 	var trials []*trial
 	for strategy, change := range strategiesOn(nodes[0]) {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -331,7 +330,6 @@ func TestHandleDeadLostConnection(t *testing.T) {
 // duplicates and nothing else.
 func TestHandleDeadBrokerKilled(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	w := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}))
 	if err := w.broker.Restart(t.Context()); err != nil { // as in TestBrokerKilled
 		t.Fatal(err)

@@ -34,7 +34,7 @@ func shortTimeout(s *rmqtopology.Spec) {
 // TestConsumerTimeout: held messages are requeued before the broker takes them, which spends a retry before 4.3. A
 // message whose handler hangs is dead-lettered, and the error says why.
 func TestConsumerTimeout(t *testing.T) {
-	testtier.Full(t)
+	testtier.Full(t) // it waits for the broker's timeout
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{Config: []string{
 		fmt.Sprintf("consumer_timeout = %d", consumerTimeout.Milliseconds()),
@@ -127,7 +127,6 @@ func TestBrokerGoneForGood(t *testing.T) {
 // acknowledges, and what cannot be parked is kept until it can.
 func TestBlockedPublisher(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	w := newWorldOn(t, b, parking)
 	w.publish("a", "unreadable", "b")

@@ -11,7 +11,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -20,7 +19,6 @@ import (
 // still pass, and retries wait in the consumer. After the alarm, retries use the hold queues again.
 func TestBrokerFull(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	// A broker soon closes a connection that is not read, unless it is told to be patient.
 	b := rmqtest.Dedicated(t, rmqtest.Options{Config: []string{
 		fmt.Sprintf("tcp_listen_options.send_timeout = %d", time.Hour.Milliseconds()),

@@ -14,7 +14,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -236,7 +235,6 @@ func TestPublisherReconnects(t *testing.T) {
 
 func TestPublisherOutlastsRestart(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	w := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}))
 	p := w.publisherAt(w.urlAs(topology.AccessPublisher))
 	w.mustPublish(p, redeliver.Outgoing{ID: "before"})

@@ -280,7 +280,6 @@ const transferWindow = 256
 // TestReplaySharded: dead letters of a topic that is spread over shards go back through its exchange with the key they had.
 func TestReplaySharded(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	w := newWorld(t, func(s *rmqtopology.Spec) {
 		s.Convention, s.Sequenced, s.SequenceShards = topology.Shove, true, 3
 		s.Retry.Delays = []time.Duration{time.Second} // its shortest

@@ -168,7 +168,6 @@ func TestCredentials(t *testing.T) {
 // one count at most, and none since 4.3. A consumer that gave them back before
 // it cancelled would get them again and again.
 func TestDrainKeepsCountsLow(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorld(t)
 	const n, stops = 100, 5

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -26,9 +25,6 @@ func TestHoldQueueDeleted(t *testing.T) {
 	t.Parallel()
 	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
 		w := newWorld(t, change)
-		if w.spec.Retry.Strategy == topology.Hybrid {
-			testtier.Full(t) // it takes the minute
-		}
 		tr := begin(w, true)
 		tr.goOn(200)
 		tr.account() // what is in a queue is deleted with it
@@ -63,7 +59,6 @@ func hurried() rmqtest.Options {
 // TestDeadLetterQueueDeleted: under republish a message that cannot be set aside is rejected once, visibly, and not
 // looped: the broker keeps it until the queue is there again.
 func TestDeadLetterQueueDeleted(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b := rmqtest.Dedicated(t, hurried())
 	w := newWorldOn(t, b, strategies[topology.Republish])

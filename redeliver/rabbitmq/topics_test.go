@@ -154,7 +154,6 @@ func TestTopicsShareOnlyEqualCredentials(t *testing.T) {
 // The broker closes a connection that exceeds the user's channels. That disturbs the other topics only once.
 func TestTopicsUnderAChannelLimit(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	s := newService(t, "", 2)
 	cfg, limit := s.provision(2), "/api/user-limits/"+s.w.user+"/max-channels"
 	for range 3 {
@@ -172,7 +171,6 @@ func TestTopicsUnderAChannelLimit(t *testing.T) {
 
 func TestTopicsOutlastADeletionUnderLoad(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	s := newService(t, "", 1)
 	for i := 1; i <= 10; i++ {
 		cfg := s.provision(i)
@@ -189,7 +187,6 @@ func TestTopicsOutlastADeletionUnderLoad(t *testing.T) {
 
 func TestTopicsOutlastARenewal(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	s := newService(t, "", 1)
 	s.w.spec.Sequenced = true
 	cfg := s.provision(1)
@@ -211,7 +208,6 @@ func TestTopicsOutlastARenewal(t *testing.T) {
 // Topics consume, open and close while their publishing connection is blocked.
 func TestTopicsInAnAlarm(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	s := newWorldOn(t, rmqtest.Dedicated(t, rmqtest.Options{}), parking).service("", 2)
 	s.PublishAndAwait(s.Topics, 1)
 	cfg, memory := s.provision(2), &bulk{T: t, broker: s.w.broker}

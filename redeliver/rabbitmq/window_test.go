@@ -13,7 +13,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -51,7 +50,6 @@ func TestWideningRequeuesNothing(t *testing.T) {
 // Messages wait on many channels. A lost connection costs each at most two deliveries, and none is lost.
 func TestLostConnectionWithManyChannels(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	const messages = 1000
 	w := newWorld(t)
 	w.publish(ids(messages)...)
@@ -171,7 +169,6 @@ func TestSingleActiveConsumerStaysActive(t *testing.T) {
 // A standby gets nothing from a queue with a backlog. That must not look like a consumer that has lost its queue.
 func TestStandbyKeepsItsSubscription(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	w := newWorld(t, func(s *rmqtopology.Spec) {
 		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: {rmqtopology.ArgSingleActiveConsumer: true}}
 	})

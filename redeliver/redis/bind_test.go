@@ -11,7 +11,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -96,7 +95,6 @@ func TestEveryPermissionIsNeededAndChecked(t *testing.T) {
 
 func TestClusterRefusesDifferentSlots(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	spec := orders()
 	spec.DeadLetterQueue = "orders-dlq"
 	o := newTopic(t, redistest.Options{Cluster: true}, spec)
@@ -105,7 +103,6 @@ func TestClusterRefusesDifferentSlots(t *testing.T) {
 
 func TestReplicaIsRefused(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, redistest.Options{}, orders())
 	cfg := o.config(topology.AccessConsumer)
 	cfg.URL = strings.Replace(cfg.URL, o.server.Address(), o.server.NewReplica(t, redistest.Options{}).Address(), 1)

@@ -11,7 +11,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/chaos"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -27,7 +26,6 @@ func TestChaosConsumer(t *testing.T) {
 // TestChaos needs appendonly yes and appendfsync always. Its failovers are planned, so the replica has every write.
 func TestChaos(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	for _, cluster := range []bool{false, true} {
 		t.Run(fmt.Sprintf("cluster=%t", cluster), func(t *testing.T) {
 			t.Parallel()
@@ -62,7 +60,6 @@ func TestChaos(t *testing.T) {
 // A message that was confirmed but not replicated is lost.
 func TestClientsFollowACrashFailover(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	opts := redistest.Options{Cluster: true}
 	o := newTopic(t, opts, orders())
 	o.config(topology.AccessConsumer)

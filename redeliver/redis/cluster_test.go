@@ -16,7 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -76,15 +75,12 @@ func faultOf(ctx context.Context, m *redistest.Machine, fault consumersearch.Nod
 	return actions[0], actions[1]
 }
 
-// eachDeployment runs a test with Sentinel. "make test-full" adds a cluster.
+// eachDeployment runs a test with Sentinel, and on a cluster.
 func eachDeployment(t *testing.T, test func(t *testing.T, isCluster bool)) {
 	t.Helper()
 	for name, isCluster := range map[string]bool{"Sentinel": false, "Cluster": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if isCluster {
-				testtier.Full(t)
-			}
 			test(t, isCluster)
 		})
 	}
@@ -141,7 +137,6 @@ func provisionScenario(t *testing.T, isCluster bool, s consumersearch.ClusterSce
 // After a failover, a service starts with the old master's machine as its first address, or as a load balancer's.
 func TestServiceStartsWithoutItsFirstMachine(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	eachDeployment(t, func(t *testing.T, isCluster bool) {
 		t.Helper()
 		o := newReplicatedTopic(t, isCluster, orders())
@@ -191,7 +186,6 @@ func (o replicatedTopic) start(other redeliver.Publisher, entries func() []strin
 // must leave it then. In a cluster, the consumer has a client of the application, which stays open.
 func TestDefaultPublisherLeavesACutOffMaster(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	eachDeployment(t, func(t *testing.T, isCluster bool) {
 		t.Helper()
 		o := newReplicatedTopic(t, isCluster, orders())

@@ -16,7 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
@@ -69,7 +68,6 @@ func receivesOnly(t *testing.T, handled <-chan string, want string) {
 
 func TestClientsFollowSentinel(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, redistest.Options{}, orders())
 	consuming, publishing := o.config(topology.AccessConsumer), o.config(topology.AccessPublisher)
 	master, replica := o.server, o.server.NewReplica(t, redistest.Options{})
@@ -103,7 +101,6 @@ func TestClientsFollowSentinel(t *testing.T) {
 // The topic's slot moves to another master while a retry waits and messages are published and rejected.
 func TestClientsFollowAResharding(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, redistest.Options{Cluster: true}, orders())
 	o.config(topology.AccessConsumer)
 	o.config(topology.AccessPublisher)

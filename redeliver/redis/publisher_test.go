@@ -16,7 +16,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
@@ -166,7 +165,6 @@ func TestWaitForReplicas(t *testing.T) {
 // SENTINEL FAILOVER promotes a replica while the old master still takes writes.
 func TestSentinelFailoverLosesNothingThatEveryReplicaHas(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	for _, c := range []struct{ replicas, awaited int }{{1, 0}, {1, 1}, {2, 1}, {2, 2}} {
 		t.Run(fmt.Sprintf("%d of %d", c.awaited, c.replicas), func(t *testing.T) {
 			t.Parallel()

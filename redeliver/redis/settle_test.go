@@ -16,7 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -151,7 +150,6 @@ func TestOnlyEmptyConsumersAreDeleted(t *testing.T) {
 
 func TestLeaseIsRenewedAndItsLossCancelsTheHandler(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	spec := orders()
 	spec.Lease = time.Minute
 	o := newTopic(t, redistest.Options{}, spec)
@@ -235,7 +233,6 @@ func TestDeletedEntriesAreReportedOnce(t *testing.T) {
 
 func TestEntriesThatXNACKReleasedAreClaimed(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, redistest.Options{Build: redistest.Redis8}, orders())
 	o.do("xnack", work, group, "fail", "ids", 1, o.crashed(0, 1))
 	o.do("xnack", work, group, "fatal", "ids", 1, o.crashed(0, 1))
@@ -247,7 +244,6 @@ func TestEntriesThatXNACKReleasedAreClaimed(t *testing.T) {
 
 func TestLargeEntriesAreBoundedInMemory(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	o := newTopic(t, redistest.Options{Args: []string{"--appendonly", "no"}}, orders())
 	const entries, fit = 12, 8
 	for range entries {

@@ -13,7 +13,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sharedtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 )
@@ -74,7 +73,6 @@ func TestIdleTopicsAreCheap(t *testing.T) {
 // An idle replica takes over what another one leaves at its shutdown.
 func TestIdleReplicaTakesOver(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	each(t, func(t *testing.T, o *topic) {
 		const delay = 5 * time.Second
 		handler, outcomes := o.gated()

@@ -56,7 +56,7 @@ func TestHeartbeat(t *testing.T) {
 // TestTwelveHours: a message can be invisible for 12 hours in total. Before they
 // are over its handler hears of it, and what that returns is dropped.
 func TestTwelveHours(t *testing.T) {
-	testtier.Full(t)
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		begun := time.Now()
 		var cause error

@@ -182,7 +182,7 @@ func TestGroupAfterAFinalFailure(t *testing.T) {
 // TestGroupWaitsTooLong: a wait that does not end within 12 hours gives all that
 // is here back, in order, and it is received again.
 func TestGroupWaitsTooLong(t *testing.T) {
-	testtier.Full(t)
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		o := newOrderly(t)
 		w.publish(grouped(1, 4)...)

@@ -138,7 +138,7 @@ func TestFreshGroups(t *testing.T) {
 // TestRedrivePendingForLong: the first message of a group that failed is not handled
 // again, however long those behind it take.
 func TestRedrivePendingForLong(t *testing.T) {
-	testtier.Full(t)
+	testtier.Slow(t)
 	inFake(t, func(w *world) {
 		book := newNotebook()
 		w.publish("g/head", "g/next")

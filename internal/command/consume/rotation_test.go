@@ -22,7 +22,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -64,9 +63,6 @@ func TestSecretsRotateUnderTraffic(t *testing.T) {
 	for name, setup := range rotations {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if name != "redis/password" && name != "nats/password" && name != "sqs/shared file" {
-				testtier.Full(t)
-			}
 			var r rotation
 			f := newFixture(t, func(t *testing.T, s spec) topic {
 				t.Helper()

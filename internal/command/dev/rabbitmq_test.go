@@ -124,7 +124,6 @@ func TestRabbitMQKeepsExistingObjects(t *testing.T) {
 
 func TestRabbitMQBoots(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	f, s := onNode(t, b)
 	f.save("a", s)

@@ -182,8 +182,8 @@ func TestAMissingPortOrNameIsTransient(t *testing.T) {
 
 // This takes as long as the clients' timeouts.
 func TestASilentPortIsTransient(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
-	testtier.Full(t)
 	each(t, []program{devUp, consume}, func(t *testing.T, c client, p program) {
 		silent := listen(t, func(conn *net.TCPConn) { _, _ = io.Copy(io.Discard, conn) })
 		var running sync.WaitGroup

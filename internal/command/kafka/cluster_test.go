@@ -12,13 +12,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 // The broker that leaves leads a partition, and coordinates the group. One exporter starts before that, and one after.
 func TestExporterFollowsTheMajority(t *testing.T) {
-	testtier.Full(t)
 	for name, leave := range map[string]func(*kafkatest.Cluster, int32) error{
 		"partitioned": (*kafkatest.Cluster).Partition, "frozen": (*kafkatest.Cluster).Freeze,
 	} {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -226,7 +225,6 @@ func TestTransactionMarkersAreNoBacklog(t *testing.T) {
 }
 
 func TestFailedBrokers(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	f := setupOn(t, kafkatest.New(t, kafkatest.Options{Nodes: 3}), func(s *kafkatopology.Spec) { s.Partitions = 3 })
 	f.run("audit --kafka", 0)

@@ -13,13 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // Two exporters use the stream's leader through a load balancer. One has a manifest, and one discovers the topic.
 func TestExporterFollowsTheMajority(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	for name, leave := range map[string]func(*natstest.Server, int) error{
 		"partitioned": (*natstest.Server).Partition, "frozen": (*natstest.Server).Freeze,
 	} {

@@ -11,13 +11,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // Two exporters know only the machine that is cut off. One has a manifest, and one discovers the topic.
 func TestExporterFollowsTheMajority(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	for name, test := range map[string]struct {
 		url string
 		add func(*redistest.Server, testing.TB, []*testnet.Host) []*redistest.Machine

@@ -19,7 +19,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/audittest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // experiment is a vhost in which one message, the victim, is at risk.
@@ -199,9 +198,6 @@ func TestFindingsLoseMessages(t *testing.T) {
 	for name, tc := range losses {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if name != "unbound key" {
-				testtier.Full(t)
-			}
 			b := rmqtest.AtLeast(t, cmp.Or(tc.since, "3.10"))
 			broken, fixed := start(t, b, strings.ReplaceAll(tc.vhost, "?", tc.defect)), start(t, b, strings.ReplaceAll(tc.vhost, "?", tc.fix))
 			broken.waitFindings(tc.finding)
@@ -230,7 +226,6 @@ func (e experiment) hasVictim() bool {
 
 func TestConsumedHoldQueueLosesMessages(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	e := start(t, rmqtest.Shared(t), "queue work dlx= key=pause; queue pause message-ttl=3600000 dlx= key=work; queue errors")
 	e.waitFindings()
 	deliveries, err := e.ch.Consume("pause", "", true, false, false, false, nil)
@@ -244,7 +239,6 @@ func TestConsumedHoldQueueLosesMessages(t *testing.T) {
 
 func TestLoopWithoutExitNeverEnds(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	e := start(t, rmqtest.Shared(t), "queue work dlx= key=pause; queue pause message-ttl=1 dlx= key=work")
 	e.waitFindings("retry-loop-no-exit:pause")
 	e.publish("work", victim)

@@ -4,13 +4,12 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // These tests run the provider beside the topics, groups and settings that a team has already.
 
 func TestReplayTopicIsAsDurableAsItsTopic(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	durable := `extra_configs = { "min.insync.replicas" = 2, "unclean.leader.election.enable" = false, ` +
 		`"segment.ms" = 60000 }`
 	w.with(dlq(durable), topic(durable), manifestOutput).Apply().Omits("Warning")
@@ -24,7 +23,7 @@ func TestReplayTopicIsAsDurableAsItsTopic(t *testing.T) {
 }
 
 func TestQueuesFitAnExistingTopic(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.create("@", 1, "max.message.bytes=2097164")
 	w.with(dlq(), ladder(`["5s"]`), topic(existing, toLadder, viaHolds), manifestOutput).Apply().Omits("Warning")
 	w.converged()
@@ -35,7 +34,6 @@ func TestQueuesFitAnExistingTopic(t *testing.T) {
 }
 
 func TestBrokerWithAHigherSizeLimit(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	cluster := kafkatest.New(t, kafkatest.Options{Properties: map[string]string{"message.max.bytes": "2097164"}})
 	w := newWorkspace(t, cluster)
@@ -52,7 +50,7 @@ func TestBrokerWithAHigherSizeLimit(t *testing.T) {
 }
 
 func TestExistingTopicMayAppearAfterThePlan(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(dlq(), topic(existing)).Run(true, "plan", "-out=first.tfplan").Says("does not exist yet", "depends_on")
 	w.create("@", 1, "max.message.bytes=10000000")
 	w.Run(true, "apply", "first.tfplan")
@@ -60,14 +58,14 @@ func TestExistingTopicMayAppearAfterThePlan(t *testing.T) {
 }
 
 func TestApplyRefusesAMissingExistingTopic(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(lone(existing, "replay_topic = true")).Run(false, "apply", "-auto-approve").
 		Says("Create the Kafka topic first")
 	w.holds(map[string]int64{})
 }
 
 func TestAcceptedLossAllowsASizeLimit(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	limit, allow := `extra_configs = { "retention.bytes" = 1000000000 }`, "allow_message_loss = true"
 	w.with(dlq(limit)).PlanFails().Says(allow)
 	w.with(dlq(limit, allow), topic()).PlanFails().Says(allow + " on the topic too")
@@ -80,7 +78,7 @@ func TestAcceptedLossAllowsASizeLimit(t *testing.T) {
 func TestExistingTopicMayHaveAReservedName(t *testing.T) {
 	for _, name := range []string{"@-replay", "@-parked"} {
 		t.Run(name, func(t *testing.T) {
-			w := quick(t)
+			w := setup(t)
 			w.create(name, 1)
 			w.with(dlq(`topic = "`+name+`"`), topic(existing, `name = "`+name+`"`), manifestOutput).Apply()
 			w.converged()
@@ -91,7 +89,7 @@ func TestExistingTopicMayHaveAReservedName(t *testing.T) {
 func TestImportTakesTheConfiguredGroup(t *testing.T) {
 	for _, how := range []string{"block", "command"} {
 		t.Run(how, func(t *testing.T) {
-			w := quick(t)
+			w := setup(t)
 			w.create("@", 6)
 			w.publish("@", 3, 0)
 			w.commit("@-app", "@", 2, "theirs")
@@ -105,7 +103,7 @@ func TestImportTakesTheConfiguredGroup(t *testing.T) {
 }
 
 func TestVerifyFailsOnASizeLimitUntilItIsAccepted(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	limited := dlq(`extra_configs = { "retention.bytes" = 1000000000 }`, "allow_message_loss = true")
 	applied := w.with(limited, lone(toDLQ), manifestOutput).Apply()
 	if report, _ := w.verify(); report.AllPresent() {
@@ -117,7 +115,7 @@ func TestVerifyFailsOnASizeLimitUntilItIsAccepted(t *testing.T) {
 }
 
 func TestImportKeepsThePartitions(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.create("@", 3)
 	w.with(lone(), importing("topic", "@"), manifestOutput).Apply().Omits("grows")
 	w.converged()
@@ -125,7 +123,7 @@ func TestImportKeepsThePartitions(t *testing.T) {
 }
 
 func TestUnsetPartitionsReturnToTheDefault(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(lone("partitions = 3")).Apply()
 	w.with(lone()).Apply().Says("grows from 3 to 6")
 	w.PlanIsEmpty()

@@ -11,7 +11,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func (w *workspace) connect(listener kafkatest.Listener, settings ...string) {
@@ -25,7 +24,7 @@ func login(mechanism, user, password string) string {
 
 // TestDocumentedPermissions runs Terraform with only the ACLs that the troubleshooting page lists.
 func TestDocumentedPermissions(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	prefixed := func(acl kafkatest.ACL) kafkatest.ACL { acl.Prefixed = true; return acl }
 	user := w.cluster.User(t, prefixed(kafkatest.GroupACL(w.prefix, kadm.OpDescribe)),
 		prefixed(kafkatest.TopicACL(w.prefix, kadm.OpDescribe, kadm.OpDescribeConfigs)))
@@ -51,7 +50,7 @@ func TestDocumentedPermissions(t *testing.T) {
 }
 
 func TestPlanWithoutPermissionsFails(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	user := w.cluster.User(t)
 	w.connect(kafkatest.SASL, login(user.Mechanism, user.Username, user.Password))
 	w.with(dlq()).PlanFails().Says("allow the user Describe")
@@ -63,13 +62,12 @@ func TestPlanWithoutPermissionsFails(t *testing.T) {
 }
 
 func TestInvalidSettings(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.connect(kafkatest.SASL, `password = "misplaced-secret"`)
 	w.with(dlq()).PlanFails().Says("Invalid Kafka configuration").Omits("misplaced-secret")
 }
 
 func TestMutualTLSAndEveryMechanism(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	pair := testcert.New(t)
 	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{TLS: &pair, MutualTLS: true}))

@@ -14,7 +14,7 @@ import (
 )
 
 func TestLifecycle(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	parked, toParked := block("parked_queue", `topic = "@"`), "parked_queue = redeliver_kafka_parked_queue.a.name"
 	acls := `output "acls" {
 	  value = [for a in provider::redeliver::build_acls(redeliver_kafka_topic.a.manifest, "publisher") :
@@ -44,7 +44,7 @@ func TestConventions(t *testing.T) {
 		"spring": {"@", "@-dlt", "@-retry-1000", "@-retry-2000"},
 	} {
 		t.Run(convention, func(t *testing.T) {
-			w := full(t)
+			w := setup(t)
 			c, g := `convention = "`+convention+`"`, `consumer_group = "eu"`
 			if convention == "spring" {
 				w.with(dlq(c, g), ladder(`["1s", "2s"]`, c, g), topic(c, g, toLadder, viaHolds), manifestOutput)
@@ -63,7 +63,7 @@ func TestConventions(t *testing.T) {
 }
 
 func TestDrift(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(dlq(), topic(`extra_configs = { "min.cleanable.dirty.ratio" = "0.40", preallocate = "FALSE" }`),
 		manifestOutput).Apply()
 	w.alter("@", "retention.ms", "retention.bytes", "segment.ms=3600000") // the broker's defaults are the wanted values
@@ -89,7 +89,7 @@ func TestDrift(t *testing.T) {
 }
 
 func TestMorePartitionsOnTheClusterBlockNothing(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(lone("partitions = 2")).Apply()
 	_, err := w.adm.UpdatePartitions(t.Context(), 4, w.prefix)
 	w.Must(err)
@@ -101,7 +101,7 @@ func TestMorePartitionsOnTheClusterBlockNothing(t *testing.T) {
 }
 
 func TestNewGroupSkipsNothingAfterTheApply(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.create("@", 2)
 	w.publish("@", 3, 0)
 	w.with(lone(existing, `consumer_group = "@-g"`, `start_at = "end"`), manifestOutput).Apply()
@@ -116,7 +116,7 @@ func TestNewGroupSkipsNothingAfterTheApply(t *testing.T) {
 }
 
 func TestBindingKeepsAGroupsOffsets(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.create("@", 1)
 	w.publish("@", 3, 0)
 	w.commit("@-old", "@", 1, "theirs")
@@ -125,7 +125,7 @@ func TestBindingKeepsAGroupsOffsets(t *testing.T) {
 }
 
 func TestImport(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.create("@", 3, "retention.ms=86400000", "segment.ms=3600000")
 	w.create("@-dlt", 3)
 	w.create("@-retry-1000", 1)
@@ -147,7 +147,7 @@ func TestImport(t *testing.T) {
 }
 
 func TestImportOfWhatWasAppliedChangesNothing(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	size := "max_message_bytes = 2000000"
 	resources := []string{
 		dlq(size), ladder(`["500ms", "1m"]`, size, `retention = "1d"`),
@@ -161,7 +161,7 @@ func TestImportOfWhatWasAppliedChangesNothing(t *testing.T) {
 }
 
 func TestImportRefusesToOwnACompactedTopic(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.create("@", 1, "cleanup.policy=compact")
 	w.with(lone(), importing("topic", "@")).PlanFails().Says("is compacted", "existing=true")
 	w.with(lone(existing), importing("topic", "@?existing=true")).Apply().Says("can lose messages",
@@ -170,7 +170,7 @@ func TestImportRefusesToOwnACompactedTopic(t *testing.T) {
 }
 
 func TestUnknownValues(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	later := func(value string) string { return `resource "terraform_data" "x" { input = "` + value + `" }` }
 	w.with(later("@"), dlq("topic = terraform_data.x.output"), ladder(`["5s"]`, "topic = terraform_data.x.output"),
 		topic("name = terraform_data.x.output", toLadder, viaHolds), manifestOutput).Apply()
@@ -182,7 +182,7 @@ func TestUnknownValues(t *testing.T) {
 }
 
 func TestSecondReaderOfAPlannedTopic(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	reader := `resource "redeliver_kafka_topic" "b" {
 	  name = "@"
 	  existing = true
@@ -196,7 +196,7 @@ func TestSecondReaderOfAPlannedTopic(t *testing.T) {
 }
 
 func TestVerifyFindsAShortRetentionOfAnExistingTopic(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.create("@", 1)
 	w.with(lone(existing, `retry = { delays = ["1h"] }`), manifestOutput).Apply()
 	w.alter("@", "retention.ms=3600000")
@@ -207,7 +207,7 @@ func TestVerifyFindsAShortRetentionOfAnExistingTopic(t *testing.T) {
 }
 
 func TestReplace(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(lone()).Apply()
 	w.publish("@", 1, time.Second)
 	w.PlanFails("-replace=redeliver_kafka_topic.a").Says("holds 1 message that")

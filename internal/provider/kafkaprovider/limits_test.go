@@ -6,11 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func TestPlanRefusesADeleteThatKafkaForbids(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	properties := map[string]string{"delete.topic.enable": "false"}
 	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{Properties: properties}))
@@ -21,7 +19,7 @@ func TestPlanRefusesADeleteThatKafkaForbids(t *testing.T) {
 }
 
 func TestReplacementIsValidatedBeforeTheDelete(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	const replace = "-replace=redeliver_kafka_topic.a"
 	w.with(lone()).Apply()
 	w.Run(true, "plan", replace)
@@ -29,7 +27,7 @@ func TestReplacementIsValidatedBeforeTheDelete(t *testing.T) {
 }
 
 func TestPlanWarnsIfTheUserMayNotDelete(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(dlq()).Apply()
 	topics := kafkatest.TopicACL(w.prefix, kadm.OpDescribe, kadm.OpDescribeConfigs)
 	groups := kafkatest.GroupACL(w.prefix, kadm.OpDescribe)

@@ -40,7 +40,7 @@ func TestPlanRefuses(t *testing.T) {
 		"names that collide": {[]string{dlq(`name = "@.x"`), lone(`name = "@_x"`)}, "Two resources have topic"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := quick(t)
+			w := setup(t)
 			w.with(c.resources...).PlanFails().Says(c.says)
 			w.holds(map[string]int64{})
 		})
@@ -48,7 +48,7 @@ func TestPlanRefuses(t *testing.T) {
 }
 
 func TestAnotherTeamsDeadLetterQueueMustKeepRecords(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.create("@-dlq", 1, "cleanup.policy=compact,delete")
 	w.with(topic(`dead_letter_queue = "@-dlq"`)).PlanFails().Says("cleanup.policy=compact",
 		"deletes unread records after 7d")
@@ -57,7 +57,7 @@ func TestAnotherTeamsDeadLetterQueueMustKeepRecords(t *testing.T) {
 }
 
 func TestDeleteRefusesUnreadRecords(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(dlq(), ladder(`["5s"]`), topic(toLadder, viaHolds)).Apply()
 	all := map[string]int64{"@": 2, "@-replay": 2, "@-dlq": 2, "@-hold-5s": 2}
 	for name := range all {
@@ -81,7 +81,7 @@ func TestDeleteRefusesUnreadRecords(t *testing.T) {
 func TestDeleteRefusesConsumers(t *testing.T) {
 	for protocol, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
 		t.Run(protocol, func(t *testing.T) {
-			w := quick(t)
+			w := setup(t)
 			w.with(lone()).Apply()
 			w.join("@-other", []string{"@"}, opts...)
 			w.PlanFails("-destroy").Says(w.name(`has consumers in group "@-other"`), "Stop the consumers first").
@@ -91,7 +91,7 @@ func TestDeleteRefusesConsumers(t *testing.T) {
 }
 
 func TestDeleteRefusesGroupsThatAreHidden(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(lone()).Apply()
 	w.publish("@", 1, 0)
 	w.commit("@-consumer", "@", 1, "")
@@ -108,7 +108,7 @@ func TestDeleteRefusesGroupsThatAreHidden(t *testing.T) {
 }
 
 func TestShorterRetentionKeepsUnreadRecords(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(lone()).Apply()
 	w.publish("@", 2, 48*time.Hour)
 	w.publish("@", 1, 0)
@@ -119,7 +119,7 @@ func TestShorterRetentionKeepsUnreadRecords(t *testing.T) {
 }
 
 func TestShorterRetentionCoversRunningConsumers(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(lone(`retry = { delays = ["1h"] }`)).Apply()
 	consumer := w.join("@-consumer", []string{"@"})
 	w.with(lone(`retention = "1h"`)).PlanFails().Says("has consumers whose retries can take 12h")
@@ -128,7 +128,7 @@ func TestShorterRetentionCoversRunningConsumers(t *testing.T) {
 }
 
 func TestRepairNeverDeletesUnreadRecords(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(lone(`retention = "1d"`)).Apply()
 	w.alter("@", "retention.ms=-1") // an operator saves a backlog
 	w.publish("@", 1, 48*time.Hour)
@@ -137,7 +137,7 @@ func TestRepairNeverDeletesUnreadRecords(t *testing.T) {
 }
 
 func TestSizeChanges(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(lone("partitions = 2", "sequenced = true")).Apply()
 	w.publish("@", 1, 0)
 	w.with(lone("partitions = 1", "replication_factor = 2")).PlanFails().
@@ -150,7 +150,7 @@ func TestSizeChanges(t *testing.T) {
 }
 
 func TestRenameStrandsNothing(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(dlq(), topic()).Apply()
 	w.publish("@", 1, 0)
 	w.publish("@-dlq", 1, 0)
@@ -172,7 +172,7 @@ func TestRenameStrandsNothing(t *testing.T) {
 }
 
 func TestTierIsDrainedBeforeItIsRemoved(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(ladder(`["5s", "1m"]`), lone(toLadder, viaHolds)).Apply()
 	old := w.join("@-consumer", []string{"@", "@-hold-5s", "@-hold-60s"})
 	without := []string{ladder(`["1m"]`), lone(toLadder, viaHolds), manifestOutput}
@@ -193,7 +193,7 @@ func TestTierIsDrainedBeforeItIsRemoved(t *testing.T) {
 }
 
 func TestNewGroupTakesOverThePosition(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	at := func(group string) []string {
 		return []string{ladder(`["5s"]`), lone(toLadder, viaHolds, `group_id = "`+group+`"`)}
 	}
@@ -217,26 +217,26 @@ func TestNewGroupTakesOverThePosition(t *testing.T) {
 }
 
 func TestQueueInUseIsNotDeleted(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(dlq(), topic(`dead_letter_queue = "@-dlq"`)).Apply()
 	w.with(topic(`dead_letter_queue = "@-dlq"`)).PlanFails().Says("is still in use")
 }
 
 func TestQueueOfAnotherStatesTopicWarns(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.create("@", 1)
 	w.with(dlq()).Apply()
 	w.Run(true, "plan", "-destroy").Says("may still be in use")
 }
 
 func TestSecondResourceCannotTakeATopic(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.with(lone()).Apply()
 	w.with(lone(), strings.Replace(lone(), `"a"`, `"b"`, 1)).PlanFails().Says("Two resources have topic")
 }
 
 func TestUpdateResumesOnlyWithAnUnusedTopic(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(dlq()).Apply()
 	for _, name := range []string{"@-unused", "@-used"} {
 		w.create(name, 1, "retention.ms=-1", "max.message.bytes=1114124")
@@ -247,7 +247,7 @@ func TestUpdateResumesOnlyWithAnUnusedTopic(t *testing.T) {
 }
 
 func TestTwoSpringGroupsOnOneLadderWarn(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	reader := func(group string) string {
 		return `resource "redeliver_kafka_topic" "` + group + `" {
 			name               = "@"
@@ -269,7 +269,7 @@ func TestTwoSpringGroupsOnOneLadderWarn(t *testing.T) {
 }
 
 func TestAFormerGroupDoesNotKeepATier(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(ladder(`["5s", "1m"]`)).Apply()
 	w.publish("@-hold-5s", 2, 0)
 	w.commit("@-former", "@-hold-5s", 1, "")

@@ -9,12 +9,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // A broker that is cut from its cluster still answers, and does not know the topics that were created since.
 func TestBootstrapServerInTheMinority(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{Nodes: 3, Partitionable: true}))
 	addresses := w.cluster.Addresses(kafkatest.Plaintext)

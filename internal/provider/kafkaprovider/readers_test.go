@@ -135,7 +135,7 @@ func TestEveryKindOfGroupKeepsItsUnreadRecords(t *testing.T) {
 	t.Parallel()
 	for kind, join := range kindsOfGroups {
 		t.Run(kind, func(t *testing.T) {
-			w := quick(t)
+			w := setup(t)
 			w.with(lone("partitions = 1")).Apply()
 			w.publish("@", 3, 48*time.Hour)
 			w.publish("@", 1, 0)
@@ -162,7 +162,7 @@ func TestGroupsOfOtherTopicsRefuseNothing(t *testing.T) {
 	t.Parallel()
 	for kind, join := range kindsOfGroups {
 		t.Run(kind, func(t *testing.T) {
-			w := quick(t)
+			w := setup(t)
 			topics, groups := kafkatest.TopicACL(w.prefix, kadm.OpAll), kafkatest.GroupACL(w.prefix, kadm.OpDescribe)
 			groups.Prefixed = true
 			user := w.cluster.User(t, topics, groups)
@@ -183,7 +183,7 @@ func TestGroupsOfOtherTopicsRefuseNothing(t *testing.T) {
 }
 
 func TestNewPartitionsGetAFirstOffset(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(dlq(), ladder(`["5s"]`), topic(toLadder, viaHolds, "partitions = 1")).Apply()
 	for _, name := range []string{"@", "@-replay", "@-hold-5s"} {
 		w.hasCommit("@-consumer", name, 0, "")

@@ -6,14 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // These tests repeat faults that users have reported of other Terraform providers.
 
 // confluentinc/terraform-provider-confluentcloud#11: a change of the retention replaced the topic.
 func TestRetentionChangesInPlace(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.with(lone()).Apply()
 	w.publish("@", 1, 0)
 	w.with(lone(`retention = "30d"`)).Apply().Says("0 added, 1 changed, 0 destroyed")
@@ -24,7 +23,7 @@ func TestRetentionChangesInPlace(t *testing.T) {
 // confluentinc/terraform-provider-confluent#99: permanent drift. Kafka spells values in its own way, and a config that
 // equals the broker's default can lose its override.
 func TestNoPermanentDrift(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	configs := `{ "min.cleanable.dirty.ratio" = "0.50", preallocate = "False", "flush.ms" = "060000" }`
 	w.with(lone("extra_configs = " + configs)).Apply()
 	w.PlanIsEmpty().Omits("Warning")
@@ -34,7 +33,6 @@ func TestNoPermanentDrift(t *testing.T) {
 
 // Mongey/terraform-provider-kafka#98: a misread replication factor planned a replacement.
 func TestReplicasNeverPlanAReplacement(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{Nodes: 3}))
 	w.with(lone("partitions = 2", "replication_factor = 2"), dlq()).Apply()

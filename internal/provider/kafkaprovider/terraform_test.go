@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -41,18 +40,11 @@ func newWorkspace(t *testing.T, cluster *kafkatest.Cluster) *workspace {
 	return w
 }
 
-// quick starts a parallel test on the shared cluster.
-func quick(t *testing.T) *workspace {
+// setup starts a parallel test on the shared cluster.
+func setup(t *testing.T) *workspace {
 	t.Helper()
 	t.Parallel()
 	return newWorkspace(t, kafkatest.Shared(t))
-}
-
-// full is quick for the full tier.
-func full(t *testing.T) *workspace {
-	t.Helper()
-	testtier.Full(t)
-	return quick(t)
 }
 
 func (w *workspace) name(text string) string { return strings.ReplaceAll(text, "@", w.prefix) }

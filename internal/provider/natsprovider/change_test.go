@@ -8,7 +8,7 @@ import (
 )
 
 func TestRenameKeepsMessages(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	named := func(name string) *workspace {
 		const first = "lifecycle { create_before_destroy = true }"
 		w.Configure(block("dead_letter_queue", "x", `topic = "`+name+`"`, first, "max_message_size = 10"),
@@ -26,7 +26,7 @@ func TestRenameKeepsMessages(t *testing.T) {
 }
 
 func TestChangesWithAGapFailThePlan(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "one"})
 	w.stream(jetstream.StreamConfig{Name: "two"})
 	named := func(name string) string {
@@ -40,7 +40,7 @@ func TestChangesWithAGapFailThePlan(t *testing.T) {
 }
 
 func TestNewConsumerKeepsThePosition(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.stream(jetstream.StreamConfig{Name: "bus", Retention: jetstream.InterestPolicy})
 	const log, bus = `existing_stream = "log"`, `existing_stream = "bus"`
@@ -61,7 +61,7 @@ func TestNewConsumerKeepsThePosition(t *testing.T) {
 }
 
 func TestImportDeliversStrandedMessages(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "jobs", Subjects: []string{"jobs"}, Retention: jetstream.WorkQueuePolicy})
 	w.consumer("jobs", jetstream.ConsumerConfig{Durable: "jobs-consumer", MaxDeliver: 1})
 	w.publish("jobs", "jobs")

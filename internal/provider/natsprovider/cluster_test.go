@@ -5,12 +5,10 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // A cluster advertises only its running servers, but also places a replica on an absent server.
 func TestReplicasWithAServerAway(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, natstest.Options{Nodes: 3})
 	w.Provider = `nats = { url = "` + strings.Split(w.server.URL(), ",")[0] + `" }`

@@ -13,12 +13,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestCredentials(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	files := tftest.New(t)
 	secret, user := "s"+rand.Text(), natstest.NewUserKey(t)
@@ -54,7 +52,7 @@ func TestCredentials(t *testing.T) {
 
 // TestDocumentedPermissions runs Terraform as a user with only the subjects that the guide lists.
 func TestDocumentedPermissions(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	guide, err := os.ReadFile("../../../templates/guides/troubleshooting_nats.md")
 	w.Must(err)
 	_, list, _ := strings.Cut(string(guide), "```text")
@@ -68,7 +66,7 @@ func TestDocumentedPermissions(t *testing.T) {
 }
 
 func TestPlanAsAReader(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(dlq(), orders()).Apply()
 	url, err := w.server.SetUser(t.Context(), "reader", `{subscribe: ["_INBOX.>"], publish: ["$JS.API.INFO",
 		"$JS.API.STREAM.NAMES", "$JS.API.STREAM.LIST", "$JS.API.*.INFO.>", "$JS.API.CONSUMER.LIST.*"]}`)
@@ -79,7 +77,6 @@ func TestPlanAsAReader(t *testing.T) {
 
 // TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
 func TestUnusedBrokersAreNotContacted(t *testing.T) {
-	testtier.Full(t)
 	w := newWorkspace(t, natstest.Options{})
 	var connections atomic.Int32
 	unused := httptest.NewUnstartedServer(http.NotFoundHandler())

@@ -35,7 +35,7 @@ func (w *workspace) cutAt(text string, before func()) {
 }
 
 func TestDeleteSurvivesALostConnection(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.cutAt("STREAM.DELETE.a", func() {})
 	w.Configure(topic("a")).Apply()
 	w.Apply("-destroy")
@@ -43,7 +43,7 @@ func TestDeleteSurvivesALostConnection(t *testing.T) {
 }
 
 func TestDeleteReopensAfterALostConnection(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.cutAt("STREAM.DELETE.a", func() { _, _ = w.js.Publish(t.Context(), "_redeliver.deleting.a", nil) })
 	w.Configure(topic("a")).Apply()
 	w.Run(false, "destroy", "-auto-approve").Says("received 1 message and was not deleted")
@@ -51,7 +51,7 @@ func TestDeleteReopensAfterALostConnection(t *testing.T) {
 }
 
 func TestDomain(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	hub, leaf := natstest.NewLeaf(t)
 	w.server = hub
 	w.connect().Provider = `nats = { url = "` + leaf.URL() + `", domain = "hub" }`

@@ -10,7 +10,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -20,7 +19,6 @@ func TestLifecycle(t *testing.T) {
 }
 
 func TestLifecycleOnThreeNodes(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	lifecycle(newWorkspace(t, natstest.Options{Nodes: 3}), "replicas = 3")
 }
@@ -56,7 +54,7 @@ func lifecycle(w *workspace, replicas string) {
 }
 
 func TestConflictsFailThePlan(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "taken"})
 	w.stream(jetstream.StreamConfig{Name: "brief", MaxAge: time.Minute})
 	w.stream(jetstream.StreamConfig{Name: "jobs", Retention: jetstream.WorkQueuePolicy})
@@ -77,7 +75,7 @@ func TestConflictsFailThePlan(t *testing.T) {
 }
 
 func TestImport(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "events"})
 	resources := []string{
 		dlq("max_messages = 9"), orders(`subjects = ["orders.*", "refunds"]`, `max_age = "1d"`, "max_ack_pending = -1"),
@@ -90,17 +88,15 @@ func TestImport(t *testing.T) {
 		importing("dead_letter_queue.orders", "orders-dlq"), importing("topic.orders", "orders"), importing("topic.billing", "events/BILL?convention=shove&topic=billing"),
 	}
 	w.Configure(append(resources, imports...)...).Run(true, "plan").Says("3 to import, 0 to add, 0 to change, 0 to destroy").Omits("differs", "redeployed")
-	if testtier.IsFull() {
-		w.Configure(importing("topic.orders", "nothing"), topic("orders")).PlanFails().Says("Could not import the topic", "stream not found")
-		w.Configure(importing("topic.orders", "a.b"), topic("orders")).PlanFails().Says("Invalid import id")
-		w.Configure(strings.ReplaceAll(strings.Join(imports, ""), "{", "{\nprovider = redeliver")).Run(true, "plan", "-generate-config-out=generated.tf")
-		w.Configure(imports...).Apply().Says("3 imported, 0 added, 0 changed, 0 destroyed")
-		w.PlanIsEmpty()
-	}
+	w.Configure(importing("topic.orders", "nothing"), topic("orders")).PlanFails().Says("Could not import the topic", "stream not found")
+	w.Configure(importing("topic.orders", "a.b"), topic("orders")).PlanFails().Says("Invalid import id")
+	w.Configure(strings.ReplaceAll(strings.Join(imports, ""), "{", "{\nprovider = redeliver")).Run(true, "plan", "-generate-config-out=generated.tf")
+	w.Configure(imports...).Apply().Says("3 imported, 0 added, 0 changed, 0 destroyed")
+	w.PlanIsEmpty()
 }
 
 func TestHazardsAreReported(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "events", Storage: jetstream.MemoryStorage, MaxAge: time.Hour, MaxMsgs: 10})
 	w.publish("events.a")
 	const existing = `existing_stream = "events"`
@@ -116,7 +112,7 @@ func TestHazardsAreReported(t *testing.T) {
 }
 
 func TestRedeployAdvice(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	plan := func(resources ...string) tftest.Output { return w.Configure(resources...).Run(true, "plan") }
 	w.Configure(dlq(), orders(`max_age = "1d"`)).Apply()
 	plan(dlq(), orders(`max_age = "1d"`, "max_messages = 5")).Omits("redeployed", "differs")
@@ -128,7 +124,7 @@ func TestRedeployAdvice(t *testing.T) {
 }
 
 func TestUnknownValues(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "events"})
 	value := func(name, input string) string {
 		return `resource "terraform_data" "` + name + `" { input = ` + input + " }\n"
@@ -156,7 +152,7 @@ func TestUnknownValues(t *testing.T) {
 }
 
 func TestFunctions(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(dlq(), orders(), `output "names" { value = provider::redeliver::build_names("orders", "redeliver", { broker = "nats" }) }`,
 		`output "graph" { value = provider::redeliver::render_graph(redeliver_nats_topic.orders.manifest) }`).
 		Run(true, "plan").Says(`parked_queue = "orders-parked"`, "flowchart")

@@ -7,7 +7,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // limited starts a parallel test in an account with these limits.
@@ -38,7 +37,6 @@ func TestDefaultsYieldToServerLimits(t *testing.T) {
 
 // The server's limit on max_ack_pending cannot be read while the account has no stream.
 func TestFailedCreateLeavesNothing(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, natstest.Options{JetStream: "limits { max_ack_pending: 5000 }"})
 	w.Configure(topic("a", "max_ack_pending = 6000")).Run(false, "apply", "-auto-approve").Says("limit of 5000")
@@ -66,7 +64,6 @@ func TestAccountLimitsFailThePlan(t *testing.T) {
 }
 
 func TestServerStorageFailsThePlan(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, natstest.Options{JetStream: "max_file_store: 1000000"})
 	w.Configure(topic("a", "max_bytes = 900000")).Apply()
@@ -77,7 +74,6 @@ func TestServerStorageFailsThePlan(t *testing.T) {
 }
 
 func TestFailureQueueWithFewerReplicas(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, natstest.Options{Nodes: 3})
 	w.Configure(dlq(), orders("replicas = 3")).Apply().Says("nats-fewer-replicas")

@@ -10,7 +10,7 @@ import (
 const accept = "delete_non_empty = true"
 
 func TestLossesFailThePlan(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.stream(jetstream.StreamConfig{Name: "bus", Retention: jetstream.InterestPolicy})
 	const log, bus = `existing_stream = "log"`, `existing_stream = "bus"`
@@ -34,7 +34,7 @@ func TestLossesFailThePlan(t *testing.T) {
 }
 
 func TestApplyChecksAgain(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	const log = `existing_stream = "log"`
 	w.Configure(topic("removed"), topic("count"), topic("gone", log)).Apply()
@@ -47,7 +47,7 @@ func TestApplyChecksAgain(t *testing.T) {
 }
 
 func TestAcceptedLosses(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a"), topic("b")).Apply()
 	w.publish("a", "b", "b")
 	w.Run(true, "taint", "redeliver_nats_topic.a")
@@ -62,7 +62,7 @@ func TestAcceptedLosses(t *testing.T) {
 }
 
 func TestMaxAgeBelowTheOldestMessage(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a")).Apply()
 	w.publish("a")
 	time.Sleep(time.Second) // the message ages
@@ -72,7 +72,7 @@ func TestMaxAgeBelowTheOldestMessage(t *testing.T) {
 }
 
 func TestMaxAgeWithAWaitingRetry(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	retrying := func(delay string, lines ...string) string {
 		return block("topic", "a", append(lines, `name = "a"`, "allow_message_loss = true",
 			`retry = { max_retries = 1, delays = ["`+delay+`"] }`)...)
@@ -86,7 +86,7 @@ func TestMaxAgeWithAWaitingRetry(t *testing.T) {
 }
 
 func TestRemovingATopicInUseWarns(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.Configure(topic("idle"), topic("fed"), topic("read")).Apply()
 	w.publish("fed")
 	w.Must(w.next("fed", "fed-consumer").DoubleAck(t.Context()))
@@ -99,7 +99,7 @@ func TestRemovingATopicInUseWarns(t *testing.T) {
 }
 
 func TestNewConsumerAtTheEndHasAGap(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})
 	w.Configure(topic("a", `existing_stream = "log"`)).Apply()
 	w.Configure(topic("a", `existing_stream = "log"`, `deliver_policy = "new"`)).
@@ -107,7 +107,7 @@ func TestNewConsumerAtTheEndHasAGap(t *testing.T) {
 }
 
 func TestSafeChangesKeepMessages(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "bus", Retention: jetstream.InterestPolicy})
 	w.Configure(topic("a", `subjects = ["a.*"]`), topic("b"), topic("c"), topic("d", `existing_stream = "bus"`)).Apply()
 	w.changeConsumer("a", "a-consumer", func(c *jetstream.ConsumerConfig) { c.FilterSubject = "a.y" })
@@ -128,7 +128,7 @@ func TestSafeChangesKeepMessages(t *testing.T) {
 }
 
 func TestDriftThatTheServerCannotUndo(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a"), topic("b")).Apply()
 	w.changeStream("a", func(c *jetstream.StreamConfig) { c.DenyDelete = true })
 	w.Must(w.js.DeleteConsumer(t.Context(), "b", "b-consumer"))
@@ -145,7 +145,7 @@ func TestDriftThatTheServerCannotUndo(t *testing.T) {
 }
 
 func TestStreamWithOtherConsumersStays(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a", `subjects = ["a.*"]`, accept)).Apply()
 	w.Run(true, "plan", "-destroy", "-out=saved")
 	w.changeConsumer("a", "a-consumer", func(c *jetstream.ConsumerConfig) { c.FilterSubject = "a.x" })
@@ -156,7 +156,7 @@ func TestStreamWithOtherConsumersStays(t *testing.T) {
 }
 
 func TestDeadLetterQueueInUseStays(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	spelled := block("topic", "orders", `name = "orders"`, `dead_letter_queue = "orders-dlq"`, "retry = { max_retries = 0 }", `timeouts = { create = "1m" }`)
 	w.Configure(spelled).PlanFails().Says(`Stream "orders-dlq" does not exist`, "no stream has that name")
 	w.holds(nil)
@@ -170,7 +170,7 @@ func TestDeadLetterQueueInUseStays(t *testing.T) {
 }
 
 func TestASettingThatStopsTheLibraryWarns(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a")).Apply()
 	w.Configure(topic("a", `extra_consumer_settings = { max_deliver = "9" }`)).Apply().Says("library refuse max_deliver")
 	w.Configure(topic("a")).Apply().Omits("library refuse")

@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -84,18 +83,11 @@ func (w *workspace) verify() {
 	}
 }
 
-// quick starts a parallel test on one server.
-func quick(t *testing.T) *workspace {
+// setup starts a parallel test on one server.
+func setup(t *testing.T) *workspace {
 	t.Helper()
 	t.Parallel()
 	return newWorkspace(t, natstest.Options{})
-}
-
-// full is quick for the full tier.
-func full(t *testing.T) *workspace {
-	t.Helper()
-	testtier.Full(t)
-	return quick(t)
 }
 
 func block(kind, label string, lines ...string) string {

@@ -12,12 +12,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestTLSAndSecrets(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	pair := testcert.New(t)
 	cert, key, certFile := pair.Cert, pair.Key, pair.CertFile
@@ -35,7 +33,7 @@ func TestTLSAndSecrets(t *testing.T) {
 
 // TestDocumentedPermissions runs Terraform as a user with only the rules that the guide lists. They forbid CONFIG.
 func TestDocumentedPermissions(t *testing.T) {
-	w := full(t, "--appendonly", "no")
+	w := setup(t, "--appendonly", "no")
 	guide, err := os.ReadFile("../../../templates/guides/troubleshooting_redis.md")
 	w.Must(err)
 	_, rules, _ := strings.Cut(string(guide), "```text")
@@ -49,7 +47,7 @@ func TestDocumentedPermissions(t *testing.T) {
 }
 
 func TestPlanAsAReader(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a", `group = "old"`), topic("b", `group = "old"`)).Apply()
 	w.publish("a", "b")
 	w.receives("a", "old", 1)
@@ -63,7 +61,6 @@ func TestPlanAsAReader(t *testing.T) {
 
 // TestUnusedBrokersAreNotContacted is not parallel, because it sets the environment.
 func TestUnusedBrokersAreNotContacted(t *testing.T) {
-	testtier.Full(t)
 	w := newWorkspace(t, redistest.Options{})
 	var connections atomic.Int32
 	unused := httptest.NewUnstartedServer(http.NotFoundHandler())
@@ -91,7 +88,6 @@ func TestUnusedBrokersAreNotContacted(t *testing.T) {
 
 // TestStoppedServer is not parallel, so that no other test of this package takes the port.
 func TestStoppedServer(t *testing.T) {
-	testtier.Full(t)
 	w := newWorkspace(t, redistest.Options{})
 	w.server.Kill()
 	w.Configure(dlq()).Run(true, "plan").Says("was not checked against Redis", "Cannot connect to Redis").Omits(w.server.Password())
@@ -101,7 +97,7 @@ func TestStoppedServer(t *testing.T) {
 }
 
 func TestSentinel(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	replica := w.server.NewReplica(t, redistest.Options{})
 	sentinel, failover := w.server.NewSentinel(t, "sentinel-secret")
 	connect := func(url, password string, resources ...string) *tftest.Workspace {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -37,7 +36,7 @@ func TestLifecycle(t *testing.T) {
 }
 
 func TestConflictsFailThePlan(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.do("XGROUP CREATE taken theirs 0 MKSTREAM", "XGROUP CREATE log a 0 MKSTREAM", "SET text x")
 	w.publish("early")
 	w.Configure(topic("taken"), topic("early"), topic("text"), topic("a", onLog), topic("b", `existing_stream = "missing"`), topic("c", onLog, `keep_acked = "1h"`),
@@ -49,7 +48,7 @@ func TestConflictsFailThePlan(t *testing.T) {
 }
 
 func TestWrongTypeIsNeverDeleted(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a", accept), topic("b", accept)).Apply()
 	w.do("SET a x", "SET b x")
 	w.Configure(topic("a"), topic("b", accept)).PlanFails().Says(`Key "a" is a string, so nothing can be added`)
@@ -60,7 +59,7 @@ func TestWrongTypeIsNeverDeleted(t *testing.T) {
 }
 
 func TestImport(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.publish("log", "mine")
 	rest := func(deadLetters string) string {
 		w.do("XGROUP CREATE " + deadLetters + " redeliver 0 MKSTREAM")
@@ -90,7 +89,6 @@ func TestImport(t *testing.T) {
 }
 
 func TestClusterRefusesKeysInDifferentSlots(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	w := newWorkspace(t, redistest.Options{Cluster: true})
 	const shove = `convention = "shove"`
@@ -99,7 +97,7 @@ func TestClusterRefusesKeysInDifferentSlots(t *testing.T) {
 }
 
 func TestHazardsAreReported(t *testing.T) {
-	w := full(t, "--appendonly", "no", "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
+	w := setup(t, "--appendonly", "no", "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
 	w.publish("log")
 	w.do("EXPIRE log 86400")
 	w.Configure(topic("a", onLog)).Apply().Says("redis-eviction", "redis-no-persistence", "redis-expiry", "receives the 1 message")
@@ -107,7 +105,7 @@ func TestHazardsAreReported(t *testing.T) {
 }
 
 func TestRedeployAdvice(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	plan := func(resources ...string) tftest.Output { return w.Configure(resources...).Run(true, "plan") }
 	w.Configure(dlq(), orders()).Apply()
 	plan(dlq(), orders(`start_at = "end"`)).Omits("Warning")
@@ -121,7 +119,7 @@ func TestRedeployAdvice(t *testing.T) {
 }
 
 func TestUnknownValues(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.publish("log")
 	value := func(name, input string) string {
 		return `resource "terraform_data" "` + name + `" { input = "` + input + "\" }\n"
@@ -149,7 +147,7 @@ func TestUnknownValues(t *testing.T) {
 }
 
 func TestFunctions(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(dlq(), orders(), `output "names" { value = provider::redeliver::build_names("a", "redeliver", { broker = "redis", existing_stream = "log" }) }`,
 		`output "graph" { value = provider::redeliver::render_graph(redeliver_redis_topic.orders.manifest) }`).
 		Run(true, "plan").Says(`parked_queue = "{log}-a-parked"`, "flowchart")

@@ -6,7 +6,7 @@ import (
 )
 
 func TestLossesFailThePlan(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.publish("log")
 	const end = `start_at = "end"`
 	w.Configure(dlq(), topic("removed"), topic("forced"), topic("shared", accept), topic("groupless"), topic("gone", onLog),
@@ -23,7 +23,7 @@ func TestLossesFailThePlan(t *testing.T) {
 }
 
 func TestApplyChecksAgain(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.do("XGROUP CREATE log theirs 0 MKSTREAM")
 	w.Configure(topic("removed"), topic("busy"), topic("shared", accept), topic("gone", onLog)).Apply()
 	w.Configure(topic("busy", `group = "new"`), topic("late")).Run(true, "plan", "-out=saved")
@@ -34,7 +34,7 @@ func TestApplyChecksAgain(t *testing.T) {
 }
 
 func TestAcceptedLosses(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a"), topic("b")).Apply()
 	w.publish("a", "b", "b")
 	w.receives("b", "redeliver", 2)
@@ -49,7 +49,7 @@ func TestAcceptedLosses(t *testing.T) {
 }
 
 func TestSafeChangesKeepMessages(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a"), topic("b")).Apply()
 	w.publish("a", "b")
 	w.receives("a", "redeliver", 1)
@@ -66,7 +66,7 @@ func TestSafeChangesKeepMessages(t *testing.T) {
 }
 
 func TestDeadLetterQueueInUseStays(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	spelled := block("topic", "orders", `name = "orders"`, `dead_letter_queue = "{orders}-dlq"`, "retry = { max_retries = 0 }")
 	w.Configure(spelled).PlanFails().Says(`Stream "{orders}-dlq" does not exist`, "no stream has that key")
 	w.holds(nil)
@@ -80,14 +80,14 @@ func TestDeadLetterQueueInUseStays(t *testing.T) {
 }
 
 func TestDestroyWarnsOfTheWrongDatabase(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(topic("a")).Apply()
 	w.Provider = fmt.Sprintf(`redis = { url = "%s/1" }`, w.server.URL())
 	w.Configure(topic("a")).Run(true, "plan", "-destroy").Says(`Stream "a" is already gone`, "check the server and the database")
 }
 
 func TestRemovingATopicInUseWarns(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.Configure(topic("idle"), topic("busy", `group = "g"`)).Apply()
 	w.publish("busy")
 	w.handles("busy", "g", 1)

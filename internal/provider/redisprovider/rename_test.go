@@ -14,7 +14,7 @@ func named(name string, lines ...string) string {
 }
 
 func TestRenameKeepsTheOldStreams(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.Configure(named("orders")).Apply()
 	w.publish("orders", "orders", "{orders}-dlq")
 	w.Configure(named("sales")).Apply().Says("0 added, 2 changed, 0 destroyed", `Stream "orders" is retired`, "2 unread")
@@ -32,7 +32,7 @@ func TestRenameKeepsTheOldStreams(t *testing.T) {
 }
 
 func TestRenamesAccumulateUntilTheDestroy(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.publish("log", "other")
 	const end = `start_at = "end"`
 	w.Configure(topic("a")).Apply()
@@ -46,14 +46,14 @@ func TestRenamesAccumulateUntilTheDestroy(t *testing.T) {
 }
 
 func TestRenameToATakenStreamIsRefused(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.Configure(named("orders")).Apply()
 	w.do("XGROUP CREATE sales redeliver 0 MKSTREAM")
 	w.Configure(named("sales")).PlanFails().Says(`Stream "sales" exists`)
 }
 
 func TestRenamedGroupKeepsItsMessages(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.Configure(topic("a")).Apply()
 	const many = 2500 // more than one page of the script
 	pipe := w.client.Pipeline()
@@ -83,7 +83,7 @@ func TestRenamedGroupKeepsItsMessages(t *testing.T) {
 
 // Terraform plans the configuration before a destroy, so an error about drift would block it.
 func TestDriftThatCannotBeRepairedBlocksNoDestroy(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	w.publish("log")
 	w.Configure(topic("a", onLog), topic("b")).Apply()
 	w.do("DEL log", "SET b x")
@@ -93,13 +93,13 @@ func TestDriftThatCannotBeRepairedBlocksNoDestroy(t *testing.T) {
 }
 
 func TestEvictionIsSeenWithoutConfig(t *testing.T) {
-	w := quick(t, "--rename-command", "CONFIG", "", "--appendonly", "no",
+	w := setup(t, "--rename-command", "CONFIG", "", "--appendonly", "no",
 		"--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
 	w.Configure(topic("a")).Run(true, "plan").Says("redis-eviction", "redis-no-persistence")
 }
 
 func TestImportAcceptsNoLoss(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.do("XGROUP CREATE a redeliver 0 MKSTREAM")
 	w.Configure("import {\nprovider = redeliver\nto = redeliver_redis_topic.a\nid = \"a\"\n}\n").
 		PlanFails("-generate-config-out=generated.tf").Says("has no dead-letter queue")
@@ -107,7 +107,7 @@ func TestImportAcceptsNoLoss(t *testing.T) {
 
 // An apply that is killed after its write leaves the state as it was before.
 func TestRenameResumesAfterAKill(t *testing.T) {
-	w := quick(t)
+	w := setup(t)
 	killed := func(resources ...string) {
 		state, err := os.ReadFile(filepath.Join(w.Dir, "terraform.tfstate"))
 		w.Must(err)
@@ -128,7 +128,7 @@ func TestRenameResumesAfterAKill(t *testing.T) {
 
 // The plan refuses to trim a stream's history. Entries that consumers ack after that plan are no history.
 func TestStreamIsAdoptedUnderTraffic(t *testing.T) {
-	w := full(t)
+	w := setup(t)
 	w.do("XGROUP CREATE a theirs 0 MKSTREAM")
 	w.Configure(topic("a", `existing_stream = "a"`)).Apply()
 	w.Configure(topic("a")).Run(true, "plan", "-out=saved")

@@ -11,7 +11,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -43,18 +42,11 @@ func newWorkspace(t *testing.T, opts redistest.Options) *workspace {
 	return w
 }
 
-// quick starts a parallel test on one server.
-func quick(t *testing.T, args ...string) *workspace {
+// setup starts a parallel test on one server.
+func setup(t *testing.T, args ...string) *workspace {
 	t.Helper()
 	t.Parallel()
 	return newWorkspace(t, redistest.Options{Args: args})
-}
-
-// full is quick for the full tier.
-func full(t *testing.T, args ...string) *workspace {
-	t.Helper()
-	testtier.Full(t)
-	return quick(t, args...)
 }
 
 const accept, onLog = "delete_non_empty = true", `existing_stream = "log"`

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -66,7 +65,6 @@ func importing(address, id string) string {
 }
 
 func TestVHostIsImportedAndRepaired(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(vhostConfig)
 	c.Plan("-out=stale.tfplan")
@@ -99,7 +97,6 @@ func TestVHostIsImportedAndRepaired(t *testing.T) {
 }
 
 func TestVHostWithQueuesIsKept(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const own = `
 resource "redeliver_rabbitmq_dead_letter_queue" "own" {
@@ -127,7 +124,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "own" {
 }
 
 func TestVHostIsKeptWhileANodeIsDown(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{})
 	b.broker = nodes[0]
@@ -142,7 +138,6 @@ func TestVHostIsKeptWhileANodeIsDown(t *testing.T) {
 }
 
 func TestUserPassword(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(userConfig)
 	c.Setenv("TF_LOG_PROVIDER=trace", "TF_LOG_PATH="+filepath.Join(c.Dir, "log"))
@@ -176,7 +171,6 @@ func TestUserPassword(t *testing.T) {
 }
 
 func TestUserIsImportedWithItsPassword(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(strings.Replace(userConfig, "password_wo_version = 1", "", 1))
 	c.Plan("-out=stale.tfplan")
@@ -197,7 +191,6 @@ func TestUserIsImportedWithItsPassword(t *testing.T) {
 }
 
 func TestProviderKeepsItsOwnAccess(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", serviceUser, map[string]string{"tags": "management", "password": tftest.ServicePassword})
 	b.request("PUT", servicePermissions, allowAll)
@@ -222,7 +215,6 @@ func TestProviderKeepsItsOwnAccess(t *testing.T) {
 }
 
 func TestPermissionsOfSeveralTopics(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(permissionsConfig)
 	mustBeLeast := func() {
@@ -257,7 +249,6 @@ func TestPermissionsOfSeveralTopics(t *testing.T) {
 }
 
 func TestTwoResourcesCannotCreateOneUser(t *testing.T) {
-	testtier.Full(t)
 	c := setup(t).accessLine(`
 resource "redeliver_rabbitmq_user" "twice" {
   count = 2

@@ -8,7 +8,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func TestReplayAction(t *testing.T) {
@@ -103,7 +102,6 @@ func TestReplayAction(t *testing.T) {
 // TestReplayActionOfShards: messages of a topic that is sequenced over shards go back to the exchange that spreads them, by
 // the key that they had.
 func TestReplayActionOfShards(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`
 resource "redeliver_rabbitmq_dead_letter_queue" "ledger" {

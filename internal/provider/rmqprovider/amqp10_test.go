@@ -6,12 +6,10 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestMigrationWarnsOfAMQP10(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	if !rmqtest.HasVersion(b.broker, "4") {
 		t.Skip("AMQP 1.0 is built in from RabbitMQ 4.0")

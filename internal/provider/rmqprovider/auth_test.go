@@ -16,7 +16,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -59,7 +58,6 @@ func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 
 // TestTokenAuthenticatesAnApply is the whole way with a real issuer: an apply by a token in a file, a plan after it expired.
 func TestTokenAuthenticatesAnApply(t *testing.T) {
-	testtier.Full(t)
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("no TF_ACC: run make test-brokers")
 	}
@@ -147,9 +145,6 @@ func TestSecretsAreNowhere(t *testing.T) {
 	for name, secret := range map[string][]string{"password": {"USERNAME", "PASSWORD"}, "token": {"TOKEN"}} {
 		for _, from := range []string{"environment", "configuration"} {
 			t.Run(name+" from the "+from, func(t *testing.T) {
-				if (name == "password") == (from == "configuration") {
-					testtier.Full(t)
-				}
 				b := setup(t)
 				cert, key := newAuthority(t).pair("client")
 				// What knows the token, and the proxy in front of that, which wants a password.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -89,7 +88,6 @@ resource "redeliver_rabbitmq_topic" "first" {
 
 // TestBrokerDelayedViaPolicy: the delays are in a policy unless something else is said, and change in place.
 func TestBrokerDelayedViaPolicy(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(shortest, longest string) string { return b.provider + delayed(shortest, longest, "") }
 	c := b.commandLine(config("400ms", "2s"))
@@ -149,7 +147,6 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 
 // What the queue's settings follow from is not known while something is applied: the queue or its policy changes.
 func TestBrokerDelayedThatIsNotKnownYet(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(shortest, more string) string {
 		return b.provider + pending("shortest", fmt.Sprintf("%q", shortest)) +

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -96,7 +95,6 @@ func TestRenamedDeadLetterQueueKeepsItsMessages(t *testing.T) {
 
 // Terraform deletes the old resource before it updates the topic that still dead-letters to its queue.
 func TestSwappedDeadLetterQueueIsDeleted(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.Apply()

@@ -29,7 +29,7 @@ func onCluster(t *testing.T, nodes rmqtest.Nodes, config string) *commandLine {
 
 // TestANodeIsAway cuts off the provider's first node, and then tries edits that delete queues and edits that do not.
 func TestANodeIsAway(t *testing.T) {
-	testtier.Full(t) // the apply search has a sample for CI
+	testtier.Full(t) // each case waits for a node to restart; the apply search has a sample for CI
 	setup(t)
 	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true})
 	const settings = `

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -70,7 +69,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "two" { topic = "orders" }
 }
 
 func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair("lifecycle { create_before_destroy = true }"))
 	c.Apply()
@@ -251,7 +249,6 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 
 func TestTaintedResourceIsReplacedWithDeleteNonEmptyOfTheSameApply(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.Apply()
@@ -266,7 +263,6 @@ func TestTaintedResourceIsReplacedWithDeleteNonEmptyOfTheSameApply(t *testing.T)
 }
 
 func TestCreateThatFailsNeverDeletesWhatItAdopted(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "queues/%s/orders", map[string]any{"durable": true})
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "mine"})
@@ -286,7 +282,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 
 // TestCreateWithoutPermissionOnOneQueue removes the others again, and makes all of them once it may.
 func TestCreateWithoutPermissionOnOneQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^orders(-retry|-hold-5s|-hold-30s)$", ".*", ".*", "management")
 	ladder := `
@@ -320,7 +315,6 @@ func TestDeletingWhatIsGoneSucceeds(t *testing.T) {
 }
 
 func TestTopicWhoseFailureQueueDoesNotExistIsRefused(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + `
 resource "redeliver_rabbitmq_topic" "orders" {

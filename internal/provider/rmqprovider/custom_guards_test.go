@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -23,7 +22,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "all" {
 
 // TestNeededBindingIsLeftInPlace: a queue outside the configuration dead-letters through a binding that the apply removes.
 func TestNeededBindingIsLeftInPlace(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + fmt.Sprintf(boundGraveyard, `["needed", "unused"]`))
 	c.Apply()
@@ -40,7 +38,6 @@ func TestNeededBindingIsLeftInPlace(t *testing.T) {
 
 // TestCustomTopicIsKeptForItsSources: a queue outside the configuration has messages that will expire into the topic.
 func TestCustomTopicIsKeptForItsSources(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
 	c.Apply()
@@ -54,7 +51,6 @@ func TestCustomTopicIsKeptForItsSources(t *testing.T) {
 
 // TestLoopConsumerNeedsItsHoldQueue: without that queue, the broker would drop every retry.
 func TestLoopConsumerNeedsItsHoldQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
 	c.Apply()

@@ -14,7 +14,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -161,7 +160,6 @@ func (b *bundle) consumeCustom(text string) {
 
 // TestCustomRefusals: a plan refuses a change that would lose messages, or that makes no sense.
 func TestCustomRefusals(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + customEstate)
 	c.Apply()
@@ -192,7 +190,6 @@ func TestCustomRefusals(t *testing.T) {
 
 // TestCustomMigrates changes the arguments of a queue in a dead-letter loop, with its messages.
 func TestCustomMigrates(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := strings.Replace(customEstate, `name              = "loop"`, `name = "loop"
   on_argument_change = "migrate"
@@ -211,7 +208,6 @@ func TestCustomMigrates(t *testing.T) {
 
 // TestChangeToCustom keeps the queues and messages of a topic that leaves its convention.
 func TestChangeToCustom(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const config = `
 resource "redeliver_rabbitmq_dead_letter_queue" "jobs" {

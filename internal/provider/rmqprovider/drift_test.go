@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -69,7 +68,6 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 }
 
 func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + `resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`)
 	c.Apply()
@@ -83,7 +81,6 @@ func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 
 // The topic dead-letters through an exchange, so the queue can be recreated under it. -replace would leave a gap.
 func TestDeadLetterQueueThatIsPointedAtIsRepairedButNotReplaced(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.Apply()
@@ -138,7 +135,6 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 }
 
 func TestTierThatIsMissingIsMadeAgain(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`
 resource "redeliver_rabbitmq_hold_ladder" "orders" {
@@ -190,7 +186,6 @@ func TestMissingRoutesAreShownAndRepaired(t *testing.T) {
 }
 
 func TestMissingWayHomeIsShownAndRepaired(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	// A binding of the topic's own that repeats the convention's is still the convention's.
 	c := b.commandLine(b.provider + losing(`
@@ -211,7 +206,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestExchangeOfAnotherKindIsShown(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(`resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }`))
 	c.Apply()
@@ -236,7 +230,6 @@ func TestQueueThatIsDeletedByHandIsPlannedAgain(t *testing.T) {
 }
 
 func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(shovePair("")))
 	c.Apply()
@@ -255,7 +248,6 @@ func TestIgnoredArgumentsAreLeftAsTheyAre(t *testing.T) {
 }
 
 func TestClassicQueueWithoutItsTypeWrittenOutIsNoDrift(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + losing(shovePair("")))
 	c.Apply()
@@ -265,7 +257,6 @@ func TestClassicQueueWithoutItsTypeWrittenOutIsNoDrift(t *testing.T) {
 }
 
 func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "vhosts/%s", map[string]any{"default_queue_type": "quorum"})
 	c := b.commandLine(b.provider + losing(shovePair("")))
@@ -283,7 +274,6 @@ func TestClassicQueueStaysClassicWhereTheVHostsDefaultIsQuorum(t *testing.T) {
 }
 
 func TestExtraArgumentsKeepTheirTypes(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(length string) string {
 		return b.provider + losing(fmt.Sprintf(`

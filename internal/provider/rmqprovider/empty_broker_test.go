@@ -13,7 +13,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -49,7 +48,6 @@ func TestEndToEndFromAnEmptyBroker(t *testing.T) {
 
 // TestPermissionsFollowTheStrategy changes the strategy and the permissions that it needs in one apply.
 func TestPermissionsFollowTheStrategy(t *testing.T) {
-	testtier.Full(t)
 	c := emptyBrokerLine(t)
 	c.Apply()
 	c.Plan("-detailed-exitcode")

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -47,7 +46,6 @@ var independent = strings.NewReplacer(
 
 // TestNotFoundOfSomebodyElseEmptiesNoState lets a proxy and a broker say "not found" about what is there.
 func TestNotFoundOfSomebodyElseEmptiesNoState(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")

@@ -15,7 +15,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -95,7 +94,6 @@ func (b *bundle) managementAddress() string {
 }
 
 func TestHTTPProxy(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	forward := newForwardProxy(t, b.managementAddress(), "user", "t0p secret")
 	config := func(password string) string {

@@ -10,7 +10,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -44,7 +43,6 @@ func (b *bundle) declare(d declared) {
 // TestImportWritesAConfiguration imports the topologies that other tools made, has the command line write the
 // configuration, and finds nothing to change: neither when they are imported nor afterwards.
 func TestImportWritesAConfiguration(t *testing.T) {
-	testtier.Full(t)
 	quorum := func(more amqp091.Table) amqp091.Table {
 		table := amqp091.Table{"x-queue-type": "quorum"}
 		for key, value := range more {
@@ -178,7 +176,6 @@ func (c *commandLine) generate() string {
 // TestImportOfALadderWithAGap: a hold queue that a convention numbers and that is missing leaves a gap, whose delay the
 // import id says.
 func TestImportOfALadderWithAGap(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	hold := func(ttl int32) amqp091.Table {
 		return amqp091.Table{"x-queue-type": "classic", "x-message-ttl": ttl, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}

@@ -4,13 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestReplacementKeepsIgnoredArguments: what ignore_arguments accepts on a queue the queue that replaces it has too.
 func TestReplacementKeepsIgnoredArguments(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const ignore = `ignore_arguments = ["x-max-length", "x-overflow"]`
 	config := func(more string) string {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -42,7 +41,6 @@ resource "redeliver_rabbitmq_permissions" "service" {
 }
 
 func TestLongPermissionPatterns(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(operatorOf("billing.invoices.created", "billing.invoices.sent", "shop.orders.cancelled",
 		"shop.orders.placed", "shipping.labels.printed", "warehouse.stock.changed", "accounts.users.registered"))
@@ -113,7 +111,6 @@ func (c *commandLine) reports(isReported bool, text string) {
 }
 
 func TestBindingToATransientExchange(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.request("PUT", "exchanges/%s/events", map[string]any{"type": "topic", "durable": false})
 	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", "") + ordersManifest)
@@ -130,7 +127,6 @@ func TestBindingToATransientExchange(t *testing.T) {
 }
 
 func TestQuorumQueueWithOneReplica(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.broker = rmqtest.Cluster(t, 2, rmqtest.Options{Settings: []string{"quorum_cluster_size 1"}})[0]
 	const text = `queue "orders" has one replica on a cluster of 2 nodes`
@@ -236,20 +232,18 @@ output "seen" {
 		c.Apply()
 		b.holdsEach("orders", 3)
 
-		if testtier.IsFull() { // a consumer that comes after the plan ends the migration, and does not block it
-			c.Configure(withAMQP + config(migrate+"delivery_limit = 35"))
-			c.Plan("-out=plan")
-			b.subscribeToOrders()
-			tftest.Expect(t, c.MustFail("apply", "-no-color", "plan"), "stop the queue's consumers")
-			b.mustBeGone("queues/%s/orders-migrating")
-		}
+		// A consumer that comes after the plan ends the migration, and does not block it.
+		c.Configure(withAMQP + config(migrate+"delivery_limit = 35"))
+		c.Plan("-out=plan")
+		b.subscribeToOrders()
+		tftest.Expect(t, c.MustFail("apply", "-no-color", "plan"), "stop the queue's consumers")
+		b.mustBeGone("queues/%s/orders-migrating")
 		b.subscribeToOrders()
 		c.Configure(withAMQP + config("delete_non_empty = true\ndelivery_limit = 40"))
 		c.Apply()
 	})
 	t.Run("no statistics and no AMQP", func(t *testing.T) {
 		t.Parallel()
-		testtier.Full(t)
 		b := &bundle{t: t, broker: second.broker, vhost: rmqtest.VHost(t, second.broker)}
 		config := func(limit string) string {
 			return `resource "redeliver_rabbitmq_dead_letter_queue" "orders" {

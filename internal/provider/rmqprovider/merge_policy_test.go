@@ -3,14 +3,12 @@ package rmqprovider_test
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // A policy that changes between a plan and its apply.
 func TestPolicyToMergeChangesAfterThePlan(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string { return b.provider + viaPolicy(orders(more), "merge_policy = true") }
 	others := func(length int) { b.policy("policies", "everything", ".*", map[string]any{"max-length": length}) }

@@ -10,7 +10,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -35,9 +34,6 @@ func TestQueueWithMessagesIsNotDestroyed(t *testing.T) {
 		"without AMQP endpoints": func(b *bundle) string { return b.block("") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name == "without AMQP endpoints" {
-				testtier.Full(t)
-			}
 			b := setup(t)
 			config := provider(b) + orders(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)
 			c := b.commandLine(config)
@@ -61,7 +57,6 @@ func TestQueueWithMessagesIsNotDestroyed(t *testing.T) {
 }
 
 func TestQueueWithUnacknowledgedMessagesIsNotDestroyed(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`))
 	c.Apply()
@@ -79,7 +74,6 @@ func TestQueueWithUnacknowledgedMessagesIsNotDestroyed(t *testing.T) {
 
 // TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed is about messages that are neither ready nor unacknowledged.
 func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.Apply()
@@ -102,7 +96,6 @@ func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
 
 // TestPlanSaysWhatItCouldNotCount: counts that a broker does not have, and a list of them that fails.
 func TestPlanSaysWhatItCouldNotCount(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	c := b.commandLine(b.blockAt(p.URL, b.broker.Username(), b.broker.Password(), "max_retries = 0") + losing(pair("")))
@@ -160,7 +153,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestQueueWithMessagesIsRecreatedOnlyWhenToldTo(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.Apply()
@@ -184,7 +176,6 @@ func TestQueueWithMessagesIsRecreatedOnlyWhenToldTo(t *testing.T) {
 }
 
 func TestDeleteNonEmptyNeedsAnApplyBeforeADestroy(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.Apply()
@@ -222,7 +213,6 @@ resource "redeliver_rabbitmq_binding" "orders" {
 }
 
 func TestReplacedQueueWhoseExchangeIsGoneIsAWarning(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shovePair(""))
 	c.Apply()
@@ -254,7 +244,6 @@ func TestTierIsAddedInPlace(t *testing.T) {
 }
 
 func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(delays string) string {
 		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  convention = \"shove\"\n  delays = %s\n}\n", delays)
@@ -271,7 +260,6 @@ func TestTierThatExistsAlreadyIsNotAdded(t *testing.T) {
 
 // Without AMQP no message can be moved.
 func TestTierThatIsRemovedIsWaitedOutWithoutAMQP(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	provider := b.withoutAMQP()
 	config := func(delays string) string {
@@ -289,7 +277,6 @@ func TestTierThatIsRemovedIsWaitedOutWithoutAMQP(t *testing.T) {
 }
 
 func TestMessagesOfARemovedTierMoveToTheNextLongerOne(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(delays string) string {
 		return b.provider + strings.Replace(orders(`retry = { strategy = "republish" }`), `["5s", "30s", "2m"]`, delays, 1)
@@ -305,7 +292,6 @@ func TestMessagesOfARemovedTierMoveToTheNextLongerOne(t *testing.T) {
 }
 
 func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(delays, more string) string {
 		return b.provider + fmt.Sprintf("resource \"redeliver_rabbitmq_hold_ladder\" \"orders\" {\n  topic = \"orders\"\n  delays = %s\n  %s\n}\n", delays, more)
@@ -362,7 +348,6 @@ func TestInterruptedRemovalOfATierIsReverted(t *testing.T) {
 }
 
 func TestTierThatDiffersIsRepairedWithItsMessages(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + `
 resource "redeliver_rabbitmq_hold_ladder" "orders" {

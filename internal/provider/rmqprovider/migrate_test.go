@@ -63,7 +63,6 @@ func (b *bundle) holdsEach(queue string, n int) {
 const migratingQueue, migratingSwitch = "queues/%s/orders-migrating", "exchanges/%s/orders-migrating"
 
 func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
 	c.Apply()
@@ -248,7 +247,6 @@ func TestInterruptedMigrationIsFinished(t *testing.T) {
 // TestUnreadableMigration: a queue that is not there is no reason to forget the resource, or to call it destroyed, while it
 // cannot be told whether a migration has its messages elsewhere.
 func TestUnreadableMigration(t *testing.T) {
-	testtier.Full(t)
 	for _, kind := range interruptibles() {
 		t.Run(kind.noun, func(t *testing.T) {
 			i := interrupt(t, kind)
@@ -277,7 +275,6 @@ func TestUnreadableMigration(t *testing.T) {
 
 // TestMigrationThatBeginsDuringADelete: the resource is kept when its queue was deleted under a migration of another apply.
 func TestMigrationThatBeginsDuringADelete(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	c := b.commandLine(b.throughProxy(p) + migratingOrders("delivery_limit = 100"))
@@ -302,7 +299,6 @@ func TestMigrationThatBeginsDuringADelete(t *testing.T) {
 
 // TestTimeoutsBoundAMigration: somebody holds a message of the migrating queue, and so neither an apply nor a destroy can end.
 func TestTimeoutsBoundAMigration(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	config := func(limit int) string {
@@ -380,7 +376,6 @@ func TestProgressIsLogged(t *testing.T) {
 // TestMovedTopicIsRefusedWhileItHoldsMessages: messages move to another name only with "migrate", and never to another
 // vhost.
 func TestMovedTopicIsRefusedWhileItHoldsMessages(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	for name, test := range map[string]struct{ identity, on, refusal, applied string }{
 		"to another name": {
@@ -425,7 +420,6 @@ func (b *bundle) limited(want int) {
 }
 
 func TestDriftIsRepairedByMigration(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
 	c.Apply()
@@ -441,7 +435,6 @@ func TestDriftIsRepairedByMigration(t *testing.T) {
 
 // TestDeadLetterQueueIsMigrated migrates it under the topic that points at it, by its exchange.
 func TestDeadLetterQueueIsMigrated(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string {
 		return b.provider + `
@@ -472,7 +465,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestSettingsMoveIntoAPolicyByMigration(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("delivery_limit = 100"))
 	c.Apply()
@@ -537,7 +529,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestSequencedTopicInUseIsNotMigrated(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + migratingOrders("sequenced = true"))
 	c.Apply()
@@ -550,7 +541,6 @@ func TestSequencedTopicInUseIsNotMigrated(t *testing.T) {
 // TestBindingOfAnInterruptedMigration: the binding of a resource of its own is at the switch, and belongs to that resource
 // there too.
 func TestBindingOfAnInterruptedMigration(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	config := func(limit int, bindings ...string) string {
@@ -635,7 +625,6 @@ func TestPlanOfAMigration(t *testing.T) {
 }
 
 func TestPlansOfMigrationsShareTheirReads(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	var requests counting

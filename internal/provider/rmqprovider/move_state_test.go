@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -92,7 +91,6 @@ resource "redeliver_rabbitmq_binding" "typed" {
 
 // TestMovedWithAnyNames has Terraform move queues whose names say nothing, or something else than the configuration.
 func TestMovedWithAnyNames(t *testing.T) {
-	testtier.Full(t)
 	for name, test := range map[string]struct{ dlq, deadLetterQueue, topic string }{
 		"shove":  {"jobs.dlq", `topic = "jobs"` + "\n" + `convention = "shove"`, `convention = "shove"`},
 		"custom": {"jobs_dlq", `convention = "custom"`, `convention = "custom"` + "\n" + `extra_arguments = { "x-dead-letter-exchange" = "", "x-dead-letter-routing-key" = "jobs_dlq" }`},

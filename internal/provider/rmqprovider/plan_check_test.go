@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -27,7 +26,6 @@ func (b *bundle) policy(kind, name, pattern string, definition map[string]any) {
 
 // TestPlanOfAReplacementSaysNothingOfWhatItReplaces: the old queue is there, and goes first.
 func TestPlanOfAReplacementSaysNothingOfWhatItReplaces(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const more = `
 resource "redeliver_rabbitmq_binding" "more" {
@@ -52,7 +50,6 @@ resource "redeliver_rabbitmq_binding" "more" {
 }
 
 func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + orders(""))
 	b.policy("policies", "mean", "^orders$", map[string]any{"overflow": "drop-head", "delivery-limit": 5, "dead-letter-exchange": "another-dlx"})
@@ -140,7 +137,6 @@ func (c *counting) take() []string {
 }
 
 func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	var requests counting
@@ -189,7 +185,6 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 // TestAppliesReadNothingPerTopic: the plans inside an apply ask nothing once it writes, and what it creates it looks for in lists,
 // so that it reads as much whatever the number of topics.
 func TestAppliesReadNothingPerTopic(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	var requests counting

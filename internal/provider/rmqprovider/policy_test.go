@@ -14,7 +14,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -143,7 +142,6 @@ func TestPolicyRefusesLoss(t *testing.T) {
 
 // TestPolicyChangesAreSafeInAnyOrder removes a route from two policies, each of which could do without it alone.
 func TestPolicyChangesAreSafeInAnyOrder(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.declareJobs()
 	const route = `"dead-letter-exchange" = "dlx"`
@@ -184,7 +182,6 @@ func TestPolicyChangesAreSafeInAnyOrder(t *testing.T) {
 }
 
 func TestPolicyBesideAQueuesOwn(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const queue = `
 resource "redeliver_rabbitmq_dead_letter_queue" "jobs" {
@@ -208,7 +205,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "jobs" {
 
 // TestPolicyGoesWithItsQueue removes a policy that depends on its queue, so that Terraform deletes it first.
 func TestPolicyGoesWithItsQueue(t *testing.T) {
-	testtier.Full(t)
 	for name, remove := range map[string]func(*commandLine){
 		"destroy": func(c *commandLine) { c.Apply("-destroy") },
 		"removal": func(c *commandLine) { c.Configure(c.b.provider); c.Apply() },
@@ -226,7 +222,6 @@ func TestPolicyGoesWithItsQueue(t *testing.T) {
 }
 
 func TestPolicyRenameResumes(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.declareJobs()
 	target, err := url.Parse(b.broker.ManagementURL())
@@ -257,7 +252,6 @@ func TestPolicyRenameResumes(t *testing.T) {
 
 // TestPolicyOnEveryKindOfQueue sets a limit on queues whose depth AMQP cannot tell, and in a vhost of the same run.
 func TestPolicyOnEveryKindOfQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.declare(declared{queues: map[string]amqp091.Table{
 		"stream": {"x-queue-type": "stream"}, "quorum": {"x-queue-type": "quorum"},

@@ -17,7 +17,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -30,7 +29,6 @@ resource "redeliver_rabbitmq_exchange" "shop" {
 `
 
 func TestEndpointMayHaveAPathPrefixAndATrailingSlash(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "/ops/rabbit mq")
 	b.run(resource.TestStep{
@@ -40,7 +38,6 @@ func TestEndpointMayHaveAPathPrefixAndATrailingSlash(t *testing.T) {
 }
 
 func TestHeadersReachTheServer(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	p := newProxy(t, b.broker, "")
 	p.answer(func(w http.ResponseWriter, r *http.Request) bool {
@@ -57,7 +54,6 @@ func TestHeadersReachTheServer(t *testing.T) {
 }
 
 func TestAnotherEndpointIsUsedWhenOneIsDead(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()
@@ -275,7 +271,6 @@ output "names" { value = provider::redeliver::build_names("orders", "redeliver",
 }
 
 func TestEndpointThatAnotherResourceMakes(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(version string) string {
 		return fmt.Sprintf(`
@@ -314,7 +309,6 @@ resource "redeliver_rabbitmq_binding" "orders" {
 }
 
 func TestAQueueWhoseNameIsNotKnownYetIsRenamed(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
 		return b.provider + fmt.Sprintf(`

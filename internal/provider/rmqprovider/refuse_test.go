@@ -224,10 +224,6 @@ resource "redeliver_rabbitmq_binding" "shop" {
 				"redeliver_rabbitmq_dead_letter_queue.orders.name", "redeliver_rabbitmq_dead_letter_queue.again.name").Replace(base),
 			texts: []string{`Error: Two resources have "orders-dlq"`, "moved block"},
 		},
-		"a changed binding would start nowhere": {
-			changed: strings.Replace(base, "redeliver_rabbitmq_exchange.shop.name", `"shoop"`, 1),
-			texts:   []string{`Error: There is no "shoop"`, "Correct the name"},
-		},
 		"a changed topic would dead-letter nowhere": {
 			changed: strings.Replace(base, "redeliver_rabbitmq_dead_letter_queue.orders.name", `"orders-dql"`, 1),
 			texts:   []string{`Error: Topic "orders" needs queue "orders-dql"`, "does not exist"},

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -37,7 +36,6 @@ resource "redeliver_rabbitmq_binding" "shop" {
 }
 
 func TestRenameWithAdoptExisting(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const adopt = "adopt_existing = true"
 	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", adopt))
@@ -57,7 +55,6 @@ var readdressed = strings.NewReplacer(`exchange" "shop"`, `exchange" "new"`, "ex
 
 // TestPlanWithoutRefreshIsNoDestroy: Terraform plans a removed resource before or after the resources that used it.
 func TestPlanWithoutRefreshIsNoDestroy(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + boundTopic("shop", "orders", "dead", ""))
 	c.Apply()
@@ -71,7 +68,6 @@ func TestPlanWithoutRefreshIsNoDestroy(t *testing.T) {
 
 // TestManyRemovedExchangesAreNoDestroy: there are more of them than Terraform has workers.
 func TestManyRemovedExchangesAreNoDestroy(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
 		return b.provider + fmt.Sprintf(`
@@ -98,7 +94,6 @@ resource "redeliver_rabbitmq_binding" "all" {
 
 // TestErrorsNameAWayOutForAliases: each alias is a process of its own, and does not see what the others plan.
 func TestErrorsNameAWayOutForAliases(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(exchange, deadLetters string) string {
 		return b.provider + strings.Replace(b.provider, "{", "{\n  alias = \"app\"", 1) + strings.NewReplacer(
@@ -125,7 +120,6 @@ func TestErrorsNameAWayOutForAliases(t *testing.T) {
 
 // TestReplaceIntoANewVHost: another provider may create the vhost in the same run, and every vhost has amq.topic.
 func TestReplaceIntoANewVHost(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := b.provider + pair(`bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]`)
 	c := b.commandLine(config)
@@ -136,7 +130,6 @@ func TestReplaceIntoANewVHost(t *testing.T) {
 
 // TestWhatOthersUseIsLeftInPlace: a refusal would come after the work queue and the binding are deleted, and block their creates.
 func TestWhatOthersUseIsLeftInPlace(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	renamed := boundTopic("store", "orders", "failed", "")
 	for name, changed := range map[string]string{"renamed": renamed, "removed": readdressed.Replace(renamed)} {
@@ -164,7 +157,6 @@ func TestWhatOthersUseIsLeftInPlace(t *testing.T) {
 }
 
 func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := b.provider + boundTopic("shop", "orders", "dead", "adopt_existing = true")
 	c := b.commandLine(config)
@@ -179,7 +171,6 @@ func TestAdoptExistingDoesNotExcuseOtherArguments(t *testing.T) {
 
 // TestPlanRefusesWithoutEvidence: without statistics only AMQP can prove a quorum queue empty, and only if it has no consumer.
 func TestPlanRefusesWithoutEvidence(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	b.broker = rmqtest.Dedicated(t, rmqtest.Options{DefaultStatistics: true, Config: []string{"management.disable_stats = true"}})
 	b.vhost = rmqtest.VHost(t, b.broker)
@@ -202,7 +193,6 @@ func TestPlanRefusesWithoutEvidence(t *testing.T) {
 }
 
 func TestPlanWarnsIfItMayNotTry(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	user, password := rmqtest.User(t, b.broker, b.vhost, "^(shop|orders|orders-retry|dead)$|-migrating$", ".*", ".*", "management")
 	config := func(more string) string {

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
@@ -107,7 +106,6 @@ resource "redeliver_rabbitmq_binding" "orders" {
 }
 
 func TestDeadLetterQueueIsRenamed(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(name string) string {
 		return b.provider + losing(fmt.Sprintf(`

@@ -14,12 +14,10 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestSequencedTopicHasASingleActiveConsumer(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string { return b.provider + losing(orders(more)) }
 	c := b.commandLine(config("sequenced = true"))
@@ -181,7 +179,6 @@ func TestSequencedTopicOverShards(t *testing.T) {
 }
 
 func TestShardsThatHoldMessagesAreNotChanged(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shards(2, ""))
 	c.Apply()
@@ -210,7 +207,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestShardsArePlannedWhileABindingIsNotKnownYet(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pending("key", `"order.*"`) + shards(2, `bindings = [{ exchange = "amq.topic", routing_key = terraform_data.key.output }]`))
 	out := c.Plan()

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -126,7 +125,6 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 }
 
 func TestDriftOfPoliciesIsRepaired(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + viaPolicy(losing(orders(""))))
 	c.Apply()
@@ -164,7 +162,6 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 }
 
 func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(more ...string) string { return b.provider + viaPolicy(losing(pair("")), more...) }
 	b.policy("policies", "everything", ".*", map[string]any{"max-length": 5000, "overflow": "drop-head"})
@@ -205,7 +202,6 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 }
 
 func TestPoliciesTakeATag(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
 	as := b.blockAt(b.broker.ManagementURL(), user, password, "")
@@ -245,7 +241,6 @@ func TestPolicyOfAQueueThatIsNotMade(t *testing.T) {
 }
 
 func TestSwitchingSettingsViaRecreatesTheQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	arguments := b.provider + shovePair("")
 	policy := b.provider + viaPolicy(shovePair(""))
@@ -276,7 +271,6 @@ func TestSwitchingSettingsViaRecreatesTheQueue(t *testing.T) {
 
 // What waits in a hold queue while its delay changes comes home.
 func TestHoldQueuesWhoseDelayChangesInPlace(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(delay string) string {
 		return b.provider + viaPolicy(fmt.Sprintf(`
@@ -312,7 +306,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestShardsWithPolicies(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string {
 		return b.provider + viaPolicy(fmt.Sprintf(`
@@ -344,7 +337,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestLowerLimitInAPolicyDropsNothingUnasked(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(more string) string { return b.provider + viaPolicy(shovePair(more)) }
 	const two = `extra_arguments = { "x-max-length" = 2 }`

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -15,7 +14,6 @@ func pending(name, value string) string {
 }
 
 func TestRetriesThatAreNotKnownYetRecreateTheQueueWhoseLimitFollows(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(retries, more string) string {
 		return b.provider + pending("retries", retries) + losing(fmt.Sprintf(`
@@ -43,7 +41,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
 }
 
 func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(key string) string {
 		return b.provider + pending("key", fmt.Sprintf("%q", key)) +
@@ -60,7 +57,6 @@ func TestDriftIsPlannedWhileABindingIsNotKnownYet(t *testing.T) {
 }
 
 func TestDifferenceIsNotPlannedWhileIgnoreArgumentsIsNotKnownYet(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(ignored string) string {
 		return b.provider + pending("ignored", fmt.Sprintf("[%q]", ignored)) + losing(`
@@ -90,7 +86,6 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 // TestQueueIsMigratedAlsoWhileSomethingIsNotKnownYet: what is not known makes no replacement of a migration, with which
 // delete_non_empty would lose the messages.
 func TestQueueIsMigratedAlsoWhileSomethingIsNotKnownYet(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	config := func(key, limit, stated, ttl string) string {
 		return b.provider + pending("key", fmt.Sprintf("%q", key)) + pending("limit", limit) + pending("ttl", ttl) + fmt.Sprintf(`

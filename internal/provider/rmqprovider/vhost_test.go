@@ -7,7 +7,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -78,7 +77,6 @@ func TestVHostSettings(t *testing.T) {
 }
 
 func TestUserRenameKeepsApplicationsConnected(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.accessLine(userConfig + orders("retry = { strategy = \"republish\" }") + `
 resource "redeliver_rabbitmq_permissions" "service" {

@@ -15,13 +15,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestSQSAlone: a configuration without RabbitMQ says nothing about it.
 func TestSQSAlone(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	server := tftest.ForbiddenServer(t)
 	c := b.commandLine(b.config(sqsOrders("")))
@@ -51,7 +49,6 @@ func TestSQSNotConfigured(t *testing.T) {
 
 // TestSQSUnknownConfiguration: a provider whose endpoint another resource makes plans, and does not replace what it has.
 func TestSQSUnknownConfiguration(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(input string) string {
 		return "resource \"terraform_data\" \"endpoint\" { input = " + input + " }\n" +
@@ -71,7 +68,6 @@ func TestSQSUnknownConfiguration(t *testing.T) {
 
 // TestSQSUnknownPolicy: a policy or a tag that another resource makes leaves the manifest known, which has neither.
 func TestSQSUnknownPolicy(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	const policy = `policy = jsonencode({ Version = "2012-10-17", Statement = [{ Sid = "sns", Effect = "Allow", Principal = { Service = "sns.amazonaws.com" }, Action = "sqs:SendMessage", ` +
 		`Resource = "arn:aws:sqs:us-east-1:000000000000:TOPIC", Condition = { ArnEquals = { "aws:SourceArn" = terraform_data.other.output } } }] })`
@@ -87,7 +83,6 @@ func TestSQSUnknownPolicy(t *testing.T) {
 
 // TestSQSElsewhere: a queue that the state has in another region is not looked for here.
 func TestSQSElsewhere(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("delete_non_empty = true")))
 	c.Apply()
@@ -105,7 +100,6 @@ func TestSQSElsewhere(t *testing.T) {
 
 // TestSQSSecrets: no secret is in the state, in a log at any level, or in what is printed.
 func TestSQSSecrets(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	secrets := map[string]string{"access_key": "AKIAVERYSECRETKEYID", "secret_key": "v3ry/s3cr3t", "session_token": "t0k3n-of-tomorrow"}
 	config := strings.NewReplacer(`access_key = "test"`, "access_key = var.access_key\n    session_token = var.session_token", `secret_key = "test"`, "secret_key = var.secret_key").Replace(b.config(sqsDeadLetters("delete_non_empty = true")))
@@ -136,7 +130,6 @@ func TestSQSSecrets(t *testing.T) {
 
 // TestSQSErrorsTeach: a refusal of SQS says which permission is missing, of a plan and of an apply.
 func TestSQSErrorsTeach(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	var mu sync.Mutex
 	refused := ""

@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -37,7 +36,6 @@ resource "redeliver_sqs_topic" "jobs" {
 
 // TestSQSCustom creates queues with no implied attributes, repairs their drift and guards their messages.
 func TestSQSCustom(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsCustom))
 	tftest.Expect(t, c.Apply(), "Warning: A dead letter may be deleted as it arrives", "4 added")
@@ -73,7 +71,6 @@ func TestSQSCustom(t *testing.T) {
 
 // TestSQSConventionChangesInPlace takes queues with messages from a convention to custom and back.
 func TestSQSConventionChangesInPlace(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(convention string) string {
 		return b.config(strings.ReplaceAll(`
@@ -160,7 +157,6 @@ data "redeliver_sqs_topology" "jobs" { manifest = redeliver_sqs_topic.jobs["TOPI
 		t.Errorf("the report is %v", report)
 	}
 	t.Run("drifted", func(t *testing.T) {
-		testtier.Full(t)
 		b.t = t
 		b.send(b.topic)
 		b.set(b.topic, map[string]string{"VisibilityTimeout": "30"})

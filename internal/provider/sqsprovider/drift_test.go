@@ -8,7 +8,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -99,7 +98,6 @@ resource "redeliver_sqs_topic" "on%s" {
 
 // TestSQSRemovingUnsets: what is no longer configured is what it is by default again, encryption included.
 func TestSQSRemovingUnsets(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders(`
   visibility_timeout = "2m"
@@ -132,7 +130,6 @@ func TestSQSRemovingUnsets(t *testing.T) {
 
 // TestSQSPolicyByMeaning: a policy that is written in another way is the same one.
 func TestSQSPolicyByMeaning(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(policy string) string { return b.config(sqsOrders("policy = " + tftest.Quote(policy))) }
 	const one = `{"Version":"2012-10-17","Statement":[{"Sid":"x","Effect":"Allow","Principal":{"AWS":"111122223333"},"Action":["sqs:SendMessage"],"Resource":"arn:aws:sqs:us-east-1:000000000000:TOPIC"}]}`
@@ -151,7 +148,6 @@ func TestSQSPolicyByMeaning(t *testing.T) {
 
 // TestSQSDeletedByHand: what is gone is planned again.
 func TestSQSDeletedByHand(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
 	c.Apply()

@@ -82,7 +82,6 @@ func TestSQSImport(t *testing.T) {
 // TestSQSGeneratedConfiguration: what the command line writes down of queues that somebody made by hand is valid, and says
 // what the queues have.
 func TestSQSGeneratedConfiguration(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	b.make(b.name("-dlq"), map[string]string{"MessageRetentionPeriod": "1209600"})
 	b.make(b.topic, map[string]string{"VisibilityTimeout": "60", "MaximumMessageSize": "262144", "RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"4"}`, b.service.QueueARN(b.name("-dlq")))})
@@ -137,7 +136,6 @@ func (b *sqsBundle) make(queue string, attributes map[string]string) {
 
 // TestSQSIdentity imports by identity what it imports by id, and keeps the identity over a refresh.
 func TestSQSIdentity(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("") + `
 resource "redeliver_sqs_dead_letter_queue" "mails" {

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -56,7 +55,6 @@ func TestSQSMessagesAreKept(t *testing.T) {
 
 // TestSQSRedrivenTo: a dead-letter queue is not deleted while a queue redrives to it.
 func TestSQSRedrivenTo(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters(`allowed_sources = "all"`)))
 	c.Apply()
@@ -78,7 +76,6 @@ resource "redeliver_sqs_topic" "orders" {
 
 // TestSQSReplaced: a topic is replaced under its own name, which SQS gives out again a minute after a deletion.
 func TestSQSReplaced(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
 	c.Apply()
@@ -92,7 +89,6 @@ func TestSQSReplaced(t *testing.T) {
 
 // TestSQSExists: what is there is not taken over, unless that is asked for.
 func TestSQSExists(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders("")))
 	c.Apply()

@@ -3,13 +3,11 @@ package sqsprovider_test
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // TestSQSOddValues: values that say nothing are as if they were not written, or are refused.
 func TestSQSOddValues(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("tags = { team = \"shop\", left_out = null }\n  delete_non_empty = true")))
 	c.Apply()
@@ -22,7 +20,6 @@ func TestSQSOddValues(t *testing.T) {
 
 // TestSQSAdoptedTwice: two resources that both take over one queue would set each other's settings back for ever.
 func TestSQSAdoptedTwice(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsDeadLetters("adopt_existing = true") + `
 resource "redeliver_sqs_dead_letter_queue" "again" {

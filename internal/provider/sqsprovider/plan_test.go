@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -31,7 +30,6 @@ func TestSQSRefusals(t *testing.T) {
 
 // TestSQSStandingWarnings are shown when the retries change, unless they are acknowledged.
 func TestSQSStandingWarnings(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	few := strings.Replace(sqsOrders(""), "{ delays", "{ max_retries = 1, delays", 1)
 	tftest.Expect(t, b.commandLine(b.config(few)).Plan(), "Every receive counts as a retry", `acknowledge_warnings = ["few_receives"]`)
@@ -48,7 +46,6 @@ func TestSQSStandingWarnings(t *testing.T) {
 // TestSQSShortDeadLife: a dead-letter queue that keeps messages for a shorter time than its topic is seen from its own plan
 // too, and by an apply whose plan did not look.
 func TestSQSShortDeadLife(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := b.config(sqsOrders(""))
 	c := b.commandLine(config)
@@ -67,7 +64,6 @@ func TestSQSShortDeadLife(t *testing.T) {
 
 // TestSQSDeadLetterQueueMissing: nothing redrives to a queue that is not there.
 func TestSQSDeadLetterQueueMissing(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(`
 resource "redeliver_sqs_topic" "orders" {
@@ -86,7 +82,6 @@ resource "redeliver_sqs_topic" "orders" {
 // TestSQSTopicRenamed: a dead-letter queue that has a name of its own stays when its topic gets another name. It takes messages as
 // large as the topic's.
 func TestSQSTopicRenamed(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(name, size string) string {
 		return b.config(`
@@ -122,7 +117,6 @@ resource "redeliver_sqs_topic" "orders" {
 
 // TestSQSDeadLetterQueueRenamed: the old dead-letter queue stays, so the topic always has one.
 func TestSQSDeadLetterQueueRenamed(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(more string) string {
 		return b.config(sqsDeadLetters(more) + `
@@ -148,7 +142,6 @@ resource "redeliver_sqs_topic" "orders" {
 }
 
 func TestSQSRespellingDurations(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	tftest.Respell(t, b.config(sqsOrders(`
   visibility_timeout = "90s"

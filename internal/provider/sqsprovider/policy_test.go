@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -22,7 +21,6 @@ func (b *sqsBundle) sendFrom(service string) string {
 // TestSQSPolicyOfAnother: an access policy that the topic never had configured is its owner's business, such as an
 // aws_sqs_queue_policy. One that was configured goes with its configuration.
 func TestSQSPolicyOfAnother(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	has := func(service string) {
 		t.Helper()
@@ -58,7 +56,6 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 
 // TestSQSSharedDeadLetterQueue: several topics can have one dead-letter queue, and who may redrive there can be left to others.
 func TestSQSSharedDeadLetterQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	with := func(more string) string {
 		topic := func(label string) string {

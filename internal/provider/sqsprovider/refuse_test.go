@@ -11,7 +11,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -47,7 +46,6 @@ func (b *sqsBundle) redriveTo(queue, target string) {
 
 // TestSQSAddressChanged: a new for_each key needs a moved block or adopt_existing.
 func TestSQSAddressChanged(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	keyed := func(key, more string) string {
 		return b.config(sqsTopic("orders", "TOPIC", fmt.Sprintf("for_each = toset([%q])\n%s", key, more)))
@@ -66,7 +64,6 @@ func TestSQSAddressChanged(t *testing.T) {
 
 // TestSQSRenamedToTaken: a queue is not renamed to a name that is taken, unless it adopts that name.
 func TestSQSRenamedToTaken(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(one, other, more string) string {
 		return b.config(sqsTopic("one", one, more) + sqsTopic("other", other, ""))
@@ -95,7 +92,6 @@ func TestSQSRenamedToTaken(t *testing.T) {
 
 // TestSQSReplacedWithMisspelledQueue: a topic is not changed if it misses the queue that the configuration has for it.
 func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := func(topic, more string) string {
 		queues, _, _ := strings.Cut(sqsOrders(""), `resource "redeliver_sqs_topic"`)
@@ -116,7 +112,6 @@ func TestSQSReplacedWithMisspelledQueue(t *testing.T) {
 // TestSQSMissingForeignQueue: another provider may create a new topic's dead-letter queue, so that plan only warns. An
 // existing topic is not changed for a queue that is missing.
 func TestSQSMissingForeignQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-failed"`)))
 	tftest.Expect(t, c.Plan("-out=saved"), "does not exist", "will not write the topic")
@@ -128,7 +123,6 @@ func TestSQSMissingForeignQueue(t *testing.T) {
 
 // TestSQSDestroyedUnderForeignSource: a topic is not destroyed with a dead-letter queue that another queue still needs.
 func TestSQSDestroyedUnderForeignSource(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	config := b.config(sqsDeadLetters(`allowed_sources = "all"`) + sqsTopic("orders", "TOPIC", sqsRedriven) + sqsTopic("mail", "TOPIC-mail", `dead_letter_queue = "TOPIC-dlq"`))
 	c := b.commandLine(config)
@@ -151,7 +145,6 @@ func TestSQSDestroyedUnderForeignSource(t *testing.T) {
 
 // TestSQSCountedDespiteOneMiss: one answer that a queue does not exist does not skip the count of its messages.
 func TestSQSCountedDespiteOneMiss(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	var miss atomic.Bool
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -60,7 +59,6 @@ func TestSQSRenameKeepsTheOldQueues(t *testing.T) {
 
 // An apply that is killed after its writes leaves the state as it was before.
 func TestSQSRenameResumesAfterAKill(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
 	c.Apply()
@@ -78,7 +76,6 @@ func TestSQSRenameResumesAfterAKill(t *testing.T) {
 }
 
 func TestSQSNamedConventionChangesInPlace(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
 	c.Apply()
@@ -91,7 +88,6 @@ func TestSQSNamedConventionChangesInPlace(t *testing.T) {
 
 // The plan refuses an edit of a dead-letter queue that its topic's apply would refuse, whichever is planned first.
 func TestSQSTopicNeedsItsDeadLetterQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	literal := sqsTopic("orders", "TOPIC", `dead_letter_queue = "TOPIC-dlq"`)
 	after := "\ndepends_on = [redeliver_sqs_topic.orders]"
@@ -136,7 +132,6 @@ func TestSQSManagedKeyBlocksServices(t *testing.T) {
 
 // If IAM is scoped by tags, it denies reads until it knows a new queue's tags.
 func TestSQSCreateIsNeverTainted(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	var denyFor, denyUntil atomic.Int64
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -164,7 +159,6 @@ func TestSQSCreateIsNeverTainted(t *testing.T) {
 
 // A literal name gives Terraform no order, and SQS blocks the dead-letter queue's name for a minute.
 func TestSQSTopicWaitsForASlowDeadLetterQueue(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	b.create(b.name("-dlq"), nil)
 	b.drop(b.name("-dlq"))

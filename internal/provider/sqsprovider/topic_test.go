@@ -16,7 +16,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/tfjsonpath"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -103,9 +102,6 @@ resource "redeliver_sqs_topic" "orders" {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "standard" && name != "send" && name != "fifo" {
-				testtier.Full(t)
-			}
 			b := setupSQS(t)
 			config := b.config(test.config)
 			b.runSQS(resource.TestStep{Config: config, ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
@@ -160,7 +156,6 @@ func (b *sqsBundle) manifest(final topology.FinalMode) resource.TestCheckFunc {
 
 // TestSQSOnFaux checks on the other emulator what it knows: the queues of a topic, and a drift.
 func TestSQSOnFaux(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("short")
@@ -234,7 +229,6 @@ resource "redeliver_sqs_topic" "orders" {
 
 // TestSQSDefaultTags: default tags are under a resource's own, and tags that somebody else set are drift.
 func TestSQSDefaultTags(t *testing.T) {
-	testtier.Full(t)
 	b := setupSQS(t)
 	b.provider = b.block(`default_tags = { team = "shop", stage = "test" }`)
 	config := func(tags string) string {

@@ -122,9 +122,6 @@ func (d Driver) drawOutage(t *rapid.T) Outage {
 	return o
 }
 
-// IsSample reports whether a run has only the samples: it is neither in the full tier nor under "make explore".
-func IsSample(t *testing.T) bool { return !testtier.IsFull() && !readOptions(t).isExploring() }
-
 // testCluster runs the cases, and in the full tier or under "make explore" also the search.
 func (d Driver) testCluster(t *testing.T) {
 	c, o := d.Cluster, readOptions(t)
@@ -135,7 +132,7 @@ func (d Driver) testCluster(t *testing.T) {
 	}
 	t.Run("cases", d.runCases)
 	t.Run("search", func(t *testing.T) {
-		if IsSample(t) {
+		if !o.isExploring() {
 			testtier.Full(t)
 		}
 		o.workers = 1

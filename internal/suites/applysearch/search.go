@@ -15,12 +15,13 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const (
-	// fixedSeeds is the number of scenarios in "make test-brokers", and fixedSteps is the number of Terraform edits in
-	// each.
-	fixedSeeds, fixedSteps = 2, 4
+	// fixedSteps is the number of Terraform edits in a scenario with a fixed seed.
+	fixedSteps = 4
 	// exploredSteps is the number of edits in a scenario in "make explore".
 	exploredSteps = 10
 )
@@ -151,7 +152,7 @@ func (d Driver) search(t *testing.T, o options) {
 		workers.Go(func() {
 			for !reachedLimit() && !isAborted.Load() {
 				n := int(scenarioCount.Add(1)) - 1
-				if !o.isExploring() && n >= fixedSeeds {
+				if !o.isExploring() && n >= testtier.Size(1, 2) {
 					return
 				}
 				seed, isFinished := o.seed+n, false

@@ -18,13 +18,13 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 const (
 	// messagesPerRound is how many messages are published at a time. Each round kills a consumer.
 	messagesPerRound = 500
-	defaultRounds    = 20
 	consumers        = 2
 	awaitTimeout     = 5 * time.Minute
 	// ackedPrefix starts the line that a consumer prints before it acks a message.
@@ -37,7 +37,7 @@ type Setup struct {
 	ConsumerTest, URL string
 	Manifest          redeliver.Manifest
 	Publisher         redeliver.Publisher
-	// Rounds is the number of batches to publish. The default is 20, for 10,000 messages.
+	// Rounds is the number of batches to publish. The default is 8, or 20 in the full tier, for 10,000 messages.
 	Rounds int
 	// Faults are spread over the run. Each returns when the broker has recovered.
 	Faults []func()
@@ -54,7 +54,7 @@ func Run(t *testing.T, s Setup) {
 	for range consumers {
 		f.start()
 	}
-	faults, rounds := s.Faults, cmp.Or(s.Rounds, defaultRounds)
+	faults, rounds := s.Faults, cmp.Or(s.Rounds, testtier.Size(8, 20))
 	messages := rounds * messagesPerRound
 	for round := range rounds {
 		acksBefore := len(f.ackedIDs())

@@ -57,15 +57,15 @@ func TestHealthyMessageBehindABurstOfBadOnes(t *testing.T) {
 	b := newBacklog(t, failing)
 	b.send(500, "bad")
 	b.send(1, "good")
-	b.Advance(5 * time.Minute)
+	b.Advance(15 * time.Second)
 	if s := b.consumer.Stats(); s.Acked != 1 {
 		t.Errorf("the healthy message is not handled: %+v", s)
 	}
 }
 
 func TestIntakeResumesBelowTheBound(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
-	testtier.Full(t)
 	b := newBacklog(t, func(m *redeliver.Message) redeliver.Outcome {
 		switch {
 		case string(m.Body) == "bad":

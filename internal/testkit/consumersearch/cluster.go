@@ -37,7 +37,8 @@ type ClusterScenario struct {
 	Strategy  topology.Strategy
 	Instances int
 	// BrokerWait is how long the broker's own settings keep back the messages of a lost node's consumers.
-	BrokerWait time.Duration
+	// PublishWait is how long they keep back the confirms of a new connection.
+	BrokerWait, PublishWait time.Duration
 }
 
 // Retry returns the retry policy of the scenario's topic.

@@ -109,7 +109,7 @@ func (r *clusterRun) play() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if consuming, publishing := r.resumedAfter(); consuming > max(resumeWithin, r.BrokerWait) ||
-		publishing > resumeWithin {
+		publishing > max(resumeWithin, r.PublishWait) {
 		r.violate("C10: work did not follow the majority", "consuming took %s, publishing %s", consuming, publishing)
 	}
 }

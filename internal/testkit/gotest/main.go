@@ -1,6 +1,6 @@
 // Command gotest runs go test, and records the result of each test, so that several runs can end with one summary.
 //
-//	gotest RESULTS [ARG]...   runs go test with the arguments, and appends "pass|fail|skip PACKAGE TEST" to RESULTS
+//	gotest RESULTS [ARG]...   runs go test with the arguments, and appends "pass|fail|skip PACKAGE TEST TIME" to RESULTS
 //	gotest RESULTS            prints the failed tests in RESULTS, and starts a line with the counts
 //
 // Like go test, it prints a line for each package and the output of failed tests, or all output with -v.
@@ -16,8 +16,10 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 func main() {
@@ -42,8 +44,14 @@ func run(resultsFile string, args []string) error {
 		return err
 	}
 	defer results.Close()
-	cmd := exec.CommandContext(context.Background(), "go", slices.Concat([]string{"test"}, args, []string{"-json"})...)
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	cmd := exec.CommandContext(ctx, "go", slices.Concat([]string{"test"}, args, []string{"-json"})...)
 	cmd.Stderr = os.Stderr
+	// Linux divides the processors among sessions first, and each broker has its own. In one session, all packages
+	// together would get as much time as one broker.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	events, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
@@ -56,6 +64,9 @@ func run(resultsFile string, args []string) error {
 		return err
 	}
 	testErr := cmd.Wait()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	if testErr != nil && !strings.Contains("\n"+recorded.String(), "\nfail ") { // it did not get as far as a package
 		fmt.Fprintln(&recorded, "fail", cmd)
 	}
@@ -75,7 +86,10 @@ func report(events io.Reader, text, results io.Writer, verbose bool) error {
 		} else if err != nil {
 			return err
 		}
-		var e struct{ Action, Package, Test, Output string }
+		var e struct {
+			Action, Package, Test, Output string
+			Elapsed                       float64
+		}
 		if json.Unmarshal(line, &e) != nil {
 			e.Action, e.Output = "build-output", string(line)
 		}
@@ -96,7 +110,7 @@ func report(events io.Reader, text, results io.Writer, verbose bool) error {
 				fmt.Fprint(text, output[e.Test])
 			}
 			delete(output, e.Test)
-			fmt.Fprintln(results, e.Action, e.Package, e.Test)
+			fmt.Fprintf(results, "%s %s %s %.0fs\n", e.Action, e.Package, e.Test, e.Elapsed)
 		case e.Action == "fail":
 			// After a panic or a timeout, some tests have not ended. The package's own lines come last.
 			for _, test := range slices.Backward(slices.Sorted(maps.Keys(output))) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -52,7 +51,6 @@ func TestProvision(t *testing.T) {
 
 func TestRecordsSurviveFaults(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	c, ctx, topic := New(t, Options{Nodes: 3}), t.Context(), Name(t)
 	c.CreateTopic(t, topic, 1, nil)
 	client, _ := c.Admin(t, kgo.DefaultProduceTopic(topic))

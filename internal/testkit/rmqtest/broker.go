@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -290,6 +291,7 @@ func (b *Broker) Control(ctx context.Context, args ...string) (string, error) {
 	defer cancel()
 	timedCmd := exec.CommandContext(ctx, cmd.Path, cmd.Args[1:]...)
 	timedCmd.Env, timedCmd.Dir, timedCmd.WaitDelay = cmd.Env, cmd.Dir, stopTimeout
+	timedCmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // see startProcess
 	out, err := timedCmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("running rabbitmqctl %s: %w: %s", strings.Join(args, " "), err, lastBytes(out, tailBytes))

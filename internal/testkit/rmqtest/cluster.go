@@ -67,11 +67,6 @@ func Cluster(t testing.TB, size int, opts Options) Nodes {
 	return nodes
 }
 
-// CanCluster reports whether [Cluster] can start a series without building or downloading anything.
-func CanCluster(ctx context.Context, series string) bool {
-	return !isDockerRunning(ctx) && isAvailableLocally(ctx, series)
-}
-
 // Addresses returns the host and port of every node.
 func (c Nodes) Addresses() []string {
 	var list []string
@@ -157,6 +152,8 @@ func (c Nodes) Leader(t testing.TB, vhost, queue string) *Broker {
 
 // startCluster starts the nodes and waits until each has joined the others. On failure it leaves nothing behind.
 func startCluster(ctx context.Context, src native, hosts []*testnet.Host, opts Options) (Nodes, error) {
+	startSemaphore <- struct{}{}
+	defer func() { <-startSemaphore }()
 	for attempt := 1; ; attempt++ {
 		nodes, err := tryCluster(ctx, src, hosts, opts)
 		if err == nil {

@@ -18,7 +18,8 @@ var aptInstallScript string
 // aptInstall installs Debian packages without starting any service. It needs root, or sudo without a password.
 func aptInstall(ctx context.Context, progress io.Writer, packages ...string) error {
 	if _, err := exec.LookPath("apt-get"); err != nil {
-		return fmt.Errorf("without apt-get %s cannot be installed here: start Docker", strings.Join(packages, " "))
+		return fmt.Errorf("without apt-get %s cannot be installed here: put it on PATH, or start Docker",
+			strings.Join(packages, " "))
 	}
 	argv := append([]string{"/bin/sh", "-c", aptInstallScript, "apt-install"}, packages...)
 	if os.Geteuid() != 0 {

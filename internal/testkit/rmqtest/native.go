@@ -7,24 +7,19 @@ import (
 	"strings"
 )
 
-// serverProgram is the server itself. The rabbitmq-server in /usr/sbin is a wrapper that changes the user.
-const serverProgram = "/usr/lib/rabbitmq/bin/rabbitmq-server"
-
-// controlProgram is the real rabbitmqctl. The rabbitmqctl in /usr/sbin is a wrapper too.
-const controlProgram = "/usr/lib/rabbitmq/bin/rabbitmqctl"
-
 // rootWorkDir is the mount point of a node's directory inside a chroot.
 const rootWorkDir = "/mnt"
 
-// native runs Debian's rabbitmq-server: the installed server, or a server in a chroot built by ensureRoot.
+// native runs rabbitmq-server: the installed server, or Debian's in a chroot built by ensureRoot.
 type native struct {
 	root    string // "" for the installed server
+	bin     string // the directory of rabbitmq-server and rabbitmqctl
 	version string
 }
 
 func (s native) String() string {
 	if s.root == "" {
-		return serverProgram + " " + s.version
+		return s.bin + "/rabbitmq-server " + s.version
 	}
 	return s.root
 }
@@ -44,15 +39,15 @@ func (native) diesWithParent() bool { return true }
 
 func (s native) epmdCommand(n *node) *exec.Cmd {
 	port := strconv.Itoa(n.ports.epmd)
-	return s.command(n, "/usr/bin/epmd", "-address", n.ports.host.IP(), "-port", port)
+	return s.command(n, s.erlangBin()+"/epmd", "-address", n.ports.host.IP(), "-port", port)
 }
 
 func (s native) serverCommand(n *node) (*exec.Cmd, error) {
-	return s.command(n, serverProgram), nil
+	return s.command(n, s.bin+"/rabbitmq-server"), nil
 }
 
 func (s native) controlCommand(n *node, args ...string) (*exec.Cmd, error) {
-	return s.command(n, controlProgram, append([]string{"--node", n.name}, args...)...), nil
+	return s.command(n, s.bin+"/rabbitmqctl", append([]string{"--node", n.name}, args...)...), nil
 }
 
 // chrootScript runs a program chrooted to $1, with the node's directory $2 mounted at $3. The mount namespace ends with
@@ -74,14 +69,13 @@ func (s native) command(n *node, program string, args ...string) *exec.Cmd {
 	argv = n.ports.host.Command(argv...)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = "/"
-	cmd.Env = nodeEnv(nodeDir, n.name, n.ports, n.opts)
+	cmd.Env = append(nodeEnv(nodeDir, n.name, n.ports, n.opts), "PATH="+s.erlangBin()+":/usr/sbin:/usr/bin:/sbin:/bin")
 	return cmd
 }
 
-// nodeEnv returns the whole environment of a node whose directory is nodeDir.
+// nodeEnv returns the environment of a node whose directory is nodeDir, except for PATH.
 func nodeEnv(nodeDir, name string, p ports, opts Options) []string {
 	return []string{
-		"PATH=/usr/sbin:/usr/bin:/sbin:/bin",
 		"HOME=" + nodeDir,
 		"LANG=C.UTF-8",
 		"ERL_CRASH_DUMP=" + filepath.Join(nodeDir, "erl_crash.dump"),
@@ -98,10 +92,12 @@ func nodeEnv(nodeDir, name string, p ports, opts Options) []string {
 		"RABBITMQ_CONFIG_FILE=" + filepath.Join(nodeDir, "rabbitmq.conf"),
 		"RABBITMQ_CONF_ENV_FILE=" + filepath.Join(nodeDir, "env.conf"),
 		"RABBITMQ_PID_FILE=" + filepath.Join(nodeDir, "pid"),
+		// By default, rabbitmqctl yields the processor in a loop while it waits. On a busy machine it then takes minutes.
+		"RABBITMQ_CTL_ERL_ARGS=+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none",
 		// Makes the script exec the Erlang VM, instead of waiting for it as a second process.
 		"RUNNING_UNDER_SYSTEMD=true",
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {" +
-			strings.ReplaceAll(p.host.IP(), ".", ",") + "} +S 2:2 +sbwt none" + opts.erlArgs(),
+			strings.ReplaceAll(p.host.IP(), ".", ",") + "} +S 2:2 +sbwt none +stbt u" + opts.erlArgs(),
 	}
 }
 

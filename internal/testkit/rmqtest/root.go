@@ -91,7 +91,7 @@ func buildRoot(ctx context.Context, suite, series, root string, progress io.Writ
 	argv := []string{"/usr/bin/unshare", "--mount", "/bin/sh", "-c", buildRootScript, "build-root", suite, buildDir}
 	err := runScript(ctx, progress, argv)
 	if err == nil {
-		if got := serverVersionIn(buildDir); !inSeries(got, series) {
+		if got := firstServer(buildDir + debianBin + "/rabbitmq-server").version; !inSeries(got, series) {
 			err = fmt.Errorf("the Debian suite %s has RabbitMQ %q now, not %s: start a Docker engine to test with %s, "+
 				"or change the series in internal/testkit/rmqtest/root.go", suite, got, series, series)
 		}

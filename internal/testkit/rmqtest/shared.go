@@ -86,15 +86,14 @@ func Dedicated(t testing.TB, opts Options) *Broker {
 }
 
 // AtLeast returns a broker of the given series, such as "4.3", or newer. If the shared broker is too old, it starts a
-// dedicated node. If that would need a build or a download, it skips the test; "make test-matrix" runs it on that
-// series.
+// dedicated node. If that would need a build or a download, it skips the test; CI runs it on the newest series.
 func AtLeast(t testing.TB, series string) *Broker {
 	t.Helper()
 	if b := Shared(t); HasVersion(b, series) {
 		return b
 	}
 	if !isAvailableLocally(t.Context(), series) {
-		t.Skipf("no RabbitMQ %s on this machine: make test-matrix gets one and runs this", series)
+		t.Skipf("no RabbitMQ %s on this machine: make test-brokers RABBITMQ=%[1]s gets one and runs this", series)
 	}
 	return Dedicated(t, Options{Version: series})
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"time"
 )
 
@@ -39,9 +37,9 @@ type source interface {
 // findSource chooses the source for opts, and installs or builds the server if opts asks for that. It prefers the
 // installed server, which starts fastest and needs no privileges.
 func findSource(ctx context.Context, opts Options) (source, error) {
-	localVersion := installedVersion()
-	if localVersion != "" && (opts.Version == "" || inSeries(localVersion, opts.Version)) {
-		return native{version: localVersion}, nil
+	local := installed()
+	if local.version != "" && (opts.Version == "" || inSeries(local.version, opts.Version)) {
+		return local, nil
 	}
 	if opts.Version != "" {
 		if err := checkSeries(opts.Version); err != nil {
@@ -56,7 +54,7 @@ func findSource(ctx context.Context, opts Options) (source, error) {
 		if err != nil {
 			return nil, fmt.Errorf("getting RabbitMQ %s: %w", opts.Version, err)
 		}
-		return native{root: root, version: opts.Version}, nil
+		return native{root: root, bin: debianBin, version: opts.Version}, nil
 	}
 	if !opts.Install {
 		return nil, errNoServer
@@ -64,31 +62,15 @@ func findSource(ctx context.Context, opts Options) (source, error) {
 	if err := aptInstall(ctx, opts.Progress, "rabbitmq-server"); err != nil {
 		return nil, fmt.Errorf("there is neither a RabbitMQ server nor a Docker engine: %w", err)
 	}
-	localVersion = installedVersion()
-	if localVersion == "" {
-		return nil, fmt.Errorf("apt-get installed rabbitmq-server, but there is no %s", serverProgram)
+	local = installed()
+	if local.version == "" {
+		return nil, fmt.Errorf("apt-get installed rabbitmq-server, but it is not in %s", debianBin)
 	}
-	return native{version: localVersion}, nil
+	return local, nil
 }
 
-var errNoServer = errors.New("there is no RabbitMQ to start: install the Debian package rabbitmq-server " +
+var errNoServer = errors.New("there is no RabbitMQ to start: put rabbitmq-server on PATH " +
 	"(its service need not run), or start a Docker engine")
-
-// installedVersion returns the version of the installed server, or "" without one. Debian's package puts
-// it into the name of a directory.
-func installedVersion() string { return serverVersionIn("/") }
-
-// serverVersionIn returns the version of the server that is installed in the directory tree root.
-func serverVersionIn(root string) string {
-	if _, err := exec.LookPath(filepath.Join(root, serverProgram)); err != nil {
-		return ""
-	}
-	matches, err := filepath.Glob(filepath.Join(root, "usr/lib/rabbitmq/lib/rabbitmq_server-*"))
-	if err != nil || len(matches) == 0 {
-		return ""
-	}
-	return strings.TrimPrefix(filepath.Base(matches[len(matches)-1]), "rabbitmq_server-")
-}
 
 // isDockerRunning tells whether a Docker engine answers.
 func isDockerRunning(ctx context.Context) bool {
@@ -99,7 +81,7 @@ func isDockerRunning(ctx context.Context) bool {
 
 // isAvailableLocally tells whether a node of a series can be started without anything being built or downloaded.
 func isAvailableLocally(ctx context.Context, series string) bool {
-	if inSeries(installedVersion(), series) {
+	if inSeries(installed().version, series) {
 		return true
 	}
 	if isDockerRunning(ctx) {

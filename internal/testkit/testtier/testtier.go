@@ -1,9 +1,10 @@
 // Package testtier selects which tests a run includes. There are three tiers:
 //
 //   - make test, which runs go test -short: tests that need no broker or emulator, and take less than a second.
-//   - make test-brokers: every Terraform resource and retry strategy, on a real broker. It runs only a sample of the
+//   - make test-brokers: every functional test, once, on real brokers. It runs only a sample of the seeds, of the
 //     naming conventions, of the loads, and of the points at which crash tests kill a process.
-//   - make test-full, which sets [EnvFull]: everything.
+//   - the full tier, which [EnvFull] selects: the long tests too, and all of each sample. make test-full runs only the
+//     tests that this changes.
 //
 // It must not import any other package of this module.
 package testtier
@@ -29,7 +30,8 @@ const (
 // IsFull reports whether this run is in the full tier.
 func IsFull() bool { return os.Getenv(EnvFull) == "1" }
 
-// Full skips a test outside the full tier.
+// Full skips a test outside the full tier. It is for the few tests that wait for a broker's default timeout, or that
+// repeat another test at scale.
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {

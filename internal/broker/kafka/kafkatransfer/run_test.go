@@ -270,7 +270,6 @@ func TestCursorOutlivesTheRetentionOfOffsets(t *testing.T) {
 
 func TestLeadersChangeDuringAReplay(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	f := newFixture(t, kafkatest.New(t, kafkatest.Options{Nodes: 3}))
 	const n = 1200
 	f.store(append(f.letters(0, 0, n/2), f.letters(1, n/2, n)...)...)

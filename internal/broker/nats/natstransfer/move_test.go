@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
@@ -81,9 +80,6 @@ func (f *fixture) has(stream string, want []string) {
 func TestMoveInOrder(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			if nodes > 1 {
-				testtier.Full(t)
-			}
 			f := setup(t, nodes, 300, jetstream.StreamConfig{}, "")
 			kept := []string{"m0", "m150", "m298"}
 			o := f.o

@@ -125,7 +125,7 @@ func TestStuckQueue(t *testing.T) {
 
 // TestStuckQueueThatWasBusy: it holds up no other one either, whatever its channels have carried.
 func TestStuckQueueThatWasBusy(t *testing.T) {
-	testtier.Full(t)
+	testtier.Full(t) // it repeats TestStuckQueue at scale
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	t.Run("however little credit its channel has left", func(t *testing.T) {
@@ -305,7 +305,6 @@ func TestPermissionRevoked(t *testing.T) {
 // TestConnectionLost: what was in flight fails at once, everything else goes over the next connection. Nothing that was
 // confirmed is missing.
 func TestConnectionLost(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	vhost := rmqtest.VHost(t, b)
@@ -390,7 +389,6 @@ func closeConnections(t *testing.T, b *rmqtest.Broker, user string) {
 
 // TestBlocked: while an alarm blocks publishers, that is said, nothing more is sent, and what waits fails in time.
 func TestBlocked(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	vhost := rmqtest.VHost(t, b)

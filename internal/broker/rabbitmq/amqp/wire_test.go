@@ -22,7 +22,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestOutgrownHeaders: what a broker adds makes a message's headers larger than
@@ -79,7 +78,6 @@ func refusedBare(t *testing.T, b *rmqtest.Broker, vhost, queue string, why *amqp
 
 // TestFrameSizeOfTheBroker: messages are sent in frames that the broker takes, however many it has said it takes.
 func TestFrameSizeOfTheBroker(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	for _, frameMax := range []int{0, 512 << 10} {
 		b := rmqtest.Dedicated(t, rmqtest.Options{Config: []string{fmt.Sprintf("frame_max = %d", frameMax)}})

@@ -144,8 +144,8 @@ func (y *yard) closeHolder(o Options) {
 // TestLockOfADeadPeer: a run whose machine has gone without a word has its lock as long as the broker believes in its
 // connection, and the next run waits for that.
 func TestLockOfADeadPeer(t *testing.T) {
+	testtier.Full(t) // it waits for the broker's heartbeat timeout
 	t.Parallel()
-	testtier.Full(t)
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 	ids := y.fill(10)
 	r := tcpproxy.New(t, y.b.Address(), nil)

@@ -9,7 +9,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -74,7 +73,6 @@ func TestStallDetector(t *testing.T) {
 // Another client always has a job that takes longer than the first attempt waits.
 func TestSlowHandlersOfAnotherClientAreAwaited(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 	y.fill(100)
 	ch := rmqtest.Channel(t, y.b, y.vhost)

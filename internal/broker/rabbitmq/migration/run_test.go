@@ -14,7 +14,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -174,7 +173,6 @@ func TestUndone(t *testing.T) {
 // undone.
 func TestConsumerThatHolds(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
@@ -251,9 +249,6 @@ func TestBindingsMadeOnTheWayBack(t *testing.T) {
 	for name, moved := range map[string]int{"before anything is moved": 0, "while messages are moved": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if moved == 0 {
-				testtier.Full(t)
-			}
 			y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
 			y.fill(10_000)
 			again := y.bindings[slices.IndexFunc(y.bindings, func(b rmqtopology.Binding) bool { return b.Source == "topic" })]

@@ -13,13 +13,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func TestARunOutlastsItsTokens(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	const lifetime = 10 * time.Second
 	issuer, file := rmqtest.NewIssuer(t), filepath.Join(t.TempDir(), "token")
 	y := newYard(t, rmqtest.Dedicated(t, issuer.Options()), rmqtopology.Quorum)

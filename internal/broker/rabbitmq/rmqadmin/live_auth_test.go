@@ -14,7 +14,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -24,7 +23,6 @@ var allScopes = []string{"tag:management", "configure:*/*", "write:*/*", "read:*
 
 func TestLiveToken(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	issuer := rmqtest.NewIssuer(t)
 	b := rmqtest.Dedicated(t, issuer.Options())
 	vhost := rmqtest.VHost(t, b)
@@ -74,7 +72,6 @@ func TestLiveToken(t *testing.T) {
 
 // TestLiveTokenIsRenewed replaces an expired token, both for HTTP requests and with an open AMQP connection.
 func TestLiveTokenIsRenewed(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	issuer := rmqtest.NewIssuer(t)
 	b := rmqtest.Dedicated(t, issuer.Options())
@@ -131,7 +128,6 @@ func secured(t *testing.T, prefix string, more ...string) (*rmqtest.Broker, *aut
 }
 
 func TestLiveExternal(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b, ca := secured(t, "ssl_options", "listeners.ssl.1 = {secure_ip}:{secure_port}")
 	vhost := rmqtest.VHost(t, b)
@@ -169,7 +165,6 @@ func TestLiveExternal(t *testing.T) {
 // TestLiveManagementKnowsNoCertificates confirms the documentation of auth_mechanism: on every version, the management
 // API verifies a client certificate but takes no user name from it.
 func TestLiveManagementKnowsNoCertificates(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b, ca := secured(t, "management.ssl", "management.ssl.ip = {secure_ip}", "management.ssl.port = {secure_port}")
 	user := map[string]string{"password": "p", "tags": "administrator"}

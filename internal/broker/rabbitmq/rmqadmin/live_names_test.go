@@ -94,7 +94,7 @@ func TestLineBreaksInNamesAreRefused(t *testing.T) {
 }
 
 func TestLiveVHostNamesRoundTrip(t *testing.T) {
-	testtier.Full(t)
+	testtier.Full(t) // it repeats TestLiveNamesRoundTrip with a vhost for each name
 	t.Parallel()
 	b := rmqtest.Shared(t)
 	c := liveClient(t, b, nil)

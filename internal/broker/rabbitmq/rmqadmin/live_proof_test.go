@@ -14,7 +14,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -28,7 +27,6 @@ func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 			t.Parallel()
 			c, vhost := liveClient(t, b, nil), rmqtest.VHost(t, b)
 			if way == "statistics" {
-				testtier.Full(t)
 				withoutAMQP(c)
 			}
 			makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
@@ -40,7 +38,6 @@ func TestLiveSafeDeleteWhenCountsAreOld(t *testing.T) {
 			if n := rmqtest.Depth(t, b, vhost, "q"); n != 3 {
 				t.Errorf("%d messages are left", n)
 			}
-			testtier.Full(t) // it takes two counts
 			rmqtest.Publish(t, b, vhost, "", "taken", amqp091.Publishing{})
 			if _, ok, err := rmqtest.Channel(t, b, vhost).Get("taken", false); !ok || err != nil {
 				t.Fatal(ok, err)
@@ -76,7 +73,6 @@ func deleteWithoutNewCounts(t *testing.T, b *rmqtest.Broker) {
 
 // TestLiveSafeDeleteWithoutStatistics: no count is known to be new, so only an exact count is evidence.
 func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{DefaultStatistics: true, Config: []string{"management_agent.disable_metrics_collector = true"}})
 	vhost := rmqtest.VHost(t, b)
@@ -111,7 +107,6 @@ func TestLiveSafeDeleteWithoutStatistics(t *testing.T) {
 // leads to the wrong one.
 func TestLiveAMQPOfAnotherBroker(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	b, other := rmqtest.Shared(t), rmqtest.Dedicated(t, rmqtest.Options{})
 	vhost := rmqtest.VHost(t, b)
 	user, password := rmqtest.User(t, b, vhost, ".*", ".*", ".*", "management")

@@ -89,7 +89,7 @@ func TestLiveListsThatAreNotPaged(t *testing.T) {
 
 // TestLiveManyExchanges: one request for few exchanges, two for many, pages for very many.
 func TestLiveManyExchanges(t *testing.T) {
-	testtier.Full(t)
+	testtier.Full(t) // it tests scale
 	t.Parallel()
 	c, b, vhost := live(t, nil)
 	const n = 503
@@ -168,7 +168,7 @@ func TestPagesThatChangeAreReadAgain(t *testing.T) {
 
 // TestLiveManyQueues: one request for few queues, two for many, pages for very many.
 func TestLiveManyQueues(t *testing.T) {
-	testtier.Full(t)
+	testtier.Full(t) // it tests scale
 	t.Parallel()
 	var requests atomic.Int64
 	c, b, vhost := live(t, func(cfg *Config) {

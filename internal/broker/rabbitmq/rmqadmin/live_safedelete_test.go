@@ -130,8 +130,8 @@ func TestLiveSafeDeleteJustPublished(t *testing.T) { eachWay(t, deleteJustPublis
 
 // TestLiveSafeDeleteAtDefaultIntervals: a broker with default settings counts every 5 s.
 func TestLiveSafeDeleteAtDefaultIntervals(t *testing.T) {
+	testtier.Full(t) // it waits for the broker's default statistics
 	t.Parallel()
-	testtier.Full(t)
 	b := rmqtest.Dedicated(t, rmqtest.Options{DefaultStatistics: true})
 	for name, change := range map[string]func(*Config){"statistics": nil, "amqp": withAMQP(t, b)} {
 		c := liveClient(t, b, change)

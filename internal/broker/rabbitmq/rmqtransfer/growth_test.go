@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -233,7 +232,6 @@ func TestUnknownLimitWithPriorities(t *testing.T) {
 }
 
 func TestStreamTakesEverything(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	y := newYard(t, rmqtest.Shared(t))
 	y.declare("from", nil)

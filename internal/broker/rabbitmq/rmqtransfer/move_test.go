@@ -18,7 +18,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // yard is a vhost with queues to move messages between.
@@ -536,7 +535,6 @@ func TestConnectionsClosed(t *testing.T) {
 
 // TestBrokerKilled: a crash in the middle loses nothing.
 func TestBrokerKilled(t *testing.T) {
-	testtier.Full(t)
 	t.Parallel()
 	b := rmqtest.Dedicated(t, rmqtest.Options{})
 	y := newYard(t, b)

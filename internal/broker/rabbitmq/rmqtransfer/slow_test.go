@@ -6,7 +6,6 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // stallLog makes every write of a quorum queue wait up to half a second, as a busy disk does.
@@ -15,7 +14,6 @@ const stallLog = `spawn(fun Stall() -> sys:suspend(ra_log_wal), timer:sleep(500)
 // TestMoveOnSlowDisk: the last acks of a move reach a quorum queue that commits slowly.
 func TestMoveOnSlowDisk(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
 	y := newYard(t, rmqtest.Dedicated(t, rmqtest.Options{}))
 	y.declare("from", queueKinds["quorum"])
 	y.declare("to", queueKinds["quorum"])

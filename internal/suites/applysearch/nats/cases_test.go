@@ -58,9 +58,6 @@ func cases() map[string]search.Scenario {
 		"consumer replacement on bus": killedAtEachWrite(estate("bus", nil), 7, billing, "extra_consumer_settings",
 			`{ mem_storage = "true" }`, ""),
 	}
-	if !testtier.IsFull() {
-		return all
-	}
 	all["defaults above the account's limits"] = search.Scenario{
 		Estate: estate("log", map[string]string{accountLimits: "max_ack_pending: 5000"}),
 	}

@@ -4,7 +4,6 @@ import (
 	"maps"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const (
@@ -56,10 +55,8 @@ func ordinaryCases() map[string]search.Scenario {
 			mustApply(search.Live, limit)),
 		"limit a sequenced topic": scenario(plainTopic().set(orders, "sequenced", "true"), mayRefuse(search.Live, limit)),
 	}
-	if testtier.IsFull() {
-		all["limit a topic whose foreign consumer keeps a message"] = scenario(migrating.with(foreignConsumers, "true"),
-			mustApply(search.Live, limit))
-	}
+	all["limit a topic whose foreign consumer keeps a message"] = scenario(migrating.with(foreignConsumers, "true"),
+		mustApply(search.Live, limit))
 	return all
 }
 

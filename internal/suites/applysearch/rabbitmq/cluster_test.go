@@ -25,10 +25,6 @@ func clusterDriver() *search.ClusterDriver {
 		Start: func(t *testing.T) func(*testing.T, search.Estate) search.Broker {
 			options := nodeOptions()
 			options.Partitionable = true
-			// The sample's partition loses messages only if the cut node keeps running, as it does on 4.3.
-			if search.IsSample(t) && rmqtest.CanCluster(t.Context(), "4.3") {
-				options.Version = "4.3"
-			}
 			nodes := rmqtest.Cluster(t, search.ClusterSize, options)
 			t.Log("RabbitMQ", nodes[0].Version())
 			return func(t *testing.T, e search.Estate) search.Broker { return cluster{open(t, nodes, e)} }

@@ -22,6 +22,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -135,7 +136,10 @@ func startUnlessSignalled(ctx context.Context, cancel func(), signals <-chan os.
 // runCommand runs the command line and returns its exit status.
 func runCommand(argv, env []string, signals <-chan os.Signal, stderr io.Writer) int {
 	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Env = append(os.Environ(), env...)
+	// The settings of another broker must not reach the provider or the command.
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "REDELIVER_RABBITMQ_") || strings.HasPrefix(variable, "AMQP_URL=")
+	}), env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {

@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# test-full.sh [PART]...
+#
+# Runs the named parts of the release gate, or all of them, and prints the time of each. Each part changes one thing
+# about .ci/run, and repeats the tests that this can affect. "make test-full" calls it. With "list" it prints the parts.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+parts='long seeds-library seeds-rest seeds-apply race rabbitmq-3.10 rabbitmq-4.0 kafka emulators clients tofu interop install soak'
+sampled='testtier.Size testtier.Sample testtier.Cases testtier.IsFull -testtier.Full'
+on_rabbitmq='rmqtest.Shared rmqtest.Dedicated rmqtest.Cluster'
+
+# run ARG...: runs make. A part continues after a failure.
+run() { make --no-print-directory "$@" || result=FAILED; }
+tests() { run test-brokers RABBITMQ=4.3 "$@"; }
+# internal_except_apply prints the directories of internal, without the apply search.
+internal_except_apply() {
+	git ls-files 'internal/*_test.go' ':!internal/suites/applysearch' | sed 's|^|./|; s|/[^/]*$||' | sort -u | xargs
+}
+
+part() {
+	case $1 in
+	long) tests REDELIVER_TEST_FULL=1 USING=testtier.Full ;;
+	seeds-library) tests REDELIVER_TEST_FULL=1 USING="$sampled" PACKAGES=./redeliver/... ;;
+	seeds-rest) tests REDELIVER_TEST_FULL=1 USING="$sampled" PACKAGES="$(internal_except_apply)" ;;
+	seeds-apply) # only NATS samples its cases
+		tests REDELIVER_TEST_FULL=1 PACKAGES=./internal/suites/applysearch/... \
+			TESTFLAGS="-run 'TestApply/(search|cluster)'"
+		tests REDELIVER_TEST_FULL=1 PACKAGES=./internal/suites/applysearch/nats TESTFLAGS='-run TestApply/cases'
+		;;
+	race) # the packages whose goroutines share memory
+		tests RACE=1 PACKAGES="./redeliver/... ./internal/consumer/... ./internal/publisher ./internal/follow \
+			./internal/broker/... ./internal/ops/... ./internal/exporter ./internal/sidecar/... ./internal/web \
+			./internal/testkit/conformance ./internal/testkit/consumersearch ./internal/suites/nested/telemetry"
+		tests RACE=1 PACKAGES=./internal/provider/... TESTFLAGS="-run 'Lifecycle|EndToEnd|ShareTheirReads|SQSQueues'"
+		;;
+	rabbitmq-3.10)
+		tests RABBITMQ=3.10 USING="$on_rabbitmq" PACKAGES="./redeliver/... $(internal_except_apply)"
+		tests RABBITMQ=3.10 PACKAGES=./internal/suites/applysearch/rabbitmq
+		tests RABBITMQ=3.10 PACKAGES=./redeliver/rabbitmq REDELIVER_TEST_FULL=1 TESTFLAGS='-run WaitForATakeover'
+		;;
+	rabbitmq-4.0) # it lies between the other two series
+		tests RABBITMQ=4.0 USING="$on_rabbitmq" \
+			PACKAGES='./redeliver/rabbitmq ./internal/broker/rabbitmq/... ./internal/provider/rmqprovider ./internal/ops/rmqops'
+		;;
+	kafka) run test-kafka ;;
+	emulators)
+		elasticmq=$(scripts/elasticmq.sh) || result=FAILED
+		tests USING='sqstest.Moto sqstest.ElasticMQ' REDELIVER_TEST_ELASTICMQ="$elasticmq" \
+			REDELIVER_TEST_MOTO="$(scripts/moto.sh)"
+		;;
+	clients) run --keep-going test-clients test-amqp ;;
+	tofu) run test-tofu ;;
+	interop) run test-interop ;;
+	install) run --keep-going lint-workflows test-install ;;
+	soak) run soak ;;
+	esac
+}
+
+selected=${*:-$parts}
+if [ "${1-}" = list ]; then
+	tr ' ' '\n' <<<"$parts"
+	exit
+fi
+for name in $selected; do
+	[[ " $parts " = *" $name "* ]] || {
+		echo "test-full.sh: there is no part \"$name\". Choose from: $parts" >&2
+		exit 2
+	}
+done
+summary=
+for name in $selected; do
+	echo "=== $name"
+	start=$SECONDS result=passed
+	part "$name"
+	summary+="=== $name: $result in $((SECONDS - start)) s"$'\n'
+done
+printf '\n%s' "$summary"
+[[ $summary != *FAILED* ]]
