@@ -54,8 +54,9 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		defer s.lastAttempts.Add(-1)
 	}
 	// Note whether this was the only open request, and the shutdown had not begun. Only then does the failure count as
-	// an attempt if a shutdown prevents the resend.
-	wasOnlyRequest := s.app.resends.add(1) == 1 && s.app.queue.isIdleFor(0) && !isClosed(closing)
+	// an attempt if a shutdown prevents the resend. Other interrupted requests still have their slots.
+	wasOnlyRequest := s.app.limiter.slotsInUse() == 1 && !isClosed(closing)
+	s.app.resends.add(1)
 	defer s.app.resends.add(-1)
 	for {
 		select {

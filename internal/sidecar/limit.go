@@ -47,6 +47,12 @@ func (l *limiter) acquire(ctx context.Context, closing <-chan struct{}) bool {
 	return isClosed(grant)
 }
 
+func (l *limiter) slotsInUse() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.inUse
+}
+
 func (l *limiter) release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
