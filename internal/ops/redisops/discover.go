@@ -77,8 +77,8 @@ func (b *Broker) keys(ctx context.Context, conn *redisapi.Conn) (keys []string, 
 	var mu sync.Mutex
 	err = conn.EachMaster(ctx, func(ctx context.Context, node redis.UniversalClient, _ string) error {
 		scan := node.ScanType(ctx, 0, "", scanCount, redisapi.TypeStream).Iterator()
-		for scan.Next(ctx) {
-			if key := scan.Val(); strings.HasPrefix(withoutBraces(key), withoutBraces(b.access.Prefix)) {
+		for key := range scan.Vals(ctx) {
+			if strings.HasPrefix(withoutBraces(key), withoutBraces(b.access.Prefix)) {
 				mu.Lock()
 				keys = append(keys, key)
 				mu.Unlock()
