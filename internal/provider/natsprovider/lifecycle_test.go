@@ -88,9 +88,11 @@ func TestImport(t *testing.T) {
 		importing("dead_letter_queue.orders", "orders-dlq"), importing("topic.orders", "orders"), importing("topic.billing", "events/BILL?convention=shove&topic=billing"),
 	}
 	w.Configure(append(resources, imports...)...).Run(true, "plan").Says("3 to import, 0 to add, 0 to change, 0 to destroy").Omits("differs", "redeployed")
-	w.Configure(importing("topic.orders", "nothing"), topic("orders")).PlanFails().Says("Could not import the topic", "stream not found")
+	w.Configure(importing("topic.orders", "nothing"), topic("orders")).PlanFails().
+		Says("Could not import the topic", "stream not found")
 	w.Configure(importing("topic.orders", "a.b"), topic("orders")).PlanFails().Says("Invalid import id")
-	w.Configure(strings.ReplaceAll(strings.Join(imports, ""), "{", "{\nprovider = redeliver")).Run(true, "plan", "-generate-config-out=generated.tf")
+	w.Configure(strings.ReplaceAll(strings.Join(imports, ""), "{", "{\nprovider = redeliver")).
+		Run(true, "plan", "-generate-config-out=generated.tf")
 	w.Configure(imports...).Apply().Says("3 imported, 0 added, 0 changed, 0 destroyed")
 	w.PlanIsEmpty()
 }

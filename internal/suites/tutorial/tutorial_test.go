@@ -63,7 +63,7 @@ func newReader(t *testing.T) *reader {
 	home := t.TempDir()
 	r := &reader{t: t, seen: []string{"OpenTofu", "Terraform"}}
 	for _, variable := range os.Environ() {
-		if !regexp.MustCompile(`^(REDELIVER_|AMQP_URL=|TF_|XDG_|MAKE|PLUGIN_DIR=)`).MatchString(variable) {
+		if !regexp.MustCompile(`^(REDELIVER_|AMQP_URL=|TF_|XDG_|MAKE|PLUGIN_DIR=|GOWORK=)`).MatchString(variable) {
 			r.env = append(r.env, variable)
 		}
 	}

@@ -63,7 +63,7 @@ func (n *node) start(ctx context.Context) error {
 	logPath := filepath.Join(n.dir, "log")
 	_ = os.Remove(logPath)
 	java := slices.Concat([]string{"java"}, n.jvmArgs, []string{"kafka.Kafka", n.configPath()})
-	argv := n.host.SessionCommand(java...)
+	argv := n.host.Command(java...)
 	p, err := testproc.Start(logPath, argv[0], argv[1:]...)
 	if err != nil {
 		return err

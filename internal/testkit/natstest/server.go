@@ -129,7 +129,7 @@ func (s *Server) writeConfig() error {
 
 func (s *Server) launch(ctx context.Context, node int) error {
 	_ = os.Remove(s.path(node, ".log"))
-	argv := s.opts.hosts[node].SessionCommand(s.program, "-c", s.path(node, ".conf"))
+	argv := s.opts.hosts[node].Command(s.program, "-c", s.path(node, ".conf"))
 	p, err := testproc.Start(s.path(node, ".log"), argv[0], argv[1:]...)
 	if err != nil {
 		return err

@@ -138,7 +138,7 @@ func (s *Server) Client() *redis.Client {
 func (s *Server) Restart(ctx context.Context) error {
 	logPath := filepath.Join(s.dir, "log")
 	_ = os.Remove(logPath)
-	argv := s.host.SessionCommand(append([]string{s.program}, s.args...)...)
+	argv := s.host.Command(append([]string{s.program}, s.args...)...)
 	p, err := testproc.Start(logPath, argv[0], argv[1:]...)
 	if err != nil {
 		return err

@@ -74,15 +74,6 @@ func (h *Host) Command(argv ...string) []string {
 	return h.namespace.command(argv...)
 }
 
-// SessionCommand is [Host.Command] for a child that does not lead a session yet. On a host it starts one, because Linux
-// divides the processors among sessions first. Busy tests would otherwise starve the node until its peers drop it.
-func (h *Host) SessionCommand(argv ...string) []string {
-	if h == nil {
-		return argv
-	}
-	return h.Command(append([]string{"setsid"}, argv...)...)
-}
-
 // Partition silently drops all packets between the host and the other hosts. This machine still reaches them all.
 func (h *Host) Partition() error {
 	return h.eachDirection("neighbor replace %s dev eth0 lladdr " + absentMAC + " nud permanent")

@@ -76,6 +76,8 @@ func TestRefusals(t *testing.T) {
 	vhost := rmqtest.VHost(t, b)
 	declare(t, b, vhost, "orders", quorum)
 	declare(t, b, vhost, "full", amqp091.Table{"x-queue-type": "quorum", "x-max-length": 2, "x-overflow": "reject-publish"})
+	// A quorum queue accepts the messages that are in flight when it passes its limit, so it must be full beforehand.
+	rmqtest.Publish(t, b, vhost, "", "full", make([]amqp091.Publishing, 3)...)
 	user, pass := rmqtest.User(t, b, vhost, "", "amq.default|missing", "")
 	f := publish(t, Options{Dial: dialerTo(t, b.AMQPURLAs(vhost, user, pass)), PerKey: true})
 	const n = 200

@@ -15,7 +15,10 @@ func TestBindingRules(t *testing.T) {
 		found Findings
 		want  string
 	}{
-		{BindingEnd{Name: "x", Attribute: "source"}.Check("4.2", true), `Error[source]: There is no "x"|Correct the name|-target`},
+		{
+			BindingEnd{Name: "x", Attribute: "source"}.Check("4.2", true),
+			`Error[source]: There is no "x"|Correct the name|-target`,
+		},
 		{BindingEnd{Name: "x", VHostGone: true}.Check("4.2", false), `Warning: There is no "x"|Apply fails unless`},
 		{BindingEnd{Name: "x", Exists: true}.Check("4.2", true), ""},
 		{BindingEnd{Name: "amq.topic", VHostGone: true}.Check("4.2", true), ""},
