@@ -283,6 +283,7 @@ func natsTLS(t *testing.T, v volume, s spec) rotation {
 		fmt.Sprintf("tls { cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true, timeout: 60 }",
 			first.CertFile, first.KeyFile),
 		map[string]string{"ca_cert": v.path("cert"), "client_cert": v.path("cert"), "client_key": v.path("key")})
+	r.countsTransit = true
 	r.renew, r.revoke = certificates.renew, func() {
 		overwrite(t, first, next)
 		server.Stop(0)
