@@ -15,7 +15,7 @@ TOOL := go tool -modfile=tools/go.mod
 # garbage collection would only slow the compiler down.
 COMPILEFLAGS := -trimpath -gcflags=all=-dwarf=false
 export GOFLAGS := $(COMPILEFLAGS) $(filter-out $(COMPILEFLAGS),$(shell go env GOFLAGS))
-export CGO_ENABLED := 0
+export CGO_ENABLED = $(if $(filter -race,$(TESTFLAGS) $(GOFLAGS)),1,0)
 export GOWORK := off
 build install demo test-quick withbroker lint fmt-check vet generate: export GOGC := 400
 
