@@ -43,6 +43,7 @@ func run(ctx context.Context) (err error) {
 	ws, err := demo.New(ctx, cli, "quickstart-sqs", append(demo.EnvWithOnly("AWS_", "ENDPOINT_URL", service.Endpoint()),
 		"TF_VAR_delays="+delays, "AWS_ENDPOINT_URL_SQS="+service.Endpoint(), "AWS_ACCOUNT_ID="+service.Account(),
 		"AWS_REGION="+service.Region(), "AWS_ACCESS_KEY_ID="+key, "AWS_SECRET_ACCESS_KEY="+secret,
+		"AWS_EC2_METADATA_DISABLED=true",
 	)...)
 	if err != nil {
 		return err
