@@ -36,6 +36,12 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
 	return &depths[0].Unacknowledged
 }
 
+// LacksMajority reports whether most replicas of a queue are known to be away.
+func (v *View) LacksMajority(ctx context.Context, vhost, queue string) bool {
+	stats, err := v.c.Stats(ctx, vhost, queue)
+	return err == nil && stats.LacksMajority
+}
+
 // Version returns the RabbitMQ version, such as "3.10.8". The broker is asked once.
 func (v *View) Version(ctx context.Context) (string, error) {
 	broker, err := v.c.Ping(ctx)

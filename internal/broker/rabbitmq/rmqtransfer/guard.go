@@ -25,6 +25,8 @@ type guard struct {
 	acceptLoss bool
 	// isStale says that the run has waited for an alarm since its checks.
 	isStale bool
+	// foundEarlier is the source's depth before such a wait, or 0. Later messages stay.
+	foundEarlier int
 	// version is the RabbitMQ version. sourceSettings come from the broker if hasLiveSettings is set, and otherwise
 	// from the manifest (the topic's expected topology).
 	version         string
@@ -50,13 +52,12 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	if migration != "" {
 		m.warn("%s.", migration)
 	}
-	if r.Found == 0 {
+	if r.Found+r.Consumers == 0 {
+		return g.confirmEmpty(ctx, m, f, migration != "")
+	} else if r.Found == 0 {
 		return nil
 	}
-	var settingsErr error
-	g.version, _ = m.source.conn.Properties["version"].(string)
-	g.sourceSettings, g.hasLiveSettings, settingsErr = f.queueSettings(ctx, g.source)
-	g.priorities = prioritiesOf(g.sourceSettings, g.version)
+	settingsErr := g.readSource(ctx, f)
 	if m.opts.DryRun && !m.opts.hasTarget() && g.isQuorumSource() && r.Found <= maxFullScanDepth {
 		m.opts.Limit = 0
 	}
@@ -77,6 +78,9 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	if !m.opts.Discard || m.opts.Own != nil || m.opts.Filter != nil {
 		risks = append(risks, g.checkSource(ctx, m, migration != ""))
 	}
+	if g.foundEarlier > 0 {
+		r.Found = min(r.Found, g.foundEarlier)
+	}
 	risks = append(risks, g.checkTarget(ctx, f, m)...)
 	switch {
 	case ctx.Err() != nil:
@@ -88,6 +92,13 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	default:
 		return JoinRisks(risks)
 	}
+}
+
+func (g *guard) readSource(ctx context.Context, f vhostInfo) (err error) {
+	g.version, _ = f.source.conn.Properties["version"].(string)
+	g.sourceSettings, g.hasLiveSettings, err = f.queueSettings(ctx, g.source)
+	g.priorities = prioritiesOf(g.sourceSettings, g.version)
+	return err
 }
 
 func (g *guard) isQuorumSource() bool { return g.sourceSettings.Queue.Type == rmqtopology.Quorum }

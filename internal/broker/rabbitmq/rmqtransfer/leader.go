@@ -2,60 +2,98 @@ package rmqtransfer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 )
 
 // nodeTries is how many connections a run opens to find a node through which its queue answers.
 const nodeTries = 3
 
-// openAnswering is [openSource] through a node that can count the queue's messages.
-func openAnswering(ctx context.Context, o Options) (*source, error) {
-	for try := 1; ; try++ {
-		s, err := openSource(ctx, o)
-		if err != nil {
-			return nil, err
-		}
-		stop := context.AfterFunc(ctx, s.conn.Abandon)
-		err = s.withTimeout(s.confirmEmpty)
-		if !stop() {
-			return nil, interruptedError(ctx)
-		}
-		switch amqp.ReplyCode(err) {
-		case amqp091.NotImplemented: // a stream has no basic.get, and the broker has closed the connection
-			return openSource(ctx, o)
-		case amqp091.NotFound, amqp091.AccessRefused, amqp091.ResourceLocked: // the run reports them, if they matter
-			err = nil
-		}
-		if err == nil {
-			return s, nil
-		}
-		s.conn.Avoid()
-		s.conn.Abandon()
-		if try == nodeTries {
-			return nil, fmt.Errorf("the messages cannot be counted, because queue %q does not answer through %s: "+
-				"check that most of its nodes run and reach each other", o.Source, s.conn.Address)
+// errNoAnswer ends a run before its first message, because its node cannot count the queue.
+var errNoAnswer = errors.New("the messages cannot be counted")
+
+// throughAnyNode repeats a run on a new connection while it ends with errNoAnswer.
+func throughAnyNode(run func() (transfer.Report, error)) (r transfer.Report, err error) {
+	for range nodeTries {
+		if r, err = run(); !errors.Is(err, errNoAnswer) {
+			break
 		}
 	}
+	return r, err
+}
+
+// ask sends one of a run's first requests. If the queue does not answer, the next connection prefers another node.
+func (s *source) ask(ctx context.Context, request func() error) error {
+	stop := context.AfterFunc(ctx, s.conn.Abandon)
+	err := request()
+	if !stop() {
+		return interruptedError(ctx)
+	}
+	switch amqp.ReplyCode(err) {
+	case amqp091.NotFound, amqp091.AccessRefused, amqp091.ResourceLocked, amqp091.NotImplemented:
+	default:
+		if err != nil {
+			return s.leaveNode()
+		}
+	}
+	return err
+}
+
+func (s *source) leaveNode() error {
+	s.conn.Avoid()
+	s.conn.Abandon()
+	return fmt.Errorf("%w, because queue %q does not answer through %s: "+
+		"check that most of its nodes run and reach each other", errNoAnswer, s.queue, s.conn.Address)
+}
+
+// firstCount is [source.inspect] at the start of a run.
+func (s *source) firstCount(ctx context.Context) (q amqp091.Queue, err error) {
+	err = s.ask(ctx, func() (err error) {
+		q, err = s.inspect()
+		return err
+	})
+	return q, err
 }
 
 // confirmEmpty asks the leader of a queue that seems empty and unused. Without a leader, a passive declare of a quorum
 // queue succeeds and counts nothing, but a basic.get fails.
-func (s *source) confirmEmpty() error {
-	if q, err := s.conn.FindQueue(s.queue); err != nil || q.Messages+q.Consumers > 0 {
-		return err
+//
+// That request gets a message if one has just arrived, or if an election has just ended. The message is kept as in any
+// scan, and the run starts again.
+func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigrating bool) error {
+	s := m.source
+	optional, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	_ = g.readSource(optional, f) // the manifest's settings stand in
+	if g.hasLiveSettings && !g.isQuorumSource() {
+		return nil
 	}
-	ch, err := s.conn.Channel()
-	if err != nil {
-		return err
+	if mayLose := g.checkSource(ctx, m, isMigrating) != nil; mayLose {
+		if f.api != nil && f.api.LacksMajority(ctx, f.vhost, s.queue) {
+			return s.leaveNode()
+		}
+		return nil
 	}
-	defer ch.Close()
-	d, isFound, err := ch.Get(s.queue, false)
-	if isFound { // it has just arrived, or an election has just ended
-		return d.Nack(false, true)
+	var d amqp091.Delivery
+	var isFound bool
+	err := s.ask(ctx, func() error {
+		return s.withTimeout(func() (err error) {
+			d, isFound, err = s.ch.Get(s.queue, false)
+			return err
+		})
+	})
+	switch {
+	case isFound:
+		amqp.Empty(0).Record(&d)
+		m.keepUnread(&d)
+		return errStale
+	case amqp.ReplyCode(err) != 0: // a stream has no basic.get, and a count needs no read permission
+		return nil
 	}
 	return err
 }

@@ -76,11 +76,7 @@ func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) 
 	m := &mover{
 		opts: opts, guard: g, report: report, results: make(chan copyResult, opts.Prefetch), limiter: opts.newLimiter(),
 	}
-	open := openSource
-	if g != nil { // a migration checks its leaders itself
-		open = openAnswering
-	}
-	m.source, err = open(ctx, opts)
+	m.source, err = openSource(ctx, opts)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = interruptedError(ctx)
@@ -105,7 +101,7 @@ func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) 
 	if g != nil {
 		err = g.completeReport(m, err)
 	}
-	if !errors.Is(err, rmqtopology.ErrMayLose) {
+	if !errors.Is(err, rmqtopology.ErrMayLose) && !errors.Is(err, errStale) && !errors.Is(err, errNoAnswer) {
 		opts.ReportProgress(m.report)
 	}
 	return m.report, errors.Join(err, finishErr)
@@ -138,7 +134,11 @@ func (m *mover) prepareAndRun(ctx context.Context) (err error) {
 
 // prepare runs the checks that are possible before the first delivery.
 func (m *mover) prepare(ctx context.Context) error {
-	counts, err := m.source.inspect()
+	count := m.source.inspect
+	if m.guard != nil { // a migration checks its leaders itself
+		count = func() (amqp091.Queue, error) { return m.source.firstCount(ctx) }
+	}
+	counts, err := count()
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (m *mover) probeExchange(ctx context.Context, exchange string) error {
 	probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	err := probe(probeCtx, exchange)
-	if err == nil || !m.isBlocked() || m.guard == nil || m.opts.DryRun || !m.opts.hasTarget() {
+	if err == nil || !m.isBlocked() || m.guard == nil || m.opts.DryRun || !m.opts.hasTarget() || m.report.Found == 0 {
 		return err
 	}
 	for m.isBlocked() {
@@ -212,7 +212,7 @@ func (m *mover) probeExchange(ctx context.Context, exchange string) error {
 }
 
 // errStale ends a run before its first message, because it must repeat its checks.
-var errStale = errors.New("an alarm has ended")
+var errStale = errors.New("the checks are out of date")
 
 func (m *mover) isBlocked() bool {
 	_, isBlocked := m.publisher.Blocked()

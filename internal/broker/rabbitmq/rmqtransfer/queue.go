@@ -26,6 +26,8 @@ type Management interface {
 	IsMigrating(ctx context.Context, vhost, queue string) (bool, error)
 	// Unacked counts a queue's unacked messages. It returns nil if the count is unknown.
 	Unacked(ctx context.Context, vhost, queue string) *int64
+	// LacksMajority reports whether most replicas of a queue are known to be away.
+	LacksMajority(ctx context.Context, vhost, queue string) bool
 	// HasAMQP10Clients reports whether a vhost is known to have a client of AMQP 1.0.
 	HasAMQP10Clients(ctx context.Context, vhost string) bool
 }
@@ -74,10 +76,11 @@ func (q Queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 		o = q.resolveHold(to)
 	}
 	o.Selection = s
-	g := &guard{Queue: q, acceptLoss: to.AcceptLoss}
-	r, err := move(ctx, o, g)
-	if errors.Is(err, errStale) {
-		return q.Run(ctx, to, s)
+	r, err := transfer.Report{}, errStale
+	for errors.Is(err, errStale) && r.Lost == 0 {
+		r, err = throughAnyNode(func() (transfer.Report, error) {
+			return move(ctx, o, &guard{Queue: q, acceptLoss: to.AcceptLoss, foundEarlier: r.Found})
+		})
 	}
 	if errors.Is(err, rmqtopology.ErrMayLose) {
 		return transfer.Report{Left: -1, Exchange: o.Exchange, RoutingKey: o.RoutingKey}, err
@@ -87,13 +90,17 @@ func (q Queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 
 // Purge implements [transfer.Purger]. Unacked messages stay.
 func (q Queue) Purge(ctx context.Context) (transfer.Report, error) {
+	return throughAnyNode(func() (transfer.Report, error) { return q.purge(ctx) })
+}
+
+func (q Queue) purge(ctx context.Context) (transfer.Report, error) {
 	r := transfer.Report{Left: -1}
-	s, err := openAnswering(ctx, Options{Dial: q.cfg.Dial, Source: q.source.Name})
+	s, err := openSource(ctx, Options{Dial: q.cfg.Dial, Source: q.source.Name})
 	if err != nil {
 		return r, err
 	}
 	defer s.conn.Close(ctx)
-	counts, err := s.inspect()
+	counts, err := s.firstCount(ctx)
 	if err != nil {
 		return r, err
 	}
