@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -131,8 +132,12 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 	return s
 }
 
-// ReportRefusal adds the reason why the broker refuses new messages, unless it is "".
-func (s *Status) ReportRefusal(reason string) {
+// ReportRefusal adds the reason why the broker refuses new messages, unless it is "". The error is that of the check.
+// It is reported only if the broker did not answer, because some roles and versions lack the check.
+func (s *Status) ReportRefusal(reason string, err error) {
+	if connerr.IsTransient(err) {
+		s.Unchecked = append(s.Unchecked, fmt.Sprintf("whether the broker accepts new messages: %v", err))
+	}
 	if s.Refusal = reason; reason != "" {
 		s.NeedsAttention = slices.Insert(s.NeedsAttention, 0, "the broker refuses new messages: "+reason)
 	}
@@ -182,6 +187,8 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 			addProblem("%s %q is missing: run redeliver verify to list all missing objects, and terraform apply to create them",
 				RoleName(q.Role), q.Name)
 			continue
+		case q.State == "minority":
+			addProblem("queue %q has only a minority of its replicas: its messages are unavailable", q.Name)
 		case q.State != "":
 			addProblem("queue %q is %s: its messages may be unavailable", q.Name, q.State)
 		}

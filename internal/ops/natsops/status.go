@@ -24,7 +24,8 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 	queues := ops.QueuesOf(t.m)
-	refusal := ""
+	var refusal string
+	var refusalErr error
 	for i := range queues {
 		q := &queues[i]
 		js := q.Manifest.JetStream
@@ -41,12 +42,12 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 		case err != nil:
 			return ops.Status{}, err
 		case q.Role == topology.RoleWork && q.State == "":
-			refusal = t.refusals.Of(ctx, t.conn, stream)
+			refusal, refusalErr = t.refusals.Of(ctx, t.conn, stream)
 		}
 	}
 	s := ops.NewStatus(t.m, queues, "On NATS, messages that wait for a retry count as unacked. "+
 		"Consumers are waiting pull requests, and are unknown under load.")
-	s.ReportRefusal(refusal)
+	s.ReportRefusal(refusal, refusalErr)
 	return s, nil
 }
 

@@ -57,9 +57,9 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 
 // refusal says why Redis refuses writes, or is "". Redis applies the checks of a write to a script that starts with a
 // shebang, even if it writes nothing. Unlike INFO, that works with the role operator.
-func (t *topic) refusal(ctx context.Context) string {
+func (t *topic) refusal(ctx context.Context) (string, error) {
 	if t.m.WorkQueue.Redis == nil {
-		return ""
+		return "", nil
 	}
 	err := t.conn.Eval(ctx, "#!lua\nreturn 0", []string{t.m.WorkQueue.Redis.Stream}).Err()
 	code, _, _ := strings.Cut(fmt.Sprint(err), " ")
@@ -67,7 +67,7 @@ func (t *topic) refusal(ctx context.Context) string {
 		"OOM":        "Redis is out of memory; raise maxmemory, or free some memory",
 		"MISCONF":    "Redis cannot write to its disk; see its log",
 		"NOREPLICAS": "Redis has fewer replicas than min-replicas-to-write; check them",
-	}[code]
+	}[code], err
 }
 
 // readWork counts the messages of the work queue, and adds its problems.

@@ -31,7 +31,11 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 	if err != nil {
 		return ops.Status{}, err
 	}
-	return readStatus(ctx, client.View(), client, t.m, client.Alarm(ctx))
+	s, err := readStatus(ctx, client.View(), client, t.m)
+	if err == nil {
+		s.ReportRefusal(client.Alarm(ctx))
+	}
+	return s, err
 }
 
 // statsReader is a client, or the statistics of a vhost that were read in bulk.
@@ -63,15 +67,15 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 			readers[vhost] = list
 		}
 	}
-	alarm := client.Alarm(ctx)
+	alarm, alarmErr := client.Alarm(ctx)
 	return ops.ReadStatuses(ctx, manifests, func(ctx context.Context, m topology.Manifest) (ops.Status, error) {
-		return readStatus(ctx, client.View(), readers[m.VHost], m, alarm)
+		s, err := readStatus(ctx, client.View(), readers[m.VHost], m)
+		s.ReportRefusal(alarm, alarmErr)
+		return s, err
 	})
 }
 
-func readStatus(
-	ctx context.Context, view *rmqadmin.View, client statsReader, m topology.Manifest, alarm string,
-) (ops.Status, error) {
+func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m topology.Manifest) (ops.Status, error) {
 	version, _ := view.Version(ctx) // cached by Broker.Admin
 	notes := rmqverify.TransientExchanges(ctx, client, version, m)
 	queues := ops.QueuesOf(m)
@@ -134,7 +138,6 @@ func readStatus(
 	reportFlow(queues, histories)
 	s := ops.NewStatus(m, queues, notes...)
 	s.DueIncludesRunning = retriesWaitOnBroker(m)
-	s.ReportRefusal(alarm)
 	return s, nil
 }
 

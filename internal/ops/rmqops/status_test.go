@@ -27,7 +27,7 @@ func TestRefusedCredentialsFailAStatus(t *testing.T) {
 			client, err := rmqadmin.New(rmqadmin.Config{Endpoints: []string{server.URL}, Username: "u", Password: "p"})
 			testkit.Must(t, err)
 			m := topology.Manifest{Topic: "orders", VHost: "/", WorkQueue: topology.ManifestQueue{Name: "orders"}}
-			if _, err := readStatus(t.Context(), client.View(), client, m, ""); (err != nil) != wantsError {
+			if _, err := readStatus(t.Context(), client.View(), client, m); (err != nil) != wantsError {
 				t.Errorf("got the error %v", err)
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 // traceTimeout bounds the wait for the trace of a message.
@@ -23,17 +24,20 @@ const traceTimeout = 2 * time.Second
 type Refusals struct{ cannotReadAccount, cannotTrace atomic.Bool }
 
 // Of says why a stream refuses a message of its usual size. It returns "" if it knows of no reason.
-func (r *Refusals) Of(ctx context.Context, conn *natsapi.Conn, s natsapi.Stream) string {
+func (r *Refusals) Of(ctx context.Context, conn *natsapi.Conn, s natsapi.Stream) (string, error) {
 	count, size := int64(s.State.Msgs), int64(s.State.Bytes) //nolint:gosec // both are below 2^63
 	next := max(1, size/max(1, count))
 	exceeds := func(n, limit int64) bool { return limit > 0 && n > limit }
 	if string(s.Config["discard"]) == `"new"` &&
 		(exceeds(count+1, s.Config.Number("max_msgs")) || exceeds(size+next, s.Config.Number("max_bytes"))) {
-		return fmt.Sprintf("stream %q is full; consume its messages, or raise its limit", s.Name())
+		return fmt.Sprintf("stream %q is full; consume its messages, or raise its limit", s.Name()), nil
 	}
 	if !r.cannotReadAccount.Load() {
 		a, err := natsapi.Call[account](ctx, conn, "INFO", nil)
 		r.cannotReadAccount.Store(natsapi.IsDenied(err))
+		if connerr.IsTransient(err) {
+			return "", err
+		}
 		name, t, _ := a.tierOf(s.Settings())
 		used, limit, replicas := t.Storage, t.Limits.Storage, max(1, s.Config.Number("num_replicas"))
 		if string(s.Config["storage"]) == `"memory"` {
@@ -43,13 +47,13 @@ func (r *Refusals) Of(ctx context.Context, conn *natsapi.Conn, s natsapi.Stream)
 			limit *= replicas
 		}
 		if exceeds(used+max(next, min(limit/100, 4096))*replicas, limit) {
-			return "the NATS account has used its storage; raise its limit, or delete messages"
+			return "the NATS account has used its storage; raise its limit, or delete messages", nil
 		}
 	}
 	if !r.cannotReadAccount.Load() && bytes.Contains(r.trace(ctx, conn, s), []byte("insufficient resources")) {
-		return "the NATS server's store is full; raise max_file_store or max_memory_store, or delete messages"
+		return "the NATS server's store is full; raise max_file_store or max_memory_store, or delete messages", nil
 	}
-	return ""
+	return "", nil
 }
 
 // trace asks a single server what it would do with a message, which it neither stores nor delivers. No other request

@@ -34,11 +34,11 @@ func (c *Client) ReadyCount(ctx context.Context, vhost, queue string) (int64, er
 }
 
 // Alarm describes an alarm that blocks all publishers of the cluster. It returns "" if it knows of none.
-func (c *Client) Alarm(ctx context.Context) string {
+func (c *Client) Alarm(ctx context.Context) (string, error) {
 	x := c.newCall(ctx, opRead, "the alarms", "")
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, placeholderURL+"/api/health/checks/alarms", nil)
 	if err != nil {
-		return ""
+		return "", err
 	}
 	req.SetBasicAuth(c.cfg.Username, c.cfg.Password)
 	_ = c.cfg.authorize(req.Header) // the other requests report that
@@ -51,12 +51,12 @@ func (c *Client) Alarm(ctx context.Context) string {
 	// An alarm has the status 503, which must not be retried.
 	resp, err := x.try(req, c.Endpoint(ctx))
 	if err != nil || json.Unmarshal(resp.body, &check) != nil {
-		return ""
+		return "", err
 	}
 	for _, a := range check.Alarms {
 		if resource := strings.TrimSuffix(a.Resource, " space"); resource == "disk" || resource == "memory" {
-			return fmt.Sprintf("node %s has a %s alarm; free some of its %s", a.Node, resource, a.Resource)
+			return fmt.Sprintf("node %s has a %s alarm; free some of its %s", a.Node, resource, a.Resource), nil
 		}
 	}
-	return ""
+	return "", nil
 }
