@@ -7,7 +7,10 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 func TestReplayAction(t *testing.T) {
@@ -154,4 +157,32 @@ resource "redeliver_rabbitmq_topic" "ledger" {
 		t.Errorf("messages are back in %v, and were in %v", is, was)
 	}
 	c.Apply("-destroy")
+}
+
+func TestReplayActionWithANodeAway(t *testing.T) {
+	testtier.Full(t) // it waits for two partitions; the command search runs the same code in CI
+	setup(t)
+	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true})
+	c := onCluster(t, nodes, orders("")+`output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }`)
+	var endpoints, amqpEndpoints []any
+	for _, node := range nodes {
+		endpoints, amqpEndpoints = append(endpoints, node.ManagementURL()), append(amqpEndpoints, "amqp://"+node.Address())
+		t.Cleanup(func() { _ = node.Kill() }) // without a majority, the vhost cannot be deleted
+	}
+	rmqtest.Publish(t, nodes[1], c.b.vhost, "", "orders-dlq", make([]amqp091.Publishing, 6)...)
+	arguments := map[string]any{"manifest": c.Must("output", "-raw", "manifest"), "limit": 3}
+	for i, away := range nodes[:2] {
+		testkit.Must(t, away.Partition())
+		testkit.Must(t, nodes[i+1:].AwaitRunning(t.Context(), 2-i))
+		p := tftest.NewProtocol(t)
+		p.Configure(map[string]any{"rabbitmq": map[string]any{
+			"endpoints": endpoints, "amqp_endpoints": amqpEndpoints, "username": away.Username(), "password": away.Password(),
+		}})
+		if _, diagnostics := p.Invoke("redeliver_rabbitmq_replay", arguments); i == 0 {
+			p.NoErrors(diagnostics)
+			rmqtest.WaitDepth(t, nodes[1], c.b.vhost, "orders", 3)
+		} else {
+			p.ExpectError(diagnostics, "replay")
+		}
+	}
 }

@@ -35,7 +35,8 @@ func newNATSWith(t *testing.T, s scenario, opts natstest.Options) *natsWorld {
 	for _, topic := range []string{review, mails, orders} {
 		w.m = w.server.Provision(t, natstopology.Spec{
 			Names: topology.Names{Topic: topic}, DeadLetterQueue: w.queue(deadLetters),
-			Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
+			StreamOptions: natstopology.StreamOptions{Replicas: opts.Nodes},
+			Retry:         topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
 		})
 	}
 	return w

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rabbitmq/amqp091-go"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
@@ -51,6 +53,10 @@ func TestSearchWithANodeAway(t *testing.T) {
 		got := r.command(strings.Fields("verify orders.json"), nil)
 		return got.code != 0, got.text
 	})
+	r.expectEveryCommandToFail()
+}
+
+func (r *run) expectEveryCommandToFail() {
 	var commands sync.WaitGroup
 	for _, line := range []string{
 		"dlq summary orders.json", "dlq inspect orders.json", "dlq export orders.json backup", "dlq replay orders.json",
@@ -59,13 +65,13 @@ func TestSearchWithANodeAway(t *testing.T) {
 	} {
 		commands.Go(func() {
 			if got := r.command(strings.Fields(line), nil); got.code == 0 {
-				t.Errorf("O7: %s exits with 0 without a majority:\n%s", line, got.text)
+				r.t.Errorf("O7: %s exits with 0 without a majority:\n%s", line, got.text)
 			}
 		})
 	}
 	commands.Wait()
 	if _, err := os.Stat(filepath.Join(r.dir, "backup")); err == nil {
-		t.Error("O7: there is a backup")
+		r.t.Error("O7: there is a backup")
 	}
 }
 
@@ -83,21 +89,31 @@ func TestAnAlarmIsReportedAndOutlasted(t *testing.T) {
 	if metrics := listener.Await("/metrics", "redeliver_status_up 1"); strings.Contains(metrics, "_refusing{") {
 		t.Error("a healthy broker is said to refuse messages")
 	}
-	_, err := b.Control(t.Context(), "set_disk_free_limit", "1000000GB")
+	// An alarm does not stop a queue from dead-lettering, so this message can arrive during the wait.
+	vhost := r.manifest().VHost
+	ch := rmqtest.Channel(t, b, vhost)
+	_, err := ch.QueueDeclare("late", true, false, false, false,
+		amqp091.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
+	testkit.Must(t, err)
+	rmqtest.Publish(t, b, vhost, "", "late", amqp091.Publishing{})
+	late, _, err := ch.Get("late", false)
+	testkit.Must(t, err)
+	_, err = b.Control(t.Context(), "set_disk_free_limit", "1000000GB")
 	testkit.Must(t, err)
 	listener.Await("/metrics", `redeliver_topic_refusing\{.*\} 1`)
 	r.expect("status orders.json", 1, refuses, "disk alarm")
 	r.expect("dlq summary orders.json", 0, "12 messages")
 
 	var out syncBuffer
-	replay := shell.Command("dlq replay orders.json")
+	replay := shell.Command("dlq replay orders.json --other-topics")
 	replay.Stdout, replay.Stderr = &out, &out
 	testkit.Must(t, replay.Start())
 	testkit.WaitFor(t, func() (bool, string) { return strings.Contains(out.String(), "waiting, because"), out.String() })
+	testkit.Must(t, late.Reject(false))
 	time.Sleep(15 * time.Second) // longer than every timeout of a publish
 	_, err = b.Control(t.Context(), "set_disk_free_limit", "1MB")
 	testkit.Must(t, err)
-	if err := replay.Wait(); err != nil || r.depth(orders) != 12 || r.depth(deadLetters) != 0 {
+	if err := replay.Wait(); err != nil || r.depth(orders) != 12 || r.depth(deadLetters) != 1 {
 		t.Errorf("the replay has not moved each message once: %v\n%s", err, out.String())
 	}
 }
@@ -145,4 +161,20 @@ func TestStatusOfAFullNATS(t *testing.T) {
 	end()
 	fill(mails)
 	r.expect("status orders.json", 1, refuses, "max_file_store")
+}
+
+func TestNATSWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	testtier.Slow(t)
+	w := newNATSWith(t, scenario{}, natstest.Options{Nodes: 3})
+	r := newRunIn(t, w, scenario{})
+	r.store(r.letters("", 12, 0))
+	r.expect("dlq summary orders.json", 0, "12 messages")
+	w.server.Kill(1)
+	w.server.Kill(2)
+	testkit.WaitFor(t, func() (bool, string) {
+		got := r.command(strings.Fields("verify orders.json"), nil)
+		return got.code != 0, got.text
+	})
+	r.expectEveryCommandToFail()
 }
