@@ -5,8 +5,8 @@ import (
 	"flag"
 	"log"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/buildversion"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/buildversion"
 )
 
 // version is set by the linker in make build, make install and make dist.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // Case is one side of a comparison. Run does the work once, and returns what it measured.

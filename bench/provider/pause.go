@@ -16,7 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/rabbit"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // polls is how many polls the peak memory covers.

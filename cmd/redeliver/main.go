@@ -6,8 +6,8 @@ import (
 	"os"
 	_ "time/tzdata" // the image has no zone files
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/buildversion"
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/buildversion"
 )
 
 // version is set by the linker in make build, make install and make dist.

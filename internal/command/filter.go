@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 const filterHelp = `A message must match every filter that you set:

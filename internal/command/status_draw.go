@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // barWidth is how long the bar of the fullest hold queue is.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // defaultGroups is how many groups a summary prints as text.

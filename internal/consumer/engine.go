@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
-	"github.com/redeliver/terraform-provider-redeliver/internal/dependency"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"

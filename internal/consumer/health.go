@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/dependency"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/exporter"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // broker has 7 messages in each queue, except that it hides the queue "denied". Its drift checks are slow and fail.

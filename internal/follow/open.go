@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

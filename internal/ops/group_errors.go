@@ -3,7 +3,7 @@ package ops
 import (
 	"cmp"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 // NoteGroupErrors returns a filter that selects the same messages. For each of these group ids that has a selected

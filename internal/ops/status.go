@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 const (

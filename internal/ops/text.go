@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // FormatCount formats a number with a comma between thousands.

@@ -3,8 +3,8 @@ package ops
 import (
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 func TestCount(t *testing.T) {

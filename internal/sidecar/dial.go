@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // initialDialTimeout is how long a local connection may take at first. It doubles with each try.

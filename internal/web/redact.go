@@ -1,7 +1,7 @@
 package web
 
 import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 func redactAll(texts []string) []string {

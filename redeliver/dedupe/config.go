@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/dependency"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

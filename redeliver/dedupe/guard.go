@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/dependency"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 

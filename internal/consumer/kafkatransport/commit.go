@@ -10,7 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // commitInterval is the pause between commits. A crash repeats the work of about this long.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // AwaitMigration implements consumer.MigrationWatcher. A migration, which replaces the queue, signals that it needs the

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // VHosts lists the vhosts that the user may see. It is an error if there is none.

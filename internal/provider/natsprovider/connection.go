@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // Refresh copies the server's settings into the state. A resource whose stream or group is gone stays in the state, so

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // Claim is a bit set of the actions that resources plan for a broker object, such as a queue. Several resources may

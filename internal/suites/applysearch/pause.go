@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // The longest time that a consumer may pause, as measured by [ledger.now]. maxPauseExploring applies to the random

@@ -54,7 +54,7 @@ var rules = []rule{
 	},
 	{
 		why:  "every client classifies connection errors, so what classifies them links only the standard library",
-		dirs: []string{"internal/connerr"},
+		dirs: []string{"internal/broker/connerr"},
 		deny: []string{"github.com/", "golang.org/", otel},
 	},
 	{
@@ -186,7 +186,7 @@ var rules = []rule{
 		why:   "what is shared over SQS knows none of those who share it",
 		dirs:  []string{"internal/broker/sqs/sqsapi"},
 		deny:  []string{terraform, amqp, module},
-		allow: module + "internal/connerr",
+		allow: module + "internal/broker/connerr",
 	},
 	{
 		why:  "brokers know nothing of each other",
@@ -228,9 +228,10 @@ var rules = []rule{
 		deny:   []string{goRedis},
 	},
 	{
-		why:  "the duplicate guard works on every broker, and links no transport",
-		dirs: []string{"redeliver/dedupe"},
-		deny: []string{module + "internal/consumer", module + "internal/broker/redis"},
+		why:   "the duplicate guard works on every broker, and links no transport",
+		dirs:  []string{"redeliver/dedupe"},
+		allow: module + "internal/consumer/dependency",
+		deny:  []string{module + "internal/consumer", module + "internal/broker/redis"},
 	},
 	{
 		why:    "an application that does not use NATS does not link its client",

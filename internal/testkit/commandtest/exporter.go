@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // Exporter is a running "redeliver status --listen".

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // StartUI starts a ui command and returns its link. When the test ends, the signal must stop the command with exit code

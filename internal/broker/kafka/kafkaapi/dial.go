@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 // RequestTimeout bounds a request that does not wait for records.

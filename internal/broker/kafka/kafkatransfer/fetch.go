@@ -14,7 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // checkTo finds the conflicts that prevent creating or updating the desired queue, To.

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-version"
 	"github.com/nats-io/nats.go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
 )
 
 // traceTimeout bounds the wait for the trace of a message.

@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/go-version"
 	"github.com/nats-io/nats.go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // Subjects counts a stream's messages for each subject that matches one of the patterns.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/hedge"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/hedge"
 )
 
 // A server that is cut from its cluster keeps its clients and answers their pings. Only JetStream's answers show it.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // SettleGrace is the minimum time to keep a channel open after its last settlement (an ack, nack or reject) on a quorum

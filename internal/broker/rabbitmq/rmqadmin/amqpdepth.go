@@ -10,9 +10,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // amqpCounter reads current queue depths with passive declares. A passive declare counts only ready messages: it omits

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // maxAMQPCountsPerPlan is how many queue depths a Terraform plan reads over AMQP in one vhost. Each takes a round trip.

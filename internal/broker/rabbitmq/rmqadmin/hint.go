@@ -7,7 +7,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 // connectionHint returns the likely cause of a failed connection, or "" if the error needs no hint.

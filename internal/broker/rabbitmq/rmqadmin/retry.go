@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // The verbs that diagnostics use for a plan's action on queues.

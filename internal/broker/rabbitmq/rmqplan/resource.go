@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // Resource is the planned form of one queue resource, for comparison with the live broker.

@@ -3,9 +3,9 @@ package rmqplan
 import (
 	"fmt"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // NeedsEmptyQueues reports whether the plan must look for a backlog in the queues that the steps delete.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // The values of a topic's acknowledge_warnings that [CheckTopic] knows.

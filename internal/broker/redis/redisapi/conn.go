@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/go-version"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
-	"github.com/redeliver/terraform-provider-redeliver/internal/hedge"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/hedge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 

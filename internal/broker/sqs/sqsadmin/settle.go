@@ -9,8 +9,8 @@ import (
 
 	"github.com/aws/smithy-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // retryNotFound runs a request on a queue that is expected to exist. It returns [ErrNotFound] only if several responses

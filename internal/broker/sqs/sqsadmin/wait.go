@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // consistentReads is how many reads in a row must show a write before it counts as visible.

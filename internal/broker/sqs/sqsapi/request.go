@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 const (

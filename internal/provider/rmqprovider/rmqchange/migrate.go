@@ -16,9 +16,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // recreate performs a [rmqplan.Update]: it migrates a queue to new arguments under the same name. A migration moves the

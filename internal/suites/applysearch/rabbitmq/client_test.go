@@ -11,9 +11,9 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/sleep"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	library "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )

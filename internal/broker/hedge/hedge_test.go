@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/hedge"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/hedge"
 )
 
 func TestFirst(t *testing.T) {
