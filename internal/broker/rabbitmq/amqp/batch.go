@@ -13,11 +13,11 @@ const (
 	flushTimeout = time.Second
 )
 
-// bufferedConn buffers writes to a connection while an earlier write is in progress. Otherwise amqp091-go makes a
+// bufferedWriter buffers writes while an earlier write is in progress. Otherwise amqp091-go makes a
 // system call, and wakes the broker, for every publish and every ack. Buffering is safe because only a confirm proves
 // that a message arrived.
-type bufferedConn struct {
-	net.Conn
+type bufferedWriter struct {
+	conn net.Conn
 
 	// writeMu is held during a write to the connection. It is taken before mu.
 	writeMu sync.Mutex
@@ -30,14 +30,14 @@ type bufferedConn struct {
 	err          error  // the first write error; nothing is written after it
 }
 
-func newBufferedConn(conn net.Conn) *bufferedConn {
-	b := &bufferedConn{Conn: conn}
+func newBufferedWriter(conn net.Conn) *bufferedWriter {
+	b := &bufferedWriter{conn: conn}
 	b.stateChanged = sync.NewCond(&b.mu)
 	return b
 }
 
-// Write implements net.Conn. It only buffers p, so an error comes from an earlier write.
-func (b *bufferedConn) Write(p []byte) (int, error) {
+// Write implements io.Writer. It only buffers p, so an error comes from an earlier write.
+func (b *bufferedWriter) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for len(b.buffer) >= maxBufferedBytes && b.err == nil {
@@ -55,7 +55,7 @@ func (b *bufferedConn) Write(p []byte) (int, error) {
 }
 
 // flush writes until the buffer is empty.
-func (b *bufferedConn) flush() {
+func (b *bufferedWriter) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for len(b.buffer) > 0 && b.err == nil {
@@ -69,7 +69,7 @@ func (b *bufferedConn) flush() {
 
 // writeBuffer writes the buffer on the caller's goroutine, after any write in progress. It does not wait for flush to
 // be scheduled.
-func (b *bufferedConn) writeBuffer() {
+func (b *bufferedWriter) writeBuffer() {
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()
 	b.mu.Lock()
@@ -78,7 +78,7 @@ func (b *bufferedConn) writeBuffer() {
 	b.spareBuffer = nil
 	b.mu.Unlock()
 	if len(data) > 0 && err == nil {
-		_, err = b.Conn.Write(data)
+		_, err = b.conn.Write(data)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -90,13 +90,13 @@ func (b *bufferedConn) writeBuffer() {
 	b.stateChanged.Broadcast()
 }
 
-// Close implements net.Conn. The buffer is written first.
-func (b *bufferedConn) Close() error {
-	_ = b.SetWriteDeadline(time.Now().Add(flushTimeout)) // fails only if the connection is already closed
+// Close writes the buffer, and closes the connection.
+func (b *bufferedWriter) Close() error {
+	_ = b.conn.SetWriteDeadline(time.Now().Add(flushTimeout)) // fails only if the connection is already closed
 	b.mu.Lock()
 	for b.isFlushing {
 		b.stateChanged.Wait()
 	}
 	b.mu.Unlock()
-	return b.Conn.Close()
+	return b.conn.Close()
 }

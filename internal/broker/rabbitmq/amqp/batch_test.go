@@ -49,7 +49,7 @@ func (s *slowSocket) SetWriteDeadline(time.Time) error { return nil }
 func TestBatch(t *testing.T) {
 	t.Parallel()
 	socket := newSlowSocket()
-	b := newBufferedConn(socket)
+	b := newBufferedWriter(socket)
 	var want []byte
 	write := func(text string) {
 		if n, err := b.Write([]byte(text)); n != len(text) || err != nil {
@@ -80,7 +80,7 @@ func TestBatch(t *testing.T) {
 func TestBatchIsBounded(t *testing.T) {
 	t.Parallel()
 	socket, broken := newSlowSocket(), errors.New("broken pipe")
-	b := newBufferedConn(socket)
+	b := newBufferedWriter(socket)
 	ended := make(chan error)
 	written := 0
 	go func() {

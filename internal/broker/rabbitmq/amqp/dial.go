@@ -131,8 +131,7 @@ type Conn struct {
 	// Address is the node's host, with its port if configured.
 	Address string
 	socket  net.Conn
-	reader  *wire
-	writer  *bufferedConn
+	wire    *wire
 	state   *atomic.Pointer[connState]
 	// isAvoided is set by [Conn.Avoid].
 	isAvoided *atomic.Bool
@@ -223,7 +222,7 @@ func (b *Broker) dialNode(
 	ctx context.Context, u *url.URL, purpose string, timeout time.Duration,
 	authenticate func(context.Context, *amqp091.Config) (Credentials, error),
 ) (*Conn, error) {
-	result, handshake := &Conn{Address: u.Host, isAvoided: new(atomic.Bool)}, &handshakeConn{}
+	result := &Conn{Address: u.Host, isAvoided: new(atomic.Bool)}
 	stop := func() bool { return true }
 	properties := amqp091.NewConnectionProperties()
 	properties.SetClientConnectionName(b.cfg.Name + purpose)
@@ -235,7 +234,7 @@ func (b *Broker) dialNode(
 	defer cancel()
 	usesTLS := uri.Scheme == "amqps"
 	plainURL := *u
-	if usesTLS { // result.reader needs decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
+	if usesTLS { // result.wire needs decrypted frames, so Dial below does TLS and amqp091-go gets a plain URL
 		plainURL.Scheme, plainURL.Host = "amqp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))
 	}
 	cfg := amqp091.Config{
@@ -255,10 +254,8 @@ func (b *Broker) dialNode(
 					return nil, err
 				}
 			}
-			result.writer = newBufferedConn(conn)
-			handshake.Conn = result.writer
-			result.reader = newWire(newEmptyWriter(handshake))
-			return result.reader, nil
+			result.wire = newWire(conn)
+			return result.wire, nil
 		},
 	}
 	login, err := authenticate(ctx, &cfg)
@@ -273,9 +270,12 @@ func (b *Broker) dialNode(
 		if result.socket != nil { // after a failed handshake amqp091-go leaves the socket open
 			result.Abandon()
 		}
-		return result, handshake.explain(err)
+		if result.wire != nil {
+			err = result.wire.explain(err)
+		}
+		return result, err
 	}
-	result.reader.frameMax.Store(int64(result.Config.FrameSize))
+	result.wire.frameMax.Store(int64(result.Config.FrameSize))
 	result.trackState()
 	if !login.Expires.IsZero() {
 		go b.renewCredentials(result, login)
@@ -284,10 +284,10 @@ func (b *Broker) dialNode(
 }
 
 // BytesRead counts the bytes that the broker has sent.
-func (c *Conn) BytesRead() int64 { return c.reader.socket.count.Load() }
+func (c *Conn) BytesRead() int64 { return c.wire.socket.count.Load() }
 
 // Flush writes the buffered frames now, without waiting for the background writer.
-func (c *Conn) Flush() { c.writer.writeBuffer() }
+func (c *Conn) Flush() { c.wire.writer.writeBuffer() }
 
 // Abandon closes the socket at once, for all handles that share it, without the AMQP close handshake.
 func (c *Conn) Abandon() { _ = c.socket.Close() }

@@ -8,6 +8,7 @@
 //	failover.go      leaving a node that does not serve
 //	tls.go           TLS as the configuration or the URL says
 //	wire.go          the socket: deliveries are decoded here instead of by amqp091-go
+//	edit.go          the two kinds of outgoing frames that are changed
 //	decode.go        a message's properties and headers
 //	subscription.go  the deliveries to one consumer, until it is cancelled
 //	batch.go         frames are buffered during a socket write, so a frame that amqp091-go has written may not have been

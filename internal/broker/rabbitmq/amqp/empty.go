@@ -3,7 +3,7 @@ package amqp
 import (
 	"encoding/binary"
 	"math/bits"
-	"net"
+	"slices"
 
 	"github.com/rabbitmq/amqp091-go"
 )
@@ -13,7 +13,7 @@ import (
 // other clients tell an empty string or table from none.
 //
 // The types of amqp091-go have no field for the set. A Delivery has it in MessageCount, which only basic.get uses. A
-// Publishing has it in UserId, which this package never sends, until [emptyWriter] replaces it with the properties.
+// Publishing has it in UserId, which this package never sends, until [frameEditor] replaces it with the properties.
 type Empty uint16
 
 // The properties that can be empty. The broker refuses an empty expiration or user id.
@@ -76,7 +76,7 @@ func emptyAmong(flags uint16, d *amqp091.Delivery) (e Empty) {
 	return e & Empty(flags)
 }
 
-// sizeChange is how many bytes [emptyWriter] adds to the size that headerSize has counted, which includes a priority.
+// sizeChange is how many bytes [frameEditor] adds to the size that headerSize has counted, which includes a priority.
 func sizeChange(msg *amqp091.Publishing) int {
 	e := emptyOfMark(msg.UserId)
 	if e == 0 {
@@ -89,64 +89,12 @@ func sizeChange(msg *amqp091.Publishing) int {
 	return size
 }
 
-// emptyWriter writes the frames of amqp091-go, and adds the properties that [Empty.Send] has asked for.
-type emptyWriter struct {
-	net.Conn
-	// passBytes is how many bytes pass unchanged before the next frame begins.
-	passBytes int
-	// frame is the start of a frame's prefix or of a header frame. A write can end anywhere.
-	frame []byte
-	out   []byte
-}
-
-func newEmptyWriter(conn net.Conn) *emptyWriter {
-	const protocolHeaderSize = 8
-	return &emptyWriter{Conn: conn, passBytes: protocolHeaderSize}
-}
-
-// Write implements net.Conn.
-func (w *emptyWriter) Write(p []byte) (int, error) {
-	if len(p) <= w.passBytes {
-		w.passBytes -= len(p)
-		return w.Conn.Write(p)
-	}
-	w.out = w.out[:0]
-	for rest := p; len(rest) > 0; {
-		n := min(len(rest), w.passBytes)
-		w.out, w.passBytes = append(w.out, rest[:n]...), w.passBytes-n
-		rest = w.collect(rest[n:])
-	}
-	if _, err := w.Conn.Write(w.out); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
-
-// collect takes the bytes of p up to the end of a frame's prefix or of a header frame, and returns the others.
-func (w *emptyWriter) collect(p []byte) []byte {
-	fill := func(size int) bool {
-		n := max(0, min(len(p), size-len(w.frame)))
-		w.frame, p = append(w.frame, p[:n]...), p[n:]
-		return len(w.frame) >= size
-	}
-	if !fill(framePrefixSize) {
-		return p
-	}
-	switch size := frameOverhead + int(binary.BigEndian.Uint32(w.frame[3:])); {
-	case w.frame[0] != frameHeader:
-		w.out, w.frame, w.passBytes = append(w.out, w.frame...), w.frame[:0], size-framePrefixSize
-	case fill(size):
-		w.out, w.frame = appendWithEmpty(w.out, w.frame), w.frame[:0]
-	}
-	return p
-}
-
-// appendWithEmpty appends a header frame. If its user id is a set of empty properties, they replace the user id.
-func appendWithEmpty(out, frame []byte) []byte {
+// withEmpty returns a header frame in which the empty properties replace their mark, or nil if it has no mark.
+func withEmpty(frame []byte) []byte {
 	const propertiesOffset = framePrefixSize + fixedHeaderSize
 	flags := binary.BigEndian.Uint16(frame[propertiesOffset-2:])
 	if flags&hasUserID == 0 {
-		return append(out, frame...)
+		return nil
 	}
 	var encoded [16][]byte // by the position of each property's flag
 	d := decoder{unread: frame[propertiesOffset:]}
@@ -157,10 +105,9 @@ func appendWithEmpty(out, frame []byte) []byte {
 	}
 	empty := uint16(emptyOfMark(encoded[bits.LeadingZeros16(hasUserID)][1:]))
 	if empty == 0 {
-		return append(out, frame...)
+		return nil
 	}
-	start := len(out)
-	out = binary.BigEndian.AppendUint16(append(out, frame[:propertiesOffset-2]...), (flags|empty)&^hasUserID)
+	out := binary.BigEndian.AppendUint16(slices.Clone(frame[framePrefixSize:propertiesOffset-2]), (flags|empty)&^hasUserID)
 	for i, property := range encoded {
 		switch flag := hasContentType >> i; {
 		case flag == hasUserID:
@@ -172,8 +119,7 @@ func appendWithEmpty(out, frame []byte) []byte {
 			out = append(out, 0)
 		}
 	}
-	binary.BigEndian.PutUint32(out[start+3:], uint32(len(out)-start-framePrefixSize)) //nolint:gosec // one frame
-	return append(out, frameEnd)
+	return encodeFrame(frameHeader, binary.BigEndian.Uint16(frame[1:]), out)
 }
 
 // encodedProperty returns the bytes of the next property.

@@ -2,7 +2,6 @@ package amqp
 
 import (
 	"bytes"
-	"net"
 	"reflect"
 	"slices"
 	"testing"
@@ -13,17 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-type recordingConn struct {
-	net.Conn
-	written []byte
-}
-
-func (c *recordingConn) Write(p []byte) (int, error) {
-	c.written = append(c.written, p...)
-	return len(p), nil
-}
-
-func TestEmptyWriterTakesWritesOfAnySize(t *testing.T) {
+func TestFrameEditorTakesWritesOfAnySize(t *testing.T) {
 	t.Parallel()
 	// Its body looks like a header frame with a mark.
 	marked := headerFrame(1, 4, "\x10\x18\x02\x03\x00\xa8\x00\x01a")
@@ -34,15 +23,15 @@ func TestEmptyWriterTakesWritesOfAnySize(t *testing.T) {
 	}
 	in, want := stream(marked), stream(headerFrame(1, 4, "\xb8\x08\x00\x00\x00\x00\x00\x02\x00\x01a"))
 	for size := 1; size <= len(in); size++ {
-		conn := &recordingConn{}
-		w := newEmptyWriter(conn)
+		var out bytes.Buffer
+		w := newFrameEditor(&out)
 		for chunk := range slices.Chunk(in, size) {
 			if n, err := w.Write(chunk); n != len(chunk) || err != nil {
 				t.Fatalf("wrote %d of %d bytes: %v", n, len(chunk), err)
 			}
 		}
-		if !bytes.Equal(conn.written, want) {
-			t.Fatalf("writes of %d bytes give\n%q, want\n%q", size, conn.written, want)
+		if !bytes.Equal(out.Bytes(), want) {
+			t.Fatalf("writes of %d bytes give\n%q, want\n%q", size, out.Bytes(), want)
 		}
 	}
 }

@@ -4,13 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"net"
 	"slices"
-	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 // ErrHandshake says that a node closed the connection during the handshake and gave no reason.
@@ -18,8 +14,8 @@ var ErrHandshake = errors.New("the connection was closed during the AMQP handsha
 
 // explain replaces amqp091-go's guesses: it blames a dropped connection on the password or on the vhost. It can
 // also lose the alert with which a TLS 1.3 server refuses the client's certificate.
-func (c *handshakeConn) explain(err error) error {
-	if alert := c.alert.Load(); alert != nil {
+func (w *wire) explain(err error) error {
+	if alert := w.socket.alert.Load(); alert != nil {
 		return *alert
 	}
 	if errors.Is(err, amqp091.ErrCredentials) || errors.Is(err, amqp091.ErrVhost) {
@@ -35,43 +31,14 @@ const (
 	authFailureCapability = "\x1cauthentication_failure_closet\x01"
 )
 
-// handshakeConn adds the capability authentication_failure_close to connection.start-ok. Without it, RabbitMQ refuses
-// a login by closing the socket, as a failing node does. amqp091-go overwrites the capabilities in its configuration.
-type handshakeConn struct {
-	net.Conn
-	writes int
-	alert  atomic.Pointer[error]
-}
-
-// Read implements net.Conn.
-func (c *handshakeConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if connerr.Of(err) == connerr.TLSAlert {
-		c.alert.Store(new(err))
-	}
-	return n, err
-}
-
-// Write implements net.Conn. The first write is the protocol header, and the second begins with connection.start-ok.
-func (c *handshakeConn) Write(p []byte) (int, error) {
-	c.writes++
-	if c.writes != 2 {
-		return c.Conn.Write(p)
-	}
-	if _, err := c.Conn.Write(withAuthFailureCapability(p)); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
-
-// withAuthFailureCapability returns the start of a frame with authFailureCapability added, if it is
-// connection.start-ok.
+// withAuthFailureCapability adds the capability authentication_failure_close to connection.start-ok. Without it,
+// RabbitMQ refuses a login by closing the socket, as a failing node does. amqp091-go overwrites the capabilities in its
+// configuration.
 func withAuthFailureCapability(frame []byte) []byte {
 	const frameSizeOffset, propertiesSizeOffset = 3, framePrefixSize + 4
 	before, table, found := bytes.Cut(frame, []byte(capabilitiesField))
-	if !found || len(before) < propertiesSizeOffset || len(table) < 4 ||
-		binary.BigEndian.Uint32(frame[framePrefixSize:]) != connectionStartOk {
-		return frame
+	if !found {
+		return nil
 	}
 	tableSizeOffset := len(before) + len(capabilitiesField)
 	frame = slices.Concat(frame[:tableSizeOffset+4], []byte(authFailureCapability), table[4:])

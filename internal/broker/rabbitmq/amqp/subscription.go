@@ -49,7 +49,7 @@ func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, e
 
 // ConsumeWith is [Conn.Consume] with consumer arguments.
 func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.Table) (*Subscription, error) {
-	s, err := c.reader.subscriptions.add(ch, tag) // register first: deliveries follow consume-ok at once
+	s, err := c.wire.subscriptions.add(ch, tag) // register first: deliveries follow consume-ok at once
 	if err != nil {
 		return nil, err
 	}

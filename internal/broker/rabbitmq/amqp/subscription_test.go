@@ -190,7 +190,7 @@ func TestSubscriptionEnds(t *testing.T) {
 			if got != tt.want || s.ch.IsClosed() != (tt.want == 0) {
 				t.Errorf("%d deliveries, want %d; the channel is closed: %t", got, tt.want, s.ch.IsClosed())
 			}
-			if s.Next() != nil || conn.reader.subscriptions.find([]byte("orders")) != nil {
+			if s.Next() != nil || conn.wire.subscriptions.find([]byte("orders")) != nil {
 				t.Error("the subscription is still there")
 			}
 		})

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 )
 
 const (
@@ -53,7 +55,7 @@ var (
 
 // wire wraps the socket that the client library, amqp091-go, reads from. It removes the deliveries of subscriptions
 // from the incoming frames, puts heartbeats in their place, and strips a returned message down to its id. The library
-// reads all the rest, and writes everything.
+// reads all the rest, and writes through a [frameEditor].
 //
 // That is because amqp091-go (1.16, 1.17) ends its connection over headers that
 // RabbitMQ delivers:
@@ -67,7 +69,9 @@ type wire struct {
 	subscriptions subscriptions
 	// frameMax is the negotiated frame_max in bytes. It is 0 before the negotiation, or if the broker has no limit.
 	frameMax atomic.Int64
-	socket   *countingReader
+	socket   *socketReader
+	editor   *frameEditor
+	writer   *bufferedWriter
 
 	// Only amqp091-go's reader goroutine uses the remaining fields.
 	reader *bufio.Reader
@@ -89,22 +93,33 @@ type partialMessage struct {
 }
 
 func newWire(conn net.Conn) *wire {
-	socket := &countingReader{Reader: conn}
+	socket, writer := &socketReader{Reader: conn}, newBufferedWriter(conn)
 	return &wire{
 		Conn: conn, socket: socket, reader: bufio.NewReaderSize(socket, readBufferSize),
-		partialMessages: map[uint16]*partialMessage{},
+		partialMessages: map[uint16]*partialMessage{}, editor: newFrameEditor(writer), writer: writer,
 	}
 }
 
-type countingReader struct {
+// Write implements net.Conn.
+func (w *wire) Write(p []byte) (int, error) { return w.editor.Write(p) }
+
+// Close implements net.Conn.
+func (w *wire) Close() error { return w.writer.Close() }
+
+// socketReader counts the bytes that it reads, and keeps a TLS alert.
+type socketReader struct {
 	io.Reader
 	count atomic.Int64
+	alert atomic.Pointer[error]
 }
 
 // Read implements io.Reader.
-func (r *countingReader) Read(p []byte) (int, error) {
+func (r *socketReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	r.count.Add(int64(n))
+	if connerr.Of(err) == connerr.TLSAlert {
+		r.alert.Store(new(err))
+	}
 	return n, err
 }
 
