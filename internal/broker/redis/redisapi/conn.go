@@ -85,7 +85,7 @@ func (cfg Config) Options() (*redis.Options, error) {
 	// repeat.
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
 	o.PoolSize = cmp.Or(o.PoolSize, cfg.PoolSize)
-	*pipelinePoolSize(o) = cmp.Or(*pipelinePoolSize(o), cfg.PipelinePoolSize)
+	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, cfg.PipelinePoolSize)
 	if o.ReadTimeout == 0 {
 		o.ReadTimeout = RequestTimeout
 	}
