@@ -77,14 +77,9 @@ func (o *topic) config(role topology.AccessRole) nats.Config {
 // consume runs a consumer until the test ends.
 func (o *topic) consume(settings redeliver.Config, handler redeliver.HandlerFunc) *nats.Consumer {
 	o.t.Helper()
-	cfg, log := o.config(topology.AccessConsumer), &lockedBuffer{}
+	cfg, log := o.config(topology.AccessConsumer), conformance.NewLog(o.t)
 	cfg.Handler, cfg.Consumer = handler, settings
 	cfg.Consumer.Logger, cfg.Consumer.DrainTimeout = slog.New(slog.NewTextHandler(log, nil)), time.Minute
-	o.t.Cleanup(func() {
-		if text := log.String(); o.t.Failed() {
-			o.t.Logf("the consumer's log ends with\n%s", text[max(0, len(text)-4000):])
-		}
-	})
 	return o.run(nats.Open(o.t.Context(), cfg))
 }
 
@@ -242,21 +237,4 @@ func (c lossy) Write(p []byte) (int, error) {
 	c.w.mu.Unlock()
 	_, err := c.Conn.Write(kept)
 	return len(p), err
-}
-
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }

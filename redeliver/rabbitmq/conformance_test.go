@@ -45,7 +45,7 @@ func (c *conforming) Exact() bool    { return false }
 
 func (c *conforming) Consume(cfg redeliver.Config, handler redeliver.Handler) conformance.Consumer {
 	c.t.Helper()
-	log := &lockedBuffer{}
+	log := conformance.NewLog(c.t)
 	cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	consumer, err := rabbitmq.Open(c.t.Context(), c.config(handler, cfg))
 	if err != nil {
@@ -59,9 +59,6 @@ func (c *conforming) Consume(cfg redeliver.Config, handler redeliver.Handler) co
 	c.t.Cleanup(func() {
 		_ = consumer.Close()
 		<-ended
-		if c.t.Failed() {
-			c.t.Logf("--- end of the consumer's log ---\n%s", log.tail())
-		}
 	})
 	return consumer
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -31,7 +32,7 @@ const firstPause = 800 * time.Millisecond // a second, less the jitter
 func (w *world) handleDead(cfg redeliver.Config, handler redeliver.DeadHandler) *live {
 	w.t.Helper()
 	w.user, w.pass = rmqtest.User(w.t, w.broker, w.vhost, "^$", "^$", "^"+regexp.QuoteMeta(w.spec.DeadLetterQueue)+"$")
-	l := &live{t: w.t, done: make(chan error, 1), more: make(chan struct{}), log: &lockedBuffer{}}
+	l := &live{t: w.t, done: make(chan error, 1), more: make(chan struct{}), log: conformance.NewLog(w.t)}
 	cfg.OnEvent, cfg.Logger = l.record, slog.New(slog.NewTextHandler(l.log, nil))
 	var err error
 	if l.Consumer, err = rabbitmq.HandleDead(w.t.Context(), w.config(nil, cfg), handler); err != nil {
@@ -39,9 +40,6 @@ func (w *world) handleDead(cfg redeliver.Config, handler redeliver.DeadHandler) 
 	}
 	w.t.Cleanup(func() {
 		_ = l.Close() // a test that cares has stopped it
-		if w.t.Failed() {
-			w.t.Logf("--- end of a consumer's log ---\n%s", l.log.tail())
-		}
 	})
 	l.run()
 	return l

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -228,7 +229,7 @@ func TestPacketsDropped(t *testing.T) {
 // The publishing connection fails at the start. The consumer opens anyway, and publishes later.
 func TestFailedProbeDoesNotPreventConsuming(t *testing.T) {
 	t.Parallel()
-	w, log := newWorld(t, parking), &lockedBuffer{}
+	w, log := newWorld(t, parking), conformance.NewLog(t)
 	cfg := w.config(redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Park(errBoom) }),
 		redeliver.Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
 	var connections atomic.Int32

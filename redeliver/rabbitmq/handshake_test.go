@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -88,7 +89,7 @@ func TestNodeDropsTheHandshake(t *testing.T) {
 
 func TestFailedRenewalIsLogged(t *testing.T) {
 	t.Parallel()
-	w, log := newWorld(t), &lockedBuffer{}
+	w, log := newWorld(t), conformance.NewLog(t)
 	cfg := w.config(redeliver.HandlerFunc(acking), redeliver.Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
 	var asked atomic.Bool
 	cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {

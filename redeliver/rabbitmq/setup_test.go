@@ -1,7 +1,6 @@
 package rabbitmq_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -185,7 +185,7 @@ type live struct {
 	t    *testing.T
 	stop context.CancelFunc
 	done chan error
-	log  *lockedBuffer
+	log  *conformance.Log
 
 	mu     sync.Mutex
 	events []redeliver.Event
@@ -202,7 +202,7 @@ func (w *world) consume(cfg redeliver.Config, handler redeliver.HandlerFunc) *li
 
 func (w *world) open(cfg redeliver.Config, handler redeliver.Handler) *live {
 	w.t.Helper()
-	l := &live{t: w.t, done: make(chan error, 1), more: make(chan struct{}), log: &lockedBuffer{}}
+	l := &live{t: w.t, done: make(chan error, 1), more: make(chan struct{}), log: conformance.NewLog(w.t)}
 	told := cfg.OnEvent
 	cfg.OnEvent = func(e redeliver.Event) {
 		l.record(e)
@@ -219,9 +219,6 @@ func (w *world) open(cfg redeliver.Config, handler redeliver.Handler) *live {
 		_ = l.Close() // a test that cares has stopped it
 		if strings.Contains(l.log.String(), w.pass) {
 			w.t.Error("the password is in the log")
-		}
-		if w.t.Failed() {
-			w.t.Logf("--- end of a consumer's log ---\n%s", l.log.tail())
 		}
 	})
 	return l
@@ -296,29 +293,6 @@ func (l *live) await(kind redeliver.EventKind, n int) []redeliver.Event {
 			l.t.Fatalf("%d events %q after %s, want %d; stats %+v", len(l.of(kind)), kind, waitTimeout, n, l.Stats())
 		}
 	}
-}
-
-// lockedBuffer is a log that a test may read while it is written.
-type lockedBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.String()
-}
-
-func (b *lockedBuffer) tail() string {
-	s := b.String()
-	return s[max(0, len(s)-4000):]
 }
 
 // ids are n message ids.

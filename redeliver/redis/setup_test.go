@@ -5,8 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/url"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -100,17 +98,9 @@ func (o *topic) user(role topology.AccessRole) string {
 // consume runs a consumer until the test ends.
 func (o *topic) consume(settings redeliver.Config, handler redeliver.HandlerFunc) *redis.Consumer {
 	o.t.Helper()
-	log, err := os.Create(filepath.Join(o.t.TempDir(), "log"))
-	testkit.Must(o.t, err)
-	cfg := o.config(topology.AccessConsumer)
+	cfg, log := o.config(topology.AccessConsumer), conformance.NewLog(o.t)
 	cfg.Handler, cfg.Consumer = handler, settings
 	cfg.Consumer.Logger, cfg.Consumer.DrainTimeout = slog.New(slog.NewTextHandler(log, nil)), time.Minute
-	o.t.Cleanup(func() {
-		_ = log.Close()
-		if text, _ := os.ReadFile(log.Name()); o.t.Failed() {
-			o.t.Logf("the consumer's log ends with\n%s", text[max(0, len(text)-2000):])
-		}
-	})
 	return o.run(redis.Open(o.t.Context(), cfg))
 }
 

@@ -11,6 +11,7 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -88,12 +89,12 @@ func TestReplayLateArrivals(t *testing.T) {
 				w.deadLetter(ids(20)...)
 				w.fake.SlowTasks(1)
 				time.AfterFunc(10*time.Second, func() { w.deadLetter("late") })
-				var log lockedBuffer
+				var log conformance.Log
 				cfg := w.config(nil, redeliver.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 				r, err := sqs.Replay(w.t.Context(), cfg, redeliver.ReplayOptions{Rate: rate, OtherTopics: true})
-				warned := strings.Contains(log.tail(), "1 message more than SQS counted")
+				warned := strings.Contains(log.String(), "1 message more than SQS counted")
 				if err != nil || r.Found != moved || r.Replayed != moved || r.Left != 21-moved || warned != (moved == 21) {
-					t.Errorf("%+v, %v\n%s", r, err, log.tail())
+					t.Errorf("%+v, %v\n%s", r, err, log.String())
 				}
 			})
 		})

@@ -20,6 +20,7 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -255,7 +256,7 @@ func (w *world) run(cfg redeliver.Config, open func(redeliver.Config) (*sqs.Cons
 			told(e)
 		}
 	}
-	log := &lockedBuffer{}
+	log := conformance.NewLog(w.t)
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	var err error
 	if l.Consumer, err = open(cfg); err != nil {
@@ -263,9 +264,6 @@ func (w *world) run(cfg redeliver.Config, open func(redeliver.Config) (*sqs.Cons
 	}
 	w.t.Cleanup(func() {
 		_ = l.Close() // a test that cares has stopped it
-		if w.t.Failed() {
-			w.t.Logf("--- end of a consumer's log ---\n%s", log.tail())
-		}
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	l.stop = cancel
@@ -327,25 +325,6 @@ func (l *live) until(so func() bool, what string) {
 			l.t.Fatalf("after %s not: %s; stats %+v", waitTimeout, what, l.Stats())
 		}
 	}
-}
-
-// lockedBuffer is a log that a test may read while it is written.
-type lockedBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *lockedBuffer) tail() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.buf.String()
-	return s[max(0, len(s)-4000):]
 }
 
 // ids are n bodies.
