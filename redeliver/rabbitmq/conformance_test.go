@@ -2,7 +2,6 @@ package rabbitmq_test
 
 import (
 	"log/slog"
-	"net/http"
 	"testing"
 	"time"
 
@@ -75,19 +74,9 @@ func (c *conforming) Publish(msgs ...redeliver.Message) {
 
 // Disconnect closes the consumer's connections. By the user's name the broker
 // finds them at once, which its list of connections does not.
-func (c *conforming) Disconnect() {
-	c.t.Helper()
-	if status, answer := rmqtest.Request(c.t, c.broker, http.MethodDelete, "/api/connections/username/"+c.user, nil); status != http.StatusNoContent {
-		c.t.Fatalf("closing the connections of user %q: %d %s", c.user, status, answer)
-	}
-}
+func (c *conforming) Disconnect() { c.closeConnections() }
 
-func (c *conforming) Remove(queue string) {
-	c.t.Helper()
-	if _, err := rmqtest.Channel(c.t, c.broker, c.vhost).QueueDelete(queue, false, false, false); err != nil {
-		c.t.Fatal(err)
-	}
-}
+func (c *conforming) Remove(queue string) { c.deleteQueue(queue) }
 
 func (c *conforming) Depth(queue string) int {
 	return rmqtest.Depth(c.t, c.broker, c.vhost, queue)
