@@ -15,26 +15,6 @@ import (
 // opWrite is the [Error.Op] of a request that creates or updates.
 const opWrite = "write"
 
-// accessView is the part of a [View], the client's read cache, that needs the user tag "administrator". Writes do not
-// update it.
-type accessView struct {
-	currentUser *readCache[User]
-	vhosts      *readCache[map[string]LiveVHost]
-	users       *readCache[map[string]User]
-	permissions *readCache[map[UserInVHost]Permissions]
-}
-
-func newAccessView(c *Client) accessView {
-	return accessView{
-		currentUser: readOnce(c.whoami), vhosts: readOnce(c.LiveVHosts), users: readOnce(c.Users),
-		permissions: readOnce(c.Permissions),
-	}
-}
-
-func readOnce[T any](read func(context.Context) (T, error)) *readCache[T] {
-	return newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (T, error) { return read(ctx) }, nil)
-}
-
 func (c *Client) whoami(ctx context.Context) (User, error) {
 	return get[User](c.newCall(ctx, opRead, "the current user", ""), nil, "whoami")
 }
@@ -42,7 +22,7 @@ func (c *Client) whoami(ctx context.Context) (User, error) {
 // Administrator returns the name of the client's own user. It fails with [ErrPermission] if that user is not an administrator.
 // The broker is asked once.
 func (c *Client) Administrator(ctx context.Context) (string, error) {
-	currentUser, _, err := c.view.access.currentUser.get(ctx, onlyKey)
+	currentUser, err := c.view.currentUser.value(ctx)
 	if err == nil && !currentUser.IsAdministrator() {
 		err = &Error{
 			Op: "manage", Object: "vhosts, users and permissions", kinds: []error{ErrUnauthorized, ErrPermission},

@@ -43,8 +43,7 @@ func (c *Client) Permissions(ctx context.Context) (map[UserInVHost]Permissions, 
 
 // Permissions returns the cached result of [Client.Permissions].
 func (v *View) Permissions(ctx context.Context) (map[UserInVHost]Permissions, error) {
-	all, _, err := v.access.permissions.get(ctx, onlyKey)
-	return all, err
+	return v.permissions.value(ctx)
 }
 
 // PutPermissions sets a user's permissions in a vhost. If either is missing, the error is [ErrNotFound].

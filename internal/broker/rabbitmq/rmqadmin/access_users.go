@@ -28,8 +28,7 @@ func (c *Client) Users(ctx context.Context) (map[string]User, error) {
 
 // Users returns the cached result of [Client.Users].
 func (v *View) Users(ctx context.Context) (map[string]User, error) {
-	all, _, err := v.access.users.get(ctx, onlyKey)
-	return all, err
+	return v.users.value(ctx)
 }
 
 // PutUser creates or updates a user. If password is empty, the user gets u.PasswordHash: RabbitMQ clears the password on an

@@ -38,8 +38,7 @@ func (c *Client) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
 
 // LiveVHosts returns the cached result of [Client.LiveVHosts].
 func (v *View) LiveVHosts(ctx context.Context) (map[string]LiveVHost, error) {
-	all, _, err := v.access.vhosts.get(ctx, onlyKey)
-	return all, err
+	return v.liveVHosts.value(ctx)
 }
 
 // PutVHost writes a vhost's description, tags and default queue type. RabbitMQ 4 resets a default queue type that is left out.

@@ -102,7 +102,7 @@ func (c *Client) countConsumers(ctx context.Context, vhost string) (map[string][
 
 // canSeeAllObjects reports whether the user may see other users' objects.
 func (c *Client) canSeeAllObjects(ctx context.Context) (bool, error) {
-	tags, _, err := c.view.userTags.get(ctx, onlyKey)
+	tags, err := c.view.userTags.value(ctx)
 	return slices.Contains(tags, tagMonitoring) || slices.Contains(tags, tagAdministrator), err
 }
 

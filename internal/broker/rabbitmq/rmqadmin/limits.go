@@ -10,7 +10,7 @@ const NoQueueLimit = -1
 
 // QueueLimit returns how many queues a vhost may have. The limit of the whole cluster cannot be read.
 func (v *View) QueueLimit(ctx context.Context, vhost string) (int, error) {
-	limits, _, err := v.limits.get(ctx, onlyKey)
+	limits, err := v.limits.value(ctx)
 	if limit, isSet := limits[vhost]["max-queues"]; isSet && limit >= 0 {
 		return limit, err
 	}
@@ -19,7 +19,7 @@ func (v *View) QueueLimit(ctx context.Context, vhost string) (int, error) {
 
 // LimitsConnections reports whether a vhost is known to have the limit max-connections.
 func (v *View) LimitsConnections(ctx context.Context, vhost string) bool {
-	limits, _, _ := v.limits.get(ctx, onlyKey) // a host may hide its limits
+	limits, _ := v.limits.value(ctx) // a host may hide its limits
 	limit, isSet := limits[vhost]["max-connections"]
 	return isSet && limit >= 0
 }

@@ -61,7 +61,7 @@ func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err erro
 
 // MayWritePolicies reports whether the user has a tag that allows writing policies. The broker is asked once.
 func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
-	tags, _, err := c.view.userTags.get(ctx, onlyKey)
+	tags, err := c.view.userTags.value(ctx)
 	return slices.Contains(tags, "policymaker") || slices.Contains(tags, "administrator"), err
 }
 

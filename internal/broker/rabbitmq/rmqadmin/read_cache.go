@@ -9,9 +9,6 @@ import (
 	"sync"
 )
 
-// unlimitedSingleReads is the single-read limit of a cache that has no list to switch to.
-const unlimitedSingleReads = math.MaxInt
-
 // readCache caches one kind of object. It reads the first few objects individually, and then all in one list. If the
 // list fails, it continues with single reads. Concurrent callers share a read and also its error, because the read has
 // already used its retries. A read whose caller's context ended is repeated for the next caller.
@@ -259,6 +256,18 @@ func (s *readCache[T]) patch(name string, change func(T) T) {
 	s.entries[name] = &cacheEntry[T]{writeCountAtStart: s.writeCount, done: entry.done, value: change(entry.value)}
 }
 
+// cachedValue is a [readCache] of one value, which has the name onlyKey.
+type cachedValue[T any] struct{ *readCache[T] }
+
+const onlyKey = ""
+
+func readOnce[T any](read func(context.Context) (T, error)) cachedValue[T] {
+	fetch := func(ctx context.Context, _ string) (T, error) { return read(ctx) }
+	return cachedValue[T]{newReadCache(math.MaxInt, fetch, nil)}
+}
+
+func (c cachedValue[T]) value(ctx context.Context) (T, error) { return c.getUnlisted(ctx, onlyKey) }
+
 // lazyMap is a map that builds each value on first use.
 type lazyMap[T any] struct {
 	build func(key string) T
@@ -285,22 +294,4 @@ func (k *lazyMap[T]) forget(key string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.byKey, key)
-}
-
-// quota is a counter that concurrent callers use up.
-type quota struct {
-	mu        sync.Mutex
-	remaining int
-}
-
-// take subtracts n and reports whether that much was left.
-func (a *quota) take(n int) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.remaining < n {
-		a.remaining = 0
-		return false
-	}
-	a.remaining -= n
-	return true
 }

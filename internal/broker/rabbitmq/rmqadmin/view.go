@@ -36,48 +36,45 @@ type View struct {
 	c      *Client
 	vhosts *lazyMap[*vhostView]
 	// vhostList has all vhosts that the user may see.
-	vhostList *readCache[map[string]VHost]
+	vhostList cachedValue[map[string]VHost]
 	// limits has the limits of all vhosts.
-	limits *readCache[vhostLimits]
+	limits cachedValue[vhostLimits]
 	// userTags has the user's tags.
-	userTags *readCache[[]string]
-	access   accessView
+	userTags cachedValue[[]string]
+	// These serve administrators. Writes do not update them.
+	currentUser cachedValue[User]
+	liveVHosts  cachedValue[map[string]LiveVHost]
+	users       cachedValue[map[string]User]
+	permissions cachedValue[map[UserInVHost]Permissions]
 	// isClusterChecked is true if [Client.CheckSameCluster] has nothing more to find out.
 	isClusterChecked atomic.Bool
 }
 
 // vhostView is a view of one vhost.
 type vhostView struct {
-	queues         *readCache[LiveQueue]
-	downQueues     *readCache[[]LiveQueue]
-	exchanges      *readCache[LiveExchange]
-	bindings       *readCache[[]rmqtopology.Binding]
-	policies       *readCache[[]rmqtopology.Policy]
-	consumers      *readCache[map[string][]Consumer]
-	hasAMQP10      *readCache[bool]
-	counts         *readCache[totals]
-	depthReadQuota *quota
-	amqpCounter    *limitedAMQPCounter
+	queues      *readCache[LiveQueue]
+	downQueues  cachedValue[[]LiveQueue]
+	exchanges   *readCache[LiveExchange]
+	bindings    *readCache[[]rmqtopology.Binding]
+	policies    cachedValue[[]rmqtopology.Policy]
+	consumers   cachedValue[map[string][]Consumer]
+	hasAMQP10   cachedValue[bool]
+	counts      cachedValue[totals]
+	amqpCounter *limitedAMQPCounter
+	// countedQueues is how many queues [View.counts] was asked about.
+	countedQueues atomic.Int64
 }
 
 // fromExchange names the source end of a binding. The destination end is toQueue or toExchange.
 const fromExchange = "source"
 
-// onlyKey is the key in a cache that has only one entry.
-const onlyKey = ""
-
 func newView(c *Client) *View {
-	v := &View{c: c, access: newAccessView(c)}
-	v.vhostList = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string]VHost, error) {
-		return c.listVHosts(ctx)
-	}, nil)
-	v.limits = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (vhostLimits, error) {
-		return c.listLimits(ctx)
-	}, nil)
+	v := &View{
+		c: c, vhostList: readOnce(c.listVHosts), limits: readOnce(c.listLimits), userTags: readOnce(c.userTags),
+		currentUser: readOnce(c.whoami), liveVHosts: readOnce(c.LiveVHosts), users: readOnce(c.Users),
+		permissions: readOnce(c.Permissions),
+	}
 	v.vhosts = newLazyMap(v.newVHostView)
-	v.userTags = newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]string, error) {
-		return c.userTags(ctx)
-	}, nil)
 	return v
 }
 
@@ -96,10 +93,10 @@ func (v *View) newVHostView(vhost string) *vhostView {
 				all, err := c.Queues(ctx, vhost)
 				return indexByName(all, func(q LiveQueue) string { return q.Name }), v.logListFailure(ctx, err)
 			}),
-		downQueues: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]LiveQueue, error) {
+		downQueues: readOnce(func(ctx context.Context) ([]LiveQueue, error) {
 			all, err := c.Queues(ctx, vhost)
 			return slices.DeleteFunc(all, func(q LiveQueue) bool { return q.State != stateDown }), err
-		}, nil),
+		}),
 		exchanges: newReadCache(singleExchangeReads,
 			func(ctx context.Context, name string) (LiveExchange, error) { return c.Exchange(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveExchange, error) {
@@ -115,20 +112,13 @@ func (v *View) newVHostView(vhost string) *vhostView {
 				all, err := c.bindingsByEnd(ctx, vhost)
 				return all, v.logListFailure(ctx, err)
 			}),
-		policies: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) ([]rmqtopology.Policy, error) {
-			return c.Policies(ctx, vhost)
-		}, nil),
-		consumers: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (map[string][]Consumer, error) {
+		policies: readOnce(func(ctx context.Context) ([]rmqtopology.Policy, error) { return c.Policies(ctx, vhost) }),
+		consumers: readOnce(func(ctx context.Context) (map[string][]Consumer, error) {
 			return c.listConsumers(ctx, vhost)
-		}, nil),
-		hasAMQP10: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (bool, error) {
-			return c.hasAMQP10Clients(ctx, vhost)
-		}, nil),
-		counts: newReadCache(unlimitedSingleReads, func(ctx context.Context, _ string) (totals, error) {
-			return c.readCounts(ctx, vhost)
-		}, nil),
-		depthReadQuota: &quota{remaining: singleDepthReads},
-		amqpCounter:    &limitedAMQPCounter{remainingQueues: maxAMQPCountsPerPlan},
+		}),
+		hasAMQP10:   readOnce(func(ctx context.Context) (bool, error) { return c.hasAMQP10Clients(ctx, vhost) }),
+		counts:      readOnce(func(ctx context.Context) (totals, error) { return c.readCounts(ctx, vhost) }),
+		amqpCounter: &limitedAMQPCounter{remainingQueues: maxAMQPCountsPerPlan},
 	}
 	// Deleting a queue or an exchange deletes its bindings, which are also cached under their other end. So
 	// invalidating either end of a binding also invalidates the entries that contain it.
@@ -148,7 +138,7 @@ func (v *View) readQueue(ctx context.Context, vhost, name string) (LiveQueue, er
 		return q, err
 	}
 	// A failed list leaves the 404 as the only answer.
-	down, _, _ := v.vhosts.get(vhost).downQueues.get(ctx, onlyKey)
+	down, _ := v.vhosts.get(vhost).downQueues.value(ctx)
 	if i := slices.IndexFunc(down, func(q LiveQueue) bool { return q.Name == name }); i >= 0 {
 		return down[i], nil
 	}
@@ -233,8 +223,7 @@ func (v *View) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqto
 // Policies are the policies and operator policies of a vhost. Any user who may use the management API in the vhost may
 // see them: the tag "policymaker" is for writing them (3.10, 4.0 and 4.3).
 func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
-	result, _, err := v.vhosts.get(vhost).policies.get(ctx, onlyKey)
-	return result, err
+	return v.vhosts.get(vhost).policies.value(ctx)
 }
 
 // Consumers returns the consumers of a queue. A queue that was read individually includes them. For other queues it
@@ -244,13 +233,13 @@ func (v *View) Consumers(ctx context.Context, vhost, queue string) ([]Consumer, 
 	if err != nil || !found || q.ConsumerDetails != nil {
 		return q.ConsumerDetails, err
 	}
-	result, _, err := v.vhosts.get(vhost).consumers.get(ctx, onlyKey)
+	result, err := v.vhosts.get(vhost).consumers.value(ctx)
 	return result[queue], err
 }
 
 // VHost returns a vhost's details, or the zero value if the user may not see it.
 func (v *View) VHost(ctx context.Context, vhost string) (VHost, error) {
-	result, _, err := v.vhostList.get(ctx, onlyKey)
+	result, err := v.vhostList.value(ctx)
 	return result[vhost], err
 }
 
@@ -262,10 +251,10 @@ func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Dep
 
 func (v *View) counts(ctx context.Context, vhost string, queues []string) ([]count, error) {
 	cache := v.vhosts.get(vhost)
-	if cache.depthReadQuota.take(len(queues)) {
+	if len(queues) == 0 || cache.countedQueues.Add(int64(len(queues))) <= singleDepthReads {
 		return v.c.counts(ctx, vhost, queues, nil)
 	}
-	list, _, err := cache.counts.get(ctx, onlyKey)
+	list, err := cache.counts.value(ctx)
 	if err != nil {
 		return nil, err
 	}
