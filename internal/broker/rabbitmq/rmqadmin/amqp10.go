@@ -15,7 +15,7 @@ func (v *View) HasAMQP10Clients(ctx context.Context, vhost string) bool {
 		return false
 	}
 	// Ignore an error, because the answer only decides about a warning.
-	has, _ := v.vhosts.get(vhost).hasAMQP10.value(ctx)
+	has, _ := v.cacheOf(vhost).hasAMQP10.value(ctx)
 	return has
 }
 

@@ -25,30 +25,31 @@ type Client struct {
 	discovery       amqpDiscovery // used if amqp is nil
 	currentEndpoint atomic.Int64  // the endpoint that answered last
 	majority        majorityCheck
-	absences        absences
 	requests        atomic.Int64
 
 	bindingListFails atomic.Bool
 	hasLoggedIn      atomic.Bool
 
-	exchangeLocks   exchangeLocks
-	deletionTimes   deletions
-	provenEmpty     emptyQueueSet
-	policyWrites    chan struct{} // a semaphore
-	countList       *sharedRead[totals]
-	queueList       *sharedRead[[]LiveQueue]
-	exchangeList    *sharedRead[[]LiveExchange]
-	bindingList     *sharedRead[map[string][]rmqtopology.Binding]
-	recentDeletions recentDeletions
-	view            *View
-	vhostChecks     singleflight.Group
-	anyNameChecks   sync.Map // by vhost, a func() bool: whether the user's permissions cover all names
+	exchangeLocks exchangeLocks
+	policyWrites  chan struct{} // a semaphore
+	countList     *sharedRead[totals]
+	queueList     *sharedRead[[]LiveQueue]
+	exchangeList  *sharedRead[[]LiveExchange]
+	bindingList   *sharedRead[map[string][]rmqtopology.Binding]
+	view          *View
+	vhostChecks   singleflight.Group
+
+	awaySince       syncMap[string, time.Time]    // when each absent node was first seen away
+	deletionTimes   syncMap[objectKey, time.Time] // when this client deleted each queue
+	recentDeletions syncMap[objectKey, time.Time] // by the object's description: see wasJustDeleted
+	provenEmpty     syncMap[objectKey, bool]      // queues that were proven empty while other queues were deleted
+	multiPageLists  syncMap[objectKey, bool]      // lists that are longer than a page, by kind
+	anyNameChecks   syncMap[string, func() bool]  // by vhost: whether the user's permissions cover all names
 
 	mu             sync.Mutex
 	broker         *Broker
 	readableVHosts map[endpointVHost]bool // vhosts that were readable, by endpoint
 	missingVHosts  map[string]bool        // vhosts that do not exist
-	multiPageLists map[string]bool        // lists that are longer than a page, by kind and vhost
 
 	// Tests override these waits and limits.
 	pause            func(context.Context, time.Duration) error
@@ -99,7 +100,6 @@ func New(cfg Config) (*Client, error) {
 		policyWrites:     make(chan struct{}, maxConcurrentPolicyWrites),
 		readableVHosts:   map[endpointVHost]bool{},
 		missingVHosts:    map[string]bool{},
-		multiPageLists:   map[string]bool{},
 		pause:            sleep.For,
 		newCountTimeout:  newCountTimeout,
 		newCountInterval: newCountInterval,

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"strings"
+	"time"
 
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 
@@ -124,7 +125,7 @@ func (c *Client) DeleteQueue(ctx context.Context, vhost, name string) error {
 }
 
 func (c *Client) deleteQueue(ctx context.Context, vhost, name string, ifEmpty bool) error {
-	defer c.deletionTimes.record(vhost, name)
+	defer func() { c.deletionTimes.set(objectKey{vhost, name}, time.Now()) }()
 	defer c.view.onQueueDeleted(vhost, name)
 	x := c.newCall(ctx, opDelete, describeQueue(name), vhost)
 	return x.finish(x.api().DeleteQueue(vhost, name, rabbithole.QueueDeleteOptions{IfEmpty: ifEmpty}))

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -193,29 +192,6 @@ func (c *Client) explainMissingCount(ctx context.Context) string {
 	return text.String()
 }
 
-// emptyQueueSet records the queues that this client proved empty while it deleted other queues.
-type emptyQueueSet struct {
-	mu     sync.Mutex
-	queues map[queueKey]bool
-}
-
-func (e *emptyQueueSet) add(vhost string, names []string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.queues == nil {
-		e.queues = map[queueKey]bool{}
-	}
-	for _, name := range names {
-		e.queues[queueKey{vhost, name}] = true
-	}
-}
-
-func (e *emptyQueueSet) has(vhost, name string) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.queues[queueKey{vhost, name}]
-}
-
 // isProvenEmpty reports whether a queue without ready messages is empty, so that no new count is needed. knownCounts
 // has the queues that the caller has just read.
 func (c *Client) isProvenEmpty(ctx context.Context, vhost string, n count, knownCounts map[string]count) (bool, error) {
@@ -297,7 +273,7 @@ func (c *Client) mayHideMessages(
 	if d.Total > 0 {
 		return true, nil
 	}
-	if c.provenEmpty.has(vhost, d.Queue) {
+	if c.provenEmpty.get(objectKey{vhost, d.Queue}) {
 		return false, nil
 	}
 	willArrive, err := c.deadLettersArrive(ctx, vhost, live, policies, knownCounts)

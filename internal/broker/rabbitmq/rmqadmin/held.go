@@ -23,7 +23,7 @@ func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string
 	if err != nil {
 		return nil, err
 	}
-	amqpCounts, amqpErr := v.vhosts.get(vhost).amqpCounter.count(ctx, v.c, vhost, queues)
+	amqpCounts, amqpErr := v.cacheOf(vhost).amqpCounter.count(ctx, v.c, vhost, queues)
 	isStale := func(n count) bool { return n.Known && n.Total > 0 && !n.isCurrent && amqpCounts[n.Queue].messages == 0 }
 	err = v.c.recount(ctx, vhost, counts, isStale)
 	for _, n := range counts {

@@ -45,11 +45,8 @@ type page[T any] struct {
 
 func (l listRequest[T]) read(ctx context.Context) ([]T, error) {
 	c := l.c
-	c.mu.Lock()
-	isMultiPage := c.multiPageLists[l.kind+l.vhost]
-	isBelowThreshold := c.broker != nil && l.total(*c.broker) > 0 && l.total(*c.broker) <= c.pagingThreshold
-	c.mu.Unlock()
-	if isMultiPage || isBelowThreshold {
+	key, total := objectKey{l.vhost, l.kind}, l.total(c.cachedBroker())
+	if c.multiPageLists.get(key) || total > 0 && total <= c.pagingThreshold {
 		return l.readUnpaged(ctx)
 	}
 	first, err := l.page(ctx, 1)
@@ -61,9 +58,7 @@ func (l listRequest[T]) read(ctx context.Context) ([]T, error) {
 	case first.TotalCount > c.pagingThreshold:
 		return l.readPages(ctx, first)
 	}
-	c.mu.Lock()
-	c.multiPageLists[l.kind+l.vhost] = true
-	c.mu.Unlock()
+	c.multiPageLists.set(key, true)
 	return l.readUnpaged(ctx)
 }
 

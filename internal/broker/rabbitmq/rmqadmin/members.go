@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -61,7 +60,9 @@ func (c *Client) RequireMembers(ctx context.Context, vhost, queue string) error 
 	if err != nil {
 		return ignoreNotFound(err)
 	}
-	c.absences.forget(response.Online)
+	for _, node := range response.Online {
+		c.awaySince.forget(node)
+	}
 	if away := response.toLiveQueue().AwayMembers(); len(away) > 0 {
 		return &MemberAwayError{VHost: vhost, Queue: queue, Node: away[0]}
 	}
@@ -109,7 +110,8 @@ func (c *Client) AwaitMembers(ctx context.Context, vhost string, queues ...strin
 			continue
 		}
 		away, isAway := errors.AsType[*MemberAwayError](err)
-		if !isAway || c.absences.duration(away.Node) >= c.restartTimeout || c.pause(ctx, restartInterval) != nil {
+		if !isAway || time.Since(c.awaySince.getOrCreate(away.Node, time.Now)) >= c.restartTimeout ||
+			c.pause(ctx, restartInterval) != nil {
 			return err
 		}
 	}
@@ -135,20 +137,4 @@ func (v *View) CountNodes(ctx context.Context, vhost string) (int, error) {
 		}
 	}
 	return info.Nodes + len(away), err
-}
-
-// absences records since when each node has been seen away.
-type absences struct{ since sync.Map }
-
-// duration records that a node is away, and returns for how long it has been.
-func (a *absences) duration(node string) time.Duration {
-	stored, _ := a.since.LoadOrStore(node, time.Now())
-	since, _ := stored.(time.Time)
-	return time.Since(since)
-}
-
-func (a *absences) forget(nodes []string) {
-	for _, node := range nodes {
-		a.since.Delete(node)
-	}
 }

@@ -39,7 +39,7 @@ func (c *Client) DeadLetterSources(ctx context.Context, vhost, queue string) ([]
 func (c *Client) filterExisting(ctx context.Context, vhost string, queues []string) ([]string, error) {
 	var existingQueues []string
 	for _, name := range queues {
-		if c.recentDeletions.has(vhost, describeQueue(name)) {
+		if c.wasJustDeleted(vhost, describeQueue(name)) {
 			continue
 		}
 		switch _, err := c.Queue(ctx, vhost, name); {

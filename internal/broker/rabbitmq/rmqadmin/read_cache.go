@@ -268,30 +268,29 @@ func readOnce[T any](read func(context.Context) (T, error)) cachedValue[T] {
 
 func (c cachedValue[T]) value(ctx context.Context) (T, error) { return c.getUnlisted(ctx, onlyKey) }
 
-// lazyMap is a map that builds each value on first use.
-type lazyMap[T any] struct {
-	build func(key string) T
-	mu    sync.Mutex
-	byKey map[string]T
-}
+// syncMap is a [sync.Map] with types.
+type syncMap[K comparable, V any] struct{ values sync.Map }
 
-func newLazyMap[T any](build func(key string) T) *lazyMap[T] {
-	return &lazyMap[T]{build: build, byKey: map[string]T{}}
-}
-
-func (k *lazyMap[T]) get(key string) T {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	value, ok := k.byKey[key]
-	if !ok {
-		value = k.build(key)
-		k.byKey[key] = value
-	}
+// get returns the zero value for a missing key.
+func (m *syncMap[K, V]) get(key K) V {
+	stored, _ := m.values.Load(key)
+	value, _ := stored.(V)
 	return value
 }
 
-func (k *lazyMap[T]) forget(key string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	delete(k.byKey, key)
+// getOrCreate stores a new value if the key is missing. Concurrent callers may each create a value, but all get the
+// first that was stored.
+func (m *syncMap[K, V]) getOrCreate(key K, create func() V) V {
+	stored, found := m.values.Load(key)
+	if !found {
+		stored, _ = m.values.LoadOrStore(key, create())
+	}
+	value, _ := stored.(V)
+	return value
 }
+
+func (m *syncMap[K, V]) set(key K, value V) { m.values.Store(key, value) }
+func (m *syncMap[K, V]) forget(key K)       { m.values.Delete(key) }
+
+// objectKey identifies an object of a vhost.
+type objectKey struct{ vhost, name string }

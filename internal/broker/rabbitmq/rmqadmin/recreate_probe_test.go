@@ -14,7 +14,7 @@ func TestLiveProbeIsRecreatedAtOnce(t *testing.T) {
 		makeQueue(t, c, vhost, "q", rmqtopology.Quorum, nil)
 		testkit.Must(t, c.RequireLeaders(t.Context(), vhost, "q"))
 		testkit.Must(t, c.DeleteProbe(t.Context(), vhost, "q"))
-		if delay := c.deletionTimes.remainingDelay(vhost, "q"); delay > 0 {
+		if delay := c.remainingDelay(vhost, "q"); delay > 0 {
 			t.Errorf("the next declaration waits %s", delay)
 		}
 	}

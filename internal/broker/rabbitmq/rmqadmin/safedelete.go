@@ -65,11 +65,12 @@ func (c *Client) SafeDelete(ctx context.Context, req SafeDelete) (SafeDeleteResu
 		err = d.delete(ctx, depths)
 	}
 	if err != nil {
-		err = d.restore(ctx, err)
-	} else {
-		c.provenEmpty.add(req.VHost, req.AlsoEmpty)
+		return d.result, d.restore(ctx, err)
 	}
-	return d.result, err
+	for _, name := range req.AlsoEmpty {
+		c.provenEmpty.set(objectKey{req.VHost, name}, true)
+	}
+	return d.result, nil
 }
 
 // deletion is the state of one SafeDelete call.
@@ -275,7 +276,7 @@ func (d *deletion) delete(ctx context.Context, depths map[string]count) error {
 		if err := ignoreNotFound(d.c.deleteQueue(ctx, d.req.VHost, name, ifEmpty)); err != nil {
 			return d.deleteError(ctx, name, ifEmpty, err)
 		}
-		d.c.recentDeletions.record(d.req.VHost, describeQueue(name))
+		d.c.recentDeletions.set(objectKey{d.req.VHost, describeQueue(name)}, time.Now())
 		d.result.Deleted = append(d.result.Deleted, name)
 		d.result.Bindings = append(d.result.Bindings, bindings...)
 	}

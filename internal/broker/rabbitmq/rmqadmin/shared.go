@@ -24,7 +24,7 @@ const (
 // call.
 type sharedRead[T any] struct {
 	read   func(ctx context.Context, vhost string) (T, error)
-	vhosts *lazyMap[*vhostReads[T]]
+	vhosts syncMap[string, *vhostReads[T]]
 
 	mu sync.Mutex // also guards the fields of each vhostReads
 	// recentCalls counts the calls of readRecent.
@@ -54,14 +54,16 @@ type plannedRead[T any] struct {
 }
 
 func newSharedRead[T any](read func(ctx context.Context, vhost string) (T, error)) *sharedRead[T] {
-	return &sharedRead[T]{read: read, vhosts: newLazyMap(func(string) *vhostReads[T] {
-		return &vhostReads[T]{running: make(chan struct{}, 1)}
-	})}
+	return &sharedRead[T]{read: read}
+}
+
+func (s *sharedRead[T]) readsOf(vhost string) *vhostReads[T] {
+	return s.vhosts.getOrCreate(vhost, func() *vhostReads[T] { return &vhostReads[T]{running: make(chan struct{}, 1)} })
 }
 
 // readRecent returns a cached result if reads are slow or frequent, and then sets isCached. Otherwise it starts a read.
 func (s *sharedRead[T]) readRecent(ctx context.Context, vhost string) (value T, isCached bool, err error) {
-	v := s.vhosts.get(vhost)
+	v := s.readsOf(vhost)
 	s.mu.Lock()
 	s.recentCalls++
 	value, isCached = v.cached, time.Now().Before(v.expiresAt)
@@ -74,7 +76,7 @@ func (s *sharedRead[T]) readRecent(ctx context.Context, vhost string) (value T, 
 
 // invalidate discards the cached result after a write of this client, and keeps a running read out of the cache.
 func (s *sharedRead[T]) invalidate(vhost string) {
-	v := s.vhosts.get(vhost)
+	v := s.readsOf(vhost)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	v.writes++
@@ -83,7 +85,7 @@ func (s *sharedRead[T]) invalidate(vhost string) {
 
 // readFresh returns the result of a read that starts after the call.
 func (s *sharedRead[T]) readFresh(ctx context.Context, vhost string) (T, error) {
-	v := s.vhosts.get(vhost)
+	v := s.readsOf(vhost)
 	var r *plannedRead[T]
 	for {
 		s.mu.Lock()

@@ -88,11 +88,9 @@ func (c *Client) CheckBind(ctx context.Context, vhost, queue string, b rmqtopolo
 // allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once per
 // vhost.
 func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
-	once, _ := c.anyNameChecks.LoadOrStore(vhost, sync.OnceValue(func() bool {
-		return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())) == nil
-	}))
-	isAllowed, ok := once.(func() bool)
-	return ok && isAllowed()
+	ask := func() bool { return c.tryPermissions(ctx, vhost, strings.ToLower(rand.Text())) == nil }
+	askOnce := c.anyNameChecks.getOrCreate(vhost, func() func() bool { return sync.OnceValue(ask) })
+	return askOnce()
 }
 
 // tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.

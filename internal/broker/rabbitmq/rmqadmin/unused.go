@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -24,7 +25,7 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 	defer unlock()
 	// Skip the requests if this client has just deleted the exchange. Several Terraform resources share it, and each
 	// tries to delete it.
-	if c.recentDeletions.has(vhost, describeExchange(name)) {
+	if c.wasJustDeleted(vhost, describeExchange(name)) {
 		return true, nil, nil
 	}
 	usedBy, err = c.exchangeUsers(ctx, vhost, name)
@@ -33,7 +34,7 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 	}
 	err = ignoreNotFound(c.deleteExchange(ctx, vhost, name, true))
 	if err == nil {
-		c.recentDeletions.record(vhost, describeExchange(name))
+		c.recentDeletions.set(objectKey{vhost, describeExchange(name)}, time.Now())
 	}
 	var apiErr *Error
 	if errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest {

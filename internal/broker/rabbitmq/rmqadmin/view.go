@@ -34,7 +34,7 @@ const (
 // Returned values are shared. Callers must not modify them.
 type View struct {
 	c      *Client
-	vhosts *lazyMap[*vhostView]
+	vhosts syncMap[string, *vhostView]
 	// vhostList has all vhosts that the user may see.
 	vhostList cachedValue[map[string]VHost]
 	// limits has the limits of all vhosts.
@@ -69,13 +69,11 @@ type vhostView struct {
 const fromExchange = "source"
 
 func newView(c *Client) *View {
-	v := &View{
+	return &View{
 		c: c, vhostList: readOnce(c.listVHosts), limits: readOnce(c.listLimits), userTags: readOnce(c.userTags),
 		currentUser: readOnce(c.whoami), liveVHosts: readOnce(c.LiveVHosts), users: readOnce(c.Users),
 		permissions: readOnce(c.Permissions),
 	}
-	v.vhosts = newLazyMap(v.newVHostView)
-	return v
 }
 
 // View returns the client's view, which the whole run shares.
@@ -83,6 +81,10 @@ func (c *Client) View() *View { return c.view }
 
 // FreshView returns a view that has read nothing yet. The client's later writes do not update it.
 func (c *Client) FreshView() *View { return newView(c) }
+
+func (v *View) cacheOf(vhost string) *vhostView {
+	return v.vhosts.getOrCreate(vhost, func() *vhostView { return v.newVHostView(vhost) })
+}
 
 func (v *View) newVHostView(vhost string) *vhostView {
 	c := v.c
@@ -138,7 +140,7 @@ func (v *View) readQueue(ctx context.Context, vhost, name string) (LiveQueue, er
 		return q, err
 	}
 	// A failed list leaves the 404 as the only answer.
-	down, _ := v.vhosts.get(vhost).downQueues.value(ctx)
+	down, _ := v.cacheOf(vhost).downQueues.value(ctx)
 	if i := slices.IndexFunc(down, func(q LiveQueue) bool { return q.Name == name }); i >= 0 {
 		return down[i], nil
 	}
@@ -165,7 +167,7 @@ func indexByName[T any](all []T, name func(T) string) map[string]T {
 // Queue is a cached [Client.Queue]. If the queue comes from a list, its counts and consumers are unknown. An unlisted
 // queue is read individually, because lists omit queues whose leader's node is down.
 func (v *View) Queue(ctx context.Context, vhost, name string) (LiveQueue, error) {
-	cache := v.vhosts.get(vhost)
+	cache := v.cacheOf(vhost)
 	q, found, err := cache.queues.get(ctx, name)
 	if err != nil || found {
 		return q, err
@@ -175,18 +177,18 @@ func (v *View) Queue(ctx context.Context, vhost, name string) (LiveQueue, error)
 
 // FindQueue is like [View.Queue], but reports an unlisted queue as not found, without reading it individually.
 func (v *View) FindQueue(ctx context.Context, vhost, name string) (q LiveQueue, found bool, err error) {
-	q, found, err = v.vhosts.get(vhost).queues.get(ctx, name)
+	q, found, err = v.cacheOf(vhost).queues.get(ctx, name)
 	return q, found && err == nil, ignoreNotFound(err)
 }
 
 // Queues is a cached [Client.Queues].
 func (v *View) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) {
-	return v.vhosts.get(vhost).queues.list(ctx)
+	return v.cacheOf(vhost).queues.list(ctx)
 }
 
 // Exchange is a cached [Client.Exchange].
 func (v *View) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
-	e, found, err := v.vhosts.get(vhost).exchanges.get(ctx, name)
+	e, found, err := v.cacheOf(vhost).exchanges.get(ctx, name)
 	if err == nil && !found {
 		err = &Error{
 			Op: opRead, Object: describeExchange(name), VHost: vhost, Reason: "it is not in the list of exchanges",
@@ -198,7 +200,7 @@ func (v *View) Exchange(ctx context.Context, vhost, name string) (LiveExchange, 
 
 // Exchanges are the exchanges of a vhost, the built-in ones included.
 func (v *View) Exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	return v.vhosts.get(vhost).exchanges.list(ctx)
+	return v.cacheOf(vhost).exchanges.list(ctx)
 }
 
 // QueueBindings is a cached [Client.QueueBindings].
@@ -216,14 +218,14 @@ func (v *View) ExchangeBindings(ctx context.Context, vhost, exchange string) (so
 }
 
 func (v *View) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
-	result, _, err := v.vhosts.get(vhost).bindings.get(ctx, bindingEnd(end, name))
+	result, _, err := v.cacheOf(vhost).bindings.get(ctx, bindingEnd(end, name))
 	return slices.Clone(result), err
 }
 
 // Policies are the policies and operator policies of a vhost. Any user who may use the management API in the vhost may
 // see them: the tag "policymaker" is for writing them (3.10, 4.0 and 4.3).
 func (v *View) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
-	return v.vhosts.get(vhost).policies.value(ctx)
+	return v.cacheOf(vhost).policies.value(ctx)
 }
 
 // Consumers returns the consumers of a queue. A queue that was read individually includes them. For other queues it
@@ -233,7 +235,7 @@ func (v *View) Consumers(ctx context.Context, vhost, queue string) ([]Consumer, 
 	if err != nil || !found || q.ConsumerDetails != nil {
 		return q.ConsumerDetails, err
 	}
-	result, err := v.vhosts.get(vhost).consumers.value(ctx)
+	result, err := v.cacheOf(vhost).consumers.value(ctx)
 	return result[queue], err
 }
 
@@ -250,7 +252,7 @@ func (v *View) Depths(ctx context.Context, vhost string, queues []string) ([]Dep
 }
 
 func (v *View) counts(ctx context.Context, vhost string, queues []string) ([]count, error) {
-	cache := v.vhosts.get(vhost)
+	cache := v.cacheOf(vhost)
 	if len(queues) == 0 || cache.countedQueues.Add(int64(len(queues))) <= singleDepthReads {
 		return v.c.counts(ctx, vhost, queues, nil)
 	}
@@ -296,25 +298,25 @@ func endsOf(b rmqtopology.Binding) []string {
 // arguments with those of an existing queue.
 
 func (v *View) onQueueDeclared(vhost, name string) {
-	v.vhosts.get(vhost).queues.invalidate(name)
+	v.cacheOf(vhost).queues.invalidate(name)
 	v.c.queueList.invalidate(vhost)
-	v.c.recentDeletions.forget(vhost, describeQueue(name))
+	v.c.recentDeletions.forget(objectKey{vhost, describeQueue(name)})
 }
 
 func (v *View) onQueueDeleted(vhost, name string) {
-	cache := v.vhosts.get(vhost)
+	cache := v.cacheOf(vhost)
 	cache.queues.invalidate(name)
 	cache.bindings.invalidate(bindingEnd(toQueue, name))
 }
 
 func (v *View) onExchangeDeclared(vhost, name string) {
-	v.vhosts.get(vhost).exchanges.invalidate(name)
+	v.cacheOf(vhost).exchanges.invalidate(name)
 	v.c.exchangeList.invalidate(vhost)
-	v.c.recentDeletions.forget(vhost, describeExchange(name))
+	v.c.recentDeletions.forget(objectKey{vhost, describeExchange(name)})
 }
 
 func (v *View) onExchangeDeleted(vhost, name string) {
-	cache := v.vhosts.get(vhost)
+	cache := v.cacheOf(vhost)
 	cache.exchanges.invalidate(name)
 	cache.bindings.invalidate(bindingEnd(toExchange, name), bindingEnd(fromExchange, name))
 }
@@ -322,7 +324,7 @@ func (v *View) onExchangeDeleted(vhost, name string) {
 // onPolicyWritten records a written policy, or a deleted policy if p is nil. The broker stores a policy unchanged, so
 // the list is read again only if the write failed.
 func (v *View) onPolicyWritten(vhost, name string, p *rmqtopology.Policy, err error) {
-	policies := v.vhosts.get(vhost).policies
+	policies := v.cacheOf(vhost).policies
 	v.c.queueList.invalidate(vhost) // the list names each queue's policy
 	if err != nil {
 		policies.invalidate(onlyKey)
@@ -346,5 +348,5 @@ func (v *View) onPolicyWritten(vhost, name string, p *rmqtopology.Policy, err er
 
 // onBindingChanged invalidates both ends of a binding that was created or removed.
 func (v *View) onBindingChanged(vhost string, b rmqtopology.Binding) {
-	v.vhosts.get(vhost).bindings.invalidate(endsOf(b)...)
+	v.cacheOf(vhost).bindings.invalidate(endsOf(b)...)
 }
