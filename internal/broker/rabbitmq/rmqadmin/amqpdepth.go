@@ -64,7 +64,7 @@ func (a *amqpCounter) depths(ctx context.Context, vhost string, queues []string)
 	if err := acquire(ctx, v.lock); err != nil {
 		return nil, ctx.Err()
 	}
-	defer release(v.lock, 1)
+	defer release(v.lock)
 	// Another call may have found the discovered listener unusable while this call waited for the lock.
 	if a.discovery != nil && a.discovery.hasFailed.Load() {
 		return nil, errDiscoveryFailed
@@ -164,7 +164,7 @@ func (a *amqpCounter) basicGet(ctx context.Context, vhost, queue string) (answer
 	if acquire(ctx, v.lock) != nil {
 		return false, false
 	}
-	defer release(v.lock, 1)
+	defer release(v.lock)
 	if v.conn == nil {
 		return false, false
 	}

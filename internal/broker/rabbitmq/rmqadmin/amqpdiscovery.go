@@ -124,7 +124,7 @@ func (c *Client) findAMQP(ctx context.Context) (*amqpCounter, error) {
 	if err := acquire(ctx, b.lock); err != nil {
 		return nil, err
 	}
-	defer release(b.lock, 1)
+	defer release(b.lock)
 	if b.hasSearched {
 		return b.usableCounter(), nil
 	}
@@ -149,7 +149,7 @@ func (c *Client) disableAMQP(ctx context.Context, counter *amqpCounter, cause er
 	c.cfg.Logf(ctx, "AMQP is not available on the management API's host: using statistics for queue depths", map[string]any{"error": cause.Error()})
 	b := &c.discovery
 	b.lock <- struct{}{}
-	defer release(b.lock, 1)
+	defer release(b.lock)
 	if !errors.Is(cause, errDiscoveryFailed) {
 		b.unavailableReason = cause.Error()
 	}

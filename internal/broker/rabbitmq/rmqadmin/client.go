@@ -127,7 +127,7 @@ func (c *Client) Requests() int64 { return c.requests.Load() }
 func (c *Client) Close() {
 	c.http.current().CloseIdleConnections()
 	c.discovery.lock <- struct{}{}
-	defer release(c.discovery.lock, 1)
+	defer release(c.discovery.lock)
 	for _, depths := range []*amqpCounter{c.amqp, c.discovery.counter} {
 		if depths != nil {
 			depths.close()

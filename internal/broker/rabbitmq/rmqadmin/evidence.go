@@ -181,7 +181,7 @@ func (c *Client) explainMissingCount(ctx context.Context) string {
 	}
 	if c.amqp == nil {
 		c.discovery.lock <- struct{}{}
-		defer release(c.discovery.lock, 1)
+		defer release(c.discovery.lock)
 	}
 	if c.amqp == nil && c.discovery.usableCounter() == nil {
 		fmt.Fprintf(&text, ". An exact count needs AMQP, which is not available on the management API's host (%s): "+

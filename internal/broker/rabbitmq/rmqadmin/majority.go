@@ -32,7 +32,7 @@ func (c *Client) Endpoint(ctx context.Context) int {
 	if len(c.endpoints) == 1 && check.balancer == nil || acquire(ctx, check.lock) != nil {
 		return int(c.currentEndpoint.Load())
 	}
-	defer release(check.lock, 1)
+	defer release(check.lock)
 	if check.balancer != nil {
 		c.checkBalancer(ctx)
 		return 0

@@ -41,7 +41,7 @@ func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Poli
 	if err := acquire(ctx, c.policyWrites); err != nil {
 		return x.newError(nil, 0, err)
 	}
-	defer release(c.policyWrites, 1)
+	defer release(c.policyWrites)
 	defer func() { c.view.onPolicyWritten(vhost, p.Name, &p, err) }()
 	return x.finish(x.api().PutPolicy(vhost, p.Name, rabbithole.Policy{
 		Vhost: vhost, Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Priority: p.Priority, Definition: rabbithole.PolicyDefinition(p.Definition),
@@ -54,7 +54,7 @@ func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err erro
 	if err := acquire(ctx, c.policyWrites); err != nil {
 		return x.newError(nil, 0, err)
 	}
-	defer release(c.policyWrites, 1)
+	defer release(c.policyWrites)
 	defer func() { c.view.onPolicyWritten(vhost, name, nil, err) }()
 	return ignoreNotFound(x.finish(x.api().DeletePolicy(vhost, name)))
 }

@@ -117,7 +117,7 @@ func (s *sharedRead[T]) run(ctx context.Context, vhost string, v *vhostReads[T],
 	defer close(r.done)
 	select {
 	case v.running <- struct{}{}:
-		defer release(v.running, 1)
+		defer release(v.running)
 	case <-ctx.Done():
 	}
 	s.mu.Lock()
