@@ -1,7 +1,6 @@
 package sqstransport
 
 import (
-	"container/heap"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -42,7 +41,8 @@ type Broker struct {
 	fifo       bool
 	visibility time.Duration
 	redrives   *pendingRedrives
-	retryTimes dueTimes
+	// waitingRetries counts the released messages that are not due yet. Their timers keep only this counter alive.
+	waitingRetries *atomic.Int64
 	// maxReceives starts as Config.MaxReceives. SetRetryLimit changes it.
 	maxReceives atomic.Int64
 
@@ -74,7 +74,7 @@ func NewBroker(cfg Config) *Broker {
 	}
 	b := &Broker{
 		cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility),
-		redrives: newPendingRedrives(),
+		redrives: newPendingRedrives(), waitingRetries: new(atomic.Int64),
 	}
 	b.maxReceives.Store(int64(cfg.MaxReceives))
 	return b
@@ -144,7 +144,7 @@ func (b *Broker) recordSuccess(p *failureStreak) {
 // Monitor implements consumer.Monitor.
 func (b *Broker) Monitor() consumer.MonitorReport {
 	now := time.Now()
-	waiting := b.retryTimes.count(now)
+	waiting := int(b.waitingRetries.Load())
 	m := consumer.MonitorReport{
 		InFlight: int(b.leaseCount.Load()) + waiting, LeasesLost: b.leasesLost.Load(),
 		Throttled: b.throttledCount.Load(), RequestsFailed: b.requestsFailed.Load(),
@@ -181,49 +181,4 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 			"or Reject messages that keep failing: %v", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting, p.err))
 	}
 	return m
-}
-
-// dueTimes has the times at which released messages become visible again.
-type dueTimes struct {
-	mu  sync.Mutex
-	due dueHeap
-}
-
-func (w *dueTimes) add(due time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.removeDue(time.Now())
-	heap.Push(&w.due, due)
-}
-
-// count is how many messages still wait.
-func (w *dueTimes) count(now time.Time) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.removeDue(now)
-	return len(w.due)
-}
-
-func (w *dueTimes) removeDue(now time.Time) {
-	for len(w.due) > 0 && !w.due[0].After(now) {
-		heap.Pop(&w.due)
-	}
-}
-
-// dueHeap implements heap.Interface.
-type dueHeap []time.Time
-
-func (h dueHeap) Len() int           { return len(h) }
-func (h dueHeap) Less(i, j int) bool { return h[i].Before(h[j]) }
-func (h dueHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-
-// Push implements heap.Interface.
-func (h *dueHeap) Push(x any) { *h = append(*h, x.(time.Time)) }
-
-// Pop implements heap.Interface.
-func (h *dueHeap) Pop() any {
-	old := *h
-	x := old[len(old)-1]
-	*h = old[:len(old)-1]
-	return x
 }

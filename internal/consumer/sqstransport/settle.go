@@ -73,8 +73,9 @@ func (s *session) deleteMessages(batch []*lease) {
 func (s *session) release(batch []*visibilityChange) {
 	defer s.wake()
 	done := func(c *visibilityChange) {
-		if c.after > 0 {
-			s.b.retryTimes.add(time.Now().Add(c.after))
+		if waiting := s.b.waitingRetries; c.after > 0 {
+			waiting.Add(1)
+			time.AfterFunc(c.after, func() { waiting.Add(-1) })
 		}
 	}
 	var unsent atomic.Int64 // ignored: SQS redelivers the messages even if the release fails
