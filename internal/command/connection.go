@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -30,14 +31,11 @@ const envAMQPURL = "AMQP_URL"
 // which is not an existing file is a queue or topic name. Setting the variable does not.
 var envVHost = config.EnvName("vhost")
 
-// connectionFlags holds RabbitMQ's addresses, and the credentials and TLS settings of any broker. An unset flag falls
+// connectionFlags holds RabbitMQ's addresses; [loginFlags] lists the flags for credentials and TLS. An unset flag falls
 // back to the environment variable that the Terraform provider reads.
 type connectionFlags struct {
-	management, amqp        []string
-	username, passwordFile  string
-	tokenFile               string
-	caCert, clientCert, key string
-	insecure                bool
+	management, amqp []string
+	insecure         bool
 
 	typedPassword *string // nil until the user has answered the password prompt
 	// usesRabbitMQ and hasWarned belong to [app.useBrokers].
@@ -62,16 +60,16 @@ func (a *app) addRabbitMQFlags(cmd *cobra.Command) *cobra.Command {
 	}
 	f.StringSliceVar(&c.management, "management-url", nil, env("RabbitMQ management API URLs, such as https://host:15671", "endpoints"))
 	f.StringSliceVar(&c.amqp, "amqp-url", nil, env("AMQP addresses of the same broker, such as amqps://host:5671", "amqp_endpoints")+"; "+envAMQPURL+" can also contain credentials")
-	f.StringVar(&c.username, "username", "", env("username", "username")+"; the password comes from "+
+	f.String("username", "", env("username", "username")+"; the password comes from "+
 		config.EnvName("password")+", --password-file or a prompt")
-	f.StringVar(&c.passwordFile, "password-file", "",
+	f.String("password-file", "",
 		env("file that contains the password", "password_file")+"; reread when it changes")
-	f.StringVar(&c.tokenFile, "token-file", "",
+	f.String("token-file", "",
 		env("file that contains an OAuth 2 access token, instead of a username and password", "token_file")+
 			"; reread when it changes")
-	f.StringVar(&c.caCert, "ca-cert", "", env("CA bundle file (PEM)", "ca_cert"))
-	f.StringVar(&c.clientCert, "client-cert", "", env("client certificate file (PEM)", "client_cert"))
-	f.StringVar(&c.key, "client-key", "", env("client private key file (PEM)", "client_key"))
+	f.String("ca-cert", "", env("CA bundle file (PEM)", "ca_cert"))
+	f.String("client-cert", "", env("client certificate file (PEM)", "client_cert"))
+	f.String("client-key", "", env("client private key file (PEM)", "client_key"))
 	f.BoolVar(&c.insecure, "insecure", false, env("skip TLS certificate verification", "insecure"))
 	return cmd
 }
@@ -93,33 +91,17 @@ func checkAddresses(flag string, addresses []string, schemes ...string) error {
 }
 
 // settings returns the connection settings. A flag that is set overrides the environment.
-func (c *connectionFlags) settings() config.Settings {
-	labels := map[string]string{}
-	s := config.Settings{Given: map[string][]string{}, Label: func(setting string) string { return labels[setting] }, Getenv: os.Getenv}
-	insecure := ""
-	if c.insecure {
-		insecure = "true"
+func (a *app) settings() config.Settings {
+	labels := map[string]string{"endpoints": "--management-url", "amqp_endpoints": "--amqp-url", "insecure": "--insecure"}
+	given := map[string][]string{"endpoints": a.conn.management, "amqp_endpoints": a.conn.amqp}
+	if a.conn.insecure {
+		given["insecure"] = []string{"true"}
 	}
-	for _, f := range []struct {
-		setting, flag string
-		texts         []string
-	}{
-		{"endpoints", "management-url", c.management},
-		{"amqp_endpoints", "amqp-url", c.amqp},
-		{"username", "username", []string{c.username}},
-		{"password_file", "password-file", []string{c.passwordFile}},
-		{"token_file", "token-file", []string{c.tokenFile}},
-		{"ca_cert", "ca-cert", []string{c.caCert}},
-		{"client_cert", "client-cert", []string{c.clientCert}},
-		{"client_key", "client-key", []string{c.key}},
-		{"insecure", "insecure", []string{insecure}},
-	} {
-		labels[f.setting] = "--" + f.flag
-		if len(f.texts) > 0 && f.texts[0] != "" {
-			s.Given[f.setting] = f.texts
-		}
+	for flag, setting := range loginFlags {
+		labels[setting], given[setting] = "--"+flag, []string{a.flag(flag)}
 	}
-	return s
+	maps.DeleteFunc(given, func(_ string, texts []string) bool { return len(texts) == 0 || texts[0] == "" })
+	return config.Settings{Given: given, Label: func(setting string) string { return labels[setting] }, Getenv: os.Getenv}
 }
 
 // config returns RabbitMQ's addresses and credentials. amqpURL is the value of AMQP_URL if no other AMQP address is
@@ -129,7 +111,7 @@ func (a *app) config(ctx context.Context) (cfg rmqadmin.Config, amqpURL string, 
 	if err := cmp.Or(checkAddresses("management-url", c.management, "http", "https"), checkAddresses("amqp-url", c.amqp, "amqp", "amqps")); err != nil {
 		return cfg, "", err
 	}
-	settings := c.settings()
+	settings := a.settings()
 	cfg, settingErrs := settings.Read()
 	if len(settingErrs) > 0 {
 		return cfg, "", fmt.Errorf("%s: %w", settings.Source(settingErrs[0].Setting), settingErrs[0])

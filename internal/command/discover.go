@@ -41,16 +41,12 @@ type discoveryScope struct {
 // addDiscoveryFlags adds the flags of a command that discovers topics. They include the connection flags.
 func (a *app) addDiscoveryFlags(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
-	if f.Lookup("management-url") == nil {
-		a.addConnectionFlags(cmd)
-	}
-	if f.Lookup("vhost") == nil {
-		f.StringVar(&a.scope.vhost, "vhost", "",
-			"the RabbitMQ vhost to discover (default: "+envVHost+", the vhost of "+envAMQPURL+", or /)")
-		a.addSelectors(cmd, "discover")
-		for _, k := range opsbrokers.Kinds {
-			f.Lookup(k.Name).Usage += "; --" + k.Flags[0].Name + " implies it"
-		}
+	a.addConnectionFlags(cmd)
+	f.StringVar(&a.scope.vhost, "vhost", "",
+		"the RabbitMQ vhost to discover (default: "+envVHost+", the vhost of "+envAMQPURL+", or /)")
+	a.addSelectors(cmd, "discover")
+	for _, k := range opsbrokers.Kinds {
+		f.Lookup(k.Name).Usage += "; --" + k.Flags[0].Name + " implies it"
 	}
 	return cmd
 }

@@ -114,7 +114,7 @@ and cells end after 32,000 bytes. CSV is no backup: import and purge --exported 
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&format, "format", ops.FormatJSONL, "`FORMAT` of the file: jsonl or csv")
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func (a *app) printExport(v exportView, exportErr error) error {

@@ -102,7 +102,7 @@ Exit codes:
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check the file and the target without publishing")
 	cmd.Flags().BoolVar(&target.AcceptLoss, "accept-loss", false, "continue even if the target may drop messages, or if its length limit cannot be checked")
 	addActionLogFlag(cmd)
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func (a *app) printImport(v importView) {

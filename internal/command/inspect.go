@@ -93,7 +93,7 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
 	addFilterFlags(cmd, &f.filters)
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func addAcceptLoss(cmd *cobra.Command, accept *bool) {

@@ -11,7 +11,7 @@ import (
 )
 
 func (a *app) listCommand(kind failedQueueKind) *cobra.Command {
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use: "list [NAME | MANIFEST]...", Short: "List the " + kind.noun + "s and their message counts",
 		Long: "List shows the " + kind.noun + " of each topic with its message, unacked and consumer counts,\n" +
 			"and the age of its oldest message if the broker reports it. RabbitMQ's counts can be up to 10\n" +
@@ -58,7 +58,6 @@ func (a *app) listCommand(kind failedQueueKind) *cobra.Command {
 			return nil
 		},
 	}
-	return a.addConnectionFlags(cmd)
 }
 
 func (a *app) printList(rows []ops.QueueRow, notes []string) error {

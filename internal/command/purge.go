@@ -168,7 +168,7 @@ about 1,500 separate ranges in a partition.
 	addOtherTopics(cmd, &o.OtherTopics)
 	addActionLogFlag(cmd)
 	addFilterFlags(cmd, &filters)
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func readExported(ctx context.Context, name string) (ops.ExportFingerprints, error) {

@@ -116,7 +116,7 @@ pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are
 	cmd.Flags().BoolVar(&f.o.KeepCount, "keep-count", false, "keep each message's retry count and age")
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "move messages to this queue instead of the work queue")
 	f.add(cmd)
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func (a *app) moveCommand(kind failedQueueKind) *cobra.Command {
@@ -137,7 +137,7 @@ func (a *app) moveCommand(kind failedQueueKind) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "target queue")
 	f.add(cmd)
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manifest, pastVerb string) error {

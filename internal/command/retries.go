@@ -133,7 +133,7 @@ func (a *app) retryAction(cmd *cobra.Command, f *moveFlags, pastVerb string) *co
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addActionLogFlag(cmd)
 	addFilterFlags(cmd, &f.filters)
-	return a.addConnectionFlags(cmd)
+	return cmd
 }
 
 func (a *app) addReplicaFlag(cmd *cobra.Command) {
