@@ -4,27 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
 // readDefinitions reads one vhost of a RabbitMQ definitions file, or all vhosts if vhost is "". A file that names no
 // vhost is assumed to describe the requested vhost.
 func (a *app) readDefinitions(ctx context.Context, name, vhost string) ([]definitions.Snapshot, error) {
-	vhosts, err := ops.Await(ctx, func() ([]definitions.Snapshot, error) {
-		if name == "-" {
-			return definitions.Read(a.std.In)
-		}
-		file, err := os.Open(name)
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close()
-		return definitions.Read(file)
-	})
+	vhosts, err := readInput(ctx, a.std.In, name, definitions.Read)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", sanitize(fileName(name)), err)
 	}

@@ -101,17 +101,7 @@ func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
 		}
 		a.hasReadStdin = true
 	}
-	raw, err := ops.Await(ctx, func() ([]byte, error) {
-		if name == "-" {
-			return readLimited(a.std.In)
-		}
-		file, err := os.Open(name)
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close()
-		return readLimited(file)
-	})
+	raw, err := readInput(ctx, a.std.In, name, readLimited)
 	if errors.As(err, new(topology.TooLargeError)) {
 		err = fmt.Errorf("%w: %s", err, topology.HowToSaveManifest)
 	}
@@ -119,6 +109,29 @@ func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
 		return nil, fmt.Errorf("reading %s: %w", fileName(name), err)
 	}
 	return raw, nil
+}
+
+// readInput reads a file, or stdin if name is -. Ctrl-C interrupts it, also while a named pipe has no writer.
+func readInput[T any](ctx context.Context, stdin io.Reader, name string, read func(io.Reader) (T, error)) (T, error) {
+	return ops.Await(ctx, func() (T, error) {
+		if name == "-" {
+			return read(stdin)
+		}
+		return readPath(name, read)
+	})
+}
+
+func readPath[T any](path string, read func(io.Reader) (T, error)) (none T, _ error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return none, err
+	}
+	defer file.Close()
+	return read(file)
+}
+
+func atMost(limit int) func(io.Reader) ([]byte, error) {
+	return func(r io.Reader) ([]byte, error) { return topology.ReadAtMost(r, limit) }
 }
 
 // readLimited reads input up to the size limit of a manifest. The larger limit of a Terraform state applies only if the

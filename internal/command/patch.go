@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,12 +46,7 @@ func readPatch(cmd *cobra.Command) (p *mergepatch.Patch, err error) {
 func readSmallText(ctx context.Context, path string) ([]byte, error) {
 	// Opening a named pipe blocks until it has a writer, so use Await to let Ctrl-C interrupt it.
 	return ops.Await(ctx, func() ([]byte, error) {
-		file, err := os.Open(path) //nolint:gosec // the user names the file
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close()
-		raw, err := topology.ReadAtMost(file, 1<<20)
+		raw, err := readPath(path, atMost(1<<20))
 		if err != nil {
 			return nil, err
 		}

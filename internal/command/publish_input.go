@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -43,16 +42,7 @@ func (a *app) bodies(cmd *cobra.Command) ([]inputBody, error) {
 	case value == "-" && a.hasReadStdin:
 		return nil, usagef("standard input (-) has the manifest, and can be read only once: pass a file to --%s", flag)
 	}
-	raw, err := ops.Await(cmd.Context(), func() (_ []byte, err error) {
-		file := a.std.In
-		if value != "-" {
-			if file, err = os.Open(value); err != nil {
-				return nil, err
-			}
-			defer file.Close()
-		}
-		return topology.ReadAtMost(file, maxPublishSize)
-	})
+	raw, err := readInput(cmd.Context(), a.std.In, value, atMost(maxPublishSize))
 	bodies := []inputBody{{data: raw}}
 	if err == nil && flag == "jsonl" {
 		bodies, err = jsonLines(raw)

@@ -3,13 +3,12 @@ package command
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/command/bodyschema"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // addSchemaFlags adds the flags that decode binary bodies. The returned function reads the schema files, and puts the
@@ -59,18 +58,9 @@ func addSchemaFlags(cmd *cobra.Command) (load func(*cobra.Command, []string) err
 }
 
 func readSchema(path string) ([]byte, error) {
-	const limit = 64 << 20
-	file, err := os.Open(path) //nolint:gosec // the user names the file
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, limit+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(content) > limit {
+	content, err := readPath(path, atMost(64<<20))
+	if errors.As(err, new(topology.TooLargeError)) {
 		return nil, errors.New("it is larger than 64 MiB: pass a file with only the bodies' schema")
 	}
-	return content, nil
+	return content, err
 }
