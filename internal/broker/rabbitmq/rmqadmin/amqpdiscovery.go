@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -211,10 +212,8 @@ func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
 		return nil
 	}
 	var ports []int
-	seen := map[int]bool{}
 	for _, l := range broker.listeners {
-		if l.Protocol == protocol && !seen[l.Port] {
-			seen[l.Port] = true
+		if l.Protocol == protocol && !slices.Contains(ports, l.Port) {
 			ports = append(ports, l.Port)
 		}
 	}

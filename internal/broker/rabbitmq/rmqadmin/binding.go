@@ -23,7 +23,6 @@ const (
 
 type wireBinding struct {
 	Source          string             `json:"source"`
-	VHost           string             `json:"vhost"`
 	Destination     string             `json:"destination"`
 	DestinationType string             `json:"destination_type"`
 	RoutingKey      string             `json:"routing_key"`
@@ -34,12 +33,9 @@ type wireBinding struct {
 }
 
 func (w wireBinding) binding() rmqtopology.Binding {
-	args := w.Arguments
-	if args == nil {
-		args = topology.Arguments{}
-	}
 	return rmqtopology.Binding{
-		Source: w.Source, Destination: w.Destination, DestinationType: w.DestinationType, RoutingKey: w.RoutingKey, Arguments: args,
+		Source: w.Source, Destination: w.Destination, DestinationType: w.DestinationType, RoutingKey: w.RoutingKey,
+		Arguments: w.Arguments.Clone(),
 	}
 }
 
@@ -57,14 +53,7 @@ func destinationType(b rmqtopology.Binding) string { return cmp.Or(b.Destination
 // sameBinding compares by value: source, destination, key and arguments.
 func sameBinding(a, b rmqtopology.Binding) bool {
 	return a.Source == b.Source && a.Destination == b.Destination && destinationType(a) == destinationType(b) &&
-		a.RoutingKey == b.RoutingKey && sameArguments(a.Arguments, b.Arguments)
-}
-
-func sameArguments(a, b topology.Arguments) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	return len(a) == 0 || topology.CanonicalJSON(a) == topology.CanonicalJSON(b)
+		a.RoutingKey == b.RoutingKey && topology.CanonicalJSON(a.Arguments) == topology.CanonicalJSON(b.Arguments)
 }
 
 // bindingsOf turns the API's list into bindings in a fixed order, without those of the default exchange, which every
@@ -95,24 +84,27 @@ func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqt
 func (c *Client) ExchangeBindings(ctx context.Context, vhost, exchange string) (source, destination []rmqtopology.Binding, err error) {
 	source, err = c.BindingsFrom(ctx, vhost, exchange)
 	if err == nil {
-		destination, err = c.exchangeBindings(ctx, vhost, exchange, toExchange)
+		destination, err = c.bindingsAt(ctx, vhost, toExchange, exchange)
 	}
 	return source, destination, err
 }
 
 // BindingsFrom lists the bindings that start at an exchange. A missing exchange has none.
 func (c *Client) BindingsFrom(ctx context.Context, vhost, exchange string) ([]rmqtopology.Binding, error) {
-	return c.exchangeBindings(ctx, vhost, exchange, fromExchange)
+	return c.bindingsAt(ctx, vhost, fromExchange, exchange)
 }
 
-// exchangeBindings lists the bindings from or to an exchange. The parameter end is fromExchange or toExchange.
-func (c *Client) exchangeBindings(ctx context.Context, vhost, exchange, end string) ([]rmqtopology.Binding, error) {
+// bindingsAt lists the bindings that share an end, which is toQueue, toExchange or fromExchange.
+func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
 	side := rabbithole.BindingDestination
-	if end == fromExchange {
+	switch end {
+	case toQueue:
+		return c.QueueBindings(ctx, vhost, name)
+	case fromExchange:
 		side = rabbithole.BindingSource
 	}
-	return c.readBindings(ctx, opRead, "the bindings of "+describeExchange(exchange), vhost, "exchanges", vhost,
-		exchange, "bindings", side.String())
+	return c.readBindings(ctx, opRead, "the bindings of "+describeExchange(name), vhost, "exchanges", vhost,
+		name, "bindings", side.String())
 }
 
 // listBindings lists the bindings of a vhost, without those to the default exchange.
@@ -138,14 +130,10 @@ func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) 
 		return err
 	}
 	defer unlock()
-	return c.bind(ctx, vhost, b)
-}
-
-func (c *Client) bind(ctx context.Context, vhost string, b rmqtopology.Binding) error {
 	x := c.newCall(ctx, opBind, describeBinding(b), vhost)
 	defer c.view.onBindingChanged(vhost, b)
 	defer c.bindingList.invalidate(vhost)
-	err := x.finish(x.api().DeclareBinding(vhost, bindingInfo(b)))
+	err = x.finish(x.api().DeclareBinding(vhost, bindingInfo(b)))
 	if errors.Is(err, ErrNotFound) {
 		return fmt.Errorf("%w. Check the names in the binding. If Terraform manages the exchange, refer to its name attribute", err)
 	}

@@ -1,6 +1,7 @@
 package rmqadmin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -75,15 +76,9 @@ const (
 // in [Client.Ping].
 func New(cfg Config) (*Client, error) {
 	cfg = cfg.withDefaults()
-	if err := cfg.validate(); err != nil {
-		return nil, fmt.Errorf("configuring the RabbitMQ client: %w", err)
-	}
-	endpoints, err := parseEndpoints(cfg.Endpoints)
-	if err != nil {
-		return nil, fmt.Errorf("configuring the RabbitMQ client: %w", err)
-	}
-	amqpEndpoints, err := parseAMQPEndpoints(cfg.AMQPEndpoints)
-	if err != nil {
+	endpoints, endpointsErr := parseEndpoints(cfg.Endpoints)
+	amqpEndpoints, amqpErr := parseAMQPEndpoints(cfg.AMQPEndpoints)
+	if err := cmp.Or(cfg.validate(), endpointsErr, amqpErr); err != nil {
 		return nil, fmt.Errorf("configuring the RabbitMQ client: %w", err)
 	}
 	c := &Client{

@@ -93,9 +93,7 @@ func (c *Client) countConsumers(ctx context.Context, vhost string) (map[string][
 	wire, err := c.listQueues(ctx, vhost, query("columns", "name,consumers"))
 	out := map[string][]Consumer{}
 	for _, w := range wire {
-		for range w.Consumers {
-			out[w.Name] = append(out[w.Name], Consumer{Queue: w.Name})
-		}
+		out[w.Name] = w.consumerList()
 	}
 	return out, err
 }

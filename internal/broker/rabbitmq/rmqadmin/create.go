@@ -29,17 +29,6 @@ const (
 	Existed
 )
 
-func (o Outcome) String() string {
-	switch o {
-	case Created:
-		return "created"
-	case Existed:
-		return "existed"
-	default:
-		return "unknown"
-	}
-}
-
 // CreateQueue is [Client.DeclareQueue] for callers that need not know whether the queue was there before.
 func (c *Client) CreateQueue(ctx context.Context, vhost string, q rmqtopology.Queue) error {
 	_, err := c.DeclareQueue(ctx, vhost, q)

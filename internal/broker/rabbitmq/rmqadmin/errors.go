@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -75,14 +76,7 @@ func (e *Error) Error() string {
 }
 
 // Is makes errors.Is work with the sentinels of this package.
-func (e *Error) Is(target error) bool {
-	for _, kind := range e.kinds {
-		if kind == target {
-			return true
-		}
-	}
-	return false
-}
+func (e *Error) Is(target error) bool { return slices.Contains(e.kinds, target) }
 
 // Unwrap returns the cause: the context's error, or an error from encoding/json.
 func (e *Error) Unwrap() error { return e.cause }

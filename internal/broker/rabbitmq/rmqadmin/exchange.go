@@ -38,12 +38,9 @@ type wireExchange struct {
 const columnsExchange = "name,vhost,type,durable,auto_delete,internal,arguments"
 
 func (w wireExchange) toLiveExchange() LiveExchange {
-	if w.Arguments == nil {
-		w.Arguments = topology.Arguments{}
-	}
 	return LiveExchange{
 		Name: w.Name, VHost: w.VHost, Type: w.Type, Durable: bool(w.Durable), AutoDelete: bool(w.AutoDelete),
-		Internal: bool(w.Internal), Arguments: w.Arguments,
+		Internal: bool(w.Internal), Arguments: w.Arguments.Clone(),
 	}
 }
 
@@ -79,7 +76,6 @@ func (x *call) getExchange(params url.Values, vhost, name string) (wireExchange,
 func (c *Client) listExchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
 	response, err := listRequest[wireExchange]{
 		c: c, kind: "exchanges", vhost: vhost, params: query("columns", columnsExchange, "disable_stats", "true"),
-		total: func(b Broker) int { return b.Exchanges },
 	}.read(ctx)
 	if err != nil {
 		return nil, err

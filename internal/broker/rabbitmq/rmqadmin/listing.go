@@ -2,7 +2,6 @@ package rmqadmin
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -31,8 +30,6 @@ type listRequest[T any] struct {
 	// kind is "queues" or "exchanges".
 	kind, vhost string
 	params      url.Values
-	// total returns how many objects of this kind the user can see in all vhosts; 0 if the broker did not say.
-	total func(Broker) int
 }
 
 // page is the API's JSON for a page.
@@ -45,7 +42,11 @@ type page[T any] struct {
 
 func (l listRequest[T]) read(ctx context.Context) ([]T, error) {
 	c := l.c
-	key, total := objectKey{l.vhost, l.kind}, l.total(c.cachedBroker())
+	key := objectKey{l.vhost, l.kind}
+	total := c.cachedBroker().Queues // of all vhosts; 0 if the broker did not say
+	if l.kind == "exchanges" {
+		total = c.cachedBroker().Exchanges
+	}
 	if c.multiPageLists.get(key) || total > 0 && total <= c.pagingThreshold {
 		return l.readUnpaged(ctx)
 	}
@@ -70,29 +71,18 @@ func (l listRequest[T]) readUnpaged(ctx context.Context) ([]T, error) {
 // one of them may be missed. So readPages starts again if the total changes or a page no longer exists (400).
 func (l listRequest[T]) readPages(ctx context.Context, first page[T]) ([]T, error) {
 	for range pageTries {
-		all := make([]T, 0, first.TotalCount)
-		current, isStable := first, true
-		for {
-			all = append(all, current.Items...)
-			if current.Page >= current.PageCount {
-				break
-			}
-			var err error
-			var apiErr *Error
+		var err error
+		all, current := first.Items, first
+		for current.TotalCount == first.TotalCount && current.Page < current.PageCount {
 			current, err = l.page(ctx, current.Page+1)
-			outOfRange := errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest
-			if err != nil && !outOfRange {
+			if err != nil && !hasStatus(err, http.StatusBadRequest) {
 				return nil, err
 			}
-			isStable = !outOfRange && current.TotalCount == first.TotalCount
-			if !isStable {
-				break
-			}
+			all = append(all, current.Items...)
 		}
-		if isStable && len(all) == first.TotalCount {
+		if err == nil && current.TotalCount == first.TotalCount && len(all) == first.TotalCount {
 			return all, nil
 		}
-		var err error
 		first, err = l.page(ctx, 1)
 		if err != nil {
 			return nil, err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
@@ -55,12 +56,8 @@ type DeadLetterTargetError struct {
 }
 
 func (e *DeadLetterTargetError) Error() string {
-	quoted := make([]string, len(e.Sources))
-	for i, name := range e.Sources {
-		quoted[i] = fmt.Sprintf("%q", name)
-	}
 	return fmt.Sprintf("refusing to delete %s from vhost %q: %s %s %s to it, and those dead letters would be lost; delete or change %s first",
-		describeQueue(e.Queue), e.VHost, plural.Of(len(e.Sources), "queue", "queues"), strings.Join(quoted, ", "),
+		describeQueue(e.Queue), e.VHost, plural.Of(len(e.Sources), "queue", "queues"), topology.QuotedList(e.Sources),
 		plural.Of(len(e.Sources), "dead-letters", "dead-letter"), plural.Of(len(e.Sources), "that queue", "those queues"))
 }
 

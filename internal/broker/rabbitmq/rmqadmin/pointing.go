@@ -60,7 +60,7 @@ func (v *View) DeadLetterSources(ctx context.Context, vhost, queue string) ([]st
 // reader reads the objects of a vhost: from the broker, for deletions, or from a [View], the client's read cache.
 type reader interface {
 	Queues(ctx context.Context, vhost string) ([]LiveQueue, error)
-	exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
+	Exchanges(ctx context.Context, vhost string) ([]LiveExchange, error)
 	bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error)
 	Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
 	cachedPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
@@ -86,7 +86,7 @@ func (r *recentReader) Queues(ctx context.Context, vhost string) ([]LiveQueue, e
 	return all, err
 }
 
-func (r *recentReader) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
+func (r *recentReader) Exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
 	all, usedCache, err := r.exchangeList.readRecent(ctx, vhost)
 	r.usedCache = r.usedCache || usedCache
 	return all, err
@@ -113,12 +113,8 @@ func (f freshReader) Queues(ctx context.Context, vhost string) ([]LiveQueue, err
 	return f.queueList.readFresh(ctx, vhost)
 }
 
-func (f freshReader) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
+func (f freshReader) Exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
 	return f.exchangeList.readFresh(ctx, vhost)
-}
-
-func (v *View) exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
-	return v.Exchanges(ctx, vhost)
 }
 
 // definitionsOf returns the policies' definitions by name. It omits operator policies, which cannot affect routing.
@@ -215,7 +211,7 @@ func inboundRouting(ctx context.Context, src reader, vhost, queue string) (*rout
 	if err != nil || len(bindings) == 0 {
 		return routes.New(routes.VHost{}), err
 	}
-	exchanges, err := src.exchanges(ctx, vhost)
+	exchanges, err := src.Exchanges(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}

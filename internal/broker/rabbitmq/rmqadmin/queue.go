@@ -96,12 +96,6 @@ func (n *connectionName) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-var (
-	_ json.Unmarshaler = (*lenientBool)(nil)
-	_ json.Unmarshaler = (*lenientList)(nil)
-	_ json.Unmarshaler = (*connectionName)(nil)
-)
-
 const (
 	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state,node,members,online"
 	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready," +
@@ -122,9 +116,7 @@ func (w wireQueue) toLiveQueue() LiveQueue {
 func (c *Client) Queue(ctx context.Context, vhost, name string) (LiveQueue, error) {
 	response, err := c.queue(ctx, vhost, name)
 	live := response.toLiveQueue()
-	if err == nil {
-		live.ConsumerDetails = response.consumerList()
-	}
+	live.ConsumerDetails = response.consumerList()
 	return live, err
 }
 

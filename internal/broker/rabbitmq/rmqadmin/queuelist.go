@@ -1,6 +1,7 @@
 package rmqadmin
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 
@@ -16,9 +17,7 @@ func (c *Client) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) 
 	}
 	out := make([]LiveQueue, len(wire))
 	for i, w := range wire {
-		if w.VHost == "" {
-			w.VHost = vhost
-		}
+		w.VHost = cmp.Or(w.VHost, vhost)
 		if w.Arguments == nil {
 			w.Arguments = topology.Arguments{}
 		}
@@ -28,7 +27,5 @@ func (c *Client) Queues(ctx context.Context, vhost string) ([]LiveQueue, error) 
 }
 
 func (c *Client) listQueues(ctx context.Context, vhost string, params url.Values) ([]wireQueue, error) {
-	return listRequest[wireQueue]{
-		c: c, kind: "queues", vhost: vhost, params: params, total: func(b Broker) int { return b.Queues },
-	}.read(ctx)
+	return listRequest[wireQueue]{c: c, kind: "queues", vhost: vhost, params: params}.read(ctx)
 }

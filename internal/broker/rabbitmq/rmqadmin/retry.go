@@ -134,10 +134,7 @@ func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error
 // backoff returns the wait before retry n, counted from 0. The wait doubles each time. Jitter takes off up to half, so
 // that clients which failed together do not retry together.
 func backoff(n int) time.Duration {
-	d := maxBackoff
-	if n < 10 {
-		d = min(maxBackoff, initialBackoff<<n)
-	}
+	d := min(maxBackoff, initialBackoff<<min(n, 10))
 	return d/2 + rand.N(d/2+1)
 }
 

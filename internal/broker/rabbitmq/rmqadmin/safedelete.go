@@ -1,6 +1,7 @@
 package rmqadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -311,9 +312,7 @@ func (d *deletion) restore(ctx context.Context, refusal error) error {
 		}
 		if err := d.c.Bind(ctx, d.req.VHost, b); err != nil {
 			restoreErr.Missing = append(restoreErr.Missing, b)
-			if restoreErr.Cause == nil {
-				restoreErr.Cause = err
-			}
+			restoreErr.Cause = cmp.Or(restoreErr.Cause, err)
 		}
 	}
 	if len(restoreErr.Missing) > 0 {

@@ -16,9 +16,7 @@ type StatsList struct {
 // ListStats reads the statistics and the exchanges of a vhost. The number of requests does not depend on the number of
 // queues, until a list is so long that it is read in pages.
 func (c *Client) ListStats(ctx context.Context, vhost string) (*StatsList, error) {
-	all, err := listRequest[wireStats]{
-		c: c, kind: "queues", vhost: vhost, params: statsQuery(), total: func(b Broker) int { return b.Queues },
-	}.read(ctx)
+	all, err := listRequest[wireStats]{c: c, kind: "queues", vhost: vhost, params: statsQuery()}.read(ctx)
 	if err != nil {
 		return nil, err
 	}

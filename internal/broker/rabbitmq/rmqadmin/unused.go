@@ -3,12 +3,9 @@ package rmqadmin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // DeleteExchangeIfUnused deletes an exchange that nothing uses any more: no binding from it or to it, no queue that
@@ -69,7 +66,7 @@ func (c *Client) findExchangeUsers(
 	ctx context.Context, src reader, vhost, name string,
 ) (users, queues []string, err error) {
 	for _, end := range []string{fromExchange, toExchange} {
-		bindings, err := c.exchangeBindings(ctx, vhost, name, end)
+		bindings, err := c.bindingsAt(ctx, vhost, end, name)
 		for _, b := range bindings {
 			users = append(users, describeBinding(b))
 		}
@@ -77,26 +74,15 @@ func (c *Client) findExchangeUsers(
 			return users, nil, err
 		}
 	}
-	all, err := src.Queues(ctx, vhost)
+	referrers, err := exchangeReferrers(ctx, src, vhost, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	routes, err := deadLetterRoutes(ctx, src, vhost, all)
-	if err != nil {
-		return nil, nil, err
-	}
-	for queue, route := range routes {
-		if route.Exchange == name {
-			queues = append(queues, queue)
-			users = append(users, fmt.Sprintf("%s, as its %s", describeQueue(queue), rmqtopology.ArgDeadLetterExchange))
-		}
-	}
-	alternates, err := alternateUsers(ctx, src, vhost, name)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, user := range alternates {
+	for _, user := range referrers {
 		users = append(users, user.String())
+		if user.Queue != "" {
+			queues = append(queues, user.Queue)
+		}
 	}
 	slices.Sort(users)
 	return users, queues, nil

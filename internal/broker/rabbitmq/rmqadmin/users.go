@@ -45,11 +45,18 @@ func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]Exchang
 	for _, b := range slices.Concat(outgoing, incoming) {
 		users = append(users, ExchangeUser{Binding: &b})
 	}
-	queues, err := v.Queues(ctx, vhost)
+	referrers, err := exchangeReferrers(ctx, v, vhost, name)
+	return append(users, referrers...), err
+}
+
+// exchangeReferrers returns the queues that dead-letter to an exchange, and the exchanges and policies that name it as
+// their alternate.
+func exchangeReferrers(ctx context.Context, src reader, vhost, name string) (users []ExchangeUser, err error) {
+	queues, err := src.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
-	routes, err := deadLetterRoutes(ctx, v, vhost, queues)
+	routes, err := deadLetterRoutes(ctx, src, vhost, queues)
 	if err != nil {
 		return nil, err
 	}
@@ -58,13 +65,7 @@ func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]Exchang
 			users = append(users, ExchangeUser{Queue: q.Name})
 		}
 	}
-	alternates, err := alternateUsers(ctx, v, vhost, name)
-	return append(users, alternates...), err
-}
-
-// alternateUsers returns the exchanges and policies that name an exchange as their alternate.
-func alternateUsers(ctx context.Context, src reader, vhost, name string) (users []ExchangeUser, err error) {
-	exchanges, err := src.exchanges(ctx, vhost)
+	exchanges, err := src.Exchanges(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}

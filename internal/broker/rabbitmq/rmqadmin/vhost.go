@@ -120,12 +120,7 @@ type VHost struct {
 
 // listVHosts lists the vhosts that the user may see, by name. Only administrators may read a single vhost.
 func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
-	type wireVHost struct {
-		Name             string            `json:"name"`
-		DefaultQueueType string            `json:"default_queue_type"`
-		ClusterState     map[string]string `json:"cluster_state"`
-	}
-	response, err := getExisting[wireVHost](c.newCall(ctx, opList, "the vhosts", ""),
+	response, err := getExisting[LiveVHost](c.newCall(ctx, opList, "the vhosts", ""),
 		query("columns", "name,default_queue_type,cluster_state"), "vhosts")
 	out := make(map[string]VHost, len(response))
 	for _, w := range response {

@@ -266,13 +266,6 @@ func (v *View) counts(ctx context.Context, vhost string, queues []string) ([]cou
 // bindingEnd returns the cache key of the bindings that share a source or a destination.
 func bindingEnd(end, name string) string { return end + "\x00" + name }
 
-func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmqtopology.Binding, error) {
-	if end == toQueue {
-		return c.QueueBindings(ctx, vhost, name)
-	}
-	return c.exchangeBindings(ctx, vhost, name, end)
-}
-
 func (c *Client) bindingsByEnd(ctx context.Context, vhost string) (map[string][]rmqtopology.Binding, error) {
 	all, err := c.listBindings(ctx, vhost)
 	return indexByEnd(all), err
