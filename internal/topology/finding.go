@@ -45,3 +45,16 @@ func (f Finding) ID() string {
 var idEscapes = strings.NewReplacer("%2F", "/", "@", "%40", "$", "%24", "&", "%26")
 
 func escapeID(name string) string { return idEscapes.Replace(url.PathEscape(name)) }
+
+// Findings collects findings without a scope. Object is the subject of those that are added next.
+type Findings struct {
+	Object string
+	List   []Finding
+}
+
+// Add adds a finding if its rule applies.
+func (f *Findings) Add(applies bool, rule AuditRule, severity Severity, consequence, fix string) {
+	if applies {
+		f.List = append(f.List, Finding{Rule: rule, Severity: severity, Object: f.Object, Consequence: consequence, Fix: fix})
+	}
+}

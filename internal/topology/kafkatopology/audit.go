@@ -37,18 +37,6 @@ const MinInSync = "min.insync.replicas"
 // GroupObject names a group of a Kafka topic in a finding.
 func GroupObject(topic, group string) string { return topic + "/" + group }
 
-type findings struct {
-	object string
-	list   []topology.Finding
-}
-
-func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.Severity, consequence, fix string) {
-	if applies {
-		f.list = append(f.list,
-			topology.Finding{Rule: rule, Severity: severity, Object: f.object, Consequence: consequence, Fix: fix})
-	}
-}
-
 // Use describes the purpose of a Kafka topic. It is the zero value if no group reads the topic and its name implies
 // no role.
 type Use struct {
@@ -63,39 +51,39 @@ type Use struct {
 // AuditTopic reports the settings that can make a Kafka topic lose records. The parameter brokers is the size of the
 // cluster.
 func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
-	f, subject := findings{object: t.Name}, fmt.Sprintf("Kafka topic %q", t.Name)
-	f.add(t.ReplicationFactor == 1 && brokers > 1, RuleOneReplica, topology.SeverityWarning,
+	f, subject := topology.Findings{Object: t.Name}, fmt.Sprintf("Kafka topic %q", t.Name)
+	f.Add(t.ReplicationFactor == 1 && brokers > 1, RuleOneReplica, topology.SeverityWarning,
 		fmt.Sprintf("%s has one replica on a cluster of %d brokers, so one failed disk loses its records.",
 			subject, brokers),
 		"Reassign its partitions to more replicas.")
-	f.add(t.ReplicationFactor > 1 && t.Configs[MinInSync] == "1", RuleMinInSync, topology.SeverityWarning,
+	f.Add(t.ReplicationFactor > 1 && t.Configs[MinInSync] == "1", RuleMinInSync, topology.SeverityWarning,
 		subject+" can confirm a record that only one broker has.", "Use three replicas, and set "+MinInSync+" to 2.")
-	f.add(t.Configs[UncleanElection] == "true", RuleUncleanElection, topology.SeverityWarning,
+	f.Add(t.Configs[UncleanElection] == "true", RuleUncleanElection, topology.SeverityWarning,
 		subject+" can elect a leader that lacks confirmed records.", "Set "+UncleanElection+" to false.")
 	if use.Role == "" {
-		return f.list
+		return f.List
 	}
 	storesCopies, retention := use.Role != topology.RoleWork || use.Source.Name != "", RetentionOf(t.Configs)
-	f.add(Deletes(t.Configs) && Limit(t.Configs[RetentionBytes]) < math.MaxInt64, RuleSizeLimit, topology.SeverityWarning,
+	f.Add(Deletes(t.Configs) && Limit(t.Configs[RetentionBytes]) < math.MaxInt64, RuleSizeLimit, topology.SeverityWarning,
 		fmt.Sprintf("%s deletes the oldest records of a partition at %s bytes, even if they are unread.", subject,
 			t.Configs[RetentionBytes]), "Set "+RetentionBytes+" to -1.")
-	f.add(storesCopies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
+	f.Add(storesCopies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
 		subject+" holds failed records, but keeps only the last one of each key and refuses those without a key.",
 		"Set "+CleanupPolicy+" to delete.")
-	f.add(storesCopies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
+	f.Add(storesCopies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
 		fmt.Sprintf("%s deletes failed records after %s, even if they are unread.", subject,
 			topology.FormatDuration(retention)),
 		"Set "+RetentionMs+" to -1, or alert on its depth well within that time.")
-	f.add(retention > 0 && use.Delay > topology.MaxWaitAge(retention), RuleShortRetention, topology.SeverityError,
+	f.Add(retention > 0 && use.Delay > topology.MaxWaitAge(retention), RuleShortRetention, topology.SeverityError,
 		fmt.Sprintf("%s deletes records after %s, but a retry waits there for %s.", subject,
 			topology.FormatDuration(retention), topology.FormatDuration(use.Delay)),
 		"Raise "+RetentionMs+" to the delay plus the longest outage of its consumers.")
 	sizeDiff, isTooSmall := TooSmall(t.Configs, use.Source.Configs)
-	f.add(isTooSmall, RuleMessageSize, topology.SeverityError,
+	f.Add(isTooSmall, RuleMessageSize, topology.SeverityError,
 		fmt.Sprintf("%s refuses copies of large records from %q, because it accepts %s bytes and not %s.", subject,
 			use.Source.Name, sizeDiff.Live, sizeDiff.Want),
 		fmt.Sprintf("Set %s to %s plus %d for headers.", MaxMessageBytes, sizeDiff.Want, HeaderBytes))
-	return f.list
+	return f.List
 }
 
 // ExpiringAge is the age from which a record counts as about to expire: four fifths of the way from the end of its
@@ -107,12 +95,12 @@ func ExpiringAge(retention, delay time.Duration) time.Duration {
 // AuditBacklog reports a group whose backlog is about to expire. The parameter expiring is the number of the group's
 // unhandled records that have reached [ExpiringAge].
 func AuditBacklog(t Topic, group string, expiring int64) []topology.Finding {
-	f := findings{object: GroupObject(t.Name, group)}
-	f.add(expiring > 0, RuleBacklogExpires, topology.SeverityWarning,
+	f := topology.Findings{Object: GroupObject(t.Name, group)}
+	f.Add(expiring > 0, RuleBacklogExpires, topology.SeverityWarning,
 		fmt.Sprintf("Group %q has not handled up to %d records of Kafka topic %q that are near or past its "+
 			"retention of %s.", group, expiring, t.Name, topology.FormatDuration(RetentionOf(t.Configs))),
 		"Raise "+RetentionMs+" until its consumers have caught up, or delete the group if it is unused.")
-	return f.list
+	return f.List
 }
 
 // Missed describes the records that a group will never receive, judging by its committed offsets.
@@ -125,13 +113,13 @@ type Missed struct {
 
 // AuditGroup reports the records that a group has missed, or is going to.
 func AuditGroup(topic, group string, m Missed) []topology.Finding {
-	f := findings{object: GroupObject(topic, group)}
-	f.add(m.Deleted > 0, RuleUnreadDeleted, topology.SeverityError,
+	f := topology.Findings{Object: GroupObject(topic, group)}
+	f.Add(m.Deleted > 0, RuleUnreadDeleted, topology.SeverityError,
 		fmt.Sprintf("Kafka deleted up to %d records of topic %q before group %q handled them.", m.Deleted, topic, group),
 		"Publish them again, and raise the topic's retention. It counts from each record's timestamp, which a "+
 			"publisher may set to an old event time.")
-	f.add(m.PastEnd, RuleGroupSkips, topology.SeverityError,
+	f.Add(m.PastEnd, RuleGroupSkips, topology.SeverityError,
 		fmt.Sprintf("Group %q has committed past the end of Kafka topic %q, so it can skip new records.", group, topic),
 		"Stop its consumers, and reset its offsets to the earliest.")
-	return f.list
+	return f.List
 }

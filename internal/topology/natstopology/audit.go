@@ -31,37 +31,27 @@ func AuditRules() []topology.AuditRule {
 	}
 }
 
-type findings struct {
-	object string
-	list   []topology.Finding
-}
-
-func (f *findings) add(applies bool, rule topology.AuditRule, severity topology.Severity, consequence, fix string) {
-	if applies {
-		f.list = append(f.list, topology.Finding{Rule: rule, Severity: severity, Object: f.object, Consequence: consequence, Fix: fix})
-	}
-}
-
 // AuditStream reports the settings that can make a stream lose messages. The last parameter is the stream's number of
 // consumers. Finding.Scope is left empty.
 func AuditStream(name string, s topology.JetStreamSettings, consumers int) []topology.Finding {
-	f := findings{object: name}
-	f.add(s[Storage] == StorageMemory || s[PersistMode] != "", RuleMemoryStorage, topology.SeverityWarning,
+	f := topology.Findings{Object: name}
+	f.Add(s[Storage] == StorageMemory || s[PersistMode] != "", RuleMemoryStorage, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q confirms messages that are only in memory, so a crash can lose them.", name),
 		"Recreate the stream with file storage and the default persist_mode.")
-	f.add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
+	f.Add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, s[MaxAge]),
 		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
-	f.add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "", RuleDiscardOld, topology.SeverityWarning,
+	f.Add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "",
+		RuleDiscardOld, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q deletes its oldest messages at a limit, even if they are unread or wait for a retry.", name),
 		`Set discard to "new". If max_msgs_per_subject is set, remove it.`)
-	f.add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,
+	f.Add(s[Retention] == RetentionInterest && consumers == 0, RuleNoInterest, topology.SeverityError,
 		fmt.Sprintf("Stream %q confirms and drops every message, because it has interest retention and no consumer.", name),
 		"Create a durable consumer.")
-	f.add(IsClosed(name, s), RuleClosed, topology.SeverityError,
+	f.Add(IsClosed(name, s), RuleClosed, topology.SeverityError,
 		fmt.Sprintf("Stream %q refuses all publishes, because its delete or rename was interrupted.", name),
 		"Run terraform apply with the resource to reopen the stream, or without it to delete the stream.")
-	return f.list
+	return f.List
 }
 
 // IsClosed reports whether the provider has replaced a stream's subjects with [DeletingSubject] before deleting it.
@@ -73,30 +63,30 @@ func IsClosed(name string, s topology.JetStreamSettings) bool {
 func AuditReplicas(
 	stream string, s topology.JetStreamSettings, queue string, q topology.JetStreamSettings,
 ) []topology.Finding {
-	f := findings{object: queue}
-	f.add(q != nil && LimitOf(q, Replicas) < LimitOf(s, Replicas), RuleFewerReplicas, topology.SeverityWarning,
+	f := topology.Findings{Object: queue}
+	f.Add(q != nil && LimitOf(q, Replicas) < LimitOf(s, Replicas), RuleFewerReplicas, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q has %s replicas, but its failed messages go to stream %q, which has only %s.",
 			stream, s[Replicas], queue, q[Replicas]),
 		fmt.Sprintf("Set replicas = %s on %q.", s[Replicas], queue))
-	return f.list
+	return f.List
 }
 
 // AuditConsumer reports the settings of a durable consumer that undermine retries. Finding.Scope is left empty.
 func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology.Finding {
-	f := findings{object: stream + "/" + name}
+	f := topology.Findings{Object: stream + "/" + name}
 	subject := fmt.Sprintf("Consumer %q of stream %q", name, stream)
-	f.add(c[MaxDeliver] != "", RuleMaxDeliver, topology.SeverityError,
+	f.Add(c[MaxDeliver] != "", RuleMaxDeliver, topology.SeverityError,
 		fmt.Sprintf("%s stops redelivering a message after %s deliveries, and NATS does not dead-letter it.", subject, c[MaxDeliver]),
 		"Remove max_deliver, and let the application dead-letter the message.")
-	f.add(c[BackOff] != "", RuleBackOff, topology.SeverityWarning,
+	f.Add(c[BackOff] != "", RuleBackOff, topology.SeverityWarning,
 		subject+" has a backoff, which lengthens the delay of each delayed nak and replaces ack_wait.", "Remove backoff.")
-	f.add(c[AckPolicy] != "explicit", RuleAckPolicy, topology.SeverityWarning,
+	f.Add(c[AckPolicy] != "explicit", RuleAckPolicy, topology.SeverityWarning,
 		fmt.Sprintf("%s has ack_policy %q, so a message that failed can count as acked.", subject, c[AckPolicy]),
 		`Recreate the consumer with ack_policy "explicit".`)
-	f.add(c[InactiveTimeout] != "" || c[MemoryConsumer] != "", RuleConsumerExpires, topology.SeverityWarning,
+	f.Add(c[InactiveTimeout] != "" || c[MemoryConsumer] != "", RuleConsumerExpires, topology.SeverityWarning,
 		subject+" is deleted when it is idle or the server restarts, and loses its position and retry counts.",
 		"Remove inactive_threshold and mem_storage.")
-	return f.list
+	return f.List
 }
 
 // FailureStreamDiff lists the settings that prevent a dead-letter or parked queue's stream from storing or

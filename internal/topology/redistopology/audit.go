@@ -42,22 +42,16 @@ const (
 
 // AuditServer reports the settings by which a server loses streams. The findings have no scope.
 func AuditServer(address string, s ServerSettings) []topology.Finding {
-	var out []topology.Finding
-	if strings.HasPrefix(s[EvictionPolicy], "allkeys-") && s[MaxMemory] != "0" {
-		out = append(out, topology.Finding{
-			Rule: RuleEviction, Severity: topology.SeverityError, Object: address,
-			Consequence: fmt.Sprintf("Redis at %s deletes whole streams when its memory is full, because %s is %q.", address, EvictionPolicy, s[EvictionPolicy]),
-			Fix:         fmt.Sprintf("Set %s to noeviction.", EvictionPolicy),
-		})
-	}
-	if s[AppendOnly] == "no" {
-		out = append(out, topology.Finding{
-			Rule: RuleNoPersistence, Severity: topology.SeverityWarning, Object: address,
-			Consequence: fmt.Sprintf("Redis at %s has no append-only file, so a crash loses all messages and groups since its last snapshot.", address),
-			Fix:         fmt.Sprintf("Set %s to yes.", AppendOnly),
-		})
-	}
-	return out
+	f := topology.Findings{Object: address}
+	f.Add(strings.HasPrefix(s[EvictionPolicy], "allkeys-") && s[MaxMemory] != "0", RuleEviction, topology.SeverityError,
+		fmt.Sprintf("Redis at %s deletes whole streams when its memory is full, because %s is %q.", address,
+			EvictionPolicy, s[EvictionPolicy]),
+		fmt.Sprintf("Set %s to noeviction.", EvictionPolicy))
+	f.Add(s[AppendOnly] == "no", RuleNoPersistence, topology.SeverityWarning,
+		fmt.Sprintf("Redis at %s has no append-only file, so a crash loses all messages and groups since its last snapshot.",
+			address),
+		fmt.Sprintf("Set %s to yes.", AppendOnly))
+	return f.List
 }
 
 // StaleCountersNote describes entries that a group may have missed. It is "" if there are none.
@@ -74,22 +68,16 @@ func GroupObject(stream, group string) string { return stream + "/" + group }
 
 // AuditStream reports how a stream and its groups lose entries or leave them stuck. trimmingGroup is the group
 // whose consumers trim the stream, or "".
-func AuditStream(s Stream, trimmingGroup string) (out []topology.Finding) {
-	if s.Expiry > 0 {
-		out = append(out, topology.Finding{
-			Rule: RuleExpires, Severity: topology.SeverityError, Object: s.Name,
-			Consequence: fmt.Sprintf("Stream %q expires in %s, with all its messages and groups.", s.Name, topology.FormatDuration(s.Expiry.Round(time.Second))),
-			Fix:         "Remove its expiry with PERSIST, and stop the client that sets it.",
-		})
-	}
+func AuditStream(s Stream, trimmingGroup string) []topology.Finding {
+	f := topology.Findings{Object: s.Name}
+	f.Add(s.Expiry > 0, RuleExpires, topology.SeverityError,
+		fmt.Sprintf("Stream %q expires in %s, with all its messages and groups.", s.Name,
+			topology.FormatDuration(s.Expiry.Round(time.Second))),
+		"Remove its expiry with PERSIST, and stop the client that sets it.")
 	for _, g := range s.Groups {
+		f.Object = GroupObject(s.Name, g.Name)
 		add := func(applies bool, rule topology.AuditRule, severity topology.Severity, problem, fix string) {
-			if applies {
-				out = append(out, topology.Finding{
-					Rule: rule, Severity: severity, Object: GroupObject(s.Name, g.Name),
-					Consequence: fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, problem), Fix: fix,
-				})
-			}
+			f.Add(applies, rule, severity, fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, problem), fix)
 		}
 		add(g.Trimmed > 0, RulePendingTrimmed, topology.SeverityError,
 			fmt.Sprintf("has lost pending messages (at least %d), because the stream was trimmed before they were acked", g.Trimmed),
@@ -111,5 +99,5 @@ func AuditStream(s Stream, trimmingGroup string) (out []topology.Finding) {
 		add(g.Skips, RuleGroupSkips, topology.SeverityError, "is positioned beyond the end of the stream, so it skips new messages",
 			"Move it back with XGROUP SETID.")
 	}
-	return out
+	return f.List
 }
