@@ -54,10 +54,8 @@ func (m Manifest) QueueNames() []string {
 	for _, q := range m.HoldQueues {
 		names = append(names, q.Name)
 	}
-	for _, q := range []*ManifestTarget{m.DeadLetter, m.Parked} {
-		if q != nil {
-			names = append(names, q.Name)
-		}
+	for _, q := range m.FailureTargets() {
+		names = append(names, q.Name)
 	}
 	return names
 }

@@ -197,6 +197,11 @@ func (m Manifest) WorkQueues() []ManifestQueue {
 	return []ManifestQueue{m.WorkQueue}
 }
 
+// FailureTargets returns the dead-letter queue and the parked queue, if the topic has them.
+func (m Manifest) FailureTargets() []*ManifestTarget {
+	return slices.DeleteFunc([]*ManifestTarget{m.DeadLetter, m.Parked}, func(t *ManifestTarget) bool { return t == nil })
+}
+
 // Owns reports whether the named queue belongs to the topic. Former hold queues and shards count too. An empty name
 // stands for a message that does not record where it failed. Such a message normally belongs to the topic. With the
 // [Custom] convention, it does only if the dead-letter and parked queues are named after the topic, because other

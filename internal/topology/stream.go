@@ -52,10 +52,7 @@ func (m Manifest) ValidateStream(broker string, streamOf func(ManifestQueue) (st
 		return fmt.Errorf("final %q: %s does not dead-letter by itself, so it must be %q", m.Final, broker, FinalPublish)
 	}
 	work := &ManifestTarget{ManifestQueue: m.WorkQueue}
-	for _, q := range []*ManifestTarget{work, m.DeadLetter, m.Parked} {
-		if q == nil {
-			continue
-		}
+	for _, q := range append([]*ManifestTarget{work}, m.FailureTargets()...) {
 		stream, err := streamOf(q.ManifestQueue)
 		switch {
 		case err != nil:

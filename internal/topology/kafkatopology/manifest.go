@@ -101,10 +101,8 @@ func Sources(m topology.Manifest) (sources []topology.KafkaQueue) {
 
 // FailureQueues lists a topic's dead-letter and parked queues.
 func FailureQueues(m topology.Manifest) (queues []topology.KafkaQueue) {
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target != nil {
-			queues = append(queues, *target.Kafka)
-		}
+	for _, target := range m.FailureTargets() {
+		queues = append(queues, *target.Kafka)
 	}
 	return queues
 }

@@ -28,16 +28,8 @@ type allowList struct {
 }
 
 func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
-	var (
-		g             topology.Grant
-		publish       []string
-		failureQueues []*topology.JetStreamQueue
-	)
-	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
-		if q := QueueOf(m, role); q != nil {
-			failureQueues = append(failureQueues, q)
-		}
-	}
+	var g topology.Grant
+	var publish []string
 	work := m.WorkQueue.JetStream
 	// A filter that starts with a wildcard can match the server's own subjects, which no role may publish to.
 	subjects := slices.DeleteFunc(slices.Clone(work.Subjects), func(subject string) bool {
@@ -47,7 +39,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	switch role {
 	case topology.AccessConsumer, topology.AccessConfirmingConsumer:
 		publish = consumerSubjects(work)
-		for _, q := range failureQueues {
+		for _, target := range m.FailureTargets() {
+			q := target.JetStream
 			publish = append(publish, q.Stream, streamAPI("INFO", q))
 		}
 	case topology.AccessPublisher:
@@ -57,7 +50,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			streamAPI("INFO", work), consumerAPI("INFO", work),
 			"$JS.API.CONSUMER.LIST." + work.Stream,
 		}, subjects...)
-		for _, q := range failureQueues {
+		for _, target := range m.FailureTargets() {
+			q := target.JetStream
 			publish = append(publish, q.Stream, streamAPI("MSG.GET", q), streamAPI("MSG.DELETE", q), streamAPI("PURGE", q))
 			publish = append(publish, consumerSubjects(q)...)
 		}

@@ -25,10 +25,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 		g           topology.Grant
 		failureKeys []string
 	)
-	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
-		if q := QueueOf(m, role); q != nil {
-			failureKeys = append(failureKeys, "~"+q.Stream)
-		}
+	for _, q := range m.FailureTargets() {
+		failureKeys = append(failureKeys, "~"+q.Redis.Stream)
 	}
 	workKeys := []string{"~" + m.WorkQueue.Redis.Stream}
 	selector := func(keys []string, commands ...string) string {

@@ -23,10 +23,8 @@ func validateQueues(m topology.Manifest) error {
 			return fmt.Errorf("hold queue %q: tier %d, shard %d, delay %s does not fit a ladder of %d delays", q.Name, q.Tier, q.Shard, q.Delay, len(m.Retry.Delays))
 		}
 	}
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target != nil {
-			queues = append(queues, target.ManifestQueue)
-		}
+	for _, target := range m.FailureTargets() {
+		queues = append(queues, target.ManifestQueue)
 	}
 	for _, q := range queues {
 		if q.Name == "" {

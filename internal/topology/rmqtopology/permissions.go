@@ -41,11 +41,9 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 			}
 		}
 	case topology.AccessOperator:
-		read, write = queueNames(m), []string{entryExchange(m)}
-		for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-			if target != nil {
-				write = append(write, target.Exchange)
-			}
+		read, write = m.QueueNames(), []string{entryExchange(m)}
+		for _, target := range m.FailureTargets() {
+			write = append(write, target.Exchange)
 		}
 		notes = append(notes,
 			fmt.Sprintf("Replay publishes to the %s.", describeEntry(m)),
@@ -109,20 +107,6 @@ func holdExchanges(m topology.Manifest) []string {
 		exchanges = append(exchanges, m.HoldTarget(q).Exchange)
 	}
 	return exchanges
-}
-
-// queueNames are all queues of the manifest.
-func queueNames(m topology.Manifest) []string {
-	names := workQueueNames(m)
-	for _, q := range m.HoldQueues {
-		names = append(names, q.Name)
-	}
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target != nil {
-			names = append(names, target.Name)
-		}
-	}
-	return names
 }
 
 // exchangeNames gives the default exchange the name that permissions use.

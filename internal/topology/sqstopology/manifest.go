@@ -77,10 +77,7 @@ func validateManifest(m topology.Manifest) error {
 		return fmt.Errorf("work queue %q is of type %q: a topic must be sequenced if and only if its type is %q", m.WorkQueue.Name, m.WorkQueue.Type, FIFO)
 	}
 	queues := []topology.ManifestQueue{m.WorkQueue}
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target == nil {
-			continue
-		}
+	for _, target := range m.FailureTargets() {
 		if target.Exchange != "" || target.RoutingKey != target.Name {
 			return fmt.Errorf("queue %q: exchange %q and routing_key %q do not route to a queue on SQS", target.Name, target.Exchange, target.RoutingKey)
 		}

@@ -18,11 +18,9 @@ func sandbox(m *topology.Manifest, s topology.Sandbox) {
 		q.Name, q.URL, q.ARN = name, strings.TrimSuffix(q.URL, q.Name)+name, arn
 	}
 	rename(&m.WorkQueue)
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target != nil {
-			rename(&target.ManifestQueue)
-			target.RoutingKey = target.Name
-		}
+	for _, target := range m.FailureTargets() {
+		rename(&target.ManifestQueue)
+		target.RoutingKey = target.Name
 	}
 	for i, delay := range m.Retry.Delays {
 		m.Retry.Delays[i] = topology.Duration(topology.RoundUp(time.Duration(delay), time.Second))

@@ -18,13 +18,11 @@ type router struct {
 func newRouter(vhost *adopt.VHost, topics []topology.Manifest) *router {
 	r := &router{vhost: vhost, isDedicated: map[string]bool{}}
 	for _, m := range topics {
-		for _, q := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-			if q != nil {
-				_, isShared := r.isDedicated[q.Name]
-				// Owns("") is false if the names of the topic's dead-letter or parked queues suggest that other topics
-				// may share them.
-				r.isDedicated[q.Name] = !isShared && m.Owns("")
-			}
+		for _, q := range m.FailureTargets() {
+			_, isShared := r.isDedicated[q.Name]
+			// Owns("") is false if the names of the topic's dead-letter or parked queues suggest that other topics
+			// may share them.
+			r.isDedicated[q.Name] = !isShared && m.Owns("")
 		}
 	}
 	return r
