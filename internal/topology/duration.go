@@ -64,10 +64,10 @@ func (d *Duration) UnmarshalText(text []byte) error {
 func (d Duration) String() string { return FormatDuration(time.Duration(d)) }
 
 // JoinDurations lists durations, separated by commas.
-func JoinDurations(delays []Duration) string {
+func JoinDurations[D Duration | time.Duration](delays []D) string {
 	texts := make([]string, len(delays))
 	for i, d := range delays {
-		texts[i] = d.String()
+		texts[i] = FormatDuration(time.Duration(d))
 	}
 	return strings.Join(texts, ", ")
 }

@@ -242,7 +242,7 @@ func (k kind) read(raw json.RawMessage) string {
 	case kindList:
 		return listText(decode[[]string](raw))
 	case kindDurations:
-		return topology.JoinDurations(toDurations(decode[[]time.Duration](raw)))
+		return topology.JoinDurations(decode[[]time.Duration](raw))
 	case kindDocument:
 		if string(raw) != "null" {
 			return string(raw)
@@ -289,14 +289,6 @@ func decode[T field](raw json.RawMessage) (value T) {
 func encode[T field](value T) json.RawMessage {
 	raw, _ := json.Marshal(value) // these types always encode
 	return raw
-}
-
-func toDurations(in []time.Duration) []topology.Duration {
-	out := make([]topology.Duration, len(in))
-	for i, d := range in {
-		out[i] = topology.Duration(d)
-	}
-	return out
 }
 
 func limitText(n int64) string {

@@ -3,7 +3,6 @@ package rmqtopology
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -66,7 +65,7 @@ func (s Spec) validateRetryDelays() error {
 		return fmt.Errorf("retry.delay_min and retry.delay_max are for the %s strategy, not %s; leave them out", topology.BrokerDelayed, r.StrategyOrDefault())
 	case len(s.HoldDelays) > 0 && len(r.Delays) > 0 && !slices.Equal(r.Delays, s.HoldDelays):
 		return fmt.Errorf("retry.delays (%s) differ from the delays of hold_queues (%s); remove retry.delays to use the ladder's",
-			joinDelays(r.Delays), joinDelays(s.HoldDelays))
+			topology.JoinDurations(r.Delays), topology.JoinDurations(s.HoldDelays))
 	case r.MaxRetries > 0 && len(delays) == 0:
 		return fmt.Errorf("topic %q retries %d times but has no delays; set hold_queues, retry.delays, or retry.max_retries = 0",
 			s.Topic, r.MaxRetries)
@@ -167,14 +166,6 @@ func (s Spec) delays() []time.Duration {
 		return s.HoldDelays
 	}
 	return s.Retry.Delays
-}
-
-func joinDelays(delays []time.Duration) string {
-	texts := make([]string, len(delays))
-	for i, delay := range delays {
-		texts[i] = topology.FormatDuration(delay)
-	}
-	return strings.Join(texts, ", ")
 }
 
 // brokerCountsRetries reports whether a retry is a requeue. A message that is republished to a hold queue restarts with
