@@ -2,7 +2,6 @@ package rmqtopology
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
@@ -25,11 +24,7 @@ func UnlimitedCapacity() Capacity { return Capacity{Messages: Unlimited, Bytes: 
 
 // Capacity returns the queue's capacity under a vhost's policies.
 func (q Queue) Capacity(policies []Policy) Capacity {
-	settings := q.Settings().Clone()
-	for _, e := range q.Effects(policies, "") {
-		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // always valid canonical JSON
-		maps.Copy(settings, effective)
-	}
+	settings := q.EffectiveSettings(policies, "")
 	limit := func(key string) int64 {
 		if n, ok := settings[key].(int64); ok {
 			return n

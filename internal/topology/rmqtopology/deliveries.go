@@ -10,12 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-const (
-	// safeDeliveryLimit is a delivery limit that peeks and replays do not exhaust.
-	safeDeliveryLimit = 100_000
-	// defaultLimitSinceV4 is the delivery limit of quorum queues that state none, since RabbitMQ 4.0.
-	defaultLimitSinceV4 = 20
-)
+// safeDeliveryLimit is a delivery limit that peeks and replays do not exhaust.
+const safeDeliveryLimit = 100_000
 
 // ErrMayLose means that a queue may drop messages when they are requeued, or when it is full.
 var ErrMayLose = errors.New("may lose messages")
@@ -42,23 +38,18 @@ func (d Deliveries) Limit(version string) (limit int64, limited bool) {
 	if d.Queue.Type != Quorum && !d.Unstated {
 		return 0, false
 	}
-	limit, hasLimit := d.Queue.Settings()[ArgDeliveryLimit].(int64)
-	if limit < 0 && strings.HasPrefix(version, "3.") {
+	declared, _ := d.Queue.Settings()[ArgDeliveryLimit].(int64)
+	if declared < 0 && strings.HasPrefix(version, "3.") {
 		return 0, true // no policy raises it
 	}
-	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
-		if n, err := strconv.ParseInt(e.Effective, 10, 64); e.Key == ArgDeliveryLimit && err == nil {
-			limit, hasLimit = n, true
-			break
-		}
-	}
+	limit, hasLimit := d.Setting(ArgDeliveryLimit).(int64)
 	switch {
 	case strings.HasPrefix(version, "3."):
 		return max(0, limit), hasLimit
 	case hasLimit:
 		return max(0, limit), limit >= 0
 	default:
-		return defaultLimitSinceV4, true
+		return implicitDeliveryLimit, true
 	}
 }
 
@@ -79,13 +70,7 @@ func (d Deliveries) Check(version string) error {
 
 // Setting returns the value of an argument under the policies, or nil.
 func (d Deliveries) Setting(key string) any {
-	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
-		if e.Key == key {
-			effective, _ := topology.ParseCanonical(map[string]string{key: e.Effective}) // always valid canonical JSON
-			return effective[key]
-		}
-	}
-	return d.Queue.Settings()[key]
+	return d.Queue.EffectiveSettings(d.Policies, d.Policy)[key]
 }
 
 // DeadLetters reports whether the queue has a dead-letter exchange of its own.

@@ -273,6 +273,20 @@ func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 	return out
 }
 
+// EffectiveSettings returns [Queue.Settings] with the [Queue.Effects] of policies. Callers must not change the result.
+func (q Queue) EffectiveSettings(policies []Policy, livePolicy string) topology.Arguments {
+	settings := q.Settings()
+	effects := q.Effects(policies, livePolicy)
+	if len(effects) > 0 {
+		settings = settings.Clone()
+	}
+	for _, e := range effects {
+		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // always valid canonical JSON
+		maps.Copy(settings, effective)
+	}
+	return settings
+}
+
 // isLower reports whether a is a stricter limit than b. A negative number means unlimited. Any number is lower than
 // a value that is not a number.
 func isLower(a, b any) bool {
@@ -364,15 +378,10 @@ func (s Spec) CheckConsumerTimeout(effects []Effect) error {
 		if err != nil {
 			return err
 		}
-		withTimeout := s
-		withTimeout.Extra = maps.Clone(s.Extra)
-		if withTimeout.Extra == nil {
-			withTimeout.Extra = map[topology.Role]topology.Arguments{}
-		}
 		workArgs := s.Extra[topology.RoleWork].Clone()
 		workArgs[ArgConsumerTimeout] = args[ArgConsumerTimeout]
-		withTimeout.Extra[topology.RoleWork] = workArgs
-		if err := withTimeout.validateInPlaceWaits(); err != nil {
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: workArgs}
+		if err := s.validateInPlaceWaits(); err != nil {
 			return fmt.Errorf("%s sets consumer-timeout to %s ms for queue %q: %w", e.Policy, e.Effective, s.WorkQueueName(), err)
 		}
 	}

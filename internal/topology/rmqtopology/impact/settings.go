@@ -47,12 +47,7 @@ func (a *analysis) settingsUnder(q rmqtopology.Queue, p rmqtopology.Policy) sett
 	if p.Name != "" {
 		policies = append(policies, p)
 	}
-	arguments := q.Arguments.Clone()
-	for _, e := range q.Effects(policies, p.Name) {
-		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // Effects returns canonical values
-		maps.Copy(arguments, effective)
-	}
-	return settings{Name: q.Name, Type: q.Type, Arguments: arguments}
+	return settings{Name: q.Name, Type: q.Type, Arguments: q.EffectiveSettings(policies, p.Name)}
 }
 
 func (s settings) limit(key string) int64 {

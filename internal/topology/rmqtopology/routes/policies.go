@@ -2,7 +2,6 @@ package routes
 
 import (
 	"cmp"
-	"maps"
 	"regexp/syntax"
 	"slices"
 
@@ -49,16 +48,7 @@ func (m *Map) Policies(name string) []rmqtopology.Policy {
 // Settings returns the arguments of a queue as they apply under the vhost's policies. livePolicy names the policy that
 // the broker applies, or is "". Callers must not change the result.
 func (m *Map) Settings(q rmqtopology.Queue, livePolicy string) topology.Arguments {
-	effects := q.Effects(m.Policies(q.Name), livePolicy)
-	if len(effects) == 0 {
-		return q.Settings()
-	}
-	settings := q.Settings().Clone()
-	for _, e := range effects {
-		effective, _ := topology.ParseCanonical(map[string]string{e.Key: e.Effective}) // Effects wrote it in that form
-		maps.Copy(settings, effective)
-	}
-	return settings
+	return q.EffectiveSettings(m.Policies(q.Name), livePolicy)
 }
 
 // ExchangePolicies returns the policies that match an exchange or may match it, highest priority first.
