@@ -129,8 +129,7 @@ func runAfter(ctx context.Context, o Options, earlier Report) (Report, error) {
 		err = m.deleteOldPolicy(ctx)
 	}
 	m.report.HasAMQP10 = earlier.HasAMQP10 || m.movedAMQP10.Load()
-	var undoneErr *UndoneError
-	if err != nil && !errors.As(err, &undoneErr) {
+	if err != nil && !errors.As(err, new(*UndoneError)) {
 		err = fmt.Errorf("migrating queue %q in vhost %q: %w", o.oldName(), o.VHost, err)
 	}
 	return m.report, err
@@ -196,8 +195,7 @@ func (m *run) runLocked(ctx context.Context) error {
 	m.hasLock = true
 	err = m.run(lockCtx)
 	var lostErr *LockLostError
-	var undoneErr *UndoneError
-	if err == nil || errors.As(err, &undoneErr) || errors.As(err, &lostErr) ||
+	if err == nil || errors.As(err, new(*UndoneError)) || errors.As(err, &lostErr) ||
 		!errors.As(context.Cause(lockCtx), &lostErr) {
 		return err
 	}

@@ -163,10 +163,8 @@ func (m *run) addToReport(r transfer.Report) {
 // headers route it nowhere else, because the branch is a fanout. The delivery count is dropped, because only the broker
 // can set it. The user id becomes a header, because a publisher can set only its own id.
 func (m *run) preserveMetadata(original *amqp091.Delivery, publishing *amqp091.Publishing) {
-	headers := maps.Clone(original.Headers)
-	if headers == nil {
-		headers = amqp091.Table{}
-	}
+	headers := amqp091.Table{}
+	maps.Copy(headers, original.Headers)
 	delete(headers, topology.HeaderDeliveryCount)
 	delete(headers, topology.HeaderAcquiredCount)
 	if original.UserId != "" {

@@ -172,9 +172,8 @@ func (m *run) dropProbe(ctx context.Context, s *state) error {
 		return nil
 	}
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{m.names.TempQueue.Name}})
-	var notEmpty *rmqadmin.NotEmptyError
 	// A probe has one member, so a queue with an absent member is no probe either.
-	if errors.As(err, &notEmpty) || rmqadmin.IsMemberAway(err) {
+	if errors.As(err, new(*rmqadmin.NotEmptyError)) || rmqadmin.IsMemberAway(err) {
 		return nil
 	}
 	s.hasTemp = err != nil
@@ -188,15 +187,14 @@ func (m *run) replaceUnlessRefused(ctx context.Context, s state) (cause, err err
 		if s.queue != nil {
 			live = *s.queue
 		}
-		var refusalErr refusal
 		err := m.check(ctx, live)
 		if err == nil {
 			err = refuseIfAway(m.Client.RequireMembers(ctx, m.VHost, m.Queue.Name))
 		}
 		switch {
-		case errors.As(err, &refusalErr) && s.queue == nil:
+		case IsRefusal(err) && s.queue == nil:
 			return err, m.declareOld(ctx, s.oldArgs, err)
-		case errors.As(err, &refusalErr):
+		case IsRefusal(err):
 			return err, nil
 		case err != nil:
 			return nil, err
@@ -216,8 +214,7 @@ func (m *run) replace(ctx context.Context, s state) (cause, err error) {
 	for range replaceTries {
 		if exists {
 			if err := m.moveOut(ctx, s); err != nil {
-				var changedErr *BindingsChangedError
-				if ctx.Err() != nil || errors.As(err, &changedErr) {
+				if ctx.Err() != nil || errors.As(err, new(*BindingsChangedError)) {
 					return nil, err
 				}
 				return err, nil
@@ -320,9 +317,8 @@ func (m *run) prepareReturn(ctx context.Context, s state) error {
 // declare declares the queue. The result created is false if another client has declared a different one.
 func (m *run) declare(ctx context.Context, q rmqtopology.Queue) (created bool, err error) {
 	outcome, err := m.Client.DeclareQueue(ctx, m.VHost, q)
-	var inequivalentErr *rmqadmin.InequivalentError
 	switch {
-	case errors.As(err, &inequivalentErr):
+	case errors.As(err, new(*rmqadmin.InequivalentError)):
 		return false, nil
 	case err != nil || outcome == rmqadmin.Created:
 		return err == nil, err
@@ -370,8 +366,7 @@ func differs(want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore ...string) 
 
 // argumentsOf returns the arguments that would recreate a live queue.
 func argumentsOf(live rmqadmin.LiveQueue) topology.Arguments {
-	args := topology.Arguments{}
-	maps.Copy(args, live.Arguments)
+	args := live.Arguments.Clone()
 	args[rmqtopology.ArgQueueType] = string(live.Type)
 	return args
 }
@@ -406,7 +401,4 @@ func (m *run) targetQueue(oldArgs topology.Arguments) rmqtopology.Queue {
 }
 
 // refusesArguments reports whether the broker answered 400. Other errors, such as an expired token, are no refusal.
-func refusesArguments(err error) bool {
-	var apiErr *rmqadmin.Error
-	return errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest
-}
+func refusesArguments(err error) bool { return rmqadmin.StatusOf(err) == http.StatusBadRequest }

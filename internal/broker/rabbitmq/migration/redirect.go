@@ -101,9 +101,8 @@ func (m *run) forward(ctx context.Context) error {
 // them.
 func (m *run) deleteReturningQueues(ctx context.Context) error {
 	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, AlsoEmpty: []string{m.From}})
-	var notEmpty *rmqadmin.NotEmptyError
 	switch {
-	case errors.As(err, &notEmpty):
+	case errors.As(err, new(*rmqadmin.NotEmptyError)):
 		return nil
 	case err != nil:
 		return err

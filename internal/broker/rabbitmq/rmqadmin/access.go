@@ -3,7 +3,6 @@ package rmqadmin
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -56,15 +55,10 @@ func put[T any](ctx context.Context, c *Client, object string, body T, path ...s
 func (c *Client) remove(ctx context.Context, object string, path ...string) error {
 	x := c.newCall(ctx, opDelete, object, "")
 	err := x.send(http.MethodDelete, nil, nil, path...)
-	if hasStatus(err, http.StatusNotFound) {
+	if StatusOf(err) == http.StatusNotFound {
 		if _, isBrokerError := parseBrokerError(x.response.body); isBrokerError {
 			return nil
 		}
 	}
 	return err
-}
-
-func hasStatus(err error, status int) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Status == status
 }

@@ -49,13 +49,13 @@ func (v *View) Permissions(ctx context.Context) (map[UserInVHost]Permissions, er
 // PutPermissions sets a user's permissions in a vhost. If either is missing, the error is [ErrNotFound].
 func (c *Client) PutPermissions(ctx context.Context, id UserInVHost, p Permissions) error {
 	err := put(ctx, c, id.describe(), p, "permissions", id.VHost, id.User)
-	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "vhost_or_user_not_found") {
+	if StatusOf(err) == http.StatusBadRequest && strings.Contains(err.Error(), "vhost_or_user_not_found") {
 		return &Error{
 			Op: opWrite, Object: id.describe(), kinds: []error{ErrNotFound},
 			Reason: "the user or the vhost does not exist", Advice: "correct the name, or take it from the resource that creates it",
 		}
 	}
-	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "pattern_too_long") {
+	if StatusOf(err) == http.StatusBadRequest && strings.Contains(err.Error(), "pattern_too_long") {
 		return p.tooLongError(id)
 	}
 	return err

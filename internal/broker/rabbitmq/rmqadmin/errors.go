@@ -84,6 +84,14 @@ func (e *Error) Unwrap() error { return e.cause }
 // HTTPStatusCode returns the status, by which package connerr recognises a server that is not ready.
 func (e *Error) HTTPStatusCode() int { return e.Status }
 
+// StatusOf returns the HTTP status of an [*Error], or 0 for any other error.
+func StatusOf(err error) int {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Status
+	}
+	return 0
+}
+
 // MissingExchange reports whether a binding was refused because its exchange does not exist, as opposed to its queue.
 func (e *Error) MissingExchange() bool {
 	return e.Is(ErrNotFound) && strings.HasPrefix(e.Reason, "no exchange ")

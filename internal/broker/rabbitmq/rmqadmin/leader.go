@@ -73,8 +73,7 @@ func (c *Client) RequireAnswer(ctx context.Context, vhost, queue string) error {
 // DeleteHalfDeclared deletes a queue that has no leader. The caller must know that a killed Terraform run was declaring
 // it, so that it never had a message.
 func (c *Client) DeleteHalfDeclared(ctx context.Context, vhost, queue string) (deleted bool, err error) {
-	var noLeaderErr *NoLeaderError
-	if err := c.RequireLeaders(ctx, vhost, queue); !errors.As(err, &noLeaderErr) {
+	if err := c.RequireLeaders(ctx, vhost, queue); !errors.As(err, new(*NoLeaderError)) {
 		return false, err
 	}
 	// RabbitMQ 3.10 counts no member of such a queue as online, although its nodes run.

@@ -75,7 +75,7 @@ func (l listRequest[T]) readPages(ctx context.Context, first page[T]) ([]T, erro
 		all, current := first.Items, first
 		for current.TotalCount == first.TotalCount && current.Page < current.PageCount {
 			current, err = l.page(ctx, current.Page+1)
-			if err != nil && !hasStatus(err, http.StatusBadRequest) {
+			if err != nil && StatusOf(err) != http.StatusBadRequest {
 				return nil, err
 			}
 			all = append(all, current.Items...)

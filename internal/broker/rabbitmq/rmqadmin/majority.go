@@ -2,7 +2,6 @@ package rmqadmin
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"slices"
 	"time"
@@ -50,7 +49,7 @@ func (c *Client) Endpoint(ctx context.Context) int {
 			break
 		}
 		// The other nodes would repeat a refusal, and asking them would evade a rate limit.
-		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Status/100 == 4 {
+		if StatusOf(err)/100 == 4 {
 			break
 		}
 	}

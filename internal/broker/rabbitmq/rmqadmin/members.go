@@ -37,10 +37,7 @@ func (e *MemberAwayError) Error() string {
 }
 
 // IsMemberAway reports whether err is a [*MemberAwayError].
-func IsMemberAway(err error) bool {
-	_, isAway := errors.AsType[*MemberAwayError](err)
-	return isAway
-}
+func IsMemberAway(err error) bool { return errors.As(err, new(*MemberAwayError)) }
 
 // AwayMembers returns the members of a quorum queue that are not online.
 func (q LiveQueue) AwayMembers() []string {

@@ -2,7 +2,6 @@ package rmqadmin
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -33,8 +32,7 @@ func (c *Client) DeleteExchangeIfUnused(ctx context.Context, vhost, name string)
 	if err == nil {
 		c.recentDeletions.set(objectKey{vhost, describeExchange(name)}, time.Now())
 	}
-	var apiErr *Error
-	if errors.As(err, &apiErr) && apiErr.Status == http.StatusBadRequest {
+	if StatusOf(err) == http.StatusBadRequest {
 		// Another client has just bound to the exchange.
 		if usedBy, usersErr := c.exchangeUsers(ctx, vhost, name); usersErr == nil && len(usedBy) > 0 {
 			return false, usedBy, nil

@@ -44,12 +44,10 @@ func endpointHint(err error) string {
 
 // AddRefusal adds the error of a Delete. If the delete was refused, it explains how to proceed.
 func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error) {
-	var notEmptyErr *rmqadmin.NotEmptyError
-	var deadLetterTargetErr *rmqadmin.DeadLetterTargetError
-	if errors.As(err, &deadLetterTargetErr) {
+	if errors.As(err, new(*rmqadmin.DeadLetterTargetError)) {
 		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
 	}
-	if errors.As(err, &notEmptyErr) || errors.As(err, &deadLetterTargetErr) {
+	if errors.As(err, new(*rmqadmin.NotEmptyError)) || errors.As(err, new(*rmqadmin.DeadLetterTargetError)) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. Before a destroy, "+
 			"apply that setting first (terraform apply -target=ADDRESS)", err)
 	}

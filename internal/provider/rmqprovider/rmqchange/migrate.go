@@ -60,17 +60,10 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, d
 // shouldCleanUpNow reports whether a failed migration should be cleaned up at once. It is false for the errors
 // below, which would only recur.
 func shouldCleanUpNow(err error) bool {
-	var (
-		undoneErr   *migration.UndoneError
-		lockedErr   *migration.LockedError
-		lockLostErr *migration.LockLostError
-		bindingsErr *migration.BindingsChangedError
-		fullErr     *migration.FullError
-		noLeaderErr *rmqadmin.NoLeaderError
-	)
-	return !errors.As(err, &noLeaderErr) && !errors.As(err, &undoneErr) && !errors.As(err, &lockedErr) &&
-		!errors.As(err, &lockLostErr) && !errors.As(err, &bindingsErr) &&
-		!errors.As(err, &fullErr) && !errors.Is(err, migration.ErrNoAMQP)
+	return !errors.As(err, new(*rmqadmin.NoLeaderError)) && !errors.As(err, new(*migration.UndoneError)) &&
+		!errors.As(err, new(*migration.LockedError)) && !errors.As(err, new(*migration.LockLostError)) &&
+		!errors.As(err, new(*migration.BindingsChangedError)) && !errors.As(err, new(*migration.FullError)) &&
+		!errors.Is(err, migration.ErrNoAMQP)
 }
 
 // move performs a [rmqplan.Move]: it migrates a queue's bindings and messages to another queue. It keeps the old queue
@@ -132,8 +125,7 @@ func describeReport(vhost, queue string, report migration.Report) string {
 // unfinishedError adds a migration's progress to its error, with advice on how to resume.
 func unfinishedError(err error, vhost, queue string, report migration.Report) error {
 	text := describeReport(vhost, queue, report)
-	var undoneErr *migration.UndoneError
-	if !errors.As(err, &undoneErr) {
+	if !errors.As(err, new(*migration.UndoneError)) {
 		text += fmt.Sprintf(". Any remaining messages are in that queue or in %q: apply again to resume",
 			rmqtopology.Queue{Name: queue}.Migrating().TempQueue.Name)
 	}

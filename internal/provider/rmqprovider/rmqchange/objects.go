@@ -264,16 +264,10 @@ func (c *creation) rollback(ctx context.Context) (leftoverQueues []string, err e
 }
 
 // isInequivalent reports whether an object of the same name exists with other settings.
-func isInequivalent(err error) bool {
-	var inequivalentErr *rmqadmin.InequivalentError
-	return errors.As(err, &inequivalentErr)
-}
+func isInequivalent(err error) bool { return errors.As(err, new(*rmqadmin.InequivalentError)) }
 
 // isRejected reports whether the broker rejected a request, so that it created nothing.
-func isRejected(err error) bool {
-	var apiErr *rmqadmin.Error
-	return errors.As(err, &apiErr) && apiErr.Status >= 400 && apiErr.Status < 500
-}
+func isRejected(err error) bool { return rmqadmin.StatusOf(err)/100 == 4 }
 
 // remove deletes empty queues, their policies and their unused exchanges. It keeps their bindings for a -replace.
 func (rt *Runtime) remove(ctx context.Context, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange) error {
