@@ -339,7 +339,9 @@ func (s *observations) normalize(m redeliver.Message) redeliver.Message {
 		delete(headers, name)
 	}
 	delete(headers, topology.HeaderTimestamp)
-	for _, name := range kafkatopology.OriginHeaders() { // the model of Kafka has no offsets
+	for _, name := range []string{ // the model of Kafka has no offsets
+		kafkatopology.HeaderTopic, kafkatopology.HeaderPartition, kafkatopology.HeaderOffset, kafkatopology.HeaderGroup,
+	} {
 		delete(headers, name)
 	}
 	deaths, _ := headers[topology.HeaderDeath].([]any)

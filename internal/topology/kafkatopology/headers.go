@@ -7,8 +7,3 @@ const (
 	HeaderOffset    = "x-redeliver-original-offset"
 	HeaderGroup     = "x-redeliver-original-group"
 )
-
-// OriginHeaders lists the headers that record where a failed record was first read.
-func OriginHeaders() []string {
-	return []string{HeaderTopic, HeaderPartition, HeaderOffset, HeaderGroup}
-}
