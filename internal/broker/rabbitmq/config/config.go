@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -159,11 +160,8 @@ func (s Settings) Read() (rmqadmin.Config, []*rmqadmin.SettingError) {
 		if err != nil || n < 0 {
 			return fmt.Errorf("%q is not a whole number from 0 up", text)
 		}
-		cfg.MaxRetries = n
-		if n == 0 {
-			// Disable retries with -1, because the client takes 0 to mean its default.
-			cfg.MaxRetries = -1
-		}
+		// Disable retries with -1, because the client takes 0 to mean its default.
+		cfg.MaxRetries = cmp.Or(n, -1)
 		return nil
 	})
 	insecure := false

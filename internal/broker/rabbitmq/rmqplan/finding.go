@@ -1,9 +1,9 @@
 package rmqplan
 
 import (
-	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Finding is a reason to refuse a plan, or a warning.
@@ -84,10 +84,4 @@ const (
 )
 
 // QuoteNames quotes names and joins them with commas.
-func QuoteNames(names []string) string {
-	texts := make([]string, len(names))
-	for i, name := range names {
-		texts[i] = fmt.Sprintf("%q", name)
-	}
-	return strings.Join(texts, ", ")
-}
+func QuoteNames(names []string) string { return topology.QuotedList(names) }

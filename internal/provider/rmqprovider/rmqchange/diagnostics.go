@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -77,13 +76,10 @@ func AddFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
 	}
 }
 
-// reporter remembers the keys of the findings that a run has reported.
-type reporter struct{ reportedKeys sync.Map }
-
 // Report is [AddFindings] for findings that may have a key. It adds only the first finding with each key.
-func (r *reporter) Report(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
+func (rt *Runtime) Report(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
 	for _, f := range findings {
-		if _, wasReported := r.reportedKeys.LoadOrStore(f.Key, true); f.Key == "" || !wasReported {
+		if _, wasReported := rt.reportedKeys.LoadOrStore(f.Key, true); f.Key == "" || !wasReported {
 			AddFindings(diags, f)
 		}
 	}

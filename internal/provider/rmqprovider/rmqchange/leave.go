@@ -15,15 +15,15 @@ func LeftInPlaceDetail(o Object, users string) string {
 }
 
 // DeleteLater retries a delete after each later update in the vhost.
-func (u *unfinished) DeleteLater(vhost string, retry func(context.Context) (gone bool)) {
-	c := u.changesOf(vhost)
+func (rt *Runtime) DeleteLater(vhost string, retry func(context.Context) (gone bool)) {
+	c := rt.changesOf(vhost)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.deleteRetries = append(c.deleteRetries, retry)
 }
 
-func (u *unfinished) retryDeletes(ctx context.Context, vhost string) {
-	c := u.changesOf(vhost)
+func (rt *Runtime) retryDeletes(ctx context.Context, vhost string) {
+	c := rt.changesOf(vhost)
 	c.retryMu.Lock()
 	defer c.retryMu.Unlock()
 	c.mu.Lock()
@@ -32,7 +32,7 @@ func (u *unfinished) retryDeletes(ctx context.Context, vhost string) {
 	c.mu.Unlock()
 	for _, retry := range retries {
 		if !retry(ctx) {
-			u.DeleteLater(vhost, retry)
+			rt.DeleteLater(vhost, retry)
 		}
 	}
 }

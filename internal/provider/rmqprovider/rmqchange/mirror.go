@@ -24,11 +24,6 @@ type BrokerReader interface {
 	Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error)
 }
 
-var (
-	_ BrokerReader = (*rmqadmin.Client)(nil)
-	_ BrokerReader = (*rmqadmin.View)(nil)
-)
-
 // ReadArguments returns the [StateArguments] of the named queues. It leaves out missing queues.
 func ReadArguments(
 	ctx context.Context, admin BrokerReader, vhost string, names []string,

@@ -17,9 +17,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// unfinished has the parts of changes that a run has not finished yet, by vhost.
-type unfinished struct{ changes cache[*vhostChanges] }
-
 // vhostChanges is the state that the changes of one run (one plan or apply) share in a vhost. Its journal lists the
 // pending steps, and is stored on the broker. A step is a part of a change that may have to wait for a later apply,
 // such as moving an old queue's messages or removing a binding.
@@ -37,12 +34,12 @@ type vhostChanges struct {
 	deleteRetries []func(context.Context) bool
 }
 
-func (u *unfinished) changesOf(vhost string) *vhostChanges {
-	return u.changes.get(vhost, func() *vhostChanges { return &vhostChanges{} })
+func (rt *Runtime) changesOf(vhost string) *vhostChanges {
+	return rt.changes.get(vhost, func() *vhostChanges { return &vhostChanges{} })
 }
 
 // RoutesLock returns a vhost's lock. Hold it for reading to change queues, and for writing to keep the routes stable.
-func (u *unfinished) RoutesLock(vhost string) *sync.RWMutex { return &u.changesOf(vhost).routesMu }
+func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routesMu }
 
 // Journal returns the pending steps of a vhost. They are read once in a run.
 func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal, error) {
@@ -158,10 +155,9 @@ func (rt *Runtime) FinishUpdate(
 // FinishAll runs every step that no longer waits, after a write that can change any route.
 func (rt *Runtime) FinishAll(ctx context.Context, vhost string, diags *diag.Diagnostics) {
 	var names []string
-	if j, err := rt.Journal(ctx, vhost); err == nil {
-		for _, s := range j.Steps(func(rmqplan.Step) bool { return true }) {
-			names = append(names, s.Name())
-		}
+	j, _ := rt.Journal(ctx, vhost) // an unreadable journal has no steps
+	for _, s := range allSteps(j) {
+		names = append(names, s.Name())
 	}
 	rt.FinishOrWarn(ctx, vhost, names, diags)
 	rt.retryDeletes(ctx, vhost)

@@ -3,6 +3,7 @@ package rmqchange
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
@@ -53,20 +54,15 @@ func (rt *Runtime) bind(
 	ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding, ownExchanges []rmqtopology.Exchange,
 ) error {
 	err := rt.bindOnce(ctx, admin, vhost, b)
-	if !rmqadmin.IsMissingExchange(err) {
+	i := slices.Index(rmqplan.ExchangeNames(ownExchanges), b.Source)
+	if !rmqadmin.IsMissingExchange(err) || i < 0 {
 		return err
 	}
-	for _, e := range ownExchanges {
-		if e.Name != b.Source {
-			continue
-		}
-		rt.ForgetCreated(conventionExchangeKey(vhost, e))
-		if _, err := rt.ensureExchange(ctx, admin, vhost, e); err != nil {
-			return err
-		}
-		return rt.bindOnce(ctx, admin, vhost, b)
+	rt.ForgetCreated(conventionExchangeKey(vhost, ownExchanges[i]))
+	if _, err := rt.ensureExchange(ctx, admin, vhost, ownExchanges[i]); err != nil {
+		return err
 	}
-	return err
+	return rt.bindOnce(ctx, admin, vhost, b)
 }
 
 func (rt *Runtime) bindOnce(ctx context.Context, admin *rmqadmin.Client, vhost string, b rmqtopology.Binding) error {

@@ -100,10 +100,10 @@ func (r *Routing) Remove(bindings []rmqtopology.Binding) {
 	}
 }
 
-// FollowRoutes calls follow with the routes of a vhost. If the broker cannot be read, it warns and returns false.
+// FollowRoutes calls follow with the routes of a vhost. If the broker cannot be read, it warns instead.
 func (rt *Runtime) FollowRoutes(
 	ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf),
-) bool {
+) {
 	view, err := rt.ViewForChecks()
 	r := rt.RoutingOf(vhost)
 	r.mu.Lock()
@@ -118,7 +118,7 @@ func (rt *Runtime) FollowRoutes(
 	}
 	if err != nil {
 		rt.WarnUnchecked(diags, err)
-		return false
+		return
 	}
 	for ; r.indexedCount < len(r.plannedObjects); r.indexedCount++ {
 		r.index.Add(r.plannedObjects[r.indexedCount])
@@ -136,7 +136,6 @@ func (rt *Runtime) FollowRoutes(
 		}
 		return r.index.Settings(q, live.Policy)
 	})
-	return true
 }
 
 // PlanPolicy records a planned change of a policy.

@@ -3,6 +3,7 @@ package rmqchange
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -19,8 +20,10 @@ type Runtime struct {
 	Connection
 	Claims    Claims
 	Deletions Deletions
-	reporter
-	unfinished
+	// reportedKeys has the keys of the findings that the run has reported.
+	reportedKeys sync.Map
+	// changes has the parts of changes that the run has not finished yet, by vhost.
+	changes cache[*vhostChanges]
 
 	// routing has the live and planned routes, by vhost.
 	routing cache[*Routing]
