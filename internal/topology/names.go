@@ -82,6 +82,27 @@ func (n Names) ValidateGroup() error {
 	return nil
 }
 
+// ValidateFailureQueues refuses a topic that discards messages without allowLoss, or whose parked queue is
+// unsupported or is also its dead-letter queue. defaultName is the convention's name for the dead-letter queue.
+func (n Names) ValidateFailureQueues(deadLetter, parked, defaultName string, allowLoss bool) error {
+	switch {
+	case deadLetter == "" && !allowLoss:
+		nameHint := ""
+		if defaultName != "" {
+			nameHint = fmt.Sprintf(" (%q is its name under this convention)", defaultName)
+		}
+		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; "+
+			"set dead_letter_queue%s, or accept the loss with allow_message_loss = true", n.Topic, nameHint)
+	case parked != "" && !n.Convention.HasParkedQueue():
+		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, "+
+			"and unreadable messages go to the dead-letter queue", parked, n.Convention)
+	case deadLetter != "" && deadLetter == parked:
+		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; "+
+			"leave parked_queue out to have unreadable messages dead-lettered", n.Topic, parked)
+	}
+	return nil
+}
+
 // ValidateFailureQueueName rejects a dead-letter or parked queue name that the topic reserves for another queue. An
 // empty name means no queue, and is valid.
 func (n Names) ValidateFailureQueueName(role Role, name string) error {

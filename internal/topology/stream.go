@@ -81,21 +81,6 @@ func (n Names) ValidateOn(broker string, conventions []Convention) error {
 	return nil
 }
 
-// ValidateFailureQueues refuses a topic that discards messages without allowLoss, or whose parked queue is
-// unsupported or is also its dead-letter queue. defaultName is the convention's name for the dead-letter queue.
-func (n Names) ValidateFailureQueues(deadLetter, parked, defaultName string, allowLoss bool) error {
-	switch {
-	case deadLetter == "" && !allowLoss:
-		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue "+
-			"(%q is its name under this convention), or accept the loss with allow_message_loss = true", n.Topic, defaultName)
-	case parked != "" && !n.Convention.HasParkedQueue():
-		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", parked, n.Convention)
-	case deadLetter != "" && deadLetter == parked:
-		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", n.Topic, parked)
-	}
-	return nil
-}
-
 // ValidateDelayedRequeue is [RetryPolicy.ValidateInPlace] for a broker whose longest delay is maxDelay.
 func (r RetryPolicy) ValidateDelayedRequeue(n Names, broker string, maxDelay time.Duration) error {
 	err := n.Convention.ValidateDelays(r.Delays)

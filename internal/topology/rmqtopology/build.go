@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -135,13 +136,7 @@ func (s Spec) BuildParkedQueue() (Objects, error) {
 }
 
 func (s Spec) buildFailureQueue(role topology.Role, name string) (Objects, error) {
-	if err := s.Identity.Validate(); err != nil {
-		return Objects{}, err
-	}
-	if err := s.validateQueueType(); err != nil {
-		return Objects{}, err
-	}
-	if err := s.ValidateFailureQueue(role, name); err != nil {
+	if err := cmp.Or(s.Identity.Validate(), s.validateQueueType(), s.ValidateFailureQueue(role, name)); err != nil {
 		return Objects{}, err
 	}
 	return s.withExtra(s.failureQueue(role, name))

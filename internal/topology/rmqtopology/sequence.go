@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -86,12 +87,7 @@ func (s Spec) validateShards() error {
 	case s.SequenceShards == 0:
 		return nil
 	}
-	for _, name := range []string{s.SequenceExchangeName(), s.ShardQueueName(s.SequenceShards - 1)} {
-		if err := s.validateDerived(name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(s.validateDerived(s.SequenceExchangeName()), s.validateDerived(s.ShardQueueName(s.SequenceShards-1)))
 }
 
 // shards spreads the work queue over shards, which have its type and arguments.

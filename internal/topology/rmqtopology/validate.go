@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -31,27 +32,11 @@ func (s Spec) validateQueueType() error {
 }
 
 func (s Spec) validateFailureQueues() error {
-	if s.DeadLetterQueue == "" && !s.AllowMessageLoss {
-		nameHint := ""
-		if name := s.DeadLetterQueueName(); name != "" {
-			nameHint = fmt.Sprintf(" (%q is its name under this convention)", name)
-		}
-		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
-			"or accept the loss with allow_message_loss = true", s.Topic, nameHint)
-	}
-	if err := s.ValidateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue); err != nil {
+	err := cmp.Or(s.ValidateFailureQueue(topology.RoleDeadLetter, s.DeadLetterQueue),
+		s.names().ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.DeadLetterQueueName(), s.AllowMessageLoss),
+		s.ValidateFailureQueue(topology.RoleParked, s.ParkedQueue))
+	if err != nil {
 		return err
-	}
-	if s.ParkedQueue != "" && !s.Convention.HasParkedQueue() {
-		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue",
-			s.ParkedQueue, s.Convention.OrDefault())
-	}
-	if err := s.ValidateFailureQueue(topology.RoleParked, s.ParkedQueue); err != nil {
-		return err
-	}
-	if s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue {
-		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered",
-			s.Topic, s.ParkedQueue)
 	}
 	switch s.Park {
 	case "":
@@ -77,10 +62,7 @@ func (s Spec) ValidateFailureQueue(role topology.Role, name string) error {
 	if name == "" {
 		return nil
 	}
-	if err := ValidateName(role.Text(), name); err != nil {
-		return err
-	}
-	return s.names().ValidateFailureQueueName(role, name)
+	return cmp.Or(ValidateName(role.Text(), name), s.names().ValidateFailureQueueName(role, name))
 }
 
 // ValidateLadder refuses invalid delays (see [topology.Convention.ValidateTiers]), and ladders or shards that the

@@ -1,6 +1,7 @@
 package sqstopology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,10 +80,7 @@ func ParseARN(text string) (id Identity, queueName string, err error) {
 	if id.Partition == "" || !id.HasLocation() {
 		return Identity{}, "", fmt.Errorf("ARN %q: it lacks the partition, the region or the account", text)
 	}
-	if err := id.validateLocation(); err != nil {
-		return Identity{}, "", fmt.Errorf("ARN %q: %w", text, err)
-	}
-	if err := id.validateSQSQueue("queue", parts[5]); err != nil {
+	if err := cmp.Or(id.validateLocation(), id.validateSQSQueue("queue", parts[5])); err != nil {
 		return Identity{}, "", fmt.Errorf("ARN %q: %w", text, err)
 	}
 	return id, parts[5], nil

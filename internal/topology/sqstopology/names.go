@@ -73,13 +73,7 @@ func (id Identity) ForeignFailureQueue(name string) string {
 
 // Conventions are the conventions whose queue names are valid on SQS, the default first.
 func Conventions() []topology.Convention {
-	var out []topology.Convention
-	for _, c := range topology.Conventions() {
-		if !strings.Contains(topology.Names{Topic: "x", Convention: c}.DeadLetterQueue(), ".") {
-			out = append(out, c)
-		}
-	}
-	return out
+	return []topology.Convention{topology.Redeliver, topology.Shove}
 }
 
 // TopicOf returns the topic and role that a queue's name implies under the convention. A name that is not derived from
@@ -146,7 +140,8 @@ func (id Identity) Validate(role topology.Role) error {
 		}
 	}
 	if role == topology.RoleParked && !id.Convention.HasParkedQueue() {
-		return noParkedQueue(convention)
+		return fmt.Errorf("the %s convention has no parked queue, because its libraries have none; "+
+			"unreadable messages go to the dead-letter queue", convention)
 	}
 	for _, derived := range []string{id.WorkQueueName(), id.DeadLetterQueueName(), id.ParkedQueueName()} {
 		if excess := len(derived) - MaxNameLength; excess > 0 {
@@ -155,11 +150,6 @@ func (id Identity) Validate(role topology.Role) error {
 		}
 	}
 	return id.validateLocation()
-}
-
-func noParkedQueue(convention topology.Convention) error {
-	return fmt.Errorf("the %s convention has no parked queue, because its libraries have none; "+
-		"unreadable messages go to the dead-letter queue", convention)
 }
 
 var (

@@ -36,16 +36,8 @@ func (e FailureQueue) Validate() error {
 	if e.Role != topology.RoleDeadLetter && e.Role != topology.RoleParked {
 		return fmt.Errorf("role %q: use %q or %q", e.Role, topology.RoleDeadLetter, topology.RoleParked)
 	}
-	if err := e.Identity.Validate(e.Role); err != nil {
-		return err
-	}
-	if err := e.validateFailureQueue(e.Role, e.QueueName()); err != nil {
-		return err
-	}
-	if err := e.validateSources(); err != nil {
-		return err
-	}
-	return e.QueueSettings.validate(e.Identity)
+	return cmp.Or(e.Identity.Validate(e.Role), e.validateFailureQueue(e.Role, e.QueueName()), e.validateSources(),
+		e.QueueSettings.validate(e.Identity))
 }
 
 func (e FailureQueue) validateSources() error {
@@ -89,17 +81,10 @@ func (s Spec) validateFailureQueues() error {
 		return fmt.Errorf("dead_letter_via %q: use %q or %q", s.DeadLetterVia, ViaRedrive, ViaSend)
 	case s.DeadLetterQueue == "" && s.DeadLetterVia != "":
 		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
-	case s.DeadLetterQueue == "" && !s.AllowMessageLoss:
-		nameHint := ""
-		if name := s.DeadLetterQueueName(); name != "" {
-			nameHint = fmt.Sprintf(" (%q is its name under this convention)", name)
-		}
-		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; set dead_letter_queue%s, "+
-			"or accept the loss with allow_message_loss = true", s.Topic, nameHint)
-	case s.ParkedQueue != "" && !s.Convention.HasParkedQueue():
-		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, and unreadable messages go to the dead-letter queue", s.ParkedQueue, s.Convention.OrDefault())
-	case s.DeadLetterQueue != "" && s.DeadLetterQueue == s.ParkedQueue:
-		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; leave parked_queue out to have unreadable messages dead-lettered", s.Topic, s.ParkedQueue)
+	}
+	err := s.names().ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.DeadLetterQueueName(), s.AllowMessageLoss)
+	if err != nil {
+		return err
 	}
 	for _, queue := range []struct{ key, name, attribute string }{
 		{s.DeadLetterKMSKey, s.DeadLetterQueue, "dead_letter"}, {s.ParkedKMSKey, s.ParkedQueue, "parked"},
@@ -157,10 +142,7 @@ func (s Spec) validateRetry() error {
 		return fmt.Errorf("retry.give_up_after %s of topic %q is not below the retention of %s: "+
 			"SQS would silently delete the message before it is dead-lettered; raise retention (up to %s), or lower give_up_after", topology.FormatDuration(r.GiveUpAfter), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
-	if err := s.Convention.ValidateDelays(r.Delays); err != nil {
-		return fmt.Errorf("retry.delays: %w", err)
-	}
-	if err := validateVisibilityDelays(r.Delays, r.Jitter); err != nil {
+	if err := cmp.Or(s.Convention.ValidateDelays(r.Delays), validateVisibilityDelays(r.Delays, r.Jitter)); err != nil {
 		return fmt.Errorf("retry.delays: %w", err)
 	}
 	if total := s.maxMessageAge() - float64(s.Delay); s.FIFO && total > float64(MaxRetryDelay) {
