@@ -40,10 +40,7 @@ func ConventionsAndCustom() []Convention { return append(Conventions(), Custom) 
 
 // ParseConvention reads a convention's name; "" is [Redeliver].
 func ParseConvention(s string) (Convention, error) {
-	if s == "" {
-		return Redeliver, nil
-	}
-	c := Convention(s)
+	c := Convention(s).OrDefault()
 	if !slices.Contains(ConventionsAndCustom(), c) {
 		return "", fmt.Errorf("convention %q is not known: use one of %s", s, QuotedList(ConventionsAndCustom()))
 	}
@@ -198,10 +195,7 @@ func (c Convention) naming() naming { return namings[c.OrDefault()] }
 
 // OrDefault returns c, or [Redeliver] if c is empty.
 func (c Convention) OrDefault() Convention {
-	if c == "" {
-		return Redeliver
-	}
-	return c
+	return cmp.Or(c, Redeliver)
 }
 
 // Headers returns the headers in which the convention keeps a message's history.

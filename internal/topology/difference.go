@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -41,10 +42,7 @@ func (d Difference) String() string {
 
 // OrAbsent is the text, or "absent" if there is none.
 func OrAbsent(text string) string {
-	if text == "" {
-		return "absent"
-	}
-	return text
+	return cmp.Or(text, "absent")
 }
 
 // Breaking reports whether any difference requires replacing the queue. That is the case for [ChangesBehaviour] and

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -121,18 +122,12 @@ func InPlaceBound(consumerTimeout time.Duration) time.Duration { return consumer
 
 // StrategyOrDefault returns Strategy, or [InPlace] if it is empty.
 func (r RetryPolicy) StrategyOrDefault() Strategy {
-	if r.Strategy == "" {
-		return InPlace
-	}
-	return r.Strategy
+	return cmp.Or(r.Strategy, InPlace)
 }
 
 // HoldFromOrDefault returns HoldFrom, or [DefaultHoldFrom] if it is zero.
 func (r RetryPolicy) HoldFromOrDefault() time.Duration {
-	if r.HoldFrom == 0 {
-		return DefaultHoldFrom
-	}
-	return r.HoldFrom
+	return cmp.Or(r.HoldFrom, DefaultHoldFrom)
 }
 
 // ValidateInPlace refuses a policy that does not suit a broker which delays a requeued message by itself.

@@ -55,13 +55,7 @@ func validateSchedule(attempts int, kind string, delay time.Duration) error {
 // Tiers removes repeated delays from an ascending schedule. Each remaining delay is a tier. A ladder (a topic's set
 // of hold queues) needs each delay once, because its last tier repeats automatically.
 func Tiers(schedule []time.Duration) []time.Duration {
-	var tiers []time.Duration
-	for _, delay := range schedule {
-		if len(tiers) == 0 || delay != tiers[len(tiers)-1] {
-			tiers = append(tiers, delay)
-		}
-	}
-	return tiers
+	return slices.Compact(slices.Clone(schedule))
 }
 
 // TierFor returns the zero-based tier for a message that was retried retryCount times. The last tier repeats. The

@@ -1,6 +1,7 @@
 package kafkatopology
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -49,10 +50,7 @@ func capabilities(_ topology.Manifest, role topology.Role) topology.Capabilities
 
 // route sends a new message to the work topic. The routing key is the record's key.
 func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
-	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: p.RoutingKey}
-	if p.OrderingKey != "" {
-		to.RoutingKey = p.OrderingKey
-	}
+	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: cmp.Or(p.OrderingKey, p.RoutingKey)}
 	if p.Delay > 0 {
 		return to, fmt.Errorf("%w of %s: a topic on Kafka cannot delay a new message; publish it at once, and let the "+
 			"handler return DeferFor", topology.ErrUnsupportedDelay, p.Delay)

@@ -1,6 +1,7 @@
 package kafkatopology
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -73,10 +74,7 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 // ReplayTarget is the Kafka topic that receives a topic's replays: the group's replay topic if it has one, or else the
 // work topic, in which every group sees them.
 func ReplayTarget(m topology.Manifest) string {
-	if replay := m.WorkQueue.Kafka.ReplayTopic; replay != "" {
-		return replay
-	}
-	return m.WorkQueue.Kafka.Topic
+	return cmp.Or(m.WorkQueue.Kafka.ReplayTopic, m.WorkQueue.Kafka.Topic)
 }
 
 func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {

@@ -113,11 +113,7 @@ func (s Spec) BuildLadder() (Objects, error) {
 
 // BuildDeadLetterQueue computes the dead-letter queue. If DeadLetterQueue is empty, the convention names it.
 func (s Spec) BuildDeadLetterQueue() (Objects, error) {
-	name := s.DeadLetterQueue
-	if name == "" {
-		name = s.DeadLetterQueueName()
-	}
-	return s.buildFailureQueue(topology.RoleDeadLetter, name)
+	return s.buildFailureQueue(topology.RoleDeadLetter, cmp.Or(s.DeadLetterQueue, s.DeadLetterQueueName()))
 }
 
 // BuildParkedQueue computes the parked queue. If ParkedQueue is empty, the convention names it.
@@ -128,11 +124,7 @@ func (s Spec) BuildParkedQueue() (Objects, error) {
 	if !s.Convention.HasParkedQueue() {
 		return Objects{}, fmt.Errorf("the %s convention has no parked queue; remove it, and unreadable messages go to the dead-letter queue", s.Convention.OrDefault())
 	}
-	name := s.ParkedQueue
-	if name == "" {
-		name = s.ParkedQueueName()
-	}
-	return s.buildFailureQueue(topology.RoleParked, name)
+	return s.buildFailureQueue(topology.RoleParked, cmp.Or(s.ParkedQueue, s.ParkedQueueName()))
 }
 
 func (s Spec) buildFailureQueue(role topology.Role, name string) (Objects, error) {
@@ -262,10 +254,7 @@ func (s Spec) failureQueue(role topology.Role, name string) Objects {
 		return Objects{Queues: []Queue{{Role: role, Name: name, Arguments: topology.Arguments{}, Custom: true}}}
 	}
 	scheme := schemeOf(s.Convention)
-	kind := scheme.failureQueueType
-	if kind == "" {
-		kind = s.queueType()
-	}
+	kind := cmp.Or(scheme.failureQueueType, s.queueType())
 	args := topology.Arguments{ArgQueueType: string(kind)}
 	if scheme.preventsLoss {
 		args[ArgDeliveryLimit] = int64(failureQueueDeliveryLimit)
@@ -298,15 +287,9 @@ func (o *Objects) add(other Objects) {
 
 // addExchange adds an exchange unless it is a duplicate or the default exchange, which always exists.
 func (o *Objects) addExchange(e Exchange) {
-	if e.Name == "" {
-		return
+	if e.Name != "" && !slices.ContainsFunc(o.Exchanges, func(other Exchange) bool { return other.Name == e.Name }) {
+		o.Exchanges = append(o.Exchanges, e)
 	}
-	for _, existing := range o.Exchanges {
-		if existing.Name == e.Name {
-			return
-		}
-	}
-	o.Exchanges = append(o.Exchanges, e)
 }
 
 // withExtra adds [Spec].Extra to the queues of each role.

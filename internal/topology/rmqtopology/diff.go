@@ -1,6 +1,8 @@
 package rmqtopology
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"sort"
 	"strconv"
@@ -110,22 +112,11 @@ func diffType(diffs []topology.Difference, want Queue, live LiveQueue) []topolog
 
 // typeOf returns the queue type for an x-queue-type value in canonical JSON. An absent value means classic.
 func typeOf(argument string) string {
-	if argument == "" {
-		return topology.CanonicalJSON(string(Classic))
-	}
-	return argument
+	return cmp.Or(argument, topology.CanonicalJSON(string(Classic)))
 }
 
-func unionOfKeys(a, b topology.Arguments) []string {
-	keys := make([]string, 0, len(a)+len(b))
-	for key := range a {
-		keys = append(keys, key)
-	}
-	for key := range b {
-		if _, inBoth := a[key]; !inBoth {
-			keys = append(keys, key)
-		}
-	}
-	sort.Strings(keys)
-	return keys
+func unionOfKeys[V any](a, b map[string]V) []string {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }

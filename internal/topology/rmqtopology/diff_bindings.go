@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -16,10 +17,7 @@ const (
 // exactly when their keys are. It is stable and made for maps and sorting, not
 // for reading.
 func (b Binding) Key() string {
-	kind := b.DestinationType
-	if kind == "" {
-		kind = BindingToQueue
-	}
+	kind := cmp.Or(b.DestinationType, BindingToQueue)
 	args := make(map[string]any, len(b.Arguments))
 	for key, value := range b.Arguments {
 		args[key] = topology.CanonicalValue(value)

@@ -1,6 +1,10 @@
 package rmqtopology
 
-import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
+import (
+	"cmp"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
 
 // Name is the manifest's broker kind for RabbitMQ.
 const Name = "rabbitmq"
@@ -78,8 +82,5 @@ func (s Spec) parkMode() topology.ParkMode {
 	if s.Retry.StrategyOrDefault() == topology.Republish && s.ParkedQueue != "" {
 		return topology.ParkPublish
 	}
-	if s.Park == "" {
-		return topology.ParkReject
-	}
-	return s.Park
+	return cmp.Or(s.Park, topology.ParkReject)
 }

@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -37,10 +38,7 @@ func (id Identity) names() topology.Names {
 func (id Identity) base() string { return id.names().Base() }
 
 func (id Identity) vhost() string {
-	if id.VHost == "" {
-		return DefaultVHost
-	}
-	return id.VHost
+	return cmp.Or(id.VHost, DefaultVHost)
 }
 
 // WorkQueueName is the name of the topic's work queue.

@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -113,9 +114,7 @@ func holdExchanges(m topology.Manifest) []string {
 func exchangeNames(exchanges []string) []string {
 	names := slices.Clone(exchanges)
 	for i, name := range names {
-		if name == "" {
-			names[i] = defaultExchange
-		}
+		names[i] = cmp.Or(name, defaultExchange)
 	}
 	return names
 }

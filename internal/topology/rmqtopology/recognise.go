@@ -38,9 +38,7 @@ func RecogniseTopics(template Identity, queues []Queue) []Recognised {
 			holdsByTarget[workQueue] = append(holdsByTarget[workQueue], q)
 		}
 		base, _ := template.Convention.SplitDerived(q.Name)
-		if base == "" {
-			base = q.Name
-		}
+		base = cmp.Or(base, q.Name)
 		topics[base] = true
 		if topic, ok := strings.CutSuffix(base, "-"+template.ConsumerGroup); ok && template.ConsumerGroup != "" {
 			topics[topic] = true

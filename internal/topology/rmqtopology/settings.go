@@ -224,7 +224,7 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 		wanted = want.Canonical()
 	}
 	var out []topology.Difference
-	for _, key := range slices.Sorted(maps.Keys(union(wanted, live))) {
+	for _, key := range unionOfKeys(wanted, live) {
 		d := topology.Difference{Key: key, Want: wanted[key], Live: live[key], Meaning: topology.ChangesBehaviour}
 		if d.Want == d.Live {
 			continue
@@ -255,12 +255,6 @@ var propertyMeaning = map[string]string{
 	policyPattern:  "the policy may match other queues, or miss this one, which then lacks its settings",
 	policyApplyTo:  "the policy may apply to other kinds of objects, or miss this queue, which then lacks its settings",
 	policyPriority: "another policy that matches the queue may apply instead",
-}
-
-func union(a, b map[string]string) map[string]string {
-	out := maps.Clone(a)
-	maps.Copy(out, b)
-	return out
 }
 
 // PolicyKey is the name that a queue argument has in a policy.

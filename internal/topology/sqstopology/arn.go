@@ -31,10 +31,7 @@ func PartitionOf(region string) string {
 }
 
 func (id Identity) partition() string {
-	if id.Partition == "" {
-		return PartitionOf(id.Region)
-	}
-	return id.Partition
+	return cmp.Or(id.Partition, PartitionOf(id.Region))
 }
 
 // HasLocation reports whether the region and account are known. ARNs and URLs need both.

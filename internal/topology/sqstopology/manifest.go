@@ -32,7 +32,7 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	}
 	if s.DeadLetterQueue != "" {
 		m.DeadLetter = s.manifestTarget(s.DeadLetterQueue, s.DeadLetterKMSKey)
-		if s.deadLetterVia() == ViaSend {
+		if s.DeadLetterVia == ViaSend {
 			m.Final = topology.FinalPublish
 		}
 	}

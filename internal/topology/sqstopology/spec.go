@@ -206,14 +206,10 @@ const MaxSourceQueues = 10
 
 // QueueName returns Name, or the convention's name if Name is empty.
 func (e FailureQueue) QueueName() string {
-	switch {
-	case e.Name != "":
-		return e.Name
-	case e.Role == topology.RoleParked:
-		return e.ParkedQueueName()
-	default:
-		return e.DeadLetterQueueName()
+	if e.Role == topology.RoleParked {
+		return cmp.Or(e.Name, e.ParkedQueueName())
 	}
+	return cmp.Or(e.Name, e.DeadLetterQueueName())
 }
 
 // SourceQueueNames returns the source queues to list in a dead-letter queue's redrive-allow policy.
@@ -224,19 +220,11 @@ func (e FailureQueue) SourceQueueNames() []string {
 	return []string{cmp.Or(e.SourceQueue, e.WorkQueueName())}
 }
 
-// deadLetterVia returns DeadLetterVia, or its default if it is empty.
-func (s Spec) deadLetterVia() DeadLetterVia {
-	if s.DeadLetterVia == "" {
-		return ViaRedrive
-	}
-	return s.DeadLetterVia
-}
-
 func (s Spec) parkMode() topology.ParkMode {
 	switch {
 	case s.Park != "":
 		return s.Park
-	case s.deadLetterVia() == ViaSend && s.ParkedQueue != "":
+	case s.DeadLetterVia == ViaSend && s.ParkedQueue != "":
 		return topology.ParkPublish // consumers already send to the dead-letter queue
 	default:
 		return topology.ParkReject
@@ -250,7 +238,7 @@ func (s Spec) MaxReceiveCount() int {
 	switch {
 	case s.DeadLetterQueue == "":
 		return 0
-	case s.deadLetterVia() == ViaSend:
+	case s.DeadLetterVia == ViaSend:
 		return topology.DefaultDeliveryLimit(s.Retry.MaxRetries)
 	default:
 		return s.Retry.MaxRetries + 1

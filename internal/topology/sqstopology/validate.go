@@ -192,7 +192,7 @@ func (s Spec) validateReceives() error {
 	if s.DeadLetterQueue == "" {
 		return nil
 	}
-	if s.deadLetterVia() == ViaSend {
+	if s.DeadLetterVia == ViaSend {
 		if s.MaxReceiveCount() == 0 {
 			return fmt.Errorf("retry.max_retries %d of topic %q: SQS allows at most %d receives, "+
 				"of which dead_letter_via = %q reserves %d for crashes; lower retry.max_retries to %d or less",

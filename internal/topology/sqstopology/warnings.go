@@ -87,7 +87,7 @@ func (s Spec) Warnings() []Warning {
 				topology.FormatWait(timeLeft), topology.FormatDuration(MaxRetention)),
 		})
 	}
-	if s.FIFO && s.MaxReceiveCount() > 1 && s.deadLetterVia() == ViaRedrive {
+	if s.FIFO && s.MaxReceiveCount() > 1 && s.DeadLetterVia != ViaSend {
 		out = append(out, Warning{
 			WarnFIFORedrive, "A permanently failed message may be handled again, out of order",
 			fmt.Sprintf("SQS dead-letters a message of topic %q after %d receives, "+

@@ -4,6 +4,7 @@
 package adopt
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -94,10 +95,7 @@ func (v *VHost) Unmanageable(name string) string {
 
 // Role says what a queue appears to be for.
 func (v *VHost) Role(name string) topology.Role {
-	if role, ok := v.roles[name]; ok {
-		return role
-	}
-	return topology.RoleWork
+	return cmp.Or(v.roles[name], topology.RoleWork)
 }
 
 // Queue is the Terraform configuration of an existing queue.
