@@ -122,13 +122,13 @@ var graphStyles = []struct{ class, fill, stroke, dashes string }{
 // graphTextColour is the text colour of labels.
 const graphTextColour = "#111827"
 
-// controlPicture returns the Unicode symbol for a control character. It returns false for any other rune.
-func controlPicture(r rune) (rune, bool) {
+// controlPicture returns the Unicode symbol for a control character. It returns any other rune as it is.
+func controlPicture(r rune) rune {
 	switch {
 	case r < 0x20:
-		return '\u2400' + r, true
+		return '\u2400' + r
 	case r == 0x7f:
-		return '\u2421', true
+		return '\u2421'
 	}
-	return r, false
+	return r
 }

@@ -66,11 +66,7 @@ func dotLabel(n graphNode) string {
 // entity. Control characters become their Unicode symbols, and other unprintable characters their code points.
 func escapeDOT(text string) string {
 	var b strings.Builder
-	for _, r := range text {
-		if picture, control := controlPicture(r); control {
-			b.WriteRune(picture)
-			continue
-		}
+	for _, r := range strings.Map(controlPicture, text) {
 		switch {
 		case r == '"', r == '\\':
 			b.WriteRune('\\')

@@ -50,11 +50,7 @@ func (g *Graph) Mermaid() string {
 // characters becomes an entity code. Control characters are shown as their Unicode symbols.
 func escapeMermaid(text string) string {
 	var b strings.Builder
-	for _, r := range text {
-		if picture, control := controlPicture(r); control {
-			b.WriteRune(picture)
-			continue
-		}
+	for _, r := range strings.Map(controlPicture, text) {
 		switch {
 		case r < 0x80 && (unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune(" .,-_=", r)):
 			b.WriteRune(r)

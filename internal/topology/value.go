@@ -45,20 +45,9 @@ func normalise(value any) (any, error) {
 			return nil, fmt.Errorf("%q is not valid UTF-8", v)
 		}
 		return v, nil
-	case int:
-		return int64(v), nil
-	case int8:
-		return int64(v), nil
-	case int16:
-		return int64(v), nil
-	case int32:
-		return int64(v), nil
-	case uint8:
-		return int64(v), nil
-	case uint16:
-		return int64(v), nil
-	case uint32:
-		return int64(v), nil
+	case int, int8, int16, int32, uint8, uint16, uint32:
+		n, _ := HeaderInteger(v)
+		return n, nil
 	case uint:
 		return normalise(uint64(v))
 	case uint64:
@@ -123,6 +112,14 @@ func outOfRange(number string) error {
 
 // isInt64 reports whether f is a whole number that an int64 can hold.
 func isInt64(f float64) bool { return f == math.Trunc(f) && f >= -1<<63 && f < 1<<63 }
+
+// AsList returns a list as it is, and any other value as a list of one element.
+func AsList(value any) []any {
+	if list, isList := value.([]any); isList {
+		return list
+	}
+	return []any{value}
+}
 
 // CanonicalJSON writes a value of [Arguments] as JSON in one form: keys
 // sorted, no spaces, nothing escaped that need not be. Two values are the same

@@ -69,10 +69,7 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 // carryChangedTexts repeats in [topology.HeaderFields] the headers that lose line breaks or spaces on NATS.
 func carryChangedTexts(headers map[string]any) {
 	for name, value := range headers {
-		values, isList := value.([]any)
-		if !isList {
-			values = []any{value}
-		}
+		values := topology.AsList(value)
 		isChanged := slices.ContainsFunc(values, func(value any) bool {
 			text := topology.HeaderText(value)
 			return text != oneLine(text)

@@ -104,11 +104,7 @@ func EncodeHeaders(id string, headers map[string]any) (map[string][]string, erro
 		if name == "" || sanitiseName(name) != name {
 			return nil, fmt.Errorf("header %q: NATS does not allow this name; use ASCII letters, digits and any of %s", name, namePunctuation)
 		}
-		values, isList := value.([]any)
-		if !isList {
-			values = []any{value}
-		}
-		for _, value := range values {
+		for _, value := range topology.AsList(value) {
 			text, ok := topology.ScalarText(value)
 			if !ok {
 				return nil, fmt.Errorf("header %q: NATS has no header for a %T; use text or a number", name, value)

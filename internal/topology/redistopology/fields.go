@@ -74,11 +74,7 @@ func (m Message) Encode(bodyField string) ([]string, error) {
 		fields = append(fields, topology.HeaderMessageID, m.ID)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
-		values, isList := m.Headers[name].([]any)
-		if !isList {
-			values = []any{m.Headers[name]}
-		}
-		for _, value := range values {
+		for _, value := range topology.AsList(m.Headers[name]) {
 			text, ok := topology.ScalarText(value)
 			if !ok {
 				return nil, fmt.Errorf("header %q: Redis has no field for a %T; use text or a number", name, value)

@@ -40,10 +40,7 @@ func CanonicalPolicy(document string) (string, error) {
 	if policy["Id"] == "" {
 		delete(policy, "Id")
 	}
-	statements, ok := policy["Statement"].([]any)
-	if !ok {
-		statements = []any{policy["Statement"]}
-	}
+	statements := topology.AsList(policy["Statement"])
 	if policy["Statement"] == nil || len(statements) == 0 {
 		return "", errors.New("policy: it has no Statement; add one, or remove policy")
 	}
@@ -99,10 +96,7 @@ func unchanged(text string) string { return text }
 
 // textSet converts a string or a list of strings to a sorted list without duplicates.
 func textSet(value any, canonical func(string) string) (any, error) {
-	list, ok := value.([]any)
-	if !ok {
-		list = []any{value}
-	}
+	list := topology.AsList(value)
 	out := make([]any, len(list))
 	for i, element := range list {
 		text, ok := element.(string)
@@ -197,10 +191,7 @@ func canonicalCondition(value any) (any, error) {
 
 // conditionValues converts the values of a condition key to strings, because AWS compares them as strings.
 func conditionValues(value any) (any, error) {
-	list, ok := value.([]any)
-	if !ok {
-		list = []any{value}
-	}
+	list := topology.AsList(value)
 	out := make([]any, len(list))
 	for i, element := range list {
 		switch v := element.(type) {
