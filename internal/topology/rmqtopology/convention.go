@@ -16,7 +16,6 @@ const (
 // scheme describes how a convention differs from the others on RabbitMQ, apart from names. A nil function means that
 // the convention lacks that object.
 type scheme struct {
-	retryExchange func(base string) string
 	// hasHoldPerAttempt is true if hold queue n belongs to attempt n.
 	hasHoldPerAttempt bool
 	// noLadderReason says why a ladder (a set of hold queues, in which retries wait) is refused. It is empty if ladders
@@ -64,7 +63,6 @@ const (
 
 var schemes = map[topology.Convention]scheme{
 	topology.Redeliver: {
-		retryExchange:      topology.Suffix("-retry"),
 		allowsJitterShards: true,
 		workTypes:          []topology.QueueType{Quorum},
 		deadLetterExchange: topology.Suffix("-retry"),

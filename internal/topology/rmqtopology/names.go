@@ -53,7 +53,7 @@ func (id Identity) ParkedQueueName() string { return id.names().ParkedQueue() }
 // RetryExchangeName is the topic's own exchange, to which its hold, dead-letter and parked queues are bound. It is ""
 // if the convention has none.
 func (id Identity) RetryExchangeName() string {
-	if exchange := schemeOf(id.Convention).retryExchange; exchange != nil {
+	if exchange := schemeOf(id.Convention).holdExchange; exchange != nil {
 		return exchange(id.base())
 	}
 	return ""

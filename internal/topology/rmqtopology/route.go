@@ -59,7 +59,7 @@ func selectBinding(all []topology.ManifestBinding, exchange, key string) (string
 		key = bindings[0].RoutingKey
 	}
 	i := slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool {
-		return matchesTopicPattern(splitWords(b.RoutingKey), splitWords(key))
+		return matchesTopicPattern(SplitWords(b.RoutingKey), SplitWords(key))
 	})
 	if i < 0 {
 		i = slices.IndexFunc(bindings, func(b topology.ManifestBinding) bool { return b.RoutingKey == "" })
@@ -75,7 +75,8 @@ func selectBinding(all []topology.ManifestBinding, exchange, key string) (string
 		topology.ErrUnroutable, key, cmp.Or(exchange, "any exchange"), strings.Join(descriptions, " or "))
 }
 
-func splitWords(key string) []string {
+// SplitWords splits a routing key into words as RabbitMQ does: an empty key has none.
+func SplitWords(key string) []string {
 	if key == "" {
 		return nil
 	}

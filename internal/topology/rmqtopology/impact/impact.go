@@ -97,7 +97,7 @@ func (v VHost) Risks(change Change, concurrent []Change) []Risk {
 	var risks []Risk
 	for _, q := range v.Queues {
 		match := func(p rmqtopology.Policy) (matches, known bool) {
-			return len(withoutOwnPolicy(q).Policies([]rmqtopology.Policy{p}, "")) > 0, !p.MayMatch(q)
+			return len(q.Policies([]rmqtopology.Policy{p}, "")) > 0, !p.MayMatch(q)
 		}
 		o := object{a.indexBefore.Policies(q.Name), match}
 		if !o.isAffectedBy(change) {
@@ -128,11 +128,6 @@ func (v VHost) Risks(change Change, concurrent []Change) []Risk {
 		}
 	}
 	return risks
-}
-
-func withoutOwnPolicy(q rmqtopology.Queue) rmqtopology.Queue {
-	q.Policy = nil
-	return q
 }
 
 // object is a queue or an exchange.

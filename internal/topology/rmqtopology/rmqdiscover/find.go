@@ -127,22 +127,18 @@ func (v *Index) mergedSettings(name string) topology.Arguments {
 // match a topic, the closest match wins. A queue belongs to one topic.
 func (v *Index) Topics(conventions []topology.Convention, group string, keep func(Topic) bool) []Topic {
 	candidatesByName := map[string][]rmqtopology.Recognised{}
-	var names []string
 	for _, c := range conventions {
 		template := rmqtopology.Identity{VHost: v.VHost, Convention: c}
 		if c.HasConsumerGroups() {
 			template.ConsumerGroup = group
 		}
 		for _, r := range rmqtopology.RecogniseTopics(template, v.sortedQueues) {
-			if candidatesByName[r.Topic] == nil {
-				names = append(names, r.Topic)
-			}
 			candidatesByName[r.Topic] = append(candidatesByName[r.Topic], v.withInferredGroup(r))
 		}
 	}
 	var all []rmqtopology.Recognised
-	for _, name := range names {
-		all = append(all, v.closestCandidate(candidatesByName[name]))
+	for _, candidates := range candidatesByName {
+		all = append(all, v.closestCandidate(candidates))
 	}
 	slices.SortFunc(all, func(a, b rmqtopology.Recognised) int {
 		if a.WorkQueue != b.WorkQueue { // a topic with a work queue claims its queues first
@@ -308,7 +304,6 @@ type Topic struct {
 	Spec           rmqtopology.Spec
 	// DefaultRetry is true if the default retry policy is valid for the topic.
 	DefaultRetry bool
-	allowsLoss   bool
 	// Notes has one sentence for each live object or setting that the configuration leaves out.
 	Notes []string
 }
@@ -368,7 +363,6 @@ func (v *Index) recogniseWork(t *Topic) {
 	if s.DeadLetterQueue == "" {
 		s.DeadLetterQueue = t.DeadLetterQueue
 	}
-	t.allowsLoss = s.DeadLetterQueue == ""
 	applyIfValid := func(change func(*rmqtopology.Spec)) {
 		candidate := s
 		change(&candidate)
@@ -397,8 +391,7 @@ func (v *Index) recogniseWork(t *Topic) {
 		applyIfValid(func(s *rmqtopology.Spec) { s.DeliveryLimit = int(limit) })
 	}
 	if priority, ok := live.Arguments[rmqtopology.ArgMaxPriority].(int64); ok && computed[rmqtopology.ArgMaxPriority] != priority {
-		n := int(priority)
-		applyIfValid(func(s *rmqtopology.Spec) { s.MaxPriority = &n })
+		applyIfValid(func(s *rmqtopology.Spec) { s.MaxPriority = new(int(priority)) })
 	}
 	entry := destination{name: name}
 	if t.Shards > 0 {
@@ -421,7 +414,7 @@ func (t *Topic) recogniseRetry() {
 		withHolds = t.Spec
 	}
 	t.Spec = withHolds
-	t.Spec.AllowMessageLoss = t.allowsLoss
+	t.Spec.AllowMessageLoss = t.Spec.DeadLetterQueue == ""
 	if t.Spec.Retry.Strategy == topology.BrokerDelayed {
 		t.Spec.Retry.MaxRetries = topology.DefaultMaxRetries
 		return

@@ -7,9 +7,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// argAlternateExchange is the key of the alternate exchange, in both arguments and policies.
-const argAlternateExchange = "alternate-exchange"
-
 // Exchange is an exchange of a vhost.
 type Exchange struct {
 	Name string

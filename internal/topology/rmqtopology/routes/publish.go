@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -77,50 +78,33 @@ func (m *Map) follow(exchange string, message Message) Reached {
 	certain, possible := map[string]bool{}, map[string]bool{}
 	// Exchanges that the message certainly passes take precedence, so an uncertain path adds only queues that are not
 	// certain.
-	w := walk{m: m, message: message, seen: map[string]match{exchange: always}, pending: []string{exchange}}
-	for len(w.pending) > 0 {
-		current := w.pending[0]
-		w.pending = w.pending[1:]
-		w.visit(current, certain, possible)
+	seen := map[string]match{exchange: always} // the visited exchanges, and how certain the message is to pass each
+	var unknownReason string
+	for pending := []string{exchange}; len(pending) > 0; pending = pending[1:] {
+		exchangeMatch := seen[pending[0]]
+		for _, s := range m.steps(pending[0], message) {
+			pathMatch := min(exchangeMatch, s.match)
+			unknownReason = cmp.Or(unknownReason, s.unknownReason)
+			switch {
+			case s.isQueue && pathMatch == always:
+				certain[s.to] = true
+			case s.isQueue:
+				possible[s.to] = true
+			case s.to == "": // the default exchange routes nothing as an alternate exchange
+			case seen[s.to] < pathMatch:
+				seen[s.to] = pathMatch
+				pending = append(pending, s.to)
+			}
+		}
 	}
 	for queue := range certain {
 		delete(possible, queue)
 	}
 	out := Reached{Certain: slices.Sorted(maps.Keys(certain)), Possible: slices.Sorted(maps.Keys(possible))}
 	if len(out.Possible) > 0 {
-		out.Unknown = w.unknownReason
+		out.Unknown = unknownReason
 	}
 	return out
-}
-
-// walk is the state of one message's traversal of the exchanges.
-type walk struct {
-	m       *Map
-	message Message
-	// seen has the visited exchanges, and how certain the message is to pass each.
-	seen          map[string]match
-	pending       []string
-	unknownReason string
-}
-
-func (w *walk) visit(exchange string, certain, possible map[string]bool) {
-	exchangeMatch := w.seen[exchange]
-	for _, s := range w.m.steps(exchange, w.message) {
-		pathMatch := min(exchangeMatch, s.match)
-		if w.unknownReason == "" {
-			w.unknownReason = s.unknownReason
-		}
-		switch {
-		case s.isQueue && pathMatch == always:
-			certain[s.to] = true
-		case s.isQueue:
-			possible[s.to] = true
-		case s.to == "": // the default exchange routes nothing as an alternate exchange
-		case w.seen[s.to] < pathMatch:
-			w.seen[s.to] = pathMatch
-			w.pending = append(w.pending, s.to)
-		}
-	}
 }
 
 // steps returns the hops that a message takes, or may take, from an exchange.
@@ -214,7 +198,7 @@ func (e *exchange) steps(message Message) []step {
 // alternates returns the hop to the exchange's alternate exchange. An exchange has at most one, but the result may have
 // several candidates if only the broker can evaluate a policy's pattern.
 func (m *Map) alternates(e *exchange) []step {
-	if to, ok := e.Arguments[argAlternateExchange].(string); ok {
+	if to, ok := e.Arguments[rmqtopology.ArgAlternateExchange].(string); ok {
 		return []step{{to: to, match: always}} // an argument overrides a policy
 	}
 	var out []step
@@ -226,7 +210,7 @@ func (m *Map) alternates(e *exchange) []step {
 				fmt.Sprintf("the pattern of policy %q cannot be evaluated, "+
 					"and the policy may give exchange %q an alternate exchange", p.Name, e.Name)
 		}
-		if to, ok := p.Definition[argAlternateExchange].(string); ok {
+		if to, ok := p.Definition[rmqtopology.ArgAlternateExchange].(string); ok {
 			out = append(out, step{to: to, match: certainty, unknownReason: unknownReason})
 		}
 		if known {

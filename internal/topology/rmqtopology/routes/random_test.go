@@ -54,7 +54,7 @@ func randomVHost(r *rand.Rand, exchanges, queues, bindings int) VHost {
 	for _, name := range exchangeNames {
 		e := Exchange{Name: name, Type: pick(r, "direct", "fanout", "topic", "headers"), Arguments: topology.Arguments{}}
 		if r.IntN(4) == 0 {
-			e.Arguments[argAlternateExchange] = pick(r, append(exchangeNames, "absent", "")...)
+			e.Arguments[rmqtopology.ArgAlternateExchange] = pick(r, append(exchangeNames, "absent", "")...)
 		}
 		kinds[name] = e.Type
 		v.Exchanges = append(v.Exchanges, e)
@@ -80,7 +80,8 @@ func randomVHost(r *rand.Rand, exchanges, queues, bindings int) VHost {
 	for i := range r.IntN(3) {
 		v.Policies = append(v.Policies, rmqtopology.Policy{
 			Name: fmt.Sprint("p", i), Pattern: pick(r, "^e[0-3]$", "^e", "^q"), ApplyTo: pick(r, "all", "exchanges", "queues"), Priority: i,
-			Definition: pick(r, topology.Arguments{argAlternateExchange: pick(r, exchangeNames...)}, topology.Arguments{"max-length": int64(1000)}),
+			Definition: pick(r, topology.Arguments{rmqtopology.ArgAlternateExchange: pick(r, exchangeNames...)},
+				topology.Arguments{"max-length": int64(1000)}),
 		})
 	}
 	return v

@@ -23,7 +23,7 @@ type trieNode struct {
 
 func (w *trieNode) add(b rmqtopology.Binding) {
 	node := w
-	for _, word := range splitWords(b.RoutingKey) {
+	for _, word := range rmqtopology.SplitWords(b.RoutingKey) {
 		if node.children == nil {
 			node.children = map[string]*trieNode{}
 		}
@@ -40,7 +40,7 @@ func (w *trieNode) add(b rmqtopology.Binding) {
 func (w *trieNode) match(key string) []rmqtopology.Binding {
 	nodes := map[*trieNode]bool{}
 	addReachable(nodes, w)
-	for _, word := range splitWords(key) {
+	for _, word := range rmqtopology.SplitWords(key) {
 		next := map[*trieNode]bool{}
 		for node := range nodes {
 			if node.isMultiWord {
@@ -65,17 +65,9 @@ func addReachable(nodes map[*trieNode]bool, node *trieNode) {
 	}
 }
 
-// splitWords splits a routing key into words as RabbitMQ does: an empty key has none.
-func splitWords(key string) []string {
-	if key == "" {
-		return nil
-	}
-	return strings.Split(key, ".")
-}
-
 // exampleKey returns a routing key that matches a topic pattern, with placeholders for its wildcards.
 func exampleKey(pattern string) string {
-	words := splitWords(pattern)
+	words := rmqtopology.SplitWords(pattern)
 	for i, word := range words {
 		switch word {
 		case oneWord:
@@ -89,7 +81,7 @@ func exampleKey(pattern string) string {
 
 // matchesAllKeys reports whether a topic exchange's binding matches every routing key.
 func matchesAllKeys(key string) bool {
-	for _, word := range splitWords(key) {
+	for _, word := range rmqtopology.SplitWords(key) {
 		if word != anyWords {
 			return false
 		}
