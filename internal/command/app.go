@@ -127,6 +127,13 @@ func (a *app) confirm(ctx context.Context, question, nonTerminalAdvice string) (
 	return false, nil
 }
 
+func asStrings[T ~string](values []T) (texts []string) {
+	for _, value := range values {
+		texts = append(texts, string(value))
+	}
+	return texts
+}
+
 // style is the ANSI code of a text colour or weight.
 type style string
 

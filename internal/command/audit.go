@@ -22,10 +22,7 @@ type auditFlags struct {
 
 func (a *app) auditCommand() *cobra.Command {
 	var f auditFlags
-	var rules []string
-	for _, rule := range opsbrokers.AuditRules() {
-		rules = append(rules, string(rule))
-	}
+	rules := asStrings(opsbrokers.AuditRules())
 	cmd := &cobra.Command{
 		Use:   "audit {--vhost VHOST|--all-vhosts|--definitions FILE|" + strings.Join(selectorFlags(), "|") + "}",
 		Short: "Find where a broker can lose messages or leave them stuck", DisableFlagsInUseLine: true,
@@ -75,8 +72,7 @@ The exit code is 0 without findings, 1 with findings, and 2 if a vhost or queue 
 	a.addSelectors(cmd, "audit")
 	flags.StringSliceVar(&f.ignore, "ignore", nil, "ignore findings by `ID` or rule; repeatable")
 	_ = cmd.RegisterFlagCompletionFunc("ignore", cobra.FixedCompletions(rules, cobra.ShellCompDirectiveNoFileComp))
-	a.addConnectionFlags(cmd)
-	return cmd
+	return a.addConnectionFlags(cmd)
 }
 
 // audit checks the one source that the flags select: a live RabbitMQ, a definitions file or another kind of broker.
@@ -105,13 +101,10 @@ func (a *app) printAudit(result ops.Audit) error {
 	} else if err := a.printJSON(result); err != nil {
 		return err
 	}
-	switch {
-	case len(result.Unchecked) > 0:
+	if len(result.Unchecked) > 0 {
 		return fmt.Errorf("the audit is incomplete: %s", sanitize(result.Unchecked[0]))
-	case len(result.Findings) > 0:
-		return errFindings
 	}
-	return nil
+	return findingsIf(len(result.Findings) > 0)
 }
 
 var severityStyles = map[topology.Severity]style{topology.SeverityError: red, topology.SeverityWarning: yellow}

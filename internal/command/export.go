@@ -106,10 +106,7 @@ and cells end after 32,000 bytes. CSV is no backup: import and purge --exported 
 				Notes: append([]string{}, result.Notes...), Error: errorText(err), EvalErrorsView: f.filters.EvalErrors(),
 			}, err)
 			// Fail if the ids matched nothing, so that a script does not go on to purge after an empty backup.
-			if err == nil && f.filters.MatchedNoID() {
-				return errFindings
-			}
-			return err
+			return cmp.Or(err, findingsIf(f.filters.MatchedNoID()))
 		},
 	}
 	f.add(cmd)

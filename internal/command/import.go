@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // importFlags holds the flags of import-config.
@@ -21,10 +22,7 @@ type importFlags struct {
 
 func (a *app) importCommand() *cobra.Command {
 	var f importFlags
-	var conventions []string
-	for _, c := range topology.ConventionsAndCustom() {
-		conventions = append(conventions, string(c))
-	}
+	conventions := asStrings(topology.ConventionsAndCustom())
 	cmd := &cobra.Command{
 		Use:   "import-config {--vhost VHOST|--definitions FILE|" + strings.Join(selectorFlags(), "|") + "}",
 		Short: "Write Terraform configuration for existing queues",
@@ -84,8 +82,7 @@ The exit code is 1 if no queue can be imported.`,
 	cmd.Flags().StringVar(&f.Group, "consumer-group", "", "the consumer group, under a convention that has groups")
 	_ = cmd.RegisterFlagCompletionFunc("convention",
 		cobra.FixedCompletions(conventions, cobra.ShellCompDirectiveNoFileComp))
-	a.addConnectionFlags(cmd)
-	return cmd
+	return a.addConnectionFlags(cmd)
 }
 
 // printConfig prints generated Terraform configuration. If err is set, it only returns err.
@@ -132,8 +129,5 @@ func (a *app) printConfig(f *importconfig.File, err error) error {
 }
 
 func countNoun(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%s %ss", ops.FormatCount(n), noun)
+	return ops.FormatCount(n) + " " + plural.Of(n, noun, noun+"s")
 }

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -81,10 +80,7 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 			}
 			// A limit asks for a sample. Unacked messages are only noted, because a handler may be working on them.
 			isIncomplete := f.o.Limit == 0 && peek.Missed > int(*cmp.Or(peek.Unacked, new(int64)))
-			if f.filters.EvalErrors().Failed+peek.Lost > 0 || peek.IsIncomplete() || isIncomplete {
-				return errFindings
-			}
-			return nil
+			return findingsIf(f.filters.EvalErrors().Failed+peek.Lost > 0 || peek.IsIncomplete() || isIncomplete)
 		},
 	}
 	cmd.Flags().IntVar(&f.o.Limit, "limit", defaultInspectLimit, "maximum number of messages to show; 0 shows all")
@@ -126,50 +122,37 @@ func isBookkeepingHeader(name string) bool {
 }
 
 func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, routesByKey bool) {
-	id := v.ID
-	if id == "" {
-		id = "(no id)"
-	}
+	id := cmp.Or(v.ID, "(no id)")
 	a.printf("\n%s %s\n", a.styled(dim, fmt.Sprintf("#%d", n)), a.styled(bold, sanitize(id)))
 	t := table{indent: "   "}
-	addRow := func(name, text string) {
-		if text != "" {
-			t.add(cell{name, dim}, cell{text: sanitize(text)})
-		}
-	}
-	addRow("reason", v.Reason)
-	addRow("error", v.Error)
+	t.addField("reason", v.Reason)
+	t.addField("error", v.Error)
 	if v.Attempts > 0 {
-		addRow("attempts", ops.FormatCount(v.Attempts))
+		t.addField("attempts", ops.FormatCount(v.Attempts))
 	}
-	addRow("failed in", v.OriginalQueue)
+	t.addField("failed in", v.OriginalQueue)
 	switch {
 	case routesByKey && v.OriginalExchange == "":
-		addRow("published to", v.OriginalRoutingKey)
+		t.addField("published to", v.OriginalRoutingKey)
 	case v.Wait != nil && v.Wait.IsReported: // a replica does not report the exchange
-		addRow("routing key", v.OriginalRoutingKey)
+		t.addField("routing key", v.OriginalRoutingKey)
 	case v.OriginalExchange != "" || v.OriginalRoutingKey != "":
-		addRow("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
+		t.addField("published to", fmt.Sprintf("exchange %q, routing key %q", v.OriginalExchange, v.OriginalRoutingKey))
 	}
-	addRow("group", v.Group)
-	addTimeRow := func(name string, t *time.Time) {
-		if t != nil {
-			addRow(name, t.Format(time.RFC3339)+" ("+ageText(*t)+" ago)")
-		}
-	}
+	t.addField("group", v.Group)
 	if v.Wait != nil {
-		addRow("waits in", v.Wait.In)
-		addRow("due", dueText(v.Wait.DueAt))
+		t.addField("waits in", v.Wait.In)
+		t.addField("due", dueText(v.Wait.DueAt))
 	}
-	addTimeRow("failed at", v.FailedAt)
-	addTimeRow("first seen", v.FirstSeen)
-	addTimeRow("timestamp", v.Timestamp)
-	addRow("type", v.Type)
-	addRow("correlation", v.CorrelationID)
-	addRow("app", v.AppID)
+	t.addTime("failed at", v.FailedAt)
+	t.addTime("first seen", v.FirstSeen)
+	t.addTime("timestamp", v.Timestamp)
+	t.addField("type", v.Type)
+	t.addField("correlation", v.CorrelationID)
+	t.addField("app", v.AppID)
 	for _, name := range slices.Sorted(maps.Keys(v.Headers)) {
 		if !isBookkeepingHeader(name) {
-			addRow("header", name+" = "+ops.HeaderText(v.Headers[name]))
+			t.addField("header", name+" = "+ops.HeaderText(v.Headers[name]))
 		}
 	}
 	bodyInfo := strings.TrimSpace(v.ContentType + " " + v.ContentEncoding)
@@ -191,7 +174,7 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 	if v.Wait != nil && v.Wait.IsReported {
 		bodyInfo = "not reported by consumers"
 	}
-	addRow("body", bodyInfo)
+	t.addField("body", bodyInfo)
 	a.printf("%s", t.render(a))
 	for text := range strings.Lines(bodyText(body, full)) {
 		a.printf("   %s %s\n", a.styled(dim, "|"), sanitize(strings.TrimRight(text, "\r\n")))

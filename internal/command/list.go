@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -49,13 +50,7 @@ func (a *app) listCommand(kind failedQueueKind) *cobra.Command {
 				slices.SortStableFunc(rows, func(a, b ops.QueueRow) int { return ops.CompareDepth(a.Queue, b.Queue) })
 				a.logDiscoveryNotes()
 			}
-			if err := a.printList(rows, notes); err != nil {
-				return err
-			}
-			if anyMissing {
-				return errFindings
-			}
-			return nil
+			return cmp.Or(a.printList(rows, notes), findingsIf(anyMissing))
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -154,29 +155,20 @@ The exit code is 1 if a manifest is invalid, and 2 if a file cannot be read or i
 				if errors.As(err, new(topology.TooLargeError)) {
 					return fmt.Errorf("%s: %w", s.name(), err)
 				}
-				results[i] = result{File: s.file, Address: s.address, Topic: m.Topic, Valid: err == nil}
-				if err != nil {
-					results[i].Error = err.Error()
-					allValid = false
-				}
+				results[i] = result{File: s.file, Address: s.address, Topic: m.Topic, Valid: err == nil, Error: errorText(err)}
+				allValid = allValid && err == nil
 			}
 			if a.json() {
-				if err := a.printJSON(results); err != nil {
-					return err
-				}
-			} else {
-				for i, v := range results {
-					if v.Valid {
-						a.printf("%s: %s, topic %s\n", sanitize(sources[i].name()), a.styled(green, "valid"), sanitize(v.Topic))
-					} else {
-						a.printf("%s: %s: %s\n", sanitize(sources[i].name()), a.styled(red, "invalid"), sanitize(v.Error))
-					}
+				return cmp.Or(a.printJSON(results), findingsIf(!allValid))
+			}
+			for i, v := range results {
+				if v.Valid {
+					a.printf("%s: %s, topic %s\n", sanitize(sources[i].name()), a.styled(green, "valid"), sanitize(v.Topic))
+				} else {
+					a.printf("%s: %s: %s\n", sanitize(sources[i].name()), a.styled(red, "invalid"), sanitize(v.Error))
 				}
 			}
-			if !allValid {
-				return errFindings
-			}
-			return nil
+			return findingsIf(!allValid)
 		},
 	}
 }
@@ -248,22 +240,16 @@ If consumers need the new manifest, diff says when to redeploy them. In JSON thi
 				if needsRedeploy {
 					changes = append(changes, change{What: "redeploy", New: string(redeploy.Order), Meaning: redeploy.Advice})
 				}
-				if err := a.printJSON(changes); err != nil {
-					return err
-				}
-			} else {
-				a.printChanges(changes)
-				if needsRedeploy {
-					a.printf("\n%s\n", a.styled(yellow, "Consumers must be redeployed:"))
-					for line := range strings.SplitSeq(redeploy.Advice, "\n") {
-						a.printf("  %s\n", sanitize(line))
-					}
+				return cmp.Or(a.printJSON(changes), findingsIf(len(changes) > 0))
+			}
+			a.printChanges(changes)
+			if needsRedeploy {
+				a.printf("\n%s\n", a.styled(yellow, "Consumers must be redeployed:"))
+				for line := range strings.SplitSeq(redeploy.Advice, "\n") {
+					a.printf("  %s\n", sanitize(line))
 				}
 			}
-			if len(changes) > 0 {
-				return errFindings
-			}
-			return nil
+			return findingsIf(len(changes) > 0)
 		},
 	}
 }
@@ -389,11 +375,10 @@ func flatten(path string, value any, out map[string]string) {
 		return
 	}
 	for key, child := range tree {
-		childPath := key
 		if path != "" {
-			childPath = path + "." + key
+			key = path + "." + key
 		}
-		flatten(childPath, child, out)
+		flatten(key, child, out)
 	}
 }
 

@@ -15,10 +15,8 @@ import (
 
 func (a *app) permissionsCommand() *cobra.Command {
 	var role, user string
-	var roles, also []string
-	for _, r := range brokers.All.Roles() {
-		roles = append(roles, string(r))
-	}
+	var also []string
+	roles := asStrings(brokers.All.Roles())
 	cmd := &cobra.Command{
 		Use: "permissions --role ROLE MANIFEST...", Short: "Print the minimum permissions that a role needs",
 		Long: `Permissions prints the minimum permissions that a consumer, publisher or operator needs on a topic.

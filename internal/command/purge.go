@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -156,10 +157,7 @@ about 1,500 separate ranges in a partition.
 				a.printf("queue %s: %s %s%s\n%s",
 					sanitize(q.Name), purgeCountText(result), words.done, unackedClause(result), a.notes(notes))
 			}
-			if err == nil && (result.Missed+result.Lost+evalErrors.Failed > 0 || result.IsIncomplete()) {
-				return errFindings
-			}
-			return err
+			return cmp.Or(err, findingsIf(result.Missed+result.Lost+evalErrors.Failed > 0 || result.IsIncomplete()))
 		},
 	}
 	cmd.Flags().BoolVarP(&skipsPrompt, "yes", "y", false, "skip the confirmation prompt")

@@ -31,6 +31,14 @@ var ErrInterrupted = errors.New("interrupted by Ctrl-C or a signal")
 // problems.
 var errFindings = errors.New("findings")
 
+// findingsIf returns errFindings if there are problems, and otherwise nil.
+func findingsIf(hasProblems bool) error {
+	if hasProblems {
+		return errFindings
+	}
+	return nil
+}
+
 // Run runs the command line and returns the exit code.
 func Run(ctx context.Context, version string, args []string, std Streams) int {
 	return newApp(version, std).run(ctx, args)
@@ -135,7 +143,6 @@ func (a *app) root() *cobra.Command {
   redeliver status --watch orders.json
   redeliver dlq replay orders.json --dry-run`,
 		Version: a.version, SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
-		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: false},
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if !slices.Contains(outputFormats, a.output) {
 				return usagef("--output %q is not valid: use one of %s", a.output, strings.Join(outputFormats, ", "))

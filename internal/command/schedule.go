@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,10 +26,7 @@ type policyFlags struct {
 func (a *app) scheduleCommand() *cobra.Command {
 	var p policyFlags
 	var handler string
-	strategies := make([]string, len(topology.Strategies()))
-	for i, s := range topology.Strategies() {
-		strategies[i] = string(s)
-	}
+	strategies := asStrings(topology.Strategies())
 	cmd := &cobra.Command{
 		Use: "plan-schedule [MANIFEST]", Short: "Show when each retry would happen",
 		Long: `Plan-schedule lists the retries of a message that always fails. It takes the retry policy from a
@@ -40,12 +38,7 @@ hold queues. Use --handler to add the time that the handler takes.`,
 		Example: `  redeliver plan-schedule orders.json
   redeliver plan-schedule --strategy in_place --max-retries 5 --delays 5s,30s,2m
   redeliver plan-schedule --exponential 1s,5m --max-retries 8 --handler 2s`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return usagef("too many arguments: got %d, expected at most 1", len(args))
-			}
-			return nil
-		},
+		Args: manifestArgs(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var m topology.Manifest
 			var err error
@@ -157,12 +150,9 @@ func exponentialDelays(attempts int, text string) ([]time.Duration, error) {
 	if !ok {
 		return nil, usagef("--exponential %q: write SHORTEST,LONGEST, such as 1s,5m", text)
 	}
-	shortest, err := topology.ParseDuration(first)
-	if err != nil {
-		return nil, usagef("--exponential: %w", err)
-	}
-	longest, err := topology.ParseDuration(last)
-	if err != nil {
+	shortest, firstErr := topology.ParseDuration(first)
+	longest, lastErr := topology.ParseDuration(last)
+	if err := cmp.Or(firstErr, lastErr); err != nil {
 		return nil, usagef("--exponential: %w", err)
 	}
 	schedule, err := topology.Exponential(attempts, shortest, longest)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -86,18 +87,10 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 			if err != nil {
 				return err
 			}
-			if err := a.printStatuses(statuses); err != nil {
-				return err
-			}
-			if len(a.scope.latest.Notes) > 0 {
-				return errFindings
-			}
-			for _, v := range statuses {
-				if len(v.NeedsAttention) > 0 || len(v.Unchecked) > 0 {
-					return errFindings
-				}
-			}
-			return nil
+			hasProblems := len(a.scope.latest.Notes) > 0 || slices.ContainsFunc(statuses, func(v ops.Status) bool {
+				return len(v.NeedsAttention) > 0 || len(v.Unchecked) > 0
+			})
+			return cmp.Or(a.printStatuses(statuses), findingsIf(hasProblems))
 		},
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh until interrupted")

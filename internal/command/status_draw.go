@@ -25,15 +25,11 @@ func (a *app) drawStatuses(statuses []ops.Status) string {
 	if a.scope.coversAllTopics {
 		return a.drawOverview(statuses) + a.drawNotes(statuses)
 	}
-	var b strings.Builder
-	for i, v := range statuses {
-		if i > 0 {
-			b.WriteString("\n")
-		}
-		b.WriteString(a.drawStatus(v))
+	var drawings []string
+	for _, v := range statuses {
+		drawings = append(drawings, a.drawStatus(v))
 	}
-	b.WriteString(a.drawNotes(statuses))
-	return b.String()
+	return strings.Join(drawings, "\n") + a.drawNotes(statuses)
 }
 
 // drawNotes draws the notes of all topics.

@@ -1,11 +1,11 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -81,10 +81,7 @@ purge. The id includes the choice of --by. With body.FIELD, repeat the schema fl
 					plural.Of(len(v.Groups), "group", "groups"))
 				a.printGroups(kind, v.Summary, top, len(by) > 0, f.o.Filter != nil || f.o.Limit > 0)
 			}
-			if err == nil && (v.Missed+v.Lost+v.Failed > 0 || v.IsIncomplete()) {
-				return errFindings
-			}
-			return err
+			return cmp.Or(err, findingsIf(v.Missed+v.Lost+v.Failed > 0 || v.IsIncomplete()))
 		},
 	}
 	cmd.Flags().IntVar(&top, "top", defaultGroups, "number of groups to print; 0 prints all, and JSON always has all")
@@ -101,39 +98,34 @@ func (a *app) printGroups(kind failedQueueKind, s ops.Summary, top int, hasCusto
 	for _, g := range groups {
 		a.printf("\n%s  %s (%.0f%%)\n", a.styled(bold, g.ID), ops.MessageCount(g.Count), 100*float64(g.Count)/float64(s.Matched))
 		t := table{indent: "   "}
-		addRow := func(name, text string) {
-			if text != "" {
-				t.add(cell{name, dim}, cell{text: sanitize(text)})
-			}
-		}
 		if !hasCustomGrouping && g.Cause+g.Error == "" {
 			g.Cause = "not recorded"
 		} else if g.Cause+g.Error+g.Source+g.RoutingKey+g.Type == "" && len(g.Headers)+len(g.Body) == 0 {
-			addRow("value", "not recorded")
+			t.addField("value", "not recorded")
 		}
-		addRow("cause", g.Cause)
-		addRow("error", g.Error)
+		t.addField("cause", g.Cause)
+		t.addField("error", g.Error)
 		if g.Example != g.Error {
-			addRow("example", g.Example)
+			t.addField("example", g.Example)
 		}
-		addRow("failed in", g.Source)
-		addRow("routing key", g.RoutingKey)
-		addRow("type", g.Type)
+		t.addField("failed in", g.Source)
+		t.addField("routing key", g.RoutingKey)
+		t.addField("type", g.Type)
 		for _, name := range slices.Sorted(maps.Keys(g.Headers)) {
-			addRow("header", name+" = "+g.Headers[name])
+			t.addField("header", name+" = "+g.Headers[name])
 		}
 		for _, name := range slices.Sorted(maps.Keys(g.Body)) {
-			addRow("field", name+" = "+g.Body[name])
+			t.addField("field", name+" = "+g.Body[name])
 		}
 		if w := g.Waits; w != nil {
-			addRow("attempts", rangeText(w.MinAttempts, w.MaxAttempts))
-			addRow("next due", dueText(w.NextDue))
+			t.addField("attempts", rangeText(w.MinAttempts, w.MaxAttempts))
+			t.addField("next due", dueText(w.NextDue))
 			if g.Count > 1 {
-				addRow("last due", dueText(w.LastDue))
+				t.addField("last due", dueText(w.LastDue))
 			}
 		} else if g.First != nil {
-			addRow("first", g.First.Format(time.RFC3339)+" ("+ageText(*g.First)+" ago)")
-			addRow("last", g.Last.Format(time.RFC3339)+" ("+ageText(*g.Last)+" ago)")
+			t.addTime("first", g.First)
+			t.addTime("last", g.Last)
 		}
 		a.printf("%s", t.render(a))
 	}

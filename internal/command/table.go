@@ -3,6 +3,7 @@ package command
 import (
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -32,6 +33,20 @@ type table struct {
 }
 
 func (t *table) add(row ...cell) { t.rows = append(t.rows, row) }
+
+// addField adds a row with a name and a value, unless the value is empty.
+func (t *table) addField(name, text string) {
+	if text != "" {
+		t.add(cell{name, dim}, cell{text: sanitize(text)})
+	}
+}
+
+// addTime adds a field with a time and its age, unless the time is nil.
+func (t *table) addTime(name string, at *time.Time) {
+	if at != nil {
+		t.addField(name, at.Format(time.RFC3339)+" ("+ageText(*at)+" ago)")
+	}
+}
 
 // render returns the table as text. Every line ends with a newline.
 func (t *table) render(a *app) string {
@@ -82,25 +97,15 @@ func (t *table) render(a *app) string {
 // which could start an escape sequence, with its Unicode control picture, and any other unprintable character with
 // U+FFFD.
 func sanitize(text string) string {
-	isPrintable := true
-	for _, r := range text {
-		isPrintable = isPrintable && unicode.IsPrint(r) && r != utf8.RuneError
-	}
-	if isPrintable {
-		return text
-	}
-	var b strings.Builder
-	for _, r := range text {
+	return strings.Map(func(r rune) rune {
 		switch {
 		case r < 0x20:
-			b.WriteRune('\u2400' + r)
+			return '\u2400' + r
 		case r == 0x7f:
-			b.WriteRune('\u2421')
+			return '\u2421'
 		case unicode.IsPrint(r):
-			b.WriteRune(r)
-		default:
-			b.WriteRune('\ufffd')
+			return r
 		}
-	}
-	return b.String()
+		return '\ufffd'
+	}, text)
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -86,24 +87,18 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 		views[i] = ops.NewVerifyView(r)
 	}
 	if a.json() {
-		if err := a.printJSON(views); err != nil {
-			return err
-		}
-	} else {
-		var notes []string
-		for i, r := range reports {
-			if i > 0 {
-				a.printf("\n")
-			}
-			a.printReport(brokers.All.Location(manifests[i]), r, showAll)
-			notes = append(notes, r.Notes...)
-		}
-		a.printf("%s", a.notes(notes))
+		return cmp.Or(a.printJSON(views), findingsIf(!allMatch))
 	}
-	if !allMatch {
-		return errFindings
+	var notes []string
+	for i, r := range reports {
+		if i > 0 {
+			a.printf("\n")
+		}
+		a.printReport(brokers.All.Location(manifests[i]), r, showAll)
+		notes = append(notes, r.Notes...)
 	}
-	return nil
+	a.printf("%s", a.notes(notes))
+	return findingsIf(!allMatch)
 }
 
 var statusStyles = map[verify.Status]style{
