@@ -1,7 +1,8 @@
 package memory
 
 import (
-	"container/heap"
+	"cmp"
+	"slices"
 	"sync"
 	"time"
 )
@@ -10,7 +11,7 @@ import (
 type clock struct {
 	mu     sync.Mutex
 	now    time.Time
-	events eventHeap
+	events []*event // sorted by compareEvents
 	// sequence is the latest event's sequence number. Events that are due at the same time fire in that order.
 	sequence uint64
 	// isRealTime is true if the clock delegates to package time, which a test may have replaced with testing/synctest.
@@ -24,8 +25,10 @@ type event struct {
 	at       time.Time
 	sequence uint64
 	fire     func()
-	// index is the event's place in the heap, -1 when it is no longer there.
-	index int
+}
+
+func compareEvents(a, b *event) int {
+	return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.sequence, b.sequence))
 }
 
 func (c *clock) Now() time.Time {
@@ -41,13 +44,14 @@ func (c *clock) Now() time.Time {
 func (c *clock) at(at time.Time, fire func()) *event {
 	if c.isRealTime && !c.takesTurns() {
 		time.AfterFunc(time.Until(at), fire)
-		return &event{index: -1}
+		return &event{}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sequence++
 	e := &event{at: at, sequence: c.sequence, fire: fire}
-	heap.Push(&c.events, e)
+	i, _ := slices.BinarySearchFunc(c.events, e, compareEvents)
+	c.events = slices.Insert(c.events, i, e)
 	select {
 	case c.scheduled <- struct{}{}:
 	default:
@@ -59,11 +63,11 @@ func (c *clock) at(at time.Time, fire func()) *event {
 func (c *clock) cancel(e *event) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e == nil || e.index < 0 {
-		return false
+	i, isPending := slices.BinarySearchFunc(c.events, e, compareEvents)
+	if isPending {
+		c.events = slices.Delete(c.events, i, i+1)
 	}
-	heap.Remove(&c.events, e.index)
-	return true
+	return isPending
 }
 
 // step moves the clock to the next event and fires it. If no event is due by limit, it moves the clock to limit and
@@ -77,7 +81,8 @@ func (c *clock) step(limit time.Time) bool {
 		c.mu.Unlock()
 		return false
 	}
-	e := heap.Pop(&c.events).(*event)
+	e := c.events[0]
+	c.events[0], c.events = nil, c.events[1:]
 	if e.at.After(c.now) {
 		c.now = e.at
 	}
@@ -100,37 +105,4 @@ func (c *clock) next() (at time.Time, ok bool) {
 func (c *clock) AfterFunc(d time.Duration, f func()) (stop func() bool) {
 	e := c.at(c.Now().Add(d), f)
 	return func() bool { return c.cancel(e) }
-}
-
-// eventHeap orders events; it implements heap.Interface.
-type eventHeap []*event
-
-func (h eventHeap) Len() int { return len(h) }
-func (h eventHeap) Less(i, j int) bool {
-	if h[i].at.Equal(h[j].at) {
-		return h[i].sequence < h[j].sequence
-	}
-	return h[i].at.Before(h[j].at)
-}
-
-func (h eventHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].index, h[j].index = i, j
-}
-
-// Push implements heap.Interface.
-func (h *eventHeap) Push(x any) {
-	e := x.(*event)
-	e.index = len(*h)
-	*h = append(*h, e)
-}
-
-// Pop implements heap.Interface.
-func (h *eventHeap) Pop() any {
-	old := *h
-	e := old[len(old)-1]
-	old[len(old)-1] = nil
-	*h = old[:len(old)-1]
-	e.index = -1
-	return e
 }
