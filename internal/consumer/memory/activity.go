@@ -36,12 +36,10 @@ func (a *activity) wait(timeout time.Duration) bool {
 	}
 	idle := a.idle
 	a.mu.Unlock()
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
 	select {
 	case <-idle:
 		return true
-	case <-timer.C:
+	case <-time.After(timeout):
 		return false
 	}
 }

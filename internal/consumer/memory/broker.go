@@ -266,14 +266,8 @@ func (b *Broker) find(name string) (*queue, error) {
 }
 
 // Messages returns all messages of a queue in arrival order, including unacked messages.
-func (b *Broker) Messages(queue string) ([]redeliver.Message, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	q, err := b.find(queue)
-	if err != nil {
-		return nil, err
-	}
-	return snapshots(q, q.all()), nil
+func (b *Broker) Messages(name string) ([]redeliver.Message, error) {
+	return b.snapshots(name, (*queue).all)
 }
 
 // Depth counts a queue's messages, including unacked ones.
@@ -291,22 +285,22 @@ func (b *Broker) Depth(queue string) (n int) {
 }
 
 // InFlight returns a queue's unacked messages, and its requeued messages that wait for a delay.
-func (b *Broker) InFlight(queue string) ([]redeliver.Message, error) {
+func (b *Broker) InFlight(name string) ([]redeliver.Message, error) {
+	return b.snapshots(name, (*queue).inFlight)
+}
+
+func (b *Broker) snapshots(name string, list func(*queue) []*message) ([]redeliver.Message, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	q, err := b.find(queue)
+	q, err := b.find(name)
 	if err != nil {
 		return nil, err
 	}
-	return snapshots(q, q.inFlight()), nil
-}
-
-func snapshots(q *queue, msgs []*message) []redeliver.Message {
-	result := make([]redeliver.Message, len(msgs))
-	for i, m := range msgs {
-		result[i] = q.snapshot(m)
+	result := []redeliver.Message{}
+	for _, m := range list(q) {
+		result = append(result, q.snapshot(m))
 	}
-	return result
+	return result, nil
 }
 
 // Remove deletes a queue with its messages, as an operator would.

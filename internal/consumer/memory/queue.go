@@ -2,6 +2,7 @@ package memory
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -173,25 +174,15 @@ func (q *queue) nextReceiver() *session {
 
 // inFlight returns the unsettled and the delayed messages.
 func (q *queue) inFlight() []*message {
-	var all []*message
+	all := slices.Collect(maps.Keys(q.waiting))
 	for _, s := range q.sessions {
-		for _, m := range s.unsettled {
-			all = append(all, m)
-		}
-	}
-	for m := range q.waiting {
-		all = append(all, m)
+		all = slices.AppendSeq(all, maps.Values(s.unsettled))
 	}
 	return sortByArrival(all)
 }
 
 func (q *queue) all() []*message {
-	all := append(q.inFlight(), q.requeued...)
-	all = append(all, q.ready...)
-	for m := range q.unroutable {
-		all = append(all, m)
-	}
-	return sortByArrival(all)
+	return sortByArrival(slices.Concat(q.inFlight(), q.requeued, q.ready, slices.Collect(maps.Keys(q.unroutable))))
 }
 
 func sortByArrival(msgs []*message) []*message {

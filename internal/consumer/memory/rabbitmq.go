@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -213,10 +214,7 @@ func (r *rabbitMQ) deadLetter(m *message, reason string) {
 	if !r.hasDeadRoute {
 		return
 	}
-	key := r.deadKey
-	if key == "" {
-		key = m.RoutingKey
-	}
+	key := cmp.Or(r.deadKey, m.RoutingKey)
 	targets := r.broker.route(r.deadExchange, key)
 	if len(targets) == 0 {
 		if r.isAtLeastOnce { // it tries again later
