@@ -53,7 +53,7 @@ func (s *lambdaSession) Settle(d *consumer.Delivery, verb consumer.Verb, after t
 
 // Flush implements consumer.BatchSession.
 func (s *lambdaSession) Flush(ctx context.Context) {
-	s.takeAcked(func(l *lease) { s.deletes.add(l, false) })
+	s.takeAcked(func(l *lease) { s.deletes.add(&settlement{lease: l}, false) })
 	s.session.Flush(ctx)
 }
 

@@ -23,11 +23,10 @@ type batcher[E any] struct {
 	send    func([]E) // returns when every entry has succeeded, failed or timed out
 	slots   chan struct{}
 
-	mu         sync.Mutex
-	idle       sync.Cond
-	waiting    []E
-	timer      *time.Timer
-	isTimerSet bool
+	mu      sync.Mutex
+	idle    sync.Cond
+	waiting []E
+	timer   *time.Timer
 	// pending counts the entries that are waiting or being sent.
 	pending int
 }
@@ -49,8 +48,7 @@ func (b *batcher[E]) add(e E, flushNow bool) {
 	switch {
 	case flushNow || b.maxWait == 0 || len(b.waiting) >= sqsapi.BatchMax:
 		b.flushLocked()
-	case !b.isTimerSet:
-		b.isTimerSet = true
+	case len(b.waiting) == 1:
 		b.timer.Reset(b.maxWait)
 	}
 }
@@ -64,13 +62,9 @@ func (b *batcher[E]) flush() {
 
 // flushLocked is flush with b.mu held.
 func (b *batcher[E]) flushLocked() {
-	b.isTimerSet = false
 	b.timer.Stop()
-	for len(b.waiting) > 0 {
-		n := min(len(b.waiting), sqsapi.BatchMax)
-		batch := b.waiting[:n:n]
-		b.waiting = b.waiting[n:]
-		go b.sendBatch(batch)
+	if len(b.waiting) > 0 {
+		go b.sendBatch(b.waiting)
 	}
 	b.waiting = nil
 }

@@ -52,30 +52,14 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 
 // CheckSettling returns a *redeliver.BindError if the caller cannot delete messages or change their visibility.
 func (b *Broker) CheckSettling(ctx context.Context) error {
-	if err := b.checkDelete(ctx); err != nil {
+	probe := []*settlement{{lease: &lease{message: &types.Message{ReceiptHandle: new(invalidHandle)}}}}
+	if _, err := b.requestDelete(ctx, probe); probeError(err) != nil {
 		return b.bindError(b.cfg.Queue, sqstopology.ActionDelete, err)
 	}
-	if err := b.checkChangeVisibility(ctx); err != nil {
+	if _, err := b.requestVisibility(ctx, probe); probeError(err) != nil {
 		return b.bindError(b.cfg.Queue, sqstopology.ActionChangeVisibility, err)
 	}
 	return nil
-}
-
-// checkDelete tests the permission to delete. An error about the invalid handle counts as success.
-func (b *Broker) checkDelete(ctx context.Context) error {
-	handle := invalidHandle
-	_, err := b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
-		QueueUrl: &b.cfg.Queue.URL, Entries: []types.DeleteMessageBatchRequestEntry{{Id: entryID(0), ReceiptHandle: &handle}},
-	}, sqsapi.WithoutRetries)
-	return probeError(err)
-}
-
-func (b *Broker) checkChangeVisibility(ctx context.Context) error {
-	handle := invalidHandle
-	_, err := b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
-		QueueUrl: &b.cfg.Queue.URL, Entries: []types.ChangeMessageVisibilityBatchRequestEntry{{Id: entryID(0), ReceiptHandle: &handle}},
-	}, sqsapi.WithoutRetries)
-	return probeError(err)
 }
 
 // probeError filters the error of a deliberately invalid request. It returns err only if access was denied, the queue

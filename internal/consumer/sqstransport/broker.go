@@ -1,6 +1,7 @@
 package sqstransport
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -69,9 +70,7 @@ const minVisibility = 5 * time.Second
 // NewBroker returns the transport for a queue. It makes no request.
 func NewBroker(cfg Config) *Broker {
 	visibility := sqstopology.Attributes(cfg.Queue.Attributes).VisibilityTimeout()
-	if visibility == 0 {
-		visibility = sqstopology.DefaultVisibilityTimeout
-	}
+	visibility = cmp.Or(visibility, sqstopology.DefaultVisibilityTimeout)
 	b := &Broker{
 		cfg: cfg, fifo: cfg.Queue.Type == sqstopology.FIFO, visibility: max(visibility, minVisibility),
 		redrives: newPendingRedrives(), waitingRetries: new(atomic.Int64),
@@ -136,9 +135,7 @@ func (b *Broker) streaksFor(p *failureStreak, err error) []*failureStreak {
 func (b *Broker) recordSuccess(p *failureStreak) {
 	b.healthMu.Lock()
 	defer b.healthMu.Unlock()
-	if !p.since.IsZero() {
-		*p = failureStreak{}
-	}
+	*p = failureStreak{}
 }
 
 // Monitor implements consumer.Monitor.

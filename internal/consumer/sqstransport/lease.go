@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
@@ -40,7 +40,7 @@ type lease struct {
 	// isRenewing is true while a request to extend the lease is in flight. deferredChange is a visibility change that
 	// waits for that request, which could otherwise overtake and undo the change.
 	isRenewing     bool
-	deferredChange *visibilityChange
+	deferredChange *settlement
 	// awaitsRedrive is true if the message failed permanently. It is released (made visible again), for the redrive
 	// policy to move, once the session has no other message of its group.
 	awaitsRedrive bool
@@ -112,7 +112,7 @@ func (s *session) lose(l *lease) {
 			l.cancel(redeliver.ErrLeaseLost)
 		}
 		if l.isUsable(time.Now()) {
-			s.queueChange(&visibilityChange{lease: l}, false)
+			s.queueChange(&settlement{lease: l}, false)
 		}
 	}
 }
@@ -210,13 +210,11 @@ func (s *session) renew(leases []*lease) {
 		s.endRenewal(l)
 		return true
 	})
-	entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(leases))
-	extensions := make([]time.Duration, len(leases))
+	extensions := make([]*settlement, len(leases))
 	timeLeft := sqstopology.MaxVisibility
 	for i, l := range leases {
 		timeLeft = min(timeLeft, l.expiresAt.Sub(now))
-		extensions[i] = s.extension(l, now)
-		entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: entryID(i), ReceiptHandle: l.message.ReceiptHandle, VisibilityTimeout: sqsapi.Seconds(extensions[i])}
+		extensions[i] = &settlement{lease: l, after: s.extension(l, now)}
 	}
 	s.mu.Unlock()
 	if len(leases) == 0 {
@@ -224,19 +222,15 @@ func (s *session) renew(leases []*lease) {
 	}
 	ctx, cancel := context.WithTimeout(s.extendCtx, requestTimeout(timeLeft))
 	defer cancel()
-	out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
-		QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
-	}, sqsapi.WithoutRetries)
+	failed, err := s.b.requestVisibility(ctx, extensions)
 	if err != nil && s.extendCtx.Err() == nil {
 		s.b.recordFailure(&s.b.settleFailures, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	failures := make(map[int]types.BatchResultErrorEntry)
-	if err == nil {
-		for _, f := range out.Failed {
-			failures[entryIndex(f.Id)] = f
-		}
+	for _, f := range failed {
+		failures[entryIndex(f.Id)] = f
 	}
 	for i, l := range leases {
 		s.endRenewal(l)
@@ -244,7 +238,7 @@ func (s *session) renew(leases []*lease) {
 			continue
 		}
 		if f, hasFailed := failures[i]; !hasFailed {
-			s.extend(l, now, extensions[i])
+			s.extend(l, now, extensions[i].after)
 		} else if err := sqsapi.EntryError(f); sqsapi.IsRetryableEntry(f) {
 			s.b.recordFailure(&s.b.settleFailures, err)
 		} else if s.ackedLeases[l.tag] == nil {
@@ -281,7 +275,7 @@ func (s *session) endRenewal(l *lease) {
 }
 
 // queueChange queues a visibility change, or defers it until the lease's renewal has ended. s.mu is held.
-func (s *session) queueChange(c *visibilityChange, flushNow bool) {
+func (s *session) queueChange(c *settlement, flushNow bool) {
 	if c.isRenewing {
 		c.deferredChange = c
 		return
@@ -289,9 +283,4 @@ func (s *session) queueChange(c *visibilityChange, flushNow bool) {
 	s.changes.add(c, flushNow)
 }
 
-func (l *lease) id() string {
-	if l.message.MessageId == nil {
-		return ""
-	}
-	return *l.message.MessageId
-}
+func (l *lease) id() string { return aws.ToString(l.message.MessageId) }

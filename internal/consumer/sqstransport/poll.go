@@ -111,20 +111,17 @@ func (s *session) reserve() (n int, ok bool) {
 			since = time.Now()
 			defer time.AfterFunc(linger, s.wake).Stop()
 		case time.Since(since) >= linger:
-			return s.addReservation(s.freeCapacity())
+			n = s.freeCapacity()
+			s.reserved += n
+			return n, true
 		}
 		s.stateChanged.Wait()
 	}
 	if s.stopped {
 		return 0, false
 	}
-	return s.addReservation(s.batchSize)
-}
-
-// addReservation reserves capacity for n messages. s.mu is held.
-func (s *session) addReservation(n int) (int, bool) {
-	s.reserved += n
-	return n, true
+	s.reserved += s.batchSize
+	return s.batchSize, true
 }
 
 // freeCapacity returns how many more messages the session can take. It returns 0 if too many settlements are still

@@ -1,6 +1,7 @@
 package sqstransport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -185,10 +186,7 @@ func (p *Publisher) request(queue topology.ManifestQueue, batch []*pendingCopy) 
 	}
 	results := make([]error, len(batch))
 	for i := range results {
-		results[i] = errUnconfirmed
-		if err != nil {
-			results[i] = err
-		}
+		results[i] = cmp.Or(err, errUnconfirmed)
 		if sqsapi.IsBatchTooLong(err) {
 			results[i] = fmt.Errorf("%w: %w", consumer.ErrUnpublishable, err)
 		}

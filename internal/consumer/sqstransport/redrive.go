@@ -105,7 +105,7 @@ func (s *session) releaseFailed(group string, single *lease) {
 	for _, l := range failedLeases {
 		s.drop(l)
 		s.b.redrives.add(l.id(), l.receiveCount, now) // refresh the entry, which may have expired meanwhile
-		s.queueChange(&visibilityChange{lease: l, after: s.b.redriveDelay(l, now)}, s.b.fifo)
+		s.queueChange(&settlement{lease: l, after: s.b.redriveDelay(l, now)}, s.b.fifo)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,8 +23,8 @@ type session struct {
 	// prefetch is how many messages it may have, and batchSize is how many it asks for at a time.
 	prefetch, batchSize int
 
-	deletes *batcher[*lease]
-	changes *batcher[*visibilityChange]
+	deletes *batcher[*settlement]
+	changes *batcher[*settlement]
 	// unsent counts the settlements that did not get through.
 	unsent atomic.Int64
 
@@ -32,9 +33,10 @@ type session struct {
 	backoffCtx, pollCtx, extendCtx, settleCtx             context.Context //nolint:containedctx // session lifetimes
 	stopBackoff, stopPolling, stopExtending, stopSettling context.CancelFunc
 
-	inbox   chan *lease // closed when nothing more comes
-	ended   chan struct{}
-	endOnce sync.Once
+	inbox chan *lease // closed when nothing more comes
+	// endCtx is cancelled by the error that ends the subscription.
+	endCtx  context.Context //nolint:containedctx // a session lifetime
+	endWith context.CancelCauseFunc
 
 	mu           sync.Mutex
 	stateChanged sync.Cond
@@ -50,7 +52,6 @@ type session struct {
 	stopped  bool
 	paused   bool
 	closed   bool
-	endErr   error
 }
 
 var (
@@ -73,7 +74,7 @@ func (s *session) Resize(w consumer.Window) {
 func newSession(b *Broker, prefetch int) *session {
 	s := &session{
 		b: b, prefetch: prefetch, batchSize: min(prefetch, sqsapi.BatchMax),
-		inbox: make(chan *lease, max(prefetch, maxWindow)), ended: make(chan struct{}),
+		inbox:  make(chan *lease, max(prefetch, maxWindow)),
 		leases: make(map[uint64]*lease), ackedLeases: make(map[uint64]*lease),
 	}
 	s.stateChanged.L = &s.mu
@@ -81,6 +82,7 @@ func newSession(b *Broker, prefetch int) *session {
 	s.pollCtx, s.stopPolling = context.WithCancel(context.Background())
 	s.extendCtx, s.stopExtending = context.WithCancel(context.Background())
 	s.settleCtx, s.stopSettling = context.WithCancel(context.Background())
+	s.endCtx, s.endWith = context.WithCancelCause(context.Background())
 	maxWait := flushAfter
 	if b.fifo {
 		maxWait = flushGroupAfter
@@ -94,18 +96,12 @@ func newSession(b *Broker, prefetch int) *session {
 
 // Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
-	for {
+	for s.endCtx.Err() == nil {
 		select {
-		case <-s.ended:
-			return s.endError()
-		default:
-		}
-		select {
-		case <-s.ended:
-			return s.endError()
+		case <-s.endCtx.Done():
 		case l, more := <-s.inbox:
 			if !more {
-				return cmp.Or(s.endError(), io.EOF) // an error closes the inbox too
+				return cmp.Or(context.Cause(s.endCtx), io.EOF) // an error closes the inbox too
 			}
 			*d = consumer.Delivery{Message: MessageOf(l.message), Count: l.receiveCount - 1, Tag: l.tag, Received: l.receivedAt}
 			if !s.Lost(d) {
@@ -114,23 +110,13 @@ func (s *session) Receive(d *consumer.Delivery) error {
 			s.wake() // skipping the lost message freed capacity
 		}
 	}
-}
-
-func (s *session) endError() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.endErr
+	return context.Cause(s.endCtx)
 }
 
 // end ends the subscription because of an error.
 func (s *session) end(reason error) {
-	s.endOnce.Do(func() {
-		s.mu.Lock()
-		s.endErr = reason
-		s.mu.Unlock()
-		close(s.ended)
-		s.stopNewPolls()
-	})
+	s.endWith(reason)
+	s.stopNewPolls()
 }
 
 // errClosed is returned for settlements after Close.
@@ -162,9 +148,9 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	switch verb {
 	case consumer.VerbAck:
 		s.ackedLeases[l.tag] = l
-		s.deletes.add(l, flushNow)
+		s.deletes.add(&settlement{lease: l}, flushNow)
 	default:
-		s.queueChange(&visibilityChange{lease: l, after: after}, flushNow)
+		s.queueChange(&settlement{lease: l, after: after}, flushNow)
 	}
 	if flushNow {
 		s.deletes.flush()
@@ -197,12 +183,10 @@ func (s *session) Stop(ctx context.Context) error {
 func (s *session) Close(ctx context.Context) error {
 	err := s.Stop(ctx)
 	s.mu.Lock()
-	unsettled := make([]*lease, 0, len(s.leases))
+	var unsettled []*lease
 	if !s.closed {
 		s.closed = true
-		for _, l := range s.leases {
-			unsettled = append(unsettled, l)
-		}
+		unsettled = slices.Collect(maps.Values(s.leases))
 	}
 	defer context.AfterFunc(ctx, s.wake)()
 	for s.renewals > 0 && ctx.Err() == nil { // a renewal in flight would undo the releases below
@@ -211,7 +195,7 @@ func (s *session) Close(ctx context.Context) error {
 	slices.SortFunc(unsettled, func(a, b *lease) int { return cmp.Compare(b.tag, a.tag) })
 	for _, l := range unsettled {
 		s.drop(l)
-		s.queueChange(&visibilityChange{lease: l}, false)
+		s.queueChange(&settlement{lease: l}, false)
 		if l.cancel != nil {
 			l.cancel(redeliver.ErrLeaseLost)
 		}

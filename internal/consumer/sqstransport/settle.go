@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
@@ -14,94 +15,78 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
-// visibilityChange is a message to be made visible after a while.
-type visibilityChange struct {
+// settlement is a message to be deleted, or to be made visible after a while.
+type settlement struct {
 	*lease
 	after time.Duration
 }
 
 // entryID returns the id of a batch entry, which is its index.
-func entryID(i int) *string {
-	id := strconv.Itoa(i)
-	return &id
-}
+func entryID(i int) *string { return aws.String(strconv.Itoa(i)) }
 
 func entryIndex(id *string) int {
-	if id == nil {
-		return -1
-	}
-	i, err := strconv.Atoi(*id)
+	i, err := strconv.Atoi(aws.ToString(id))
 	if err != nil {
 		return -1
 	}
 	return i
 }
 
-// batchResult is the result of a batch request: an error for the whole batch, or the failed entries.
-type batchResult struct {
-	err    error
-	failed []types.BatchResultErrorEntry
+// requestDelete makes one request, and returns its failed entries.
+func (b *Broker) requestDelete(ctx context.Context, batch []*settlement) ([]types.BatchResultErrorEntry, error) {
+	entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
+	for i, e := range batch {
+		entries[i] = types.DeleteMessageBatchRequestEntry{Id: entryID(i), ReceiptHandle: e.message.ReceiptHandle}
+	}
+	out, err := b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
+		QueueUrl: &b.cfg.Queue.URL, Entries: entries,
+	}, sqsapi.WithoutRetries)
+	if err != nil {
+		return nil, err
+	}
+	return out.Failed, nil
+}
+
+// requestVisibility makes one request, and returns its failed entries.
+func (b *Broker) requestVisibility(ctx context.Context, batch []*settlement) ([]types.BatchResultErrorEntry, error) {
+	entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
+	for i, e := range batch {
+		entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{
+			Id: entryID(i), ReceiptHandle: e.message.ReceiptHandle, VisibilityTimeout: sqsapi.Seconds(e.after),
+		}
+	}
+	out, err := b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
+		QueueUrl: &b.cfg.Queue.URL, Entries: entries,
+	}, sqsapi.WithoutRetries)
+	if err != nil {
+		return nil, err
+	}
+	return out.Failed, nil
 }
 
 // deleteMessages deletes messages.
-func (s *session) deleteMessages(batch []*lease) {
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, l := range batch {
-			delete(s.ackedLeases, l.tag)
-		}
-		s.stateChanged.Broadcast() // pollers wait while too many settlements are pending
-	}()
-	sendWithRetries(s, batch, func(l *lease) *lease { return l }, nil, &s.unsent,
-		func(ctx context.Context, batch []*lease) batchResult {
-			entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
-			for i, l := range batch {
-				entries[i] = types.DeleteMessageBatchRequestEntry{Id: entryID(i), ReceiptHandle: l.message.ReceiptHandle}
-			}
-			out, err := s.b.cfg.Client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{
-				QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
-			}, sqsapi.WithoutRetries)
-			if err != nil {
-				return batchResult{err: err}
-			}
-			return batchResult{failed: out.Failed}
-		})
+func (s *session) deleteMessages(batch []*settlement) {
+	s.sendWithRetries(batch, &s.unsent, s.b.requestDelete)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range batch {
+		delete(s.ackedLeases, l.tag)
+	}
+	s.stateChanged.Broadcast() // pollers wait while too many settlements are pending
 }
 
 // release makes messages visible, at once or after a while.
-func (s *session) release(batch []*visibilityChange) {
+func (s *session) release(batch []*settlement) {
 	defer s.wake()
-	done := func(c *visibilityChange) {
-		if waiting := s.b.waitingRetries; c.after > 0 {
-			waiting.Add(1)
-			time.AfterFunc(c.after, func() { waiting.Add(-1) })
-		}
-	}
 	var unsent atomic.Int64 // ignored: SQS redelivers the messages even if the release fails
-	sendWithRetries(s, batch, func(c *visibilityChange) *lease { return c.lease }, done, &unsent,
-		func(ctx context.Context, batch []*visibilityChange) batchResult {
-			entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
-			for i, c := range batch {
-				entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{
-					Id: entryID(i), ReceiptHandle: c.message.ReceiptHandle, VisibilityTimeout: sqsapi.Seconds(c.after),
-				}
-			}
-			out, err := s.b.cfg.Client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{
-				QueueUrl: &s.b.cfg.Queue.URL, Entries: entries,
-			}, sqsapi.WithoutRetries)
-			if err != nil {
-				return batchResult{err: err}
-			}
-			return batchResult{failed: out.Failed}
-		})
+	s.sendWithRetries(batch, &unsent, s.b.requestVisibility)
 }
 
 // sendWithRetries sends a batch, and retries temporary failures until the messages' visibility timeouts (leases)
 // expire. It adds the entries that never succeed to the counter unsent. SQS redelivers their messages.
-func sendWithRetries[E any](
-	s *session, batch []E, lease func(E) *lease, done func(E), unsent *atomic.Int64,
-	request func(context.Context, []E) batchResult,
+func (s *session) sendWithRetries(
+	batch []*settlement, unsent *atomic.Int64,
+	request func(context.Context, []*settlement) ([]types.BatchResultErrorEntry, error),
 ) {
 	var backoff sqsapi.Backoff
 	for {
@@ -109,9 +94,9 @@ func sendWithRetries[E any](
 		now, timeLeft := time.Now(), sqstopology.MaxVisibility
 		s.mu.Lock()
 		for _, e := range batch {
-			if l := lease(e); l.isUsable(now) {
+			if e.isUsable(now) {
 				usableEntries = append(usableEntries, e)
-				timeLeft = min(timeLeft, l.expiresAt.Sub(now))
+				timeLeft = min(timeLeft, e.expiresAt.Sub(now))
 			}
 		}
 		s.mu.Unlock()
@@ -121,11 +106,11 @@ func sendWithRetries[E any](
 			return
 		}
 		ctx, cancel := context.WithTimeout(s.settleCtx, requestTimeout(timeLeft))
-		o := request(ctx, batch)
+		failures, err := request(ctx, batch)
 		cancel()
-		failed := make(map[int]bool, len(o.failed))
-		var retryEntries []E
-		for _, f := range o.failed {
+		failed := make(map[int]bool, len(failures))
+		var retryEntries []*settlement
+		for _, f := range failures {
 			i := entryIndex(f.Id)
 			if i < 0 || i >= len(batch) || failed[i] {
 				continue
@@ -136,31 +121,31 @@ func sendWithRetries[E any](
 				retryEntries = append(retryEntries, batch[i])
 			} else {
 				unsent.Add(1)
-				s.b.cfg.Log.Warn("a message could not be deleted or released: it will be redelivered", "message_id", lease(batch[i]).id(), "error", err)
+				s.b.cfg.Log.Warn("a message could not be deleted or released: it will be redelivered",
+					"message_id", batch[i].id(), "error", err)
 			}
 		}
 		switch {
-		case o.err == nil:
-			if done != nil {
-				for i, e := range batch {
-					if !failed[i] {
-						done(e)
-					}
+		case err == nil:
+			for i, e := range batch {
+				if waiting := s.b.waitingRetries; !failed[i] && e.after > 0 {
+					waiting.Add(1)
+					time.AfterFunc(e.after, func() { waiting.Add(-1) })
 				}
 			}
-			if len(o.failed) == 0 {
+			if len(failures) == 0 {
 				s.b.recordSuccess(&s.b.settleFailures)
 			}
 		case s.settleCtx.Err() != nil:
 			unsent.Add(int64(len(batch)))
 			return
 		default:
-			s.b.recordFailure(&s.b.settleFailures, o.err)
-			if sqsapi.IsPermanent(o.err) && !sqsapi.BadCredentials(o.err) {
+			s.b.recordFailure(&s.b.settleFailures, err)
+			if sqsapi.IsPermanent(err) && !sqsapi.BadCredentials(err) {
 				unsent.Add(int64(len(batch)))
 				s.b.cfg.Log.Error("messages could not be deleted or released: they will be redelivered", "messages", len(batch),
-					"error", sqsapi.ServiceError(o.err))
-				if lost := lostError(o.err); lost != nil {
+					"error", sqsapi.ServiceError(err))
+				if lost := lostError(err); lost != nil {
 					s.end(lost)
 				}
 				return
