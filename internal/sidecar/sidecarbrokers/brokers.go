@@ -82,7 +82,9 @@ func rabbitMQFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manif
 			cfg.Consumer, cfg.Handler = c, h
 			return rabbitmq.Open(ctx, cfg)
 		}
-		return sidecar.Broker{Open: open, Login: loginRabbitMQ(cfg), Publisher: bindConfig(rabbitmq.OpenPublisher, cfg)}
+		return sidecar.Broker{
+			Open: open, Login: loginRabbitMQ(m.Contract(), settings), Publisher: bindConfig(rabbitmq.OpenPublisher, cfg),
+		}
 	}, nil
 }
 

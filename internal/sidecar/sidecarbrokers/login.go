@@ -14,21 +14,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/sqstransport"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 )
 
-func loginRabbitMQ(cfg rabbitmq.Config) sidecar.Login {
-	m := cfg.Manifest.Contract()
+func loginRabbitMQ(m topology.Manifest, cfg amqp.Config) sidecar.Login {
 	settings := rmqtransport.Config{
-		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: "redeliver:" + m.Topic,
+		URL: cfg.URL, Addresses: cfg.Addresses, TLS: cfg.TLS, Credentials: cfg.Credentials, Name: "redeliver:" + m.Topic,
 		Topic: m.Topic, VHost: m.VHost, Queue: m.WorkQueue.Name,
-	}
-	if cfg.Credentials != nil {
-		settings.Credentials = func(ctx context.Context) (amqp.Credentials, error) {
-			c, err := cfg.Credentials(ctx)
-			return amqp.Credentials(c), err
-		}
 	}
 	return func(ctx context.Context) error {
 		broker, err := rmqtransport.NewBroker(settings)
