@@ -1,6 +1,7 @@
 package redeliver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -228,39 +229,23 @@ func (c Config) WithDefaults() Config {
 	if c.Batch.Size > 0 {
 		c = c.withBatchDefaults()
 	}
-	if c.Workers == 0 {
-		c.Workers = DefaultWorkers
-	}
+	c.Workers = cmp.Or(c.Workers, DefaultWorkers)
 	switch {
 	case c.Prefetch == 0 && c.MaxHeld == 0:
 		c.MaxHeld = DefaultMaxHeld
 	case c.MaxHeld == 0:
 		c.MaxHeld = max(0, c.Prefetch-c.Workers)
 	}
-	if c.Prefetch == 0 {
-		c.Prefetch = c.Workers + c.MaxHeld
-	}
+	c.Prefetch = cmp.Or(c.Prefetch, c.Workers+c.MaxHeld)
 	if c.TimeoutOutcome.Kind() == OutcomeNone {
 		c.TimeoutOutcome = Retry(nil)
 	}
-	if c.MaxMessageSize == 0 {
-		c.MaxMessageSize = DefaultMaxMessageSize
-	}
-	if c.DrainTimeout == 0 {
-		c.DrainTimeout = DefaultDrainTimeout
-	}
-	if c.Outage.After == 0 {
-		c.Outage.After = DefaultOutageAfter
-	}
-	if c.Outage.MaxPause == 0 {
-		c.Outage.MaxPause = DefaultOutageMaxPause
-	}
-	if c.Outage.MaxDelay == 0 {
-		c.Outage.MaxDelay = DefaultOutageMaxDelay
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.MaxMessageSize = cmp.Or(c.MaxMessageSize, DefaultMaxMessageSize)
+	c.DrainTimeout = cmp.Or(c.DrainTimeout, DefaultDrainTimeout)
+	c.Outage.After = cmp.Or(c.Outage.After, DefaultOutageAfter)
+	c.Outage.MaxPause = cmp.Or(c.Outage.MaxPause, DefaultOutageMaxPause)
+	c.Outage.MaxDelay = cmp.Or(c.Outage.MaxDelay, DefaultOutageMaxDelay)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
 }
 

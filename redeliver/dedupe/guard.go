@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/dependency"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -164,10 +165,7 @@ func (c *call) release(ctx context.Context) {
 // wait pauses before the next request. It returns false if ctx has ended.
 func (c *call) wait(ctx context.Context) bool {
 	c.pause = min(max(2*c.pause, minPause), maxPause)
-	select {
-	case <-ctx.Done():
-	case <-time.After(c.pause):
-	}
+	_ = sleep.For(ctx, c.pause)
 	return ctx.Err() == nil
 }
 

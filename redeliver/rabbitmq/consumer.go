@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -168,10 +169,7 @@ func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (
 	if err := brokers.All.Require(m, rmqtopology.Name); err != nil {
 		return nil, err
 	}
-	name := cfg.ConnectionName
-	if name == "" {
-		name = "redeliver:" + m.Topic
-	}
+	name := cmp.Or(cfg.ConnectionName, "redeliver:"+m.Topic)
 	log := cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "vhost", m.VHost)
 	var credentials func(context.Context) (amqp.Credentials, error)
 	if cfg.Credentials != nil {

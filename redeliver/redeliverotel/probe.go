@@ -2,6 +2,8 @@ package redeliverotel
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.37.0"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -147,25 +150,10 @@ type carrier map[string]any
 var _ propagation.TextMapCarrier = carrier(nil)
 
 // Get returns the text of a header.
-func (c carrier) Get(key string) string {
-	switch value := c[key].(type) {
-	case string:
-		return value
-	case []byte:
-		return string(value)
-	default:
-		return ""
-	}
-}
+func (c carrier) Get(key string) string { return topology.HeaderText(c[key]) }
 
 // Set sets a header.
 func (c carrier) Set(key, value string) { c[key] = value }
 
 // Keys lists the headers.
-func (c carrier) Keys() []string {
-	keys := make([]string, 0, len(c))
-	for key := range c {
-		keys = append(keys, key)
-	}
-	return keys
-}
+func (c carrier) Keys() []string { return slices.Collect(maps.Keys(c)) }

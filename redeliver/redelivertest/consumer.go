@@ -1,8 +1,9 @@
 package redelivertest
 
 import (
+	"cmp"
 	"context"
-	"sync"
+	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
@@ -19,8 +20,7 @@ type Consumer struct {
 
 	runDone        chan struct{} // closed when Run has returned and runErr is set
 	runErr         error
-	mu             sync.Mutex
-	isClosedByTest bool // the test has called Close, and so has seen runErr
+	isClosedByTest atomic.Bool // the test has called Close, and so has seen runErr
 }
 
 // retries lets redeliver.HealthHandler serve the failing messages.
@@ -48,9 +48,7 @@ func (b *Broker) HandleDead(handler redeliver.DeadHandler) *Consumer {
 
 func (b *Broker) consume(o consumer.Options, queues ...topology.ManifestQueue) *Consumer {
 	b.t.Helper()
-	if o.Config.Logger == nil {
-		o.Config.Logger = b.logger
-	}
+	o.Config.Logger = cmp.Or(o.Config.Logger, b.logger)
 	o.Manifest = b.doc
 	client := b.memory.Client()
 	shards, err := consumer.Open(b.t.Context(), client.Attach(o), queues...)
@@ -101,13 +99,7 @@ func (c *Consumer) ResetSequence(key string) bool {
 // Close shuts the consumer down as at program exit, and returns the result of its Run: a *redeliver.DrainError if a
 // handler did not return.
 func (c *Consumer) Close() error {
-	c.mu.Lock()
-	c.isClosedByTest = true
-	c.mu.Unlock()
-	return c.close()
-}
-
-func (c *Consumer) close() error {
+	c.isClosedByTest.Store(true)
 	_ = c.shards.Close() // it returns the same error as Run
 	<-c.runDone
 	return c.runErr
@@ -116,10 +108,8 @@ func (c *Consumer) close() error {
 // closeAtCleanup closes the consumer when the test ends. It fails the test if Run returned an error that the test has
 // not seen.
 func (c *Consumer) closeAtCleanup() {
-	err := c.close()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if err != nil && !c.isClosedByTest {
+	wasSeen := c.isClosedByTest.Load()
+	if err := c.Close(); err != nil && !wasSeen {
 		c.b.t.Errorf("the consumer of queue %q: %v", c.queue, err)
 	}
 }

@@ -192,9 +192,7 @@ func (topic Topic) spec() rmqtopology.Spec {
 			Jitter: topology.DefaultJitter,
 		},
 	}
-	if s.Topic == "" {
-		s.Topic = "orders"
-	}
+	s.Topic = cmp.Or(s.Topic, "orders")
 	switch s.Retry.MaxRetries {
 	case 0:
 		s.Retry.MaxRetries = topology.DefaultMaxRetries
@@ -202,18 +200,11 @@ func (topic Topic) spec() rmqtopology.Spec {
 		s.Retry.MaxRetries = 0
 	}
 	delays := []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute}
-	switch s.Retry.Strategy {
-	case topology.BrokerDelayed:
-		if s.Retry.DelayMin == 0 {
-			s.Retry.DelayMin = delays[0]
-		}
-		if s.Retry.DelayMax == 0 {
-			s.Retry.DelayMax = max(s.Retry.DelayMin, delays[len(delays)-1])
-		}
-	default:
-		if len(s.Retry.Delays) == 0 {
-			s.Retry.Delays = delays
-		}
+	if s.Retry.Strategy == topology.BrokerDelayed {
+		s.Retry.DelayMin = cmp.Or(s.Retry.DelayMin, delays[0])
+		s.Retry.DelayMax = cmp.Or(s.Retry.DelayMax, max(s.Retry.DelayMin, delays[len(delays)-1]))
+	} else if len(s.Retry.Delays) == 0 {
+		s.Retry.Delays = delays
 	}
 	if s.Retry.Strategy == topology.DeadLetterLoop {
 		s.Convention = cmp.Or(s.Convention, topology.Custom)

@@ -22,13 +22,8 @@ func (b *Broker) Now() time.Time { return b.memory.Now() }
 // is blocked.
 func (b *Broker) Wait() {
 	b.t.Helper()
-	b.wait()
-}
-
-func (s *sharedState) wait() {
-	s.t.Helper()
-	if !s.memory.Wait(s.idleTimeout) {
-		s.t.Fatalf("the broker is not idle after %s: a handler may be blocked%s", s.idleTimeout, s.describeRunningHandlers())
+	if !b.memory.Wait(b.idleTimeout) {
+		b.t.Fatalf("the broker is not idle after %s: a handler may be blocked%s", b.idleTimeout, b.describeRunningHandlers())
 	}
 }
 
