@@ -72,14 +72,10 @@ func (w *configWriter) writeFailureQueue(t rmqdiscover.Topic, kind, label string
 		explicitName = name
 	}
 	body := w.beginResource(t, kind, label, "topic", explicitName)
-	if explicitName != "" {
-		body.SetAttributeValue("name", importconfig.Text(explicitName))
-	}
+	importconfig.SetText(body, "name", explicitName)
 	w.addresses[destination{name: name}] = address{kind, label}
 	s := w.index.FailureSpec(t, name)
-	if s.QueueType != "" {
-		body.SetAttributeValue("work_queue_type", importconfig.Text(string(s.QueueType)))
-	}
+	importconfig.SetText(body, "work_queue_type", string(s.QueueType))
 	build := s.BuildDeadLetterQueue
 	if role == topology.RoleParked {
 		build = s.BuildParkedQueue
@@ -108,9 +104,7 @@ func (w *configWriter) writeLadder(t rmqdiscover.Topic, label string) {
 func (w *configWriter) writeWorkQueue(t rmqdiscover.Topic, label string) {
 	s := t.Spec
 	body := w.beginResource(t, typeTopic, label, "name", "")
-	if s.QueueType != "" {
-		body.SetAttributeValue("queue_type", importconfig.Text(string(s.QueueType)))
-	}
+	importconfig.SetText(body, "queue_type", string(s.QueueType))
 	switch s.DeadLetterQueue {
 	case "":
 		body.SetAttributeValue("allow_message_loss", cty.True)

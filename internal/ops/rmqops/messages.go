@@ -99,9 +99,15 @@ func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOption
 }
 
 func withBody(_ topology.ManifestQueue, original *amqp091.Delivery, body []byte, patchDigest string) *amqp091.Delivery {
+	clone := withHeaders(original, amqp091.Table{topology.HeaderEdited: patchDigest})
+	clone.Body = body
+	return clone
+}
+
+func withHeaders(original *amqp091.Delivery, headers map[string]any) *amqp091.Delivery {
 	clone := *original
-	clone.Body, clone.Headers = body, amqp091.Table{}
+	clone.Headers = amqp091.Table{}
 	maps.Copy(clone.Headers, original.Headers)
-	clone.Headers[topology.HeaderEdited] = patchDigest
+	maps.Copy(clone.Headers, headers)
 	return &clone
 }

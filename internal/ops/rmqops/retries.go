@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -26,13 +25,7 @@ func (t *topic) retries() ops.StoredRetries[*amqp091.Delivery] {
 			queue, err := t.open(rmqtransfer.OpenHold, q)
 			return queueWithAdvice{queue, func(err error) error { return withAdvice(t.m, q, err) }}, err
 		},
-		WithHeaders: func(original *amqp091.Delivery, headers map[string]any) *amqp091.Delivery {
-			clone := *original
-			clone.Headers = amqp091.Table{}
-			maps.Copy(clone.Headers, original.Headers)
-			maps.Copy(clone.Headers, headers)
-			return &clone
-		},
+		WithHeaders: withHeaders,
 	}
 }
 
