@@ -357,7 +357,7 @@ func TestLostAnswers(t *testing.T) {
 			c, _ := newClient(t, nil, endpoints...)
 			got, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"})
 			if err != nil || got != tc.want {
-				t.Errorf("got %s, %v; want %s", got, err, tc.want)
+				t.Errorf("got %v, %v; want %v", got, err, tc.want)
 			}
 		})
 	}

@@ -72,15 +72,19 @@ func (c *Client) findExchangeUsers(
 			return users, nil, err
 		}
 	}
-	referrers, err := exchangeReferrers(ctx, src, vhost, name)
+	sources, err := deadLetterUsers(ctx, src, vhost, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, user := range referrers {
+	for _, user := range sources {
+		users, queues = append(users, user.String()), append(queues, user.Queue)
+	}
+	alternates, err := alternateUsers(ctx, src, vhost, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, user := range alternates {
 		users = append(users, user.String())
-		if user.Queue != "" {
-			queues = append(queues, user.Queue)
-		}
 	}
 	slices.Sort(users)
 	return users, queues, nil

@@ -45,26 +45,31 @@ func (v *View) ExchangeUsers(ctx context.Context, vhost, name string) ([]Exchang
 	for _, b := range slices.Concat(outgoing, incoming) {
 		users = append(users, ExchangeUser{Binding: &b})
 	}
-	referrers, err := exchangeReferrers(ctx, v, vhost, name)
-	return append(users, referrers...), err
+	queues, err := deadLetterUsers(ctx, v, vhost, name)
+	if err != nil {
+		return nil, err
+	}
+	alternates, err := alternateUsers(ctx, v, vhost, name)
+	return slices.Concat(users, queues, alternates), err
 }
 
-// exchangeReferrers returns the queues that dead-letter to an exchange, and the exchanges and policies that name it as
-// their alternate.
-func exchangeReferrers(ctx context.Context, src reader, vhost, name string) (users []ExchangeUser, err error) {
+// deadLetterUsers returns the queues that dead-letter to an exchange.
+func deadLetterUsers(ctx context.Context, src reader, vhost, name string) (users []ExchangeUser, err error) {
 	queues, err := src.Queues(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
 	routes, err := deadLetterRoutes(ctx, src, vhost, queues)
-	if err != nil {
-		return nil, err
-	}
 	for _, q := range queues {
 		if route, ok := routes[q.Name]; ok && route.Exchange == name {
 			users = append(users, ExchangeUser{Queue: q.Name})
 		}
 	}
+	return users, err
+}
+
+// alternateUsers returns the exchanges and policies that name an exchange as their alternate.
+func alternateUsers(ctx context.Context, src reader, vhost, name string) (users []ExchangeUser, err error) {
 	exchanges, err := src.Exchanges(ctx, vhost)
 	if err != nil {
 		return nil, err
