@@ -27,28 +27,42 @@ type ImportTarget struct {
 	AcceptLoss bool
 }
 
-// Importer publishes records to one target. It is not safe for concurrent use, and must be closed.
+// Importer is the [Destination] of any broker. It is not safe for concurrent use, and must be closed.
 type Importer interface {
-	// Target is the name of the queue, or of the topic if an exchange spreads messages over its shards.
 	Target() string
-	// Check returns an error if a record cannot be published. The result note describes any data that the published
-	// copy would lose.
-	Check(r *jsonl.Record) (note string, err error)
-	// ID returns the id that a checked record had when it was exported.
-	ID(r *jsonl.Record) string
-	// Guard returns an error if the target may drop messages when it gets n more.
-	Guard(ctx context.Context, n int) error
-	// Publish publishes checked records in order, and returns a result for each: nil if the broker confirmed it. It may stop
-	// after a failure, and return fewer results.
-	Publish(ctx context.Context, records []*jsonl.Record) []error
 	Close(ctx context.Context)
+	run(ctx context.Context, from io.Reader, reopen func() (io.Reader, error), o ImportOptions) (ImportResult, error)
 }
 
-// LossCounter is an [Importer] whose target can drop messages if [ImportTarget.AcceptLoss] is set.
-type LossCounter interface {
-	// Losses counts and describes the messages that the target dropped during the import. The parameter published is
-	// the number of messages that it confirmed.
-	Losses(ctx context.Context, published int) (lost int, notes []string)
+// Destination publishes records to one target. M is the broker's type for an outgoing message.
+type Destination[M any] struct {
+	// Name is the name of the queue, or of the topic if an exchange spreads messages over its shards.
+	Name string
+	// Convert returns an error if a record cannot be published. The result note describes any data that the published
+	// copy would lose.
+	Convert func(*jsonl.Record) (msg M, note string, err error)
+	// ID returns the id that a valid record had when it was exported.
+	ID func(*jsonl.Record) string
+	// Publish publishes messages in order, and returns a result for each: nil if the broker confirmed it. It may stop
+	// after a failure, and return fewer results.
+	Publish func(context.Context, []M) []error
+	// Guard, if set, returns an error if the target may drop messages when it gets n more.
+	Guard func(ctx context.Context, n int) error
+	// Losses, if set, counts and describes the messages that the target dropped under [ImportTarget.AcceptLoss]. The
+	// parameter published is the number of messages that it confirmed.
+	Losses func(ctx context.Context, published int) (lost int, notes []string)
+	// Disconnect, if set, ends the connections that only the import uses.
+	Disconnect func(context.Context)
+}
+
+// Target implements [Importer].
+func (d Destination[M]) Target() string { return d.Name }
+
+// Close implements [Importer].
+func (d Destination[M]) Close(ctx context.Context) {
+	if d.Disconnect != nil {
+		d.Disconnect(ctx)
+	}
 }
 
 // CheckOrigin refuses to replay a message to a topic's work queue if it failed in another topic. The parameter origin
@@ -90,10 +104,16 @@ type ImportResult struct {
 func Import(
 	ctx context.Context, importer Importer, from io.Reader, reopen func() (io.Reader, error), o ImportOptions,
 ) (ImportResult, error) {
-	run := importRun{importer: importer, options: o, ImportResult: ImportResult{Notes: []string{}}}
+	return importer.run(ctx, from, reopen, o)
+}
+
+func (d Destination[M]) run(
+	ctx context.Context, from io.Reader, reopen func() (io.Reader, error), o ImportOptions,
+) (ImportResult, error) {
+	run := importRun[M]{to: d, options: o, ImportResult: ImportResult{Notes: []string{}}}
 	err := run.validate(ctx, from)
-	if err == nil && run.Found > 0 {
-		err = importer.Guard(ctx, run.Found)
+	if err == nil && run.Found > 0 && d.Guard != nil {
+		err = d.Guard(ctx, run.Found)
 	}
 	if err == nil && !o.DryRun {
 		from, err = reopen()
@@ -107,27 +127,28 @@ func Import(
 	if err = run.publish(ctx, from); err == nil {
 		run.ResumeLine = 0
 	}
-	if counter, countsLosses := importer.(LossCounter); countsLosses {
-		lost, notes := counter.Losses(context.WithoutCancel(ctx), run.Published)
+	if d.Losses != nil {
+		lost, notes := d.Losses(context.WithoutCancel(ctx), run.Published)
 		run.Lost, run.Notes = lost, append(run.Notes, notes...)
 	}
 	return run.ImportResult, err
 }
 
-type importRun struct {
+type importRun[M any] struct {
 	ImportResult
-	importer Importer
-	options  ImportOptions
-	// batch is the records that wait to be published, with their line numbers and the size of their bodies.
+	to      Destination[M]
+	options ImportOptions
+	// batch is the records that wait to be published, with their messages, line numbers and the size of their bodies.
 	batch      []*jsonl.Record
+	messages   []M
 	lines      []int
 	batchBytes int
 }
 
-// read calls visit with each checked record from FromLine on.
-func (i *importRun) read(ctx context.Context, from io.Reader, visit func(line int, r *jsonl.Record) error) error {
+// read calls visit with each record from FromLine on, its line number and its message.
+func (i *importRun[M]) read(ctx context.Context, from io.Reader, visit func(int, *jsonl.Record, M) error) error {
 	return jsonl.Read(from, func(line int, r *jsonl.Record) error {
-		note, err := i.importer.Check(r)
+		msg, note, err := i.to.Convert(r)
 		if err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
@@ -137,12 +158,12 @@ func (i *importRun) read(ctx context.Context, from io.Reader, visit func(line in
 		if note != "" && !slices.Contains(i.Notes, note) {
 			i.Notes = append(i.Notes, note)
 		}
-		return visit(line, r)
+		return visit(line, r, msg)
 	})
 }
 
-func (i *importRun) validate(ctx context.Context, from io.Reader) error {
-	err := i.read(ctx, from, func(int, *jsonl.Record) error {
+func (i *importRun[M]) validate(ctx context.Context, from io.Reader) error {
+	err := i.read(ctx, from, func(int, *jsonl.Record, M) error {
 		i.Found++
 		return nil
 	})
@@ -153,9 +174,10 @@ func (i *importRun) validate(ctx context.Context, from io.Reader) error {
 	return err
 }
 
-func (i *importRun) publish(ctx context.Context, from io.Reader) error {
+func (i *importRun[M]) publish(ctx context.Context, from io.Reader) error {
 	i.ResumeLine = max(1, i.options.FromLine)
-	err := i.read(ctx, from, func(line int, r *jsonl.Record) error {
+	err := i.read(ctx, from, func(line int, r *jsonl.Record, msg M) error {
+		i.messages = append(i.messages, msg)
 		i.batch, i.lines, i.batchBytes = append(i.batch, r), append(i.lines, line), i.batchBytes+len(r.Body)
 		if len(i.batch) < ImportBatch && i.batchBytes < importBatchBytes {
 			return nil
@@ -173,13 +195,15 @@ func (i *importRun) publish(ctx context.Context, from io.Reader) error {
 }
 
 // flush publishes the batch. An interruption does not stop it, so that ResumeLine is exact.
-func (i *importRun) flush(ctx context.Context) error {
+func (i *importRun[M]) flush(ctx context.Context) error {
 	// Repeat the guard before each batch, because other publishers may have filled the target.
-	if err := i.importer.Guard(ctx, len(i.batch)); err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+	if i.to.Guard != nil {
+		if err := i.to.Guard(ctx, len(i.batch)); err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
 	}
 	var firstErr error
-	for n, err := range i.importer.Publish(context.WithoutCancel(ctx), i.batch) {
+	for n, err := range i.to.Publish(context.WithoutCancel(ctx), i.messages) {
 		result := transfer.Unconfirmed
 		if err == nil {
 			i.Published++
@@ -193,21 +217,24 @@ func (i *importRun) flush(ctx context.Context) error {
 			i.Duplicates++
 		}
 		if i.options.Observer != nil {
-			i.options.Observer(i.importer.ID(i.batch[n]), result)
+			i.options.Observer(i.to.ID(i.batch[n]), result)
 		}
 	}
 	if firstErr != nil {
 		return firstErr
 	}
 	i.ResumeLine = i.lines[len(i.lines)-1] + 1
-	i.batch, i.lines, i.batchBytes = nil, nil, 0
+	i.batch, i.messages, i.lines, i.batchBytes = nil, nil, nil, 0
 	if i.options.Progress != nil {
 		i.options.Progress(transfer.Report{Found: i.Found, Moved: i.Published})
 	}
 	return nil
 }
 
-// Target returns the [transfer.Target] for an import to queue.
-func (to ImportTarget) Target(queue string) transfer.Target {
-	return transfer.Target{Queue: queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
+// Target returns the [transfer.Target] of the import. Unless that is a replay, its queue defaults to failureQueue.
+func (to ImportTarget) Target(failureQueue string) transfer.Target {
+	if !to.Replay {
+		to.Queue = cmp.Or(to.Queue, failureQueue)
+	}
+	return transfer.Target{Queue: to.Queue, Replay: to.Replay, AcceptLoss: to.AcceptLoss}
 }

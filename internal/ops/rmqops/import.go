@@ -52,7 +52,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	if err != nil {
 		return nil, err
 	}
-	i := &importer{m: t.m, to: to, queue: queue, move: source.Resolve(to.Target(to.Queue))}
+	i := &importer{m: t.m, to: to, queue: queue, move: source.Resolve(to.Target(""))}
 	if !to.Replay && (to.Queue == "" || to.Queue == queue.Name) {
 		i.move.RoutingKey, i.move.Edit = queue.Name, restoreHeaders
 	}
@@ -65,7 +65,13 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 		i.Close(ctx)
 		return nil, withAdvice(t.m, queue, err)
 	}
-	return i, nil
+	name := i.move.RoutingKey
+	if i.move.Exchange != "" {
+		name = t.m.Topic
+	}
+	return ops.Destination[importedCopy]{
+		Name: name, Convert: i.Convert, ID: i.ID, Publish: i.Publish, Guard: i.Guard, Losses: i.Losses, Disconnect: i.Close,
+	}, nil
 }
 
 // inspectTarget returns an error if the target queue is missing. It fills i.limits, i.initialCounts and i.risks.
@@ -128,44 +134,38 @@ func restoreHeaders(original *amqp091.Delivery, msg *amqp091.Publishing) {
 	msg.Headers = headers
 }
 
-func (i *importer) Target() string {
-	if i.move.Exchange != "" {
-		return i.m.Topic
-	}
-	return i.move.RoutingKey
+// importedCopy is the message to publish for a record, with its routing key.
+type importedCopy struct {
+	key string
+	msg amqp091.Publishing
 }
 
-// copyOf returns the routing key and the message to publish for a delivery.
-func (i *importer) copyOf(d *amqp091.Delivery) (key string, msg amqp091.Publishing) {
-	key, msg = i.move.RoutingKey, amqp.Copy(d, nil, nil)
-	if i.move.Route != nil {
-		key = i.move.Route(d)
-	}
-	i.move.Edit(d, &msg)
-	return key, msg
-}
-
-func (i *importer) Check(r *jsonl.Record) (note string, err error) {
+func (i *importer) Convert(r *jsonl.Record) (out importedCopy, note string, err error) {
 	d, err := deliveryOf(r)
 	if err != nil {
-		return "", err
+		return out, "", err
 	}
 	origin := rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), d.Body, i.m.Headers)
 	if err := i.to.CheckOrigin(i.m, origin.Queue); err != nil {
-		return "", err
+		return out, "", err
 	}
 	if i.move.Check != nil {
 		err = i.move.Check(d)
 	}
 	if _, isSpringError := errors.AsType[rmqtransfer.SpringRouteError](err); isSpringError ||
 		errors.Is(err, topology.ErrSymfonyStamp) {
-		return "", err
+		return out, "", err
 	} else if err != nil {
-		return "", errors.New("the headers do not record the routing key, which selects the shard: pass --to with a shard's queue")
+		return out, "", errors.New("the headers do not record the routing key, which selects the shard: " +
+			"pass --to with a shard's queue")
 	}
-	key, msg := i.copyOf(d)
+	key, msg := i.move.RoutingKey, amqp.Copy(d, nil, nil)
+	if i.move.Route != nil {
+		key = i.move.Route(d)
+	}
+	i.move.Edit(d, &msg)
 	if err := i.conn.CheckSendable(i.move.Exchange, key, &msg); err != nil {
-		return "", fmt.Errorf("the message cannot be published: %w", err)
+		return out, "", fmt.Errorf("the message cannot be published: %w", err)
 	}
 	if d.Headers[topology.HeaderCC] != nil || d.Headers[topology.HeaderBCC] != nil {
 		note = "CC and BCC headers are left out, because the broker would deliver a copy to each queue that they name. "
@@ -173,7 +173,7 @@ func (i *importer) Check(r *jsonl.Record) (note string, err error) {
 	if d.Expiration != "" || d.UserId != "" {
 		note += fmt.Sprintf("expiration and user_id become the headers %s and %s.", topology.HeaderOriginalExpiration, topology.HeaderOriginalUserID)
 	}
-	return strings.TrimSpace(note), nil
+	return importedCopy{key, msg}, strings.TrimSpace(note), nil
 }
 
 // Guard returns an error that lists every risk of message loss. With AcceptLoss, it fails only if the target is certain
@@ -207,8 +207,8 @@ func (i *importer) Guard(ctx context.Context, n int) error {
 	}
 }
 
-// Losses implements [ops.LossCounter]. RabbitMQ does not report dropped messages, so Losses infers them from each
-// queue's depth before and after the import.
+// Losses counts dropped messages. RabbitMQ does not report them, so Losses infers them from each queue's depth before
+// and after the import.
 func (i *importer) Losses(ctx context.Context, published int) (lost int, notes []string) {
 	for _, queue := range slices.Sorted(maps.Keys(i.initialCounts)) {
 		counts, err := i.readQueueCounts(ctx, queue)
@@ -224,18 +224,12 @@ func (i *importer) Losses(ctx context.Context, published int) (lost int, notes [
 	return lost, notes
 }
 
-func (i *importer) Publish(_ context.Context, records []*jsonl.Record) []error {
-	results := make([]error, len(records))
+func (i *importer) Publish(_ context.Context, copies []importedCopy) []error {
+	results := make([]error, len(copies))
 	var confirms sync.WaitGroup
-	for n, r := range records {
-		d, err := deliveryOf(r)
-		results[n] = err
-		if err != nil {
-			continue
-		}
-		key, msg := i.copyOf(d)
+	for n, c := range copies {
 		confirms.Add(1)
-		i.publisher.Publish(i.move.Exchange, key, msg, func(err error) {
+		i.publisher.Publish(i.move.Exchange, c.key, c.msg, func(err error) {
 			results[n] = withAdvice(i.m, i.queue, err)
 			confirms.Done()
 		})
@@ -252,6 +246,6 @@ func (i *importer) Close(ctx context.Context) {
 }
 
 func (i *importer) ID(r *jsonl.Record) string {
-	d, _ := deliveryOf(r) // Check has validated r
+	d, _ := deliveryOf(r) // Convert has validated r
 	return d.MessageId
 }

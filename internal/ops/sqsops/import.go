@@ -43,82 +43,56 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 		return nil, err
 	}
 	i := &importer{client: t.Client, m: t.m, to: to}
-	if !to.Replay {
-		to.Queue = cmp.Or(to.Queue, queue.Name)
-	}
-	i.target = sqstransfer.Sibling(t.m.WorkQueue, cmp.Or(to.Queue, t.m.WorkQueue.Name))
+	i.target = sqstransfer.Sibling(t.m.WorkQueue, cmp.Or(to.Target(queue.Name).Queue, t.m.WorkQueue.Name))
 	live, err := t.Attributes(ctx, i.target)
 	// Continue if the request is denied, because sending does not need the GetQueueAttributes permission.
 	if denied, _ := sqsapi.Denied(err); err != nil && !denied {
 		return nil, err
 	}
 	i.maxSize, i.fifo = sqstransfer.MaxSize(live.Attributes), sqstransfer.IsFIFO(i.target)
-	return i, nil
+	// There is no overflow to guard against, because an SQS queue has no length limit.
+	return ops.Destination[entry]{
+		Name: i.target.Name, Convert: i.convert, Publish: i.publish,
+		ID: func(r *jsonl.Record) string { return r.Properties[idProperty] },
+	}, nil
 }
 
-func (i *importer) Target() string { return i.target.Name }
-
-// Guard implements [ops.Importer]. It returns nil, because an SQS queue has no length limit and cannot overflow.
-func (i *importer) Guard(context.Context, int) error { return nil }
-
-func (i *importer) Close(context.Context) {}
-
-func (i *importer) Check(r *jsonl.Record) (note string, err error) {
-	e, err := i.entryOf(r)
-	if err != nil {
-		return "", err
-	}
-	origin := messageOf(i.m, &types.Message{MessageAttributes: e.MessageAttributes, Attributes: r.Properties}).OriginalQueue
-	if note, err = i.rewrite(&e, r); err != nil {
-		return "", err
-	}
-	return note, i.to.CheckOrigin(i.m, origin)
-}
-
-// rewrite gives an entry the attributes that a move or a replay would give it.
-func (i *importer) rewrite(e *entry, r *jsonl.Record) (note string, err error) {
-	m := types.Message{Body: e.MessageBody, MessageAttributes: e.MessageAttributes, Attributes: r.Properties}
-	copier := sqstransfer.Copier{Manifest: i.m, To: i.to.Target(i.target.Name), Queue: i.target.Name, MaxSize: i.maxSize}
-	note, err = copier.Rewrite(&m)
-	e.MessageAttributes = m.MessageAttributes
-	return note, err
-}
-
-// entryOf converts a record to a batch entry, and checks that the target accepts it.
-func (i *importer) entryOf(r *jsonl.Record) (entry, error) {
+// convert converts a record to a batch entry, and checks that the target accepts it. The entry gets the attributes that
+// a move or a replay would give it.
+func (i *importer) convert(r *jsonl.Record) (entry, string, error) {
 	e, err := entryOf(r)
 	switch {
 	case err != nil:
-		return e, err
+		return e, "", err
 	case i.fifo && e.MessageGroupId == nil:
-		return e, fmt.Errorf("queue %q is a FIFO queue: set the property MessageGroupId", i.target.Name)
+		return e, "", fmt.Errorf("queue %q is a FIFO queue: set the property MessageGroupId", i.target.Name)
 	case sizeOf(&e) > i.maxSize:
-		return e, fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
+		return e, "", fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: "+
+			"shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
 	case i.fifo:
 		// Use a random deduplication id. With the exported id, SQS would confirm and drop a message that is imported
 		// twice in five minutes.
 		e.MessageDeduplicationId = new(rand.Text())
 	}
-	return e, nil
+	m := types.Message{MessageAttributes: e.MessageAttributes, Attributes: r.Properties}
+	origin := messageOf(i.m, &m).OriginalQueue
+	m.Body = e.MessageBody
+	copier := sqstransfer.Copier{Manifest: i.m, To: i.to.Target(i.target.Name), Queue: i.target.Name, MaxSize: i.maxSize}
+	note, err := copier.Rewrite(&m)
+	e.MessageAttributes = m.MessageAttributes
+	return e, note, cmp.Or(err, i.to.CheckOrigin(i.m, origin))
 }
 
 func sizeOf(e *entry) int {
 	return sqstransfer.Size(&types.Message{Body: e.MessageBody, MessageAttributes: e.MessageAttributes})
 }
 
-// Publish sends at most one message of a FIFO group per request, so that a failure does not reorder the group.
-func (i *importer) Publish(ctx context.Context, records []*jsonl.Record) (results []error) {
-	for len(results) < len(records) && errors.Join(results...) == nil {
+// publish sends at most one message of a FIFO group per request, so that a failure does not reorder the group.
+func (i *importer) publish(ctx context.Context, entries []entry) (results []error) {
+	for len(results) < len(entries) && errors.Join(results...) == nil {
 		var batch []entry
 		bytes := 0
-		for _, r := range records[len(results):min(len(records), len(results)+sqsapi.BatchMax)] {
-			e, err := i.entryOf(r)
-			if err == nil {
-				_, err = i.rewrite(&e, r)
-			}
-			if err != nil {
-				return append(results, err)
-			}
+		for _, e := range entries[len(results):min(len(entries), len(results)+sqsapi.BatchMax)] {
 			sameGroup := func(other entry) bool { return i.fifo && *other.MessageGroupId == *e.MessageGroupId }
 			bytes += sizeOf(&e)
 			if len(batch) > 0 && bytes > maxBatchBytes || slices.ContainsFunc(batch, sameGroup) {
@@ -159,8 +133,4 @@ func (i *importer) send(ctx context.Context, batch []entry) []error {
 		}
 	}
 	return results
-}
-
-func (i *importer) ID(r *jsonl.Record) string {
-	return r.Properties[idProperty]
 }

@@ -24,10 +24,11 @@ func TestImportKeepsOrigin(t *testing.T) {
 				}
 				m := a.region.Manifests()[0]
 				i := &importer{client: a.Client(), target: m.DeadLetter.ManifestQueue, maxSize: 1024, m: m}
-				if _, err := i.Check(record); err != nil {
+				e, _, err := i.convert(record)
+				if err != nil {
 					t.Fatal(err)
 				}
-				if errs := i.Publish(t.Context(), []*jsonl.Record{record}); errs[0] != nil {
+				if errs := i.publish(t.Context(), []entry{e}); errs[0] != nil {
 					t.Fatal(errs)
 				}
 				if _, err := a.named("dlq").Move(t.Context(), dead, ops.MoveOptions{Replay: true}); err != nil {
