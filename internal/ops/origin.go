@@ -236,15 +236,14 @@ var errMoreOrigins = errors.New("the message has no known topic either: replay t
 // failure.
 func (r *originReplay) recordUnknownOrigin(msg *Message) {
 	r.hasUnknownOrigin = true
-	isSameError := func(a, b error) bool { return a.Error() == b.Error() }
 	var err error = noOriginError(msg)
-	switch hasSameError := func(f transfer.Failure) bool { return isSameError(f.Err, err) }; {
+	switch hasSameError := func(f transfer.Failure) bool { return transfer.SameText(f.Err, err) }; {
 	case r.targetErr != nil:
 		err = fmt.Errorf("the message does not record a known origin, and %s", r.targetErr.Error())
 	case len(r.total.Failures) >= maxAdvice && !slices.ContainsFunc(r.total.Failures, hasSameError):
 		err = errMoreOrigins
 	}
-	r.total.Fail(msg.ID, err, false, isSameError)
+	r.total.Fail(msg.ID, err, false, transfer.SameText)
 }
 
 // openOrigin opens a topic with its parked queue replaced by source, so that an operation on the parked role reads from

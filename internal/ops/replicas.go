@@ -169,7 +169,7 @@ func (r *replicaReports) act(ctx context.Context, reports []*report, o MoveOptio
 		case result.Status == retrying.Gone && !o.DeadLetter:
 			total.Skipped, gone = total.Skipped+1, gone+1
 		default:
-			total.Fail(rep.ID, errors.New(result.Reason), false, sameText)
+			total.Fail(rep.ID, errors.New(result.Reason), false, transfer.SameText)
 		}
 	}
 	err := selection.Run(ctx, transfer.Stream[*report]{
@@ -187,7 +187,7 @@ func (r *replicaReports) act(ctx context.Context, reports []*report, o MoveOptio
 			results, err := r.send(context.WithoutCancel(ctx), action, batch, o.DryRun)
 			for i, rep := range batch {
 				if err != nil {
-					total.Fail(rep.ID, err, !o.DryRun && mayHaveArrived(err), sameText)
+					total.Fail(rep.ID, err, !o.DryRun && mayHaveArrived(err), transfer.SameText)
 				} else {
 					count(rep, results[i])
 				}
@@ -222,8 +222,6 @@ func (r *replicaReports) send(
 	}
 	return batch[0].replica.Act(ctx, token, action, handles)
 }
-
-func sameText(a, b error) bool { return a.Error() == b.Error() }
 
 // mayHaveArrived reports whether a request failed after it was sent, and without an answer.
 func mayHaveArrived(err error) bool {

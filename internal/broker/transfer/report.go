@@ -114,6 +114,9 @@ func (r *Report) Fail(id string, err error, isUnconfirmed bool, sameReason func(
 	r.Failures[i].Count++
 }
 
+// SameText is the usual comparison for [Report.Fail].
+func SameText(a, b error) bool { return a.Error() == b.Error() }
+
 // String sums the report up for a log.
 func (r Report) String() string {
 	s := fmt.Sprintf("%d found, %d moved", r.Found, r.Moved)

@@ -67,7 +67,7 @@ func (s Selection[M]) Run(ctx context.Context, source Stream[M], r *Report) erro
 		limiter.AllowN(time.Now(), batchSize)
 	}
 	var lastProgressAt, nextReadAt time.Time
-	for !source.Done() && !s.reachedLimit(r, 0) {
+	for !source.Done() && !s.ReachedLimit(r, 0) {
 		// Wait for the rate limit before the read, so that messages do not become stale between the read and the move.
 		if sleep.For(ctx, time.Until(nextReadAt)) != nil {
 			return context.Cause(ctx)
@@ -78,7 +78,7 @@ func (s Selection[M]) Run(ctx context.Context, source Stream[M], r *Report) erro
 			return err
 		}
 		// Select again from the rest after each move, because failed messages do not count towards the limit.
-		for len(messages) > 0 && !s.reachedLimit(r, 0) {
+		for len(messages) > 0 && !s.ReachedLimit(r, 0) {
 			var toMove []M
 			toMove, messages = s.selectMessages(ctx, messages, source.ID, r)
 			if len(toMove) > 0 {
@@ -104,7 +104,8 @@ func (s Selection[M]) ReportProgress(r Report) {
 	}
 }
 
-func (s Selection[M]) reachedLimit(r *Report, pendingCount int) bool {
+// ReachedLimit reports whether a run has reached its limit, or would with pendingCount more messages.
+func (s Selection[M]) ReachedLimit(r *Report, pendingCount int) bool {
 	return s.Limit > 0 && r.Moved+r.Doubtful+pendingCount >= s.Limit
 }
 
@@ -115,7 +116,7 @@ func (s Selection[M]) selectMessages(
 ) (toMove, rest []M) {
 	for i, m := range messages {
 		switch {
-		case ctx.Err() != nil || s.reachedLimit(r, len(toMove)):
+		case ctx.Err() != nil || s.ReachedLimit(r, len(toMove)):
 			return toMove, messages[i:]
 		case s.Own != nil && !s.Own(m):
 			r.Skipped++
@@ -124,7 +125,7 @@ func (s Selection[M]) selectMessages(
 			r.Skipped++
 		default:
 			if patchedMsg, err := s.ApplyPatch(m); err != nil {
-				r.Fail(id(m), err, false, func(a, b error) bool { return a.Error() == b.Error() })
+				r.Fail(id(m), err, false, SameText)
 			} else {
 				toMove = append(toMove, patchedMsg)
 			}

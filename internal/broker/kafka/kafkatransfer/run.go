@@ -140,6 +140,6 @@ func (r *run) markDone(ctx context.Context, records []*kgo.Record) error {
 
 func (r *run) fail(err error, isUnconfirmed bool, records ...*kgo.Record) {
 	for _, rec := range records {
-		r.Fail(record.ID(rec), err, isUnconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
+		r.Fail(record.ID(rec), err, isUnconfirmed, transfer.SameText)
 	}
 }

@@ -157,7 +157,7 @@ func (r *run) countAlreadyRemoved(n int) {
 
 func (r *run) fail(err error, isUnconfirmed bool, entries ...*Entry) error {
 	for _, e := range entries {
-		r.Fail(e.MessageID(), err, isUnconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
+		r.Fail(e.MessageID(), err, isUnconfirmed, transfer.SameText)
 	}
 	return err
 }

@@ -147,7 +147,6 @@ func (r *waitingRun) endWait(ctx context.Context, entries []*Entry) (fatalErr er
 		replies[i] = pipe.Eval(ctx, endWaitScript, keys, args...)
 	}
 	redisapi.Exec(ctx, pipe)
-	sameText := func(a, b error) bool { return a.Error() == b.Error() }
 	for i, e := range entries {
 		text, err := replies[i].Text()
 		switch {
@@ -158,7 +157,7 @@ func (r *waitingRun) endWait(ctx context.Context, entries []*Entry) (fatalErr er
 			r.Skipped++ // its wait has ended anyway
 			continue
 		case text == "gone":
-			r.Fail(e.MessageID(), errRunning, false, sameText)
+			r.Fail(e.MessageID(), errRunning, false, transfer.SameText)
 			continue
 		case text == "no stream":
 			err = redisapi.MissingStreamError(r.deadLetters.Stream)
@@ -167,7 +166,7 @@ func (r *waitingRun) endWait(ctx context.Context, entries []*Entry) (fatalErr er
 		default:
 			err = explainError(err)
 		}
-		r.Fail(e.MessageID(), err, errors.Is(err, ErrUnconfirmed), sameText)
+		r.Fail(e.MessageID(), err, errors.Is(err, ErrUnconfirmed), transfer.SameText)
 		fatalErr = cmp.Or(fatalErr, err)
 	}
 	return fatalErr

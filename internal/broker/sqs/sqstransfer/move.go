@@ -76,7 +76,7 @@ func move(ctx context.Context, o options) (transfer.Report, error) {
 
 // loop runs until the limit is reached or the queue has no more messages for this run.
 func (r *run) loop(ctx context.Context) error {
-	for emptyPolls, latePolls := 0, 0; !r.reachesLimit(0); {
+	for emptyPolls, latePolls := 0, 0; !r.ReachedLimit(&r.Report, 0); {
 		if err := r.waitForRate(ctx); err != nil {
 			return err
 		}
@@ -247,11 +247,6 @@ func (r *run) waitForRate(ctx context.Context) error {
 	}
 }
 
-// reachesLimit reports whether the given number of additional messages would reach the limit.
-func (r *run) reachesLimit(additional int) bool {
-	return r.Limit > 0 && r.Moved+r.Doubtful+additional >= r.Limit
-}
-
 // batchSize is how many messages the next receive asks for.
 func (r *run) batchSize() int {
 	n := sqsapi.BatchMax
@@ -292,7 +287,7 @@ var errNoGroup = errors.New("it has no message group, which a FIFO queue require
 func (r *run) process(ctx context.Context, messages []types.Message) error {
 	var batch []types.Message
 	for i, m := range messages {
-		if r.reachesLimit(0) || !r.selects(&m) {
+		if r.ReachedLimit(&r.Report, 0) || !r.selects(&m) {
 			r.held.add(m)
 			continue
 		}
@@ -306,7 +301,7 @@ func (r *run) process(ctx context.Context, messages []types.Message) error {
 		if copyErr == nil {
 			batch = append(batch, m)
 		}
-		if copyErr == nil && !r.reachesLimit(len(batch)) {
+		if copyErr == nil && !r.ReachedLimit(&r.Report, len(batch)) {
 			continue
 		}
 		// Send the batch so far. If it reaches the limit, its failures decide whether more messages are needed. If m

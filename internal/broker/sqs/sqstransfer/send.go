@@ -223,7 +223,7 @@ func (r *run) remove(ctx context.Context, messages []types.Message) error {
 // fail records a message as failed, and keeps it invisible in the source queue. The parameter unconfirmed says that the
 // message may have been copied or deleted all the same.
 func (r *run) fail(m types.Message, err error, unconfirmed bool) {
-	r.Fail(aws.ToString(m.MessageId), err, unconfirmed, func(a, b error) bool { return a.Error() == b.Error() })
+	r.Fail(aws.ToString(m.MessageId), err, unconfirmed, transfer.SameText)
 	r.held.add(m)
 	if group := groupOf(&m); IsFIFO(r.target) && group != "" {
 		r.blockedGroups[group] = true
