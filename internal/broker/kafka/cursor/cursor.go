@@ -25,19 +25,6 @@ type Partition struct {
 	progress.State
 }
 
-// Waiting counts the offsets that are not settled.
-func (p Partition) Waiting() int64 { return p.Count(p.Start, p.End) }
-
-// Waiting counts the records that wait for a queue's group. It reads no record, so the markers of transactions and the
-// gaps of compaction count too: the result is never too low. It needs Describe on the topic and the group.
-func Waiting(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) (n int64, err error) {
-	partitions, err := Read(ctx, client, q)
-	for _, p := range partitions {
-		n += p.Waiting()
-	}
-	return n, err
-}
-
 // Read returns the partitions of a queue in order. Its error matches [kafkaapi.IsMissing] if the topic does not exist.
 func Read(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) ([]Partition, error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)

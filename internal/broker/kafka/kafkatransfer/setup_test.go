@@ -141,10 +141,13 @@ func (f *fixture) waiting() (numbers []int) {
 	return numbers
 }
 
-func (f *fixture) counted() int64 {
+func (f *fixture) counted() (n int64) {
 	f.Helper()
-	n, err := cursor.Waiting(f.Context(), f.operator, f.dlq)
+	partitions, err := cursor.Read(f.Context(), f.operator, f.dlq)
 	f.must(err)
+	for _, p := range partitions {
+		n += p.Count(p.Start, p.End)
+	}
 	return n
 }
 
