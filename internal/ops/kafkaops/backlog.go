@@ -171,12 +171,12 @@ func (c *conn) findGaps(ctx context.Context, b *backlog, s *partitionBacklog) {
 		s.gaps += s.Count(s.firstUnread, min(next, s.end))
 		head := next
 		for _, r := range records {
-			if r.offset >= s.end || s.Settled(r.offset) {
+			if r.Offset >= s.end || s.Settled(r.Offset) {
 				continue
 			}
 			s.gaps--
 			if head == next {
-				head, s.oldest = r.offset, r.time
+				head, s.oldest = r.Offset, r.Timestamp
 			}
 		}
 		s.firstUnread = head

@@ -44,6 +44,7 @@ type conn struct {
 
 // topic implements [ops.Topic] for one manifest.
 type topic struct {
+	ops.FailedMessages[*kgo.Record]
 	*conn
 	m topology.Manifest
 }
@@ -57,7 +58,7 @@ func (b *Broker) Open(ctx context.Context, m topology.Manifest) (ops.Topic, erro
 	if err != nil {
 		return nil, err
 	}
-	return &topic{c, m}, nil
+	return newTopic(c, m), nil
 }
 
 // Close ends the connection.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -144,17 +143,11 @@ const maxFetchBytes = 64 << 10
 
 var decompressor = kgo.DefaultDecompressor()
 
-// recordPosition is the offset and the time of a record.
-type recordPosition struct {
-	offset int64
-	time   time.Time
-}
-
-// fetch returns the positions of some committed records, starting at from, and the next offset to fetch. If the broker
-// does not answer, the next offset equals from.
+// fetch returns some committed records, starting at from, and the next offset to fetch. If the broker does not answer,
+// the next offset equals from.
 func (l *topicLog) fetch(
 	ctx context.Context, client *kgo.Client, topic string, id int32, from int64,
-) ([]recordPosition, int64) {
+) ([]*kgo.Record, int64) {
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = id, from, maxFetchBytes
 	request := kmsg.NewPtrFetchRequest()
@@ -169,9 +162,5 @@ func (l *topicLog) fetch(
 	result, next := kgo.ProcessFetchPartition(
 		kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: kgo.ReadCommitted()},
 		&response.Topics[0].Partitions[0], decompressor, nil)
-	positions := make([]recordPosition, len(result.Records))
-	for i, r := range result.Records {
-		positions[i] = recordPosition{r.Offset, r.Timestamp}
-	}
-	return positions, max(from, next)
+	return result.Records, max(from, next)
 }

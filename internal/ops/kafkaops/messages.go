@@ -12,8 +12,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-func (t *topic) failedMessages() ops.FailedMessages[*kgo.Record] {
-	return ops.FailedMessages[*kgo.Record]{
+func newTopic(c *conn, m topology.Manifest) *topic {
+	t := &topic{conn: c, m: m}
+	t.FailedMessages = ops.FailedMessages[*kgo.Record]{
 		Manifest: t.m,
 		Message:  func(_ topology.ManifestQueue, r *kgo.Record) ops.Message { return messageOf(t.m, r) },
 		ForDisplay: func(msg ops.Message) ops.Message {
@@ -27,18 +28,7 @@ func (t *topic) failedMessages() ops.FailedMessages[*kgo.Record] {
 			return kafkatransfer.Open(t.client, t.m, q), nil
 		},
 	}
-}
-
-func (t *topic) Peek(ctx context.Context, role topology.Role, o ops.PeekOptions) (ops.PeekResult, error) {
-	return t.failedMessages().Peek(ctx, role, o)
-}
-
-func (t *topic) Move(ctx context.Context, role topology.Role, o ops.MoveOptions) (ops.MoveResult, error) {
-	return t.failedMessages().Move(ctx, role, o)
-}
-
-func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
-	return t.failedMessages().Purge(ctx, role, o)
+	return t
 }
 
 func withBody(_ topology.ManifestQueue, original *kgo.Record, body []byte, patchDigest string) *kgo.Record {
