@@ -1,6 +1,7 @@
 package sqsops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,42 +25,18 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 // Statuses returns the status of each topic. SQS has no bulk read, so it takes one request for each queue, however
 // many topics share that queue.
 func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
-	reads := &queueReads{byQueue: map[string]func() (sqsadmin.LiveQueue, error){}}
-	return ops.EachStatus(ctx, func(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
-		t, err := b.Open(ctx, m)
+	var reads sync.Map // a function that reads only once, by region and queue
+	return ops.ReadStatuses(ctx, manifests, func(ctx context.Context, m topology.Manifest) (ops.Status, error) {
+		r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 		if err != nil {
-			return nil, err
+			return ops.Status{}, err
 		}
-		return sharingTopic{t.(*topic), reads}, nil
-	}, manifests)
-}
-
-// queueReads ensures that each queue is read only once.
-type queueReads struct {
-	mu      sync.Mutex
-	byQueue map[string]func() (sqsadmin.LiveQueue, error)
-}
-
-// sharingTopic is a topic whose status shares its reads with other topics.
-type sharingTopic struct {
-	*topic
-	reads *queueReads
-}
-
-func (t sharingTopic) Status(ctx context.Context) (ops.Status, error) {
-	return t.status(ctx, t.readOnce)
-}
-
-func (t sharingTopic) readOnce(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
-	key := t.Name + " " + q.URL
-	t.reads.mu.Lock()
-	read := t.reads.byQueue[key]
-	if read == nil {
-		read = sync.OnceValues(func() (sqsadmin.LiveQueue, error) { return t.Attributes(ctx, q) })
-		t.reads.byQueue[key] = read
-	}
-	t.reads.mu.Unlock()
-	return read()
+		return newTopic(r, m).status(ctx, func(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
+			readOnce := sync.OnceValues(func() (sqsadmin.LiveQueue, error) { return r.Attributes(ctx, q) })
+			read, _ := reads.LoadOrStore(r.Name+" "+q.URL, readOnce)
+			return read.(func() (sqsadmin.LiveQueue, error))()
+		})
+	})
 }
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) { return t.status(ctx, t.Attributes) }
