@@ -133,9 +133,7 @@ func (f *File) Import(kind, label, id string) *hclwrite.Body {
 // SetConvention sets a resource's convention and consumer_group attributes.
 func (f *File) SetConvention(body *hclwrite.Body, convention topology.Convention, group string) {
 	body.SetAttributeValue("convention", Text(string(convention)))
-	if group != "" {
-		body.SetAttributeValue("consumer_group", Text(group))
-	}
+	SetText(body, "consumer_group", group)
 }
 
 // Text converts a string to a cty value.
@@ -145,6 +143,27 @@ func Text(s string) cty.Value { return cty.StringVal(s) }
 func SetText(body *hclwrite.Body, attribute, value string) {
 	if value != "" {
 		body.SetAttributeValue(attribute, Text(value))
+	}
+}
+
+// SetBool sets an attribute unless its value is false.
+func SetBool(body *hclwrite.Body, attribute string, value bool) {
+	if value {
+		body.SetAttributeValue(attribute, cty.True)
+	}
+}
+
+// SetNumber sets an attribute unless its value is 0.
+func SetNumber(body *hclwrite.Body, attribute string, n int64) {
+	if n != 0 {
+		body.SetAttributeValue(attribute, cty.NumberIntVal(n))
+	}
+}
+
+// SetDuration sets an attribute unless its value is 0.
+func SetDuration(body *hclwrite.Body, attribute string, d time.Duration) {
+	if d != 0 {
+		SetText(body, attribute, topology.FormatDuration(d))
 	}
 }
 

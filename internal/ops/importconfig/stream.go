@@ -70,17 +70,11 @@ func (w *StreamWriter) Topic(object string, names topology.Names, id string) *hc
 	return body
 }
 
-// FailureHandling holds a topic's retry policy and the queues for its failed messages.
-type FailureHandling struct {
-	DeadLetterQueue, ParkedQueue string
-	Retry                        topology.RetryPolicy
-}
-
 // EndTopic ends the resource of a topic. It refers to the queues that were written before.
-func (w *StreamWriter) EndTopic(body *hclwrite.Body, topic string, f FailureHandling) {
-	w.setQueueReference(body, topology.RoleDeadLetter, f.DeadLetterQueue)
-	w.setQueueReference(body, topology.RoleParked, f.ParkedQueue)
-	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": Durations(f.Retry.Delays)}))
+func (w *StreamWriter) EndTopic(body *hclwrite.Body, topic, deadLetter, parked string, retry topology.RetryPolicy) {
+	w.setQueueReference(body, topology.RoleDeadLetter, deadLetter)
+	w.setQueueReference(body, topology.RoleParked, parked)
+	body.SetAttributeValue("retry", cty.ObjectVal(map[string]cty.Value{"delays": Durations(retry.Delays)}))
 	w.Note(topic, "the server does not know the retry policy, so retry is a guess: set the delays and max_retries that you want")
 }
 

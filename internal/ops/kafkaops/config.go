@@ -165,12 +165,8 @@ func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkat
 	}
 	body := w.Topic(object, s.Names, importID(s.Topic, s.Names, "existing", existing, "group_id", s.GroupID))
 	importconfig.SetText(body, "group_id", s.GroupID)
-	if s.Existing {
-		body.SetAttributeValue("existing", cty.True)
-	}
-	if s.AllowMessageLoss {
-		body.SetAttributeValue("allow_message_loss", cty.True)
-	}
+	importconfig.SetBool(body, "existing", s.Existing)
+	importconfig.SetBool(body, "allow_message_loss", s.AllowMessageLoss)
 	if s.ReplayTopic != nil {
 		body.SetAttributeValue("replay_topic", cty.BoolVal(*s.ReplayTopic))
 	}
@@ -178,8 +174,7 @@ func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkat
 		w.handledTopics[t.Replay], w.Adopted = true, append(w.Adopted, t.Replay)
 	}
 	writeTopicOptions(body, s.TopicOptions)
-	w.EndTopic(body, t.WorkName(),
-		importconfig.FailureHandling{DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry})
+	w.EndTopic(body, t.WorkName(), s.DeadLetterQueue, s.ParkedQueue, s.Retry)
 	if holdQueues != nil {
 		retry := map[string]cty.Value{"strategy": cty.StringVal(string(topology.Republish))}
 		body.SetAttributeValue("retry", cty.ObjectVal(retry))
@@ -188,15 +183,11 @@ func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkat
 }
 
 func writeTopicOptions(body *hclwrite.Body, o kafkatopology.TopicOptions) {
-	if o.Partitions > 0 {
-		body.SetAttributeValue("partitions", cty.NumberIntVal(int64(o.Partitions)))
-	}
+	importconfig.SetNumber(body, "partitions", int64(max(0, o.Partitions)))
 	if o.Retention == kafkatopology.Forever {
 		importconfig.SetText(body, "retention", "forever")
 	} else if o.Retention > 0 {
 		importconfig.SetText(body, "retention", topology.FormatDuration(o.Retention))
 	}
-	if o.MaxMessageBytes > 0 {
-		body.SetAttributeValue("max_message_bytes", cty.NumberIntVal(int64(o.MaxMessageBytes)))
-	}
+	importconfig.SetNumber(body, "max_message_bytes", int64(max(0, o.MaxMessageBytes)))
 }

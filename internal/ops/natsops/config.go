@@ -2,7 +2,6 @@ package natsops
 
 import (
 	"context"
-	"time"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
@@ -93,7 +92,7 @@ func (w *configWriter) writeNewDeadLetterQueue(names topology.Names, replicas in
 		importconfig.SetText(body, "name", name)
 	}
 	if replicas > 1 {
-		setNumber(body, "replicas", replicas)
+		importconfig.SetNumber(body, "replicas", replicas)
 	}
 	w.Note(names.Topic, "it has no dead-letter queue, so the apply creates stream %q", name)
 	return name
@@ -141,8 +140,8 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
 	importconfig.SetTexts(body, "subjects", s.Subjects)
 	importconfig.SetText(body, "consumer", s.Consumer)
-	setDuration(body, "ack_wait", s.AckWait)
-	setNumber(body, "max_ack_pending", s.MaxAckPending)
+	importconfig.SetDuration(body, "ack_wait", s.AckWait)
+	importconfig.SetNumber(body, "max_ack_pending", s.MaxAckPending)
 	importconfig.SetText(body, "deliver_policy", s.DeliverPolicy)
 	if len(s.Extra) > 0 {
 		extra := map[string]cty.Value{}
@@ -152,29 +151,15 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 		body.SetAttributeValue("extra_consumer_settings", cty.MapVal(extra))
 	}
 	writeStreamOptions(body, s.StreamOptions)
-	w.EndTopic(body, t.Name, importconfig.FailureHandling{
-		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry,
-	})
+	w.EndTopic(body, t.Name, s.DeadLetterQueue, s.ParkedQueue, s.Retry)
 }
 
 func writeStreamOptions(body *hclwrite.Body, o natstopology.StreamOptions) {
-	setNumber(body, "replicas", int64(o.Replicas))
+	importconfig.SetNumber(body, "replicas", int64(o.Replicas))
 	importconfig.SetText(body, "storage", o.Storage)
-	setDuration(body, "max_age", o.MaxAge)
-	setNumber(body, "max_messages", o.MaxMessages)
-	setNumber(body, "max_bytes", o.MaxBytes)
-	setNumber(body, "max_message_size", o.MaxMessageSize)
-	setDuration(body, "duplicate_window", o.DuplicateWindow)
-}
-
-func setNumber(body *hclwrite.Body, attribute string, n int64) {
-	if n != 0 {
-		body.SetAttributeValue(attribute, cty.NumberIntVal(n))
-	}
-}
-
-func setDuration(body *hclwrite.Body, attribute string, d time.Duration) {
-	if d != 0 {
-		importconfig.SetText(body, attribute, topology.FormatDuration(d))
-	}
+	importconfig.SetDuration(body, "max_age", o.MaxAge)
+	importconfig.SetNumber(body, "max_messages", o.MaxMessages)
+	importconfig.SetNumber(body, "max_bytes", o.MaxBytes)
+	importconfig.SetNumber(body, "max_message_size", o.MaxMessageSize)
+	importconfig.SetDuration(body, "duplicate_window", o.DuplicateWindow)
 }

@@ -97,9 +97,7 @@ func writeTopic(w *importconfig.StreamWriter, s redistopology.Spec) {
 	importconfig.SetText(body, "existing_stream", s.ExistingStream)
 	importconfig.SetText(body, "group", s.Group)
 	importconfig.SetText(body, "body_field", s.BodyField)
-	w.EndTopic(body, s.Topic, importconfig.FailureHandling{
-		DeadLetterQueue: s.DeadLetterQueue, ParkedQueue: s.ParkedQueue, Retry: s.Retry,
-	})
+	w.EndTopic(body, s.Topic, s.DeadLetterQueue, s.ParkedQueue, s.Retry)
 	if s.DeadLetterQueue != s.FailureKey(topology.RoleDeadLetter) && s.DeadLetterQueue != "" ||
 		s.ParkedQueue != s.FailureKey(topology.RoleParked) && s.ParkedQueue != "" {
 		w.Note(s.Topic, "a queue for its failed messages has another convention's name, so the first plan adds that name to the state")

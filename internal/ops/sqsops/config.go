@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
@@ -108,9 +107,7 @@ func (w *configWriter) writeResource(r sqsdiscover.Resource, label string) {
 		importconfig.SetText(body, "name", r.Failure.Name)
 	}
 	w.SetConvention(body, r.ID.Convention, r.ID.ConsumerGroup)
-	if r.ID.FIFO {
-		body.SetAttributeValue("fifo", cty.True)
-	}
+	importconfig.SetBool(body, "fifo", r.ID.FIFO)
 	if r.Role == topology.RoleWork {
 		w.writeTopic(body, r.Spec)
 	} else {
@@ -174,30 +171,17 @@ func writeSettings(body *hclwrite.Body, q sqstopology.QueueSettings) {
 	if q.ZeroVisibility {
 		importconfig.SetText(body, "visibility_timeout", topology.FormatDuration(0))
 	}
-	for _, duration := range []struct {
-		attribute string
-		value     time.Duration
-	}{
-		{"visibility_timeout", q.VisibilityTimeout},
-		{"retention", q.Retention},
-		{"delay", q.Delay},
-		{"receive_wait", q.ReceiveWait},
-		{"kms_data_key_reuse", q.KMSDataKeyReuse},
-	} {
-		if duration.value != 0 {
-			body.SetAttributeValue(duration.attribute, importconfig.Text(topology.FormatDuration(duration.value)))
-		}
-	}
+	importconfig.SetDuration(body, "visibility_timeout", q.VisibilityTimeout)
+	importconfig.SetDuration(body, "retention", q.Retention)
+	importconfig.SetDuration(body, "delay", q.Delay)
+	importconfig.SetDuration(body, "receive_wait", q.ReceiveWait)
+	importconfig.SetDuration(body, "kms_data_key_reuse", q.KMSDataKeyReuse)
 	importconfig.SetText(body, "encryption", q.SSE)
 	importconfig.SetText(body, "kms_key", q.KMSKey)
 	importconfig.SetText(body, "deduplication_scope", q.DeduplicationScope)
 	importconfig.SetText(body, "throughput_limit", q.ThroughputLimit)
-	if q.MaxMessageSize != 0 {
-		body.SetAttributeValue("max_message_size", cty.NumberIntVal(int64(q.MaxMessageSize)))
-	}
-	if q.ContentBasedDeduplication {
-		body.SetAttributeValue("content_based_deduplication", cty.True)
-	}
+	importconfig.SetNumber(body, "max_message_size", int64(q.MaxMessageSize))
+	importconfig.SetBool(body, "content_based_deduplication", q.ContentBasedDeduplication)
 	if q.Policy != "" {
 		body.SetAttributeRaw("policy", policyTokens(q.Policy))
 	}
