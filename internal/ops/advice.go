@@ -3,7 +3,8 @@ package ops
 import (
 	"fmt"
 	"strconv"
-	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // AdviceError says why a replay left messages in their queue, and how another replay can move them.
@@ -41,10 +42,4 @@ func InQueues(names ...string) string {
 	return "queue in " + quotedList(names)
 }
 
-func quotedList(names []string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = strconv.Quote(name)
-	}
-	return "[" + strings.Join(quoted, ", ") + "]"
-}
+func quotedList(names []string) string { return "[" + topology.QuotedList(names) + "]" }

@@ -43,8 +43,8 @@ func NewAudit(queues int, findings []topology.Finding, notes, unchecked []string
 	return a
 }
 
-// Ignore moves findings to Ignored. A pattern is RULE, RULE:OBJECT, or a whole id, RULE:OBJECTA pattern is a rule, an
-// id, or an id without its scope.SCOPE. Ignore returns the patterns that match no finding.
+// Ignore moves findings to Ignored. A pattern is RULE, RULE:OBJECT, or a whole id, RULE:OBJECT@SCOPE. Ignore returns
+// the patterns that match no finding.
 func (a *Audit) Ignore(patterns []string) (unused []string) {
 	used := make(map[string]bool, len(patterns))
 	for _, pattern := range patterns {

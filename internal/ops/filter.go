@@ -37,9 +37,7 @@ type Filters struct {
 	// IncludeUndecided also selects the messages that lack what a field needs, unless another field excludes them.
 	IncludeUndecided bool
 
-	// evalErrorCount counts the messages on which the expression failed, and firstEvalErr is the first such error.
-	evalErrorCount int
-	firstEvalErr   error
+	evalErrors EvalErrorsView
 	// hasMatchedID records that a message has matched Groups or Keys.
 	hasMatchedID bool
 	// seenIDs has every entry of IDs, and says whether a scanned message had it.
@@ -245,7 +243,7 @@ func whereCondition(text string, compile func(string) (Filter, error)) (conditio
 }
 
 // compileWhere compiles text into a filter. If evaluation fails on a message, for example on a field of a body that is
-// not an object, the message is skipped and counted in evalErrorCount.
+// not an object, the message is skipped and counted in evalErrors.
 func (f *Filters) compileWhere(
 	ctx context.Context, text string, abort context.CancelCauseFunc, now time.Time,
 ) (Filter, error) {
@@ -270,9 +268,9 @@ func (f *Filters) compileWhere(
 		case ctx.Err() != nil:
 			return false
 		case err != nil:
-			f.evalErrorCount++
-			if f.firstEvalErr == nil {
-				f.firstEvalErr = err
+			f.evalErrors.Failed++
+			if f.evalErrors.Failed == 1 {
+				f.evalErrors.Error, _, _ = strings.Cut(err.Error(), "\n")
 			}
 			return false
 		}
@@ -290,13 +288,7 @@ type EvalErrorsView struct {
 
 // EvalErrors summarizes the evaluation errors of Where. The result is empty if the expression could be evaluated on
 // every message.
-func (f *Filters) EvalErrors() EvalErrorsView {
-	if f.evalErrorCount == 0 {
-		return EvalErrorsView{}
-	}
-	reason, _, _ := strings.Cut(f.firstEvalErr.Error(), "\n")
-	return EvalErrorsView{f.evalErrorCount, reason}
-}
+func (f *Filters) EvalErrors() EvalErrorsView { return f.evalErrors }
 
 // MatchedNoID reports whether IDs, Groups or Keys were given and matched no message so far. An id may be mistyped.
 func (f *Filters) MatchedNoID() bool {

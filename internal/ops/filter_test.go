@@ -21,8 +21,8 @@ func TestExpressionWithoutEnd(t *testing.T) {
 	}
 	msg := &Message{DeadMessage: redeliver.DeadMessage{Message: redeliver.Message{ID: "m1"}}}
 	first, second := want(msg), want(msg)
-	if first || second || !errors.Is(context.Cause(ctx), errEvaluationTimeout) || f.evalErrorCount != 0 {
-		t.Errorf("%v, %d misfits", context.Cause(ctx), f.evalErrorCount)
+	if first || second || !errors.Is(context.Cause(ctx), errEvaluationTimeout) || f.evalErrors.Failed != 0 {
+		t.Errorf("%v, %d misfits", context.Cause(ctx), f.evalErrors.Failed)
 	}
 	if text := context.Cause(ctx).Error(); !strings.Contains(text, `message "m1"`) || !strings.Contains(text, "longer than 3s") {
 		t.Error(text)

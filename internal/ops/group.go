@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -223,17 +224,16 @@ func truncate(text string, n int) string {
 // add counts a message.
 func (g *Group) add(msg *Message) {
 	g.Count, g.Waits = g.Count+1, g.Waits.with(msg)
-	at := timeOrNil(msg.FailedAt)
-	if at == nil {
-		at = timeOrNil(msg.Timestamp)
-		if at == nil {
-			return
-		}
+	g.First, g.Last = widen(g.First, g.Last, cmp.Or(timeOrNil(msg.FailedAt), timeOrNil(msg.Timestamp)))
+}
+
+// widen extends the range from first to last so that it includes at. An unknown time is nil.
+func widen(first, last, at *time.Time) (_, _ *time.Time) {
+	if first == nil || at != nil && at.Before(*first) {
+		first = at
 	}
-	if g.First == nil || at.Before(*g.First) {
-		g.First = at
+	if last == nil || at != nil && at.After(*last) {
+		last = at
 	}
-	if g.Last == nil || at.After(*g.Last) {
-		g.Last = at
-	}
+	return first, last
 }

@@ -194,23 +194,11 @@ func TruncateText(text string, full bool) (string, bool) {
 // readableHeaders converts header values, at any depth, for expressions and JSON. Bytes become strings, and a time that
 // JSON cannot encode becomes a number.
 func readableHeaders(headers map[string]any) map[string]any {
-	out := make(map[string]any, len(headers))
-	for name, value := range headers {
-		out[name] = readableValue(value)
-	}
-	return out
+	return MapScalars(headers, readableScalar).(map[string]any)
 }
 
-func readableValue(value any) any {
+func readableScalar(value any) any {
 	switch v := value.(type) {
-	case map[string]any:
-		return readableHeaders(v)
-	case []any:
-		out := make([]any, len(v))
-		for i, entry := range v {
-			out[i] = readableValue(entry)
-		}
-		return out
 	case []byte:
 		if utf8.Valid(v) {
 			return string(v)

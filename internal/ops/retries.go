@@ -48,14 +48,7 @@ func (w *Waits) with(msg *Message) *Waits {
 		w = &Waits{MinAttempts: msg.Attempts}
 	}
 	w.MinAttempts, w.MaxAttempts = min(w.MinAttempts, msg.Attempts), max(w.MaxAttempts, msg.Attempts)
-	if due := msg.Wait.DueAt; due != nil {
-		if w.NextDue == nil || due.Before(*w.NextDue) {
-			w.NextDue = due
-		}
-		if w.LastDue == nil || due.After(*w.LastDue) {
-			w.LastDue = due
-		}
-	}
+	w.NextDue, w.LastDue = widen(w.NextDue, w.LastDue, msg.Wait.DueAt)
 	return w
 }
 

@@ -38,7 +38,7 @@ func newSearchFilter(text string) (Filter, error) {
 			msg.OriginalQueue, msg.OriginalExchange, msg.OriginalRoutingKey, string(body),
 		}
 		for name, value := range msg.fields() {
-			text := HeaderText(readableValue(value))
+			text := HeaderText(MapScalars(value, readableScalar))
 			texts = append(texts, text, name+":"+normalizeJSON(text))
 		}
 		return slices.ContainsFunc(texts, containsQuery)

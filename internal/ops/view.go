@@ -174,11 +174,14 @@ func NewVerifyView(r verify.Report) VerifyView {
 	}
 	for i, o := range r.Objects {
 		v := objectView{
-			Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: differenceViews(o.Differences),
+			Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: []differenceView{},
 			OverriddenBy: []policyEffectView{}, Consumers: o.Consumers,
 		}
 		if o.Messages != nil {
 			v.Messages = &o.Messages.Total
+		}
+		for _, d := range o.Differences {
+			v.Differences = append(v.Differences, differenceView(d))
 		}
 		for _, e := range o.OverriddenBy {
 			v.OverriddenBy = append(v.OverriddenBy, policyEffectView{
@@ -188,12 +191,4 @@ func NewVerifyView(r verify.Report) VerifyView {
 		view.Objects[i] = v
 	}
 	return view
-}
-
-func differenceViews(differences []topology.Difference) []differenceView {
-	out := make([]differenceView, len(differences))
-	for i, d := range differences {
-		out[i] = differenceView(d)
-	}
-	return out
 }
