@@ -149,6 +149,7 @@ func publishThenAck(prefetch int) loop {
 			m.countDelivery()
 			c, err := publishCh.PublishWithDeferredConfirm(exchange, holdQueue, true, false, amqp091.Publishing{
 				Headers: retryHeaders(t.Doc.Headers), DeliveryMode: d.DeliveryMode, Body: d.Body,
+				MessageId: d.MessageId, Timestamp: d.Timestamp,
 			})
 			if err == nil {
 				err = pending.add(ctx, c)

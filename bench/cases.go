@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -51,7 +52,7 @@ func cpuFigure(suffix string) figure {
 
 const (
 	// bareHandlers is how many goroutines handle and acknowledge in the bare loop that acknowledges each message.
-	bareHandlers = 8
+	bareHandlers = contest.Workers
 	// publishWindow is how many publishings the bare loops have in flight.
 	publishWindow = 256
 	// One in failingEvery messages always fails and waits for a retry. failingWindow is passed to settleRunner in place
@@ -86,12 +87,19 @@ func comparisons() (list []comparison) {
 	add := func(name string, goal float64, ours, bare runner, others ...figure) {
 		list = append(list, comparison{ours, bare, append([]figure{rateFigure(name, goal)}, others...)})
 	}
-	defaults := inPlace(failingWindow, consumer(redeliver.Config{}, redeliver.Ack()))
-	bareDefaults := inPlace(failingWindow, ackMultiple(redeliver.DefaultWorkers+redeliver.DefaultMaxHeld))
+	library, peer := consumer(redeliver.Config{}, redeliver.Ack()), watermillLoop(contest.Workers, contest.Prefetch)
+	defaults, bareDefaults := inPlace(failingWindow, library), inPlace(failingWindow, ackMultiple(contest.Prefetch))
 	add("default_settings", 0.95, defaults, bareDefaults)
-	add("watermill_default_settings", 0, defaults, shortened(inPlace(watermillPrefetch, watermillLoop(watermillPrefetch))))
+	add("default_settings_watermill", 0, defaults, inPlace(failingWindow, peer))
+	add("default_settings_unbounded", 0, inPlace(contest.Unbounded, library),
+		inPlace(contest.Unbounded, ackMultiple(contest.Unbounded)))
+	busy := inPlace(contest.Prefetch, working(library))
+	add("default_settings_1ms", 0, busy, inPlace(contest.Prefetch, working(ackEach(contest.Prefetch))))
+	add("default_settings_1ms_watermill", 0, busy, inPlace(contest.Prefetch, working(peer)))
+
+	add("watermill_default_settings", 0, defaults, inPlace(watermillPrefetch, watermillLoop(1, watermillPrefetch)))
 	add("watermill_equal_prefetch", 0, acking(redeliver.Config{Prefetch: equalPrefetch}),
-		inPlace(equalPrefetch, watermillLoop(equalPrefetch)))
+		inPlace(equalPrefetch, watermillLoop(1, equalPrefetch)))
 
 	// By default, the consumer combines many acks into one multiple ack. The bare loop does that in one goroutine.
 	for _, prefetch := range []int{100, 1000} {

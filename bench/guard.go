@@ -26,7 +26,7 @@ func consumerWithGuard(cfg redeliver.Config) loop {
 		if err != nil {
 			return err
 		}
-		var n atomic.Int64 // supplies unique keys, because the messages have no ids
+		var n atomic.Int64 // supplies unique keys
 		guard, err := dedupe.New(dedupe.Config{
 			Store: store, Group: "bench",
 			Key: func(*redeliver.Message) string { return strconv.FormatInt(n.Add(1), 10) },

@@ -2,7 +2,7 @@
 // that do the same work, and with Watermill's subscriber, on one broker, in one run.
 //
 //	make bench
-//	bin/withbroker -- bin/bench -only ack_coalesced_p1000_w8 -messages 50000 -runs 3 -cpuprofile bin/cpu
+//	bin/withbroker -- bin/bench -only ack_coalesced_p1000_w8 -runs 3 -cpuprofile bin/cpu
 //
 // Absolute figures vary between machines and from hour to hour, so every figure is compared with the bare loop's. The
 // two loops alternate, and each run has its own prefilled queue. A figure's ratio is the median of the ratios of its
@@ -13,7 +13,7 @@
 // the time runs from the first delivery to the last. Then p more messages are published. Their arrival proves that
 // every earlier message was settled, and a duplicate would show in the count.
 //
-// See cases.go for the list of comparisons.
+// See cases.go for the list of comparisons, and package contest for the rule of the first five.
 package main
 
 import (
@@ -23,11 +23,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"regexp"
 	"runtime"
 	"runtime/pprof"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
@@ -36,21 +36,14 @@ import (
 type options struct {
 	harness.Options
 	url        string
-	heldCount  int            // deliveries that the memory comparison keeps unacked
-	filter     *regexp.Regexp // the figures to measure; nil is all of them
-	cpuProfile string
+	heldCount  int // deliveries that the memory comparison keeps unacked
 	memProfile string
 }
 
 func main() {
-	o := options{Options: harness.Options{Messages: 25_000, Runs: 3}, heldCount: heldDeliveries}
+	o := options{Options: contest.Defaults(), heldCount: heldDeliveries}
 	flag.StringVar(&o.url, "url", "", "the broker's AMQP `URL`, with the vhost to use (default: that of withbroker)")
-	flag.StringVar(&o.cpuProfile, "cpuprofile", "", "write the last CPU profile of each loop to a file with this `prefix`")
 	flag.StringVar(&o.memProfile, "memprofile", "", "write a profile of all allocations to this `file`")
-	flag.Func("only", "measure the figures whose name matches this `regexp`", func(s string) (err error) {
-		o.filter, err = regexp.Compile(s)
-		return err
-	})
 	harness.Main(&o.Options, o.measure)
 }
 
@@ -59,9 +52,9 @@ func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
 	if o.url = cmp.Or(o.url, os.Getenv(rmqtest.EnvAMQPURL)); o.url == "" {
 		return r, harness.UsageError("no broker: run it with bin/withbroker, or name one with -url")
 	}
-	cases := selectCases(o.filter)
+	cases := selectCases(o.Only)
 	if len(cases) == 0 {
-		return r, fmt.Errorf("no figure's name matches %q", o.filter)
+		return r, fmt.Errorf("no figure's name matches %q", o.Only)
 	}
 	if o.memProfile != "" {
 		runtime.MemProfileRate = 4 << 10
@@ -71,8 +64,8 @@ func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
 		return r, err
 	}
 	defer p.conn.Close()
-	r.Setting = fmt.Sprintf("RabbitMQ %s, runs of %d persistent messages of %d bytes in a quorum queue",
-		p.conn.Properties["version"], o.Messages, topics.BodySize)
+	r.Setting = fmt.Sprintf("RabbitMQ %s, runs of at least %s, persistent messages of %d bytes in a quorum queue",
+		p.conn.Properties["version"], o.MinTime, topics.BodySize)
 	if err := warmUp(ctx, p); err != nil {
 		return r, err
 	}

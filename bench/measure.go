@@ -1,12 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"runtime"
-	"runtime/pprof"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -26,6 +24,7 @@ type sample struct {
 	cpu        float64 // microseconds of this process's CPU time a message
 	memory     float64 // bytes
 	goroutines float64
+	elapsed    time.Duration
 }
 
 // fewRuns is the number of runs if no rate is compared with a goal. Allocations and memory vary little.
@@ -60,14 +59,13 @@ func (f figure) values(samples []sample) (values []float64) {
 	return values
 }
 
-// caseOf binds a runner to the testbed. Each run overwrites the CPU profile of the previous run.
+// caseOf binds a runner to the testbed, and sizes its runs.
 func (p *testbed) caseOf(name string, run runner) harness.Case[sample] {
-	return harness.Case[sample]{Name: name, Run: func(ctx context.Context) (sample, error) {
-		if p.cpuProfile != "" {
-			p.profilePath = p.cpuProfile + "." + name
-		}
-		return run(ctx, p)
-	}}
+	return harness.Sized(p.Options, name, func(ctx context.Context, n int) (sample, time.Duration, error) {
+		p.caseName, p.runSize = name, n
+		s, err := run(ctx, p)
+		return s, cmp.Or(s.elapsed, p.MinTime), err // a run that measures only memory is long enough
+	})
 }
 
 // onTopic returns a runner that declares a topic for each run. Afterwards it ends the run's context, which closes
@@ -85,31 +83,10 @@ func onTopic(schedule func(*rmqtopology.Spec), run func(context.Context, *testbe
 	}
 }
 
-// shortened returns a runner for a slow loop, which gets a tenth of the messages.
-func shortened(run runner) runner {
-	return func(ctx context.Context, p *testbed) (sample, error) {
-		defer func(messages int) { p.Messages = messages }(p.Messages)
-		p.Messages = max(1, p.Messages/10)
-		return run(ctx, p)
-	}
-}
-
-// withProfile calls do, and records a CPU profile if the run has a file for it.
-func (p *testbed) withProfile(do func() error) (err error) {
+// withProfile calls do, and records a CPU profile if the flags ask for one.
+func (p *testbed) withProfile(do func() error) error {
 	collectGarbage()
-	if p.profilePath == "" {
-		return do()
-	}
-	f, err := os.Create(p.profilePath)
-	if err != nil {
-		return fmt.Errorf("creating the CPU profile: %w", err)
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	if err := pprof.StartCPUProfile(f); err != nil {
-		return fmt.Errorf("starting the CPU profile: %w", err)
-	}
-	defer pprof.StopCPUProfile()
-	return do()
+	return p.Profile(p.caseName, do)
 }
 
 // reading is the process's resource usage at one moment.
@@ -134,14 +111,16 @@ func readUsage() reading {
 // handled message.
 func sampleBetween(from, to reading, settled, handled int) sample {
 	return sample{
-		rate:   float64(settled) / to.at.Sub(from.at).Seconds(),
-		allocs: float64(to.mallocs-from.mallocs) / float64(handled),
-		cpu:    float64((to.cpu - from.cpu).Microseconds()) / float64(handled),
+		elapsed: to.at.Sub(from.at),
+		rate:    float64(settled) / to.at.Sub(from.at).Seconds(),
+		allocs:  float64(to.mallocs-from.mallocs) / float64(handled),
+		cpu:     float64((to.cpu - from.cpu).Microseconds()) / float64(handled),
 	}
 }
 
 // meter counts and times the deliveries of a run.
 type meter struct {
+	work                   time.Duration // how long a handler sleeps
 	count                  atomic.Int64
 	timedCount, totalCount int64 // the counts at which the timing and the run end
 	begin, end             reading
@@ -156,8 +135,9 @@ func newMeter(timedCount, totalCount int) *meter {
 	}
 }
 
-// countDelivery counts a delivery. It is the only work that the handlers of both loops do.
+// countDelivery sleeps for m.work, and counts a delivery. It is the only work that the handlers of both loops do.
 func (m *meter) countDelivery() {
+	time.Sleep(m.work)
 	switch m.count.Add(1) {
 	case 1:
 		m.begin = readUsage()

@@ -13,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// testbed is the vhost in which the benchmark runs. Its connection declares and fills queues; the measured loops have
+// testbed is the vhost in which the benchmark runs. Its connection declares the queues; the measured loops have
 // their own connections.
 type testbed struct {
 	options
@@ -21,7 +21,9 @@ type testbed struct {
 	conn       *amqp091.Connection
 	topicCount int // how many topics were declared
 
-	profilePath string // the file for the next run's CPU profile; "" is none
+	// caseName and runSize are the name and the number of messages of the current run.
+	caseName string
+	runSize  int
 }
 
 // openTestbed connects. The connection outlives ctx, so that an interrupted run can remove its topic.
@@ -106,7 +108,7 @@ func (t *topic) checkMinDepth(queue string, n int) error {
 
 // fill puts n messages into the work queue and returns when all are confirmed.
 func (t *topic) fill(ctx context.Context, n int) error {
-	if err := publish(ctx, t.testbed.conn, "", t.Doc.WorkQueue.Name, message(nil), n, fillWindow); err != nil {
+	if err := t.Fill(ctx, n); err != nil {
 		return fmt.Errorf("filling queue %q: %w", t.Doc.WorkQueue.Name, err)
 	}
 	return nil

@@ -14,9 +14,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// fillWindow is how many publishings are in flight while a queue is filled.
-const fillWindow = 2000
-
 func message(headers amqp091.Table) amqp091.Publishing {
 	body := bytes.Repeat([]byte("m"), topics.BodySize)
 	return amqp091.Publishing{Headers: headers, DeliveryMode: amqp091.Persistent, Body: body}

@@ -20,7 +20,7 @@ func publisherRunner(callers int) runner {
 			return sample{}, err
 		}
 		defer publisher.Close()
-		msgs, body := make([]redeliver.Outgoing, p.Messages), message(nil).Body
+		msgs, body := make([]redeliver.Outgoing, p.runSize), message(nil).Body
 		for i := range msgs {
 			msgs[i].Body = body
 		}
@@ -61,13 +61,13 @@ func (t *topic) timeBarePublishing(ctx context.Context, exchange, queue string, 
 		return sample{}, err
 	}
 	return t.timePublishing(queue, func() error {
-		return publish(ctx, conn, exchange, queue, m, t.testbed.Messages, publishWindow)
+		return publish(ctx, conn, exchange, queue, m, t.testbed.runSize, publishWindow)
 	})
 }
 
 // timePublishing measures a function that fills a queue, and checks that all messages are there.
 func (t *topic) timePublishing(queue string, fill func() error) (s sample, err error) {
-	n := t.testbed.Messages
+	n := t.testbed.runSize
 	err = t.testbed.withProfile(func() error {
 		begin := readUsage()
 		err := fill()

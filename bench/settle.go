@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -27,12 +28,20 @@ var errBusy = errors.New("payments answers 503")
 // nil then.
 type loop func(ctx context.Context, t *topic, m *meter) error
 
+// working gives a loop a handler that sleeps.
+func working(l loop) loop {
+	return func(ctx context.Context, t *topic, m *meter) error {
+		m.work = contest.Work
+		return l(ctx, t, m)
+	}
+}
+
 // settleRunner returns a runner that measures how fast a loop settles messages. It fills the queue with one prefetch
 // window of extra messages. The broker delivers the last of them only after it has processed the measured settlements,
 // so that delivery ends the timing.
 func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner {
 	return onTopic(schedule, func(ctx context.Context, p *testbed, t *topic) (s sample, err error) {
-		timedCount := p.Messages + prefetch
+		timedCount := p.runSize + prefetch
 		if err := t.fill(ctx, timedCount); err != nil {
 			return sample{}, err
 		}
@@ -45,7 +54,7 @@ func settleRunner(schedule func(*rmqtopology.Spec), prefetch int, l loop) runner
 				return sample{}, err
 			}
 		}
-		return sampleBetween(m.begin, m.end, p.Messages, timedCount), nil
+		return sampleBetween(m.begin, m.end, p.runSize, timedCount), nil
 	})
 }
 
@@ -130,7 +139,7 @@ func (t *topic) consumeWith(
 
 // warmUp does one unmeasured run, because the broker is slower the first time.
 func warmUp(ctx context.Context, p *testbed) error {
-	if _, err := settleRunner(retryInPlace, warmUpPrefetch, ackMultiple(warmUpPrefetch))(ctx, p); err != nil {
+	if _, err := p.caseOf("warm-up", inPlace(warmUpPrefetch, ackMultiple(warmUpPrefetch))).Run(ctx); err != nil {
 		return fmt.Errorf("warming up: %w", err)
 	}
 	return nil

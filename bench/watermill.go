@@ -2,9 +2,14 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"sync"
 
-	"github.com/ThreeDotsLabs/watermill"
 	"github.com/ThreeDotsLabs/watermill-amqp/v3/pkg/amqp"
+	wmmessage "github.com/ThreeDotsLabs/watermill/message"
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 )
 
 const (
@@ -14,25 +19,45 @@ const (
 	equalPrefetch = 100
 )
 
-// watermillLoop is one subscription of Watermill's AMQP subscriber, without its router. Only the prefetch and the
-// queue's arguments differ from its configuration for durable queues. Watermill declares the queue again.
-func watermillLoop(prefetch int) loop {
+// watermillLoop is Watermill's AMQP subscriber, without its router. A subscription delivers one message at a time, so
+// each worker has a subscription with its share of the prefetch. Watermill declares the queue again.
+func watermillLoop(workers, prefetch int) loop {
 	return func(ctx context.Context, t *topic, m *meter) error {
 		cfg := amqp.NewDurableQueueConfig(t.testbed.url)
-		cfg.Queue.Arguments, cfg.Consume.Qos.PrefetchCount = map[string]any(t.Doc.WorkQueue.Arguments), prefetch
-		subscriber, err := amqp.NewSubscriber(cfg, watermill.NopLogger{})
+		cfg.Queue.Arguments, cfg.Consume.Qos.PrefetchCount = map[string]any(t.Doc.WorkQueue.Arguments), prefetch/workers
+		cfg.Marshaler = textMarshaler{}
+		subscriber, err := amqp.NewSubscriber(cfg, contest.WatermillLog{})
 		if err != nil {
 			return err
 		}
 		defer subscriber.Close()
-		messages, err := subscriber.Subscribe(ctx, t.Doc.WorkQueue.Name)
-		if err != nil {
-			return err
+		subscriptions := make([]<-chan *wmmessage.Message, workers)
+		for i := range subscriptions {
+			if subscriptions[i], err = subscriber.Subscribe(ctx, t.Doc.WorkQueue.Name); err != nil {
+				return err
+			}
 		}
-		for msg := range messages {
-			m.countDelivery()
-			msg.Ack()
+		var running sync.WaitGroup
+		for _, messages := range subscriptions {
+			running.Go(func() {
+				for msg := range messages {
+					m.countDelivery()
+					msg.Ack()
+				}
+			})
 		}
+		running.Wait()
 		return unlessDone(ctx, errClosed)
 	}
+}
+
+// textMarshaler converts headers to text. Watermill's default refuses a number, such as our publisher's timestamp.
+type textMarshaler struct{ amqp.DefaultMarshaler }
+
+func (textMarshaler) Unmarshal(d amqp091.Delivery) (*wmmessage.Message, error) {
+	msg := wmmessage.NewMessage(d.MessageId, d.Body)
+	for name, value := range d.Headers {
+		msg.Metadata.Set(name, fmt.Sprint(value))
+	}
+	return msg, nil
 }

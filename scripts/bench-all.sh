@@ -22,12 +22,11 @@ step() {
 # measure NAME TARGET [FLAG]... writes DIR/NAME.json.
 measure() { step "$1" "$2" BENCHFLAGS="${*:3} -o '$dir/$1.json'"; }
 
-measure results bench -runs 7 -messages 50000
+measure results bench -runs 7
 measure sqs bench-sqs
-measure nats bench-nats -runs 15
-measure redis bench-redis -runs 15
-measure kafka bench-kafka -runs 21 -limit 2m
-measure kafka-work bench-kafka -runs 3 -work 1ms -messages 10000
+measure nats bench-nats -runs 7
+measure redis bench-redis -runs 7
+measure kafka bench-kafka -runs 7
 measure service bench-service
 measure batch bench-batch
 measure sidecar bench-sidecar -runs 9 -messages 15000 -limit 4m

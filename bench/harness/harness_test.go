@@ -30,6 +30,21 @@ func TestRounds(t *testing.T) {
 	}
 }
 
+func TestSized(t *testing.T) {
+	t.Parallel()
+	o := Options{Messages: 10, Runs: 2, MinTime: 2 * time.Second}
+	for _, each := range []time.Duration{time.Microsecond, time.Millisecond} {
+		var total time.Duration
+		got, err := Rounds(t.Context(), o, Sized(o, "sized", func(_ context.Context, n int) (int, time.Duration, error) {
+			total += time.Duration(n) * each
+			return n, time.Duration(n) * each, nil
+		}))
+		if err != nil || time.Duration(slices.Min(got[0]))*each < o.MinTime || total > 4*o.MinTime {
+			t.Errorf("%s a message: got sizes %v in %s, %v", each, got, total, err)
+		}
+	}
+}
+
 func TestFigures(t *testing.T) {
 	t.Parallel()
 	f := Compare("", "", []float64{90, 99, 40}, []float64{100, 100, 50}).RatioAtLeast(0.95)

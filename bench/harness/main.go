@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"time"
 )
@@ -24,9 +25,18 @@ type Options struct {
 	Runs int
 	// Limit is the time after which no further round starts. 0 is no limit.
 	Limit time.Duration
+	// MinTime is the shortest run that counts; see [Sized]. If it is 0, the program has no -time, -only or -cpuprofile.
+	MinTime time.Duration
+	// Only selects figures by name. nil selects all.
+	Only *regexp.Regexp
+	// CPUProfile starts the file names of the CPU profiles. "" is none.
+	CPUProfile string
 	// Output is the results file. "" is none.
 	Output string
 }
+
+// Selects reports whether a figure is to be measured.
+func (o *Options) Selects(figure string) bool { return o.Only == nil || o.Only.MatchString(figure) }
 
 // UsageError says that a flag has a wrong value.
 type UsageError string
@@ -60,6 +70,14 @@ func (o *Options) parse(flags *flag.FlagSet, args []string) error {
 		flags.IntVar(&o.Runs, "runs", o.Runs, "runs of each case; on a shared machine, a median of 5 moves by 0.1")
 		flags.DurationVar(&o.Limit, "limit", o.Limit, "start no further round after this time; 0 is no limit")
 	}
+	if o.MinTime > 0 {
+		flags.DurationVar(&o.MinTime, "time", o.MinTime, "raise -messages for each case until its runs last this long")
+		flags.StringVar(&o.CPUProfile, "cpuprofile", "", "write each case's last CPU profile to a file with this `prefix`")
+		flags.Func("only", "measure the figures whose name matches this `regexp`", func(s string) (err error) {
+			o.Only, err = regexp.Compile(s)
+			return err
+		})
+	}
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -76,6 +94,8 @@ func (o *Options) run(measure func(context.Context) (Report, error)) error {
 	report, err := measure(ctx)
 	if len(report.Figures) > 0 {
 		err = errors.Join(err, report.print(os.Stdout, machine))
+	} else if err == nil && o.Only != nil {
+		err = UsageError(fmt.Sprintf("no figure's name matches %q", o.Only))
 	}
 	if err != nil || o.Output == "" {
 		return err

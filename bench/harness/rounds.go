@@ -39,6 +39,36 @@ func Rounds[T any](ctx context.Context, o Options, cases ...Case[T]) ([][]T, err
 	return samples, nil
 }
 
+// Sized returns a case whose runs last at least o.MinTime. The first run has o.Messages messages. A run that is too
+// short is discarded, and repeated with more messages. Later rounds keep that size.
+func Sized[T any](o Options, name string, run func(ctx context.Context, n int) (T, time.Duration, error)) Case[T] {
+	n := o.Messages
+	return Case[T]{name, func(ctx context.Context) (T, error) {
+		for {
+			sample, elapsed, err := run(ctx, n)
+			if err != nil {
+				return sample, err
+			}
+			Logf("%s: %d messages in %.2f s", name, n, elapsed.Seconds())
+			if elapsed >= o.MinTime {
+				return sample, nil
+			}
+			n = nextSize(n, elapsed, o.MinTime)
+		}
+	}}
+}
+
+// nextSize aims a third above minTime, so that few runs are repeated. A very short run predicts the rate badly, so a
+// longer trial follows it.
+func nextSize(n int, elapsed, minTime time.Duration) int {
+	const maxGrowth = 100
+	target := minTime * 4 / 3
+	if elapsed < minTime/8 {
+		target = minTime / 4
+	}
+	return 1 + int(float64(n)*min(maxGrowth, target.Seconds()/elapsed.Seconds()))
+}
+
 // Rate returns the messages a second of a run.
 type Rate = func(context.Context) (float64, error)
 

@@ -7,50 +7,55 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
-	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 )
 
-// bareLoop returns a baseline loop that uses franz-go directly. Each poll takes up to maxRecords records, or all
-// fetched records if that is 0. The loop hands them to as many workers as our consumer has by default, and commits when
-// they are handled. The measured time includes leaving the group, as it does for our consumer.
-func (b backlog) bareLoop(maxRecords int) harness.Rate {
-	return func(ctx context.Context) (float64, error) {
-		group := newGroup()
-		client, err := b.cluster.Dial(ctx, kgo.ConsumerGroup(group), kgo.ConsumeTopics(b.topic), kgo.DisableAutoCommit())
+// commitInterval is the library's pause between commits.
+const commitInterval = 200 * time.Millisecond
+
+// bareLoop returns a loop that uses franz-go directly. Each poll takes up to maxRecords records, or all fetched records
+// if that is 0. It polls again when they are handled, and the client commits only the records of earlier polls. It uses
+// workers only if the handler sleeps.
+func (b *backlog) bareLoop(maxRecords int) contest.Loop {
+	return func(ctx context.Context, m *contest.Meter) error {
+		group := b.newGroup()
+		if err := b.seek(ctx, group, m.Messages); err != nil {
+			return err
+		}
+		client, err := b.cluster.Dial(ctx, kgo.ConsumerGroup(group), kgo.ConsumeTopics(b.topic),
+			kgo.AutoCommitInterval(commitInterval))
 		if err != nil {
-			return 0, err
+			return err
 		}
 		defer client.Close()
 		var inFlight sync.WaitGroup
-		records := make(chan *kgo.Record, redeliver.DefaultMaxHeld)
+		records := make(chan *kgo.Record, contest.Prefetch)
 		defer close(records)
-		for range redeliver.DefaultWorkers {
+		for range contest.Workers {
 			go func() {
 				for range records {
-					time.Sleep(b.handlerTime)
+					m.Handle()
 					inFlight.Done()
 				}
 			}()
 		}
-		var start time.Time
-		for remaining := b.records; remaining > 0; {
+		for remaining := m.Messages; remaining > 0; {
 			fetches := client.PollRecords(ctx, maxRecords)
 			if err := fetches.Err(); err != nil {
-				return 0, err
-			}
-			if remaining == b.records {
-				start = time.Now()
+				return err
 			}
 			remaining -= fetches.NumRecords()
+			if m.Work == 0 {
+				fetches.EachRecord(func(*kgo.Record) { m.Handle() })
+				continue
+			}
 			inFlight.Add(fetches.NumRecords())
 			fetches.EachRecord(func(r *kgo.Record) { records <- r })
 			inFlight.Wait()
-			if err := client.CommitUncommittedOffsets(ctx); err != nil {
-				return 0, err
-			}
 		}
-		client.Close()
-		return float64(b.records) / time.Since(start).Seconds(), b.checkCommitted(ctx, group)
+		if err := client.CommitUncommittedOffsets(ctx); err != nil {
+			return err
+		}
+		return b.awaitCommitted(ctx, group)
 	}
 }

@@ -1,6 +1,9 @@
-// Command kafka measures the consumer on a private Kafka node: compared with plain franz-go loops, with one record in
-// twenty always failing, and while an earlier record waits for a retry. Each run reads the same backlog with a new
-// group. Its time starts at the first record, so joining the group does not count.
+// Command kafka measures the consumer on a private Kafka node: compared with Watermill and with bare franz-go loops by
+// the rule of package contest, with one record in twenty always failing, and while an earlier record waits for a retry.
+//
+// Each run reads the end of the same topic with a new group. It is timed from its first record to its last, so joining
+// and leaving the group do not count. A record is settled when it may be committed. All consumers commit in the
+// background, and their clients fetch ahead by bytes.
 package main
 
 import (
@@ -10,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -17,14 +21,12 @@ import (
 type options struct {
 	harness.Options
 	partitions, memoryRecords int
-	handlerTime               time.Duration
 }
 
 func main() {
-	o := options{Options: harness.Options{Messages: 200_000, Runs: 9, Limit: 90 * time.Second}}
-	flag.IntVar(&o.partitions, "partitions", 6, "partitions of the topic")
+	o := options{Options: contest.Defaults()}
+	flag.IntVar(&o.partitions, "partitions", contest.Workers, "partitions; Watermill needs one for each worker")
 	flag.IntVar(&o.memoryRecords, "passing", 1_000_000, "records that pass the one that waits")
-	flag.DurationVar(&o.handlerTime, "work", 0, "time that a handler sleeps for each record")
 	harness.Main(&o.Options, o.measure)
 }
 
@@ -37,8 +39,8 @@ func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
 		return r, err
 	}
 	defer cluster.Close()
-	r.Setting = fmt.Sprintf("Kafka, runs of %d records, %s of work each", o.Messages, o.handlerTime)
-	if r.Figures, err = o.measureThroughput(ctx, cluster); err != nil {
+	r.Setting = contest.Setting(fmt.Sprintf("Kafka, %d partitions", o.partitions), o.Options)
+	if r.Figures, err = o.measureThroughput(ctx, cluster); err != nil || !o.Selects("peak heap") {
 		return r, err
 	}
 	heap, err := measureMemory(ctx, cluster, o.memoryRecords)
@@ -47,23 +49,23 @@ func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
 }
 
 func (o *options) measureThroughput(ctx context.Context, cluster *kafkatest.Cluster) ([]harness.Figure, error) {
-	b, err := newBacklog(ctx, cluster, "backlog", o.partitions, o.Messages)
+	b, err := newBacklog(ctx, cluster, "backlog", o.partitions)
 	if err != nil {
 		return nil, err
 	}
-	b.handlerTime = o.handlerTime
-	if _, err := b.bareLoop(0)(ctx); err != nil { // warms the broker up
-		return nil, err
+	defer b.close()
+	consumer := func(name string, loop contest.Loop) contest.Consumer {
+		return contest.Consumer{Name: name, Fill: b.grow, Loop: loop}
 	}
-	pairs := []harness.Pair{
-		{Name: "library / bare, commit after each fetch", Ours: b.libraryLoop, Baseline: b.bareLoop(0)},
-		{Name: "library / bare, commit after 500 records", Ours: b.libraryLoop, Baseline: b.bareLoop(500)},
+	library := consumer("library", b.libraryLoop(topology.InPlace))
+	ratios := contest.Ratios(library, consumer("Watermill", b.watermillLoop),
+		consumer("bare", b.bareLoop(contest.Prefetch)), consumer("unbounded", b.bareLoop(0)))
+	republish := consumer("republish", b.libraryLoop(topology.Republish))
+	failingInPlace := consumer("in_place, 5% failing", b.failingLoop(topology.InPlace))
+	failingRepublish := consumer("republish, 5% failing", b.failingLoop(topology.Republish))
+	for _, work := range []time.Duration{0, contest.Work} {
+		ratios = append(ratios, contest.Ratio{Work: work, Ours: failingInPlace, Baseline: library},
+			contest.Ratio{Work: work, Ours: failingRepublish, Baseline: republish})
 	}
-	for _, s := range []topology.Strategy{topology.InPlace, topology.Republish} {
-		pairs = append(pairs, harness.Pair{
-			Name: fmt.Sprintf("healthy records, %s: 5 %% failing / none", s),
-			Ours: b.healthyRateLoop(s, true), Baseline: b.healthyRateLoop(s, false),
-		})
-	}
-	return harness.CompareRates(ctx, o.Options, pairs...)
+	return contest.Measure(ctx, o.Options, ratios)
 }

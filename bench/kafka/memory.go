@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -20,8 +21,14 @@ const samples = 20
 // records are handled. The heap is bounded if it is no larger than without that wait, and no larger at the end than at
 // the start.
 func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int) ([]harness.Figure, error) {
-	b, err := newBacklog(ctx, cluster, "passing", 1, 1+records)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	b, err := newBacklog(ctx, cluster, "passing", 1)
 	if err != nil {
+		return nil, err
+	}
+	defer b.close()
+	if err := b.grow(ctx, 1+records); err != nil {
 		return nil, err
 	}
 	withoutWait, err := b.heap(ctx, false)
@@ -43,12 +50,9 @@ func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int)
 }
 
 // heap consumes the backlog, and returns the live heap in KiB at even steps.
-func (b backlog) heap(ctx context.Context, firstWaits bool) ([]float64, error) {
-	heap, step, n := make([]float64, samples), uint64(b.records/samples), b.records
-	if firstWaits {
-		n--
-	}
-	_, err := b.consume(ctx, topology.InPlace, n, func(body []byte) (redeliver.Outcome, bool) {
+func (b *backlog) heap(ctx context.Context, firstWaits bool) ([]float64, error) {
+	heap, step := make([]float64, samples), uint64(b.records/samples)
+	_, err := b.consume(ctx, contest.NewMeter(b.records, 0), topology.InPlace, func(body []byte) (redeliver.Outcome, bool) {
 		number := numberOf(body)
 		if number > 0 && number%step == 0 && number/step <= samples {
 			var stats runtime.MemStats

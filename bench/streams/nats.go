@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"time"
 
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -26,24 +26,104 @@ func (s natsServer) Topic(ctx context.Context, name string) (topic, error) {
 	t, err := topics.NATS(ctx, s.Server, natstopology.Spec{
 		Names: topology.Names{Topic: name}, DeadLetterQueue: name + "-dlq", MaxAckPending: -1, Retry: retryInAnHour,
 	})
-	return topic{t, map[string]loop{
-		"bare, DoubleAck in workers":     s.bareLoop(t.Doc.WorkQueue.JetStream, doubleAck),
-		"bare, pipelined confirmed acks": s.bareLoop(t.Doc.WorkQueue.JetStream, pipelinedAck),
-	}}, err
+	q := t.Doc.WorkQueue.JetStream
+	return topic{
+		Topic:    t,
+		bareLoop: func(prefetch int) contest.Loop { return s.bareLoop(q, prefetch, nil) },
+		finish:   func(ctx context.Context) error { return s.awaitEmpty(ctx, q) },
+	}, err
 }
 
-// acker returns a handler that acks each message and reports the confirmation. It ends with ctx.
-type acker func(ctx context.Context, conn *natsgo.Conn, onConfirm func(error)) (jetstream.MessageHandler, error)
-
-// doubleAck uses the client's own confirmed ack.
-func doubleAck(ctx context.Context, _ *natsgo.Conn, onConfirm func(error)) (jetstream.MessageHandler, error) {
-	return inWorkers(ctx, func(m jetstream.Msg) { onConfirm(m.DoubleAck(ctx)) }), nil
+// connect opens a connection, which the caller closes.
+func (s natsServer) connect() (jetstream.JetStream, error) {
+	conn, err := natsgo.Connect(s.URL())
+	if err != nil {
+		return nil, err
+	}
+	return jetstream.New(conn)
 }
 
-// inWorkers returns a handler that passes each message to one of the workers. They end with ctx.
+// awaitEmpty waits until all messages are acked, which deletes them from the stream.
+func (s natsServer) awaitEmpty(ctx context.Context, q *topology.JetStreamQueue) error {
+	js, err := s.connect()
+	if err != nil {
+		return err
+	}
+	defer js.Conn().Close()
+	return contest.AwaitSettled(ctx, func() (int64, error) {
+		stream, err := js.Stream(ctx, q.Stream)
+		if err != nil {
+			return 0, err
+		}
+		return int64(stream.CachedInfo().State.Msgs), nil
+	})
+}
+
+// forwarder passes a message's body to an application.
+type forwarder func(ctx context.Context, body []byte) error
+
+// bareLoop does the least work that confirms every ack: it sends each ack as a request, and only counts the replies.
+// It has workers only if the handler sleeps, or if forward is not nil.
+func (s natsServer) bareLoop(q *topology.JetStreamQueue, prefetch int, forward forwarder) contest.Loop {
+	return func(ctx context.Context, m *contest.Meter) error {
+		js, err := s.connect()
+		if err != nil {
+			return err
+		}
+		conn := js.Conn()
+		defer conn.Close()
+		durable, err := js.Consumer(ctx, q.Stream, q.Consumer)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		var confirmed atomic.Int64
+		inbox, ack := conn.NewInbox(), []byte("+ACK")
+		_, err = conn.Subscribe(inbox, func(*natsgo.Msg) {
+			if confirmed.Add(1) == int64(m.Messages) {
+				m.Extend()
+				cancel(errDone)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		handle := func(msg jetstream.Msg) {
+			if forward != nil {
+				if err := forward(ctx, msg.Data()); err != nil {
+					cancel(err)
+					return
+				}
+			}
+			m.Handle()
+			if err := conn.PublishRequest(msg.Reply(), inbox, ack); err != nil {
+				cancel(err)
+			}
+		}
+		buffer := prefetch
+		if m.Work > 0 || forward != nil {
+			handle, buffer = inWorkers(ctx, handle), prefetch-contest.Workers
+		}
+		subscription, err := durable.Consume(handle, jetstream.PullMaxMessages(buffer))
+		if err != nil {
+			return err
+		}
+		defer subscription.Stop()
+		<-ctx.Done()
+		if err := context.Cause(ctx); !errors.Is(err, errDone) {
+			return err
+		}
+		return nil
+	}
+}
+
+var errDone = errors.New("all acks are confirmed")
+
+// inWorkers returns a handler that passes each message to a free worker. The workers end with ctx.
 func inWorkers(ctx context.Context, handle jetstream.MessageHandler) jetstream.MessageHandler {
-	messages := make(chan jetstream.Msg, prefetch)
-	for range workers {
+	messages := make(chan jetstream.Msg)
+	for range contest.Workers {
 		go func() {
 			for {
 				select {
@@ -55,60 +135,10 @@ func inWorkers(ctx context.Context, handle jetstream.MessageHandler) jetstream.M
 			}
 		}()
 	}
-	return func(m jetstream.Msg) { messages <- m }
-}
-
-// pipelinedAck does the least work that confirms every ack: it has no workers and waits for no reply.
-func pipelinedAck(_ context.Context, conn *natsgo.Conn, onConfirm func(error)) (jetstream.MessageHandler, error) {
-	inbox, ack := conn.NewInbox(), []byte("+ACK")
-	_, err := conn.Subscribe(inbox, func(*natsgo.Msg) { onConfirm(nil) })
 	return func(m jetstream.Msg) {
-		if err := conn.PublishRequest(m.Reply(), inbox, ack); err != nil {
-			onConfirm(err)
+		select {
+		case messages <- m:
+		case <-ctx.Done():
 		}
-	}, err
-}
-
-func (s natsServer) bareLoop(q *topology.JetStreamQueue, acker acker) loop {
-	return func(ctx context.Context, n int) (time.Duration, error) {
-		conn, err := natsgo.Connect(s.URL())
-		if err != nil {
-			return 0, err
-		}
-		defer conn.Close()
-		js, err := jetstream.New(conn)
-		if err != nil {
-			return 0, err
-		}
-		durable, err := js.Consumer(ctx, q.Stream, q.Consumer)
-		if err != nil {
-			return 0, err
-		}
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		var acked atomic.Int64
-		handler, err := acker(ctx, conn, func(err error) {
-			if err != nil {
-				cancel(err)
-			} else if acked.Add(1) == int64(n) {
-				cancel(errDone)
-			}
-		})
-		if err != nil {
-			return 0, err
-		}
-		start := time.Now()
-		subscription, err := durable.Consume(handler, jetstream.PullMaxMessages(prefetch))
-		if err != nil {
-			return 0, err
-		}
-		defer subscription.Stop()
-		<-ctx.Done()
-		if !errors.Is(context.Cause(ctx), errDone) {
-			return 0, context.Cause(ctx)
-		}
-		return time.Since(start), nil
 	}
 }
-
-var errDone = errors.New("all acks are confirmed")

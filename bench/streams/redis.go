@@ -3,11 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"sync"
-	"time"
+	"strconv"
 
 	goredis "github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -28,76 +29,76 @@ func (s redisServer) Topic(ctx context.Context, name string) (topic, error) {
 		Retry: retryInAnHour,
 	}
 	t, err := topics.Redis(ctx, s.Server, spec)
-	return topic{t, map[string]loop{
-		"bare, XACK in workers":            s.bareLoop(spec.Queue(), ackInWorkers),
-		"bare, one XACK per read":          s.bareLoop(spec.Queue(), ackBatch),
-		"bare, one owner-checked ack/read": s.bareLoop(spec.Queue(), ackOwnedBatch),
-	}}, err
+	return topic{
+		Topic:    t,
+		bareLoop: func(prefetch int) contest.Loop { return s.bareLoop(spec.Queue(), prefetch) },
+		finish:   func(ctx context.Context) error { return s.finish(ctx, spec.Queue()) },
+	}, err
 }
 
-const bareConsumer = "bare"
-
-// batchAcker acks the entries of one read, and returns when the server has confirmed that.
-type batchAcker func(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error
-
-// ackInWorkers is the usual loop: each worker acks its own message.
-func ackInWorkers(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
-	var (
-		wg   sync.WaitGroup
-		errs [workers]error
-	)
-	for w := range workers {
-		wg.Go(func() {
-			for i := w; i < len(ids) && errs[w] == nil; i += workers {
-				errs[w] = client.XAck(ctx, q.Stream, q.Group, ids[i]).Err()
-			}
-		})
-	}
-	wg.Wait()
-	return errors.Join(errs[:]...)
+// finish checks that no entry is pending. It trims the stream, or the library would trim a bare loop's entries in its
+// own time.
+func (s redisServer) finish(ctx context.Context, q topology.RedisQueue) error {
+	client := s.Client()
+	defer client.Close()
+	err := contest.AwaitSettled(ctx, func() (int64, error) {
+		pending, err := client.XPending(ctx, q.Stream, q.Group).Result()
+		if err != nil {
+			return 0, err
+		}
+		return pending.Count, nil
+	})
+	return errors.Join(err, client.XTrimMaxLen(ctx, q.Stream, 0).Err())
 }
 
-// ackBatch does the least work that confirms every ack. It has no workers, and may ack another consumer's entry.
-func ackBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
-	return client.XAck(ctx, q.Stream, q.Group, ids...).Err()
-}
-
+// ackOwnedScript does the least work that gives the library's guarantee: it acks only the entries that XPENDING still
+// lists for this consumer.
 var ackOwnedScript = goredis.NewScript(`
 local owned = {}
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[4], ARGV[5], ARGV[2])) do owned[i] = p[1] end
 return redis.call('XACK', KEYS[1], ARGV[1], unpack(owned))`)
 
-// ackOwnedBatch does the least work that gives the library's guarantee: it acks only the entries that XPENDING still
-// lists for this consumer.
-func ackOwnedBatch(ctx context.Context, client *goredis.Client, q topology.RedisQueue, ids []string) error {
-	return ackOwnedScript.Run(ctx, client, []string{q.Stream}, q.Group, bareConsumer, ids[0], ids[len(ids)-1],
-		len(ids)).Err()
-}
-
-func (s redisServer) bareLoop(q topology.RedisQueue, ack batchAcker) loop {
-	return func(ctx context.Context, n int) (time.Duration, error) {
+// bareLoop has one reader for an empty handler. Otherwise each worker reads its share of the prefetch.
+func (s redisServer) bareLoop(q topology.RedisQueue, prefetch int) contest.Loop {
+	return func(ctx context.Context, m *contest.Meter) error {
 		client := s.Client()
 		defer client.Close()
-		if err := client.Ping(ctx).Err(); err != nil {
-			return 0, err
+		readers := 1
+		if m.Work > 0 {
+			readers = contest.Workers
 		}
-		start := time.Now()
-		for n > 0 {
-			streams, err := client.XReadGroup(ctx, &goredis.XReadGroupArgs{
-				Group: q.Group, Consumer: bareConsumer, Streams: []string{q.Stream, ">"}, Count: prefetch,
-			}).Result()
-			if err != nil {
-				return 0, err
-			}
-			ids := make([]string, len(streams[0].Messages))
-			for i, m := range streams[0].Messages {
-				ids[i] = m.ID
-			}
-			if err := ack(ctx, client, q, ids); err != nil {
-				return 0, err
-			}
-			n -= len(ids)
+		var group errgroup.Group
+		for i := range readers {
+			group.Go(func() error {
+				return readAll(ctx, client, m, &goredis.XReadGroupArgs{
+					Group: q.Group, Consumer: "bare-" + strconv.Itoa(i), Streams: []string{q.Stream, ">"},
+					Count: int64(prefetch / readers), Block: -1,
+				})
+			})
 		}
-		return time.Since(start), nil
+		defer m.Extend()
+		return group.Wait()
+	}
+}
+
+// readAll repeats a read until it finds no entry. It handles the entries of each read, and acks them in one script.
+func readAll(ctx context.Context, client *goredis.Client, m *contest.Meter, read *goredis.XReadGroupArgs) error {
+	for {
+		streams, err := client.XReadGroup(ctx, read).Result()
+		if errors.Is(err, goredis.Nil) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		entries := streams[0].Messages
+		for range entries {
+			m.Handle()
+		}
+		first, last := entries[0].ID, entries[len(entries)-1].ID
+		err = ackOwnedScript.Run(ctx, client, read.Streams[:1], read.Group, read.Consumer, first, last, len(entries)).Err()
+		if err != nil {
+			return err
+		}
 	}
 }

@@ -9,14 +9,10 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"sync/atomic"
 	"time"
 
-	natsgo "github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
-	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
+	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -34,13 +30,17 @@ func measureSidecar(ctx context.Context, o harness.Options) (r harness.Report, _
 	if err != nil {
 		return r, err
 	}
-	r.Setting = fmt.Sprintf("nats, runs of up to %d messages of %d bytes", o.Messages, topics.BodySize)
+	r.Setting = contest.Setting("nats", o)
 	applications := []struct {
 		work time.Duration
 		echo bool // whether the response repeats the request id
 	}{{0, true}, {0, false}, {time.Millisecond, false}, {10 * time.Millisecond, false}}
 	o.Limit /= time.Duration(len(applications))
 	for _, a := range applications {
+		name := fmt.Sprintf("sidecar / bare, %s of work, echo %t", a.work, a.echo)
+		if !o.Selects(name) {
+			continue
+		}
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			if id := r.Header["Redeliver-Request-Id"]; a.echo && id != nil {
@@ -49,10 +49,12 @@ func measureSidecar(ctx context.Context, o harness.Options) (r harness.Report, _
 			time.Sleep(a.work)
 		}))
 		defer app.Close()
-		n := max(1, o.Messages/max(1, int(a.work.Milliseconds())))
+		size := o
+		size.Messages = max(1, o.Messages/max(1, int(a.work.Milliseconds())))
+		ours := t.consumer("sidecar", t.sidecar(app.URL))
+		bare := t.consumer("bare", s.bareLoop(t.Doc.WorkQueue.JetStream, contest.Prefetch, post(app.URL)))
 		figures, err := harness.CompareRates(ctx, o, harness.Pair{
-			Name: fmt.Sprintf("sidecar / bare, %s of work, echo %t", a.work, a.echo), Ours: t.rate(t.sidecar(app.URL), n),
-			Baseline: t.rate(s.bareLoop(t.Doc.WorkQueue.JetStream, post(app.URL)), n),
+			Name: name, Ours: ours.Case(size, 0).Run, Baseline: bare.Case(size, 0).Run,
 		})
 		if err != nil {
 			return r, err
@@ -64,16 +66,15 @@ func measureSidecar(ctx context.Context, o harness.Options) (r harness.Report, _
 
 // sidecar returns a loop that runs "redeliver consume" with the command's defaults. Its time includes the shutdown,
 // which waits for the confirmations.
-func (t topic) sidecar(url string) loop {
-	return func(ctx context.Context, n int) (time.Duration, error) {
+func (t topic) sidecar(url string) contest.Loop {
+	return func(ctx context.Context, m *contest.Meter) error {
 		runCtx, stop := context.WithCancel(ctx)
 		defer stop()
-		var acked atomic.Int64
 		cfg := redeliver.Config{
-			Workers: workers, MaxMessageSize: redeliver.DefaultMaxMessageSize, DrainTimeout: redeliver.DefaultDrainTimeout,
-			Logger: slog.New(slog.DiscardHandler),
+			Workers: contest.Workers, MaxMessageSize: redeliver.DefaultMaxMessageSize,
+			DrainTimeout: redeliver.DefaultDrainTimeout, Logger: slog.New(slog.DiscardHandler),
 			OnEvent: func(e redeliver.Event) {
-				if e.Kind == redeliver.EventAcked && acked.Add(1) == int64(n) {
+				if e.Kind == redeliver.EventAcked && m.Handle() {
 					stop()
 				}
 			},
@@ -83,27 +84,26 @@ func (t topic) sidecar(url string) loop {
 			AdaptsConcurrency: true,
 		}, t.Doc)
 		if err != nil {
-			return 0, err
+			return err
 		}
-		var start time.Time
 		open := func(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (sidecar.Consumer, error) {
 			c, err := t.Open(ctx, cfg, h)
 			consumer, _ := c.(sidecar.Consumer)
-			start = time.Now()
 			return consumer, err
 		}
 		err = s.Run(runCtx, sidecar.Broker{Open: open, Login: func(context.Context) error { return nil }})
-		return time.Since(start), errors.Join(err, ctx.Err())
+		m.Extend()
+		return errors.Join(err, ctx.Err())
 	}
 }
 
 const requestTimeout = 30 * time.Second
 
-// post returns the baseline for the sidecar: a simple forwarder, as an application's team would write it. Its workers
-// POST only the body and its content type to url, and then ack without waiting for the server's confirmation.
-func post(url string) acker {
-	client := &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: workers}}
-	send := func(ctx context.Context, body []byte) error {
+// post returns the baseline for the sidecar: a simple forwarder, as an application's team would write it. It posts only
+// the body and its content type to url.
+func post(url string) forwarder {
+	client := &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: contest.Workers}}
+	return func(ctx context.Context, body []byte) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 		if err != nil {
 			return err
@@ -114,15 +114,5 @@ func post(url string) acker {
 			return err
 		}
 		return response.Body.Close()
-	}
-	return func(ctx context.Context, conn *natsgo.Conn, confirmed func(error)) (jetstream.MessageHandler, error) {
-		ack, err := pipelinedAck(ctx, conn, confirmed)
-		return inWorkers(ctx, func(m jetstream.Msg) {
-			if err := send(ctx, m.Data()); err != nil {
-				confirmed(err)
-			} else {
-				ack(m)
-			}
-		}), err
 	}
 }
