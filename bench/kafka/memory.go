@@ -52,7 +52,8 @@ func measureMemory(ctx context.Context, cluster *kafkatest.Cluster, records int)
 // heap consumes the backlog, and returns the live heap in KiB at even steps.
 func (b *backlog) heap(ctx context.Context, firstWaits bool) ([]float64, error) {
 	heap, step := make([]float64, samples), uint64(b.records/samples)
-	_, err := b.consume(ctx, contest.NewMeter(b.records, 0), topology.InPlace, func(body []byte) (redeliver.Outcome, bool) {
+	m := contest.NewMeter(b.records, 0)
+	_, err := b.consume(ctx, m, topology.InPlace, func(body []byte) (redeliver.Outcome, bool) {
 		number := numberOf(body)
 		if number > 0 && number%step == 0 && number/step <= samples {
 			var stats runtime.MemStats
