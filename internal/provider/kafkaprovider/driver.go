@@ -26,7 +26,7 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	m := e.Plan.shared()
 	_, m.ConsumerGroup = rt.Names(m.Convention, m.ConsumerGroup, m.Convention, e.State.shared().ConsumerGroup)
 	m.ID, m.TopicSettings = types.StringUnknown(), types.MapUnknown(settingsType)
-	m.setRetired(nil)
+	m.Retired = types.SetNull(types.StringType)
 	topic, isTopic := e.Plan.(*topicModel)
 	keepsPartitions, _ := e.Private.GetKey(ctx, keepsPartitionsKey)
 	if len(keepsPartitions) > 0 && m.Partitions.IsNull() && (!isTopic || !topic.Existing.ValueBool()) {
@@ -41,7 +41,7 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 		e.Plan.validateAndSetOutputs(ctx, diags)
 	}
 	if desired.isKnown {
-		m.TopicSettings = plannedSettings(ctx, desired, e.State).value()
+		m.TopicSettings = tfutil.NestedMap(plannedSettings(ctx, desired, e.State))
 	}
 }
 
@@ -113,7 +113,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	if !c.isCheckable() || m.DeleteNonEmpty.IsUnknown() {
 		m.Retired = types.SetUnknown(types.StringType)
 	} else if !c.Deletes() {
-		m.setRetired(c.RemovedTopics())
+		m.Retired = tfutil.OptionalSet(c.RemovedTopics())
 	}
 	if oldState, ok := u.State.(*topicModel); ok {
 		tfutil.WarnOfRedeploy(ctx, u.Private, kafkatopology.Broker, oldState.Manifest, u.Plan.(*topicModel).Manifest, diags)
@@ -212,12 +212,12 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 	if !written || e.Destroys {
 		return false, err
 	}
-	e.Plan.shared().setRetired(nil)
+	e.Plan.shared().Retired = types.SetNull(types.StringType)
 	// The attribute retired lists the Kafka topics that the resource no longer uses and has not deleted. Put the
 	// removed topics there if they are kept, or if deleting them may have failed. The next refresh drops any that no
 	// longer exist.
 	if err != nil || !c.Deletes() {
-		e.Plan.shared().setRetired(c.RemovedTopics())
+		e.Plan.shared().Retired = tfutil.OptionalSet(c.RemovedTopics())
 	}
 	c.saveFormerGroups(ctx, diags)
 	diags.Append(e.Private.SetKey(ctx, groupAssumedKey, nil)...)

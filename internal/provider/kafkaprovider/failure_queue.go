@@ -79,6 +79,6 @@ func (m *failureModel) desiredState(ctx context.Context, diags *diag.Diagnostics
 }
 
 func (m *failureModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diagnostics) {
-	m.ID = m.importID(m.Name, map[string]string{"topic": omitIfImplied(m.impliedTopic(), m.Topic.ValueString())})
+	m.ID = m.importID(m.Name, map[string]string{"topic": tfutil.OmitIfImplied(m.impliedTopic(), m.Topic.ValueString())})
 	tfutil.AddError(diags, "Invalid "+m.Role.Text(), m.spec(ctx, diags).Validate())
 }

@@ -56,14 +56,6 @@ func (m *queueModel) importID(name types.String, params map[string]string) types
 	return types.StringValue(tfutil.ImportID{Segments: []string{name.ValueString()}, Params: params}.String())
 }
 
-// omitIfImplied returns value, or "" if it equals implied, so that the import id leaves it out.
-func omitIfImplied(implied, value string) string {
-	if value == implied {
-		return ""
-	}
-	return value
-}
-
 // Import implements [lifecycle.Driver].
 func (*runtime) Import(ctx context.Context, client *kgo.Client, id tfutil.ImportID, state model) error {
 	state.shared().ConsumerGroup = tfutil.OptionalText(id.Params["consumer_group"])
@@ -148,7 +140,7 @@ func (m *ladderModel) importFrom(ctx context.Context, client *kgo.Client, id tfu
 		return fmt.Errorf("topic %s has no hold queues under the %s convention: check the convention and consumer_group",
 			m.Topic, ladder.Convention)
 	}
-	m.Delays = tfutil.RetryValue(types.Int64Null(), ladder.Delays).Attributes()["delays"].(types.List)
+	m.Delays = tfutil.DurationList(ladder.Delays...)
 	last := len(ladder.Delays) - 1
 	defaults := ladder.Queues()[last]
 	m.importOptions(defaults, live[defaults.Topic], ladder.Delays[last])

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -93,8 +92,8 @@ func (rt *runtime) Refresh(
 			}
 		}
 	}
-	m.TopicSettings = settings.value()
-	m.setRetired(slices.DeleteFunc(retired, func(name string) bool { return live[name].Name == "" }))
+	m.TopicSettings = tfutil.NestedMap(settings)
+	m.Retired = tfutil.OptionalSet(slices.DeleteFunc(retired, func(name string) bool { return live[name].Name == "" }))
 	return drift, nil
 }
 
@@ -110,14 +109,6 @@ func readSettings(ctx context.Context, client *kgo.Client, names ...string) (map
 		}
 	}
 	return live, err
-}
-
-func (m topicSettings) value() types.Map {
-	elements := map[string]attr.Value{}
-	for topic, settings := range m {
-		elements[topic] = tfutil.StringMap(settings)
-	}
-	return types.MapValueMust(settingsType, elements)
 }
 
 // warnOfDrift explains the effect of each setting that changed on the cluster and not in the configuration.

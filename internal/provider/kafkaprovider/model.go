@@ -178,14 +178,6 @@ func (m *queueModel) queuesKnown(more ...attr.Value) bool {
 	return m.namesKnown(append(more, m.Partitions, m.ReplicationFactor, m.Retention, m.MaxMessageBytes, m.ExtraConfigs)...)
 }
 
-// setRetired sets the attribute retired: the Kafka topics that the resource no longer uses and has not deleted.
-func (m *queueModel) setRetired(names []string) {
-	m.Retired = types.SetNull(types.StringType)
-	if len(names) > 0 {
-		m.Retired = tfutil.StringSet(names)
-	}
-}
-
 func lossAttribute(description string) schema.Attribute {
 	return schema.BoolAttribute{
 		Optional: true, Computed: true, Default: booldefault.StaticBool(false),

@@ -215,8 +215,8 @@ func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) 
 func (m *topicModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diagnostics) {
 	s := m.spec(ctx, diags)
 	m.ID = m.importID(m.Name, map[string]string{
-		"group_id": omitIfImplied(m.identity(m.Name).Group(), s.GroupID),
-		"existing": omitIfImplied("false", strconv.FormatBool(s.Existing)),
+		"group_id": tfutil.OmitIfImplied(m.identity(m.Name).Group(), s.GroupID),
+		"existing": tfutil.OmitIfImplied("false", strconv.FormatBool(s.Existing)),
 	})
 	m.SetOutputs(kafkatopology.Broker, func() (topology.Manifest, error) {
 		if s.Retry.Strategy == topology.Republish && len(s.Ladder) == 0 {

@@ -79,25 +79,18 @@ func (*runtime) Import(ctx context.Context, conn *redisapi.Conn, id tfutil.Impor
 
 // importID formats an import id with the convention and the parameters that are not empty.
 func (m *queueModel) importID(params map[string]string) types.String {
-	params["convention"] = omitIfImplied(string(topology.Redeliver), m.Convention.ValueString())
+	params["convention"] = tfutil.OmitIfImplied(string(topology.Redeliver), m.Convention.ValueString())
 	return types.StringValue(tfutil.ImportID{Segments: []string{m.Stream.ValueString()}, Params: params}.String())
-}
-
-// omitIfImplied returns value, or "" if it equals implied, so that the import id leaves it out.
-func omitIfImplied(implied, value string) string {
-	if value == implied {
-		return ""
-	}
-	return value
 }
 
 func (m *topicModel) id() types.String {
 	w := m.desiredState()
-	impliesExisting := m.impliesExisting(w.Stream, omitIfImplied(w.topic.DefaultGroup(), w.Group))
+	impliesExisting := m.impliesExisting(w.Stream, tfutil.OmitIfImplied(w.topic.DefaultGroup(), w.Group))
 	return m.importID(map[string]string{
-		"topic": omitIfImplied(w.Stream, w.topic.Topic), "group": omitIfImplied(w.topic.DefaultGroup(), w.Group),
+		"topic":      tfutil.OmitIfImplied(w.Stream, w.topic.Topic),
+		"group":      tfutil.OmitIfImplied(w.topic.DefaultGroup(), w.Group),
 		"body_field": m.BodyField.ValueString(),
-		"existing":   omitIfImplied(strconv.FormatBool(impliesExisting), strconv.FormatBool(w.Existing)),
+		"existing":   tfutil.OmitIfImplied(strconv.FormatBool(impliesExisting), strconv.FormatBool(w.Existing)),
 	})
 }
 
@@ -148,7 +141,8 @@ func (m *failureModel) impliedTopic() string {
 
 func (m *failureModel) id() types.String {
 	return m.importID(map[string]string{
-		"topic": omitIfImplied(m.impliedTopic(), m.Topic.ValueString()), "existing_stream": m.ExistingStream.ValueString(),
+		"topic":           tfutil.OmitIfImplied(m.impliedTopic(), m.Topic.ValueString()),
+		"existing_stream": m.ExistingStream.ValueString(),
 	})
 }
 

@@ -60,9 +60,7 @@ func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
 	m.DeadLetterVia, m.Park = tfutil.OptionalText(string(t.DeadLetterVia)), tfutil.OptionalText(string(t.Park))
 	m.Retry = retryObject(t.Retry.Strategy, t.Retry.MaxRetries)
 	if len(t.Retry.Delays) > 0 {
-		retry := m.Retry.Attributes()
-		retry["delays"], _ = types.ListValueFrom(ctx, types.StringType, delayTexts(t.Retry.Delays))
-		m.Retry = types.ObjectValueMust(retryAttrTypes, retry)
+		m.Retry = tfutil.WithField(ctx, m.Retry, "delays", tfutil.DurationList(t.Retry.Delays...))
 	}
 	if len(t.Holds) > 0 {
 		m.HoldQueues = topicHoldList(t.Holds)

@@ -7,9 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
@@ -26,11 +24,10 @@ func (r *holdLadderResource) importDelays(ctx context.Context, m *holdLadderMode
 		return nil
 	}
 	delays := strings.Split(text, ",")
-	values := make([]attr.Value, len(delays))
 	for i, delay := range delays {
-		values[i] = types.StringValue(strings.TrimSpace(delay))
+		delays[i] = strings.TrimSpace(delay)
 	}
-	m.Delays = types.ListValueMust(types.StringType, values)
+	m.Delays = tfutil.StringList(delays...)
 	objects, err := m.objects(ctx, r.role, nil)
 	m.Queues = holdRefList(objects.HoldRefs())
 	return err
@@ -44,16 +41,11 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 	if len(skippedQueues) == 0 {
 		return
 	}
-	var delaysBeforeGap, delaysAfterGap []time.Duration
-	for _, ref := range refs {
-		if ref.Shard == 0 {
-			delaysBeforeGap = append(delaysBeforeGap, ref.Delay)
-		}
-	}
+	delays := append(tfutil.DurationTexts(tierDelays(refs)), missingDelay)
 	for _, name := range skippedQueues {
 		q := queues[slices.IndexFunc(queues, func(q rmqtopology.Queue) bool { return q.Name == name })]
 		if ttl, ok := q.Arguments[rmqtopology.ArgMessageTTL].(int64); ok {
-			delaysAfterGap = append(delaysAfterGap, time.Duration(ttl)*time.Millisecond)
+			delays = append(delays, topology.FormatDuration(time.Duration(ttl)*time.Millisecond))
 		}
 	}
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", skippedQueues[0]),
@@ -61,18 +53,20 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
 			id.Topic, rmqplan.QuoteNames(skippedQueues), missingDelay,
 			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.importParams()}.WithParam("delays",
-				strings.Join(slices.Concat(delayTexts(delaysBeforeGap), []string{missingDelay}, delayTexts(delaysAfterGap)), ","))))
+				strings.Join(delays, ","))))
 }
 
 // missingDelay is a placeholder for a delay that the user must supply.
 const missingDelay = "MISSING"
 
-func delayTexts(delays []time.Duration) []string {
-	out := make([]string, len(delays))
-	for i, delay := range delays {
-		out[i] = topology.FormatDuration(delay)
+// tierDelays returns the delay of each tier's first hold queue.
+func tierDelays(refs []rmqtopology.HoldRef) (delays []time.Duration) {
+	for _, ref := range refs {
+		if ref.Shard == 0 {
+			delays = append(delays, ref.Delay)
+		}
 	}
-	return out
+	return delays
 }
 
 // importCustomLadder fills in a ladder that is being imported with convention = "custom". Such a ladder is one named
@@ -88,7 +82,7 @@ func (r *holdLadderResource) importCustomLadder(
 	if err == nil && q.Delay == 0 {
 		err = fmt.Errorf("queue %q has no message TTL, so it is not a hold queue; import it as a dead-letter queue or a topic", q.Name)
 	}
-	m.Delays = types.ListValueMust(types.StringType, []attr.Value{types.StringValue(topology.FormatDuration(q.Delay))})
+	m.Delays = tfutil.DurationList(q.Delay)
 	m.Queues = holdRefList([]rmqtopology.HoldRef{{Name: q.Name, Delay: q.Delay}})
 	return true, err
 }

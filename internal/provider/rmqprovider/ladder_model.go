@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -48,7 +49,9 @@ func (m *holdLadderModel) queuePolicies(ctx context.Context) byQueue {
 	return argumentsByQueue(ctx, m.Policies)
 }
 
-func (m *holdLadderModel) setQueueArguments(arguments byQueue) { m.Arguments = argumentsMap(arguments) }
+func (m *holdLadderModel) setQueueArguments(arguments byQueue) {
+	m.Arguments = tfutil.NestedMap(arguments)
+}
 
 func (m *holdLadderModel) setQueuePolicies(policies byQueue) { m.Policies = m.policiesOf(policies) }
 

@@ -76,7 +76,7 @@ func listResources() []func() list.ListResource {
 			"Lists the dead-letter queues of a vhost: "+
 				"queues that are named by the convention, or that a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
-				return idOf(r.Identity, nameUnlessDefault(r.DeadLetterQueue, r.DeadLetterQueueName())), r.DeadLetterQueue != ""
+				return idOf(r.Identity, tfutil.OmitIfImplied(r.DeadLetterQueueName(), r.DeadLetterQueue)), r.DeadLetterQueue != ""
 			}),
 		byConvention(newFailureQueueResource(topology.RoleParked), failureQueueIdentity, topology.RoleParked,
 			"Lists the parked queues of a vhost that are named by the convention.",
@@ -100,13 +100,6 @@ func idOf(id rmqtopology.Identity, name string) tfutil.ImportID {
 	params := part.importParams()
 	params["name"] = name
 	return tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: params}
-}
-
-func nameUnlessDefault(name, defaultName string) string {
-	if name == defaultName {
-		return ""
-	}
-	return name
 }
 
 // conventionFinder returns a findIDs function that recognises topics by their convention. For each topic, resourceID

@@ -172,9 +172,7 @@ func (m *partModel) importPart(text string, params ...string) (id tfutil.ImportI
 		return id, topic, err
 	}
 	m.VHost, m.Convention = types.StringValue(identity.VHost), types.StringValue(string(convention))
-	if identity.ConsumerGroup != "" {
-		m.ConsumerGroup = types.StringValue(identity.ConsumerGroup)
-	}
+	m.ConsumerGroup = tfutil.OptionalText(identity.ConsumerGroup)
 	return id, types.StringValue(identity.Topic), nil
 }
 
@@ -199,16 +197,7 @@ func bindingSet(bindings []rmqtopology.Binding) types.Set {
 // queueArgumentsType is the type of one queue's arguments in a map by queue name.
 var queueArgumentsType = types.MapType{ElemType: types.StringType}
 
-// argumentsMap converts arguments, by queue name, to an attribute value.
-func argumentsMap(arguments map[string]map[string]string) types.Map {
-	elements := make(map[string]attr.Value, len(arguments))
-	for name, args := range arguments {
-		elements[name] = tfutil.StringMap(args)
-	}
-	return types.MapValueMust(queueArgumentsType, elements)
-}
-
-// argumentsByQueue is the inverse of [argumentsMap]. A null or unknown value gives an empty map.
+// argumentsByQueue is the inverse of [tfutil.NestedMap]. A null or unknown value gives an empty map.
 func argumentsByQueue(ctx context.Context, arguments types.Map) map[string]map[string]string {
 	out := map[string]map[string]string{}
 	for name, element := range arguments.Elements() {

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -154,7 +153,7 @@ func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Obje
 	maps.DeleteFunc(arguments, isAbsent)
 	maps.DeleteFunc(policies, isAbsent)
 	refs := slices.DeleteFunc(objects.HoldRefs(), func(ref rmqtopology.HoldRef) bool { return isAbsent(ref.Name, nil) })
-	m.Arguments, m.Policies, m.Queues = argumentsMap(arguments), m.policiesOf(policies), holdRefList(refs)
+	m.Arguments, m.Policies, m.Queues = tfutil.NestedMap(arguments), m.policiesOf(policies), holdRefList(refs)
 }
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -211,18 +210,14 @@ func (r *holdLadderResource) importAttributes(
 	}
 	refs, sequenceShards := state.identityOf(state.Topic).RecogniseLadder(queues)
 	warnOfGap(state, queues, refs, diags)
-	var delays []attr.Value
 	shards := int64(0)
 	for _, ref := range refs {
-		if ref.Shard == 0 {
-			delays = append(delays, types.StringValue(topology.FormatDuration(ref.Delay)))
-		}
 		shards = max(shards, int64(ref.Shard)+1)
 	}
 	if len(refs) == 0 {
 		return false, nil
 	}
-	state.Delays = types.ListValueMust(types.StringType, delays)
+	state.Delays = tfutil.DurationList(tierDelays(refs)...)
 	state.Queues = holdRefList(refs)
 	switch {
 	case sequenceShards > 0:

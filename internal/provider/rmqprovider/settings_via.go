@@ -195,7 +195,7 @@ func (m *partModel) policiesOf(byQueue map[string]map[string]string) types.Map {
 	if len(byQueue) == 0 && !m.usesPolicy() {
 		return types.MapNull(queueArgumentsType)
 	}
-	return argumentsMap(byQueue)
+	return tfutil.NestedMap(byQueue)
 }
 
 // readPolicies reads the queues' own policies, and fills in settings_via if an old state lacks it. If the settings are

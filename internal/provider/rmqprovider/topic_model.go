@@ -188,7 +188,7 @@ func (m *topicModel) hasKnownNames() bool {
 // queue name.
 func (m *topicModel) setQueueArguments(arguments map[string]map[string]string) {
 	if m.SequenceShards.ValueInt64() > 0 {
-		m.Arguments, m.ShardArguments = tfutil.StringMap(nil), argumentsMap(arguments)
+		m.Arguments, m.ShardArguments = tfutil.StringMap(nil), tfutil.NestedMap(arguments)
 		return
 	}
 	m.Arguments, m.ShardArguments = tfutil.StringMap(arguments[m.Name.ValueString()]), types.MapNull(queueArgumentsType)

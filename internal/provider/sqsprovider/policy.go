@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -27,11 +28,7 @@ func notePolicyImported(ctx context.Context, hasPolicy bool, resp *resource.Read
 }
 
 func setPolicyImported(ctx context.Context, private tfutil.PrivateState, wasImported bool, diags *diag.Diagnostics) {
-	text := "false"
-	if wasImported {
-		text = "true"
-	}
-	diags.Append(private.SetKey(ctx, importedPolicyKey, []byte(text))...)
+	diags.Append(private.SetKey(ctx, importedPolicyKey, strconv.AppendBool(nil, wasImported))...)
 }
 
 // ownsPolicy reports whether the resource manages the queue's access policy. It does if a policy is configured, or was

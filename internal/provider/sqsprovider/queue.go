@@ -81,7 +81,7 @@ func (rt *runtime) writeQueue(ctx context.Context, w queueWrite, diags *diag.Dia
 			retiredNames = retiredNames[1:]
 		}
 	}
-	w.plan.setRetired(retiredNames)
+	w.plan.Retired = tfutil.OptionalSet(retiredNames)
 	rt.addFailure(diags, "Could not "+operation+" the "+w.noun, err)
 	return shouldSave
 }

@@ -49,13 +49,6 @@ func (m *queueModel) queuesExcept(ctx context.Context, name string) []string {
 	return slices.DeleteFunc(m.queueNames(ctx), func(other string) bool { return other == name })
 }
 
-func (m *queueModel) setRetired(names []string) {
-	m.Retired = types.SetNull(types.StringType)
-	if len(names) > 0 {
-		m.Retired = tfutil.StringSet(names)
-	}
-}
-
 // refreshRetired forgets the retired queues that were deleted, and adds a queue that a killed rename has created.
 func (rt *runtime) refreshRetired(ctx context.Context, m *queueModel, loc location, tags map[string]string) error {
 	names := m.queuesExcept(ctx, m.queueName())
@@ -75,7 +68,7 @@ func (rt *runtime) refreshRetired(ctx context.Context, m *queueModel, loc locati
 			return err
 		}
 	}
-	m.setRetired(remainingNames)
+	m.Retired = tfutil.OptionalSet(remainingNames)
 	return nil
 }
 
@@ -84,11 +77,11 @@ func (p *resourcePlan) planRetired(ctx context.Context) {
 	names, deletesRetired := p.state.queuesExcept(ctx, p.plan.queueName()), p.plan.DeleteNonEmpty.ValueBool()
 	switch {
 	case len(names) == 0, deletesRetired:
-		p.plan.setRetired(nil)
+		p.plan.Retired = types.SetNull(types.StringType)
 	case p.plan.ARN.IsUnknown(), p.plan.DeleteNonEmpty.IsUnknown():
 		p.plan.Retired = types.SetUnknown(types.StringType)
 	default:
-		p.plan.setRetired(names)
+		p.plan.Retired = tfutil.OptionalSet(names)
 	}
 	if p.plan.ARN.IsUnknown() {
 		return

@@ -131,12 +131,7 @@ func FullyKnown(value attr.Value) bool {
 
 // AllKnown reports whether every value is known, including nested values.
 func AllKnown(elements []attr.Value) bool {
-	for _, element := range elements {
-		if !FullyKnown(element) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(elements, func(element attr.Value) bool { return !FullyKnown(element) })
 }
 
 // UnknownOf returns the unknown value of a type.

@@ -2,6 +2,7 @@ package tfutil
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -30,12 +31,7 @@ func (id ImportID) String() string {
 		b.WriteString(EncodeSegment(segment))
 	}
 	separator := byte('?')
-	keys := make([]string, 0, len(id.Params))
-	for key := range id.Params {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	for _, key := range keys {
+	for _, key := range slices.Sorted(maps.Keys(id.Params)) {
 		if id.Params[key] == "" {
 			continue
 		}
@@ -53,13 +49,9 @@ func EncodeSegment(s string) string { return strings.ReplaceAll(url.QueryEscape(
 // that may have the given parameters.
 func ParseImportID(text, form string, params ...string) (ImportID, error) {
 	segmentNames := strings.Split(form, "/")
-	example := make([]string, 0, len(params))
-	for _, p := range params {
-		example = append(example, p+"=...")
-	}
 	fullSyntax := form
-	if len(example) > 0 {
-		fullSyntax += "?" + strings.Join(example, "&")
+	if len(params) > 0 {
+		fullSyntax += "?" + strings.Join(params, "=...&") + "=..."
 	}
 	fail := func(reason string) (ImportID, error) {
 		return ImportID{}, fmt.Errorf("import id %q: %s; write it as %s, each part percent-encoded "+
@@ -114,4 +106,12 @@ func (id ImportID) WithParam(name, value string) string {
 		return text + "&" + name + "=" + value
 	}
 	return text + "?" + name + "=" + value
+}
+
+// OmitIfImplied returns value, or "" if it equals implied, so that the import id leaves it out.
+func OmitIfImplied(implied, value string) string {
+	if value == implied {
+		return ""
+	}
+	return value
 }

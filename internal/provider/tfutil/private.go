@@ -2,6 +2,7 @@ package tfutil
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -28,24 +29,16 @@ type PrivateState interface {
 // StoreDeleteAnyway stores the configured delete_non_empty in the private state. The Delete of a replacement would
 // otherwise see only the old value.
 func StoreDeleteAnyway(ctx context.Context, private PrivateState, value types.Bool, diags *diag.Diagnostics) {
-	text := "false"
-	if value.ValueBool() {
-		text = "true"
-	}
-	diags.Append(private.SetKey(ctx, deleteAnywayKey, []byte(text))...)
+	diags.Append(private.SetKey(ctx, deleteAnywayKey, strconv.AppendBool(nil, value.ValueBool()))...)
 }
 
 // DeleteAnyway returns the value that [StoreDeleteAnyway] stored, or the state's value if none was stored.
 func DeleteAnyway(ctx context.Context, private PrivateState, state types.Bool) bool {
 	storedValue, _ := private.GetKey(ctx, deleteAnywayKey)
-	switch string(storedValue) {
-	case "true":
-		return true
-	case "false":
-		return false
-	default:
-		return state.ValueBool()
+	if value, err := strconv.ParseBool(string(storedValue)); err == nil {
+		return value
 	}
+	return state.ValueBool()
 }
 
 // ClearDeleteAnyway removes the value that [StoreDeleteAnyway] stored. A refused Delete calls it.

@@ -92,11 +92,7 @@ func RetryPolicy(ctx context.Context, retry types.Object, diags *diag.Diagnostic
 func RetryValue(maxRetries types.Int64, delays []time.Duration) types.Object {
 	list := types.ListNull(types.StringType)
 	if len(delays) > 0 {
-		texts := make([]attr.Value, len(delays))
-		for i, delay := range delays {
-			texts[i] = types.StringValue(topology.FormatDuration(delay))
-		}
-		list = types.ListValueMust(types.StringType, texts)
+		list = DurationList(delays...)
 	}
 	return types.ObjectValueMust(RetryTypes, map[string]attr.Value{
 		"max_retries": maxRetries, "delays": list, "give_up_after": types.StringNull(), "jitter": types.Float64Null(),

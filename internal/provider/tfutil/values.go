@@ -34,11 +34,40 @@ func MapOf(ctx context.Context, m types.Map) map[string]string {
 
 // StringSet converts strings to a Terraform set.
 func StringSet(values []string) types.Set {
+	return types.SetValueMust(types.StringType, stringValues(values))
+}
+
+// OptionalSet is [StringSet], but null if there are no values.
+func OptionalSet(values []string) types.Set {
+	if len(values) == 0 {
+		return types.SetNull(types.StringType)
+	}
+	return StringSet(values)
+}
+
+// StringList converts strings to a Terraform list, which is never null.
+func StringList(values ...string) types.List {
+	return types.ListValueMust(types.StringType, stringValues(values))
+}
+
+func stringValues(values []string) []attr.Value {
 	elements := make([]attr.Value, len(values))
 	for i, v := range values {
 		elements[i] = types.StringValue(v)
 	}
-	return types.SetValueMust(types.StringType, elements)
+	return elements
+}
+
+// DurationList converts durations to a Terraform list, which is never null.
+func DurationList(delays ...time.Duration) types.List { return StringList(DurationTexts(delays)...) }
+
+// DurationTexts formats durations as a configuration has them.
+func DurationTexts(delays []time.Duration) []string {
+	texts := make([]string, len(delays))
+	for i, delay := range delays {
+		texts[i] = topology.FormatDuration(delay)
+	}
+	return texts
 }
 
 // StringMap converts a Go map to a Terraform map.
@@ -48,6 +77,15 @@ func StringMap(values map[string]string) types.Map {
 		elements[key] = types.StringValue(v)
 	}
 	return types.MapValueMust(types.StringType, elements)
+}
+
+// NestedMap converts a Go map of maps to a Terraform map of maps.
+func NestedMap(values map[string]map[string]string) types.Map {
+	elements := make(map[string]attr.Value, len(values))
+	for key, v := range values {
+		elements[key] = StringMap(v)
+	}
+	return types.MapValueMust(types.MapType{ElemType: types.StringType}, elements)
 }
 
 // OptionalText converts text to a Terraform string, which is null if text is empty.
@@ -83,13 +121,9 @@ func Durations(ctx context.Context, list types.List) (delays []time.Duration, kn
 
 // WarningsAttribute returns the schema of the attribute that suppresses warnings by id.
 func WarningsAttribute(ids ...string) schema.Attribute {
-	list := make([]string, len(ids))
-	for i, id := range ids {
-		list[i] = "`" + id + "`"
-	}
 	return schema.SetAttribute{
 		Optional: true, ElementType: types.StringType,
 		Validators:          []validator.Set{setvalidator.ValueStringsAre(OneOf(ids)...)},
-		MarkdownDescription: "The warnings to suppress in plans: " + strings.Join(list, ", ") + ".",
+		MarkdownDescription: "The warnings to suppress in plans: `" + strings.Join(ids, "`, `") + "`.",
 	}
 }
