@@ -21,6 +21,30 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
+// providerFunction implements [function.Function].
+type providerFunction struct {
+	name       string
+	definition function.Definition
+	run        func(context.Context, function.ArgumentsData) (attr.Value, *function.FuncError)
+}
+
+func (f providerFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
+	resp.Name = f.name
+}
+
+func (f providerFunction) Definition(
+	_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse,
+) {
+	resp.Definition = f.definition
+}
+
+func (f providerFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
+	var result attr.Value
+	if result, resp.Error = f.run(ctx, req.Arguments); resp.Error == nil {
+		resp.Error = resp.Result.Set(ctx, result)
+	}
+}
+
 // options reads the object that a provider function takes as its last parameter, field by field. Reading a field adds
 // its name to knownNames. The method finish then rejects all fields that were not read.
 type options struct {
@@ -128,22 +152,15 @@ func argumentError(position int64, err error) *function.FuncError {
 	return function.NewArgumentFuncError(position, strings.TrimSuffix(tfutil.Sentence(err), "."))
 }
 
-// buildNamesFunction computes a topic's names.
-type buildNamesFunction struct{}
-
-func newBuildNamesFunction() function.Function { return buildNamesFunction{} }
-
 var namesAttrTypes = map[string]attr.Type{
 	"work_queue": types.StringType, "work_queues": types.ListType{ElemType: types.StringType}, "sequence_exchange": types.StringType, "dead_letter_queue": types.StringType, "parked_queue": types.StringType,
 	"retry_exchange": types.StringType, "hold_queues": types.ListType{ElemType: types.StringType},
 }
 
-func (buildNamesFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
-	resp.Name = "build_names"
-}
-
-func (buildNamesFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
-	resp.Definition = function.Definition{
+// buildNamesFunction computes a topic's names.
+var buildNamesFunction = providerFunction{
+	name: "build_names", run: buildNames,
+	definition: function.Definition{
 		Summary: "The names of a topic's queues and its retry exchange",
 		MarkdownDescription: "Computes a topic's queue and exchange names without a broker. The result is an object:\n\n- `work_queue`, " +
 			"`dead_letter_queue`, `parked_queue` and `retry_exchange`: null if the convention has none.\n- `hold_queues`: " +
@@ -159,50 +176,49 @@ func (buildNamesFunction) Definition(_ context.Context, _ function.DefinitionReq
 				"SQS takes `fifo` (a bool), and Redis `existing_stream`. Pass `{}` for no options, because OpenTofu returns null for a `null` argument."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: namesAttrTypes},
-	}
+	},
 }
 
-func (buildNamesFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
+func buildNames(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
 	var topic, convention string
 	var raw types.Dynamic
-	if resp.Error = req.Arguments.Get(ctx, &topic, &convention, &raw); resp.Error != nil {
-		return
+	if err := args.Get(ctx, &topic, &convention, &raw); err != nil {
+		return nil, err
 	}
 	o := newOptions(raw)
 	if broker := o.broker(); broker.Names != nil {
-		resp.Error = setInPlaceNames(ctx, broker, topic, convention, &o, &resp.Result)
-	} else {
-		resp.Error = setLadderNames(ctx, topic, convention, &o, &resp.Result)
+		return inPlaceNames(broker, topic, convention, &o)
 	}
+	return ladderNames(topic, convention, &o)
 }
 
-// setLadderNames sets result to the names of a topic on RabbitMQ, including its ladder of hold queues.
-func setLadderNames(ctx context.Context, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
+// ladderNames returns the names of a topic on RabbitMQ, including its ladder of hold queues.
+func ladderNames(topic, convention string, o *options) (attr.Value, *function.FuncError) {
 	spec := rmqtopology.Spec{
 		Identity:   rmqtopology.Identity{Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group")},
 		HoldDelays: o.durations("delays"), JitterShards: o.number("jitter_shards"), SequenceShards: o.number("sequence_shards"),
 	}
 	spec.JitterFactor = o.fraction("jitter_factor")
 	if err := o.finish(); err != nil {
-		return argumentError(2, err)
+		return nil, argumentError(2, err)
 	}
 	if _, err := topology.ParseConvention(convention); err != nil {
-		return argumentError(1, err)
+		return nil, argumentError(1, err)
 	}
 	if err := spec.Identity.Validate(); err != nil {
-		return argumentError(0, err)
+		return nil, argumentError(0, err)
 	}
 	if err := spec.ValidateLadder(); err != nil {
-		return argumentError(2, err)
+		return nil, argumentError(2, err)
 	}
-	holdQueues := []attr.Value{}
+	var holdQueues []string
 	if len(spec.HoldDelays) > 0 {
 		objects, err := spec.BuildLadder()
 		if err != nil {
-			return argumentError(2, err)
+			return nil, argumentError(2, err)
 		}
 		for _, ref := range objects.HoldRefs() {
-			holdQueues = append(holdQueues, types.StringValue(ref.Name))
+			holdQueues = append(holdQueues, ref.Name)
 		}
 	}
 	work, sequenceExchange := []attr.Value{types.StringValue(spec.WorkQueueName())}, types.StringNull()
@@ -212,54 +228,41 @@ func setLadderNames(ctx context.Context, topic, convention string, o *options, r
 			work = append(work, types.StringValue(spec.ShardQueueName(shard)))
 		}
 	}
-	return result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
+	return types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
 		"work_queue": work[0], "work_queues": types.ListValueMust(types.StringType, work), "sequence_exchange": sequenceExchange,
 		"dead_letter_queue": types.StringValue(spec.DeadLetterQueueName()),
-		"parked_queue":      textOrNull(spec.ParkedQueueName()), "retry_exchange": textOrNull(spec.RetryExchangeName()),
-		"hold_queues": types.ListValueMust(types.StringType, holdQueues),
-	}))
+		"parked_queue":      tfutil.OptionalText(spec.ParkedQueueName()),
+		"retry_exchange":    tfutil.OptionalText(spec.RetryExchangeName()),
+		"hold_queues":       tfutil.StringList(holdQueues...),
+	}), nil
 }
 
-// setInPlaceNames sets result to the names of a topic on a broker without hold queues and exchanges.
-func setInPlaceNames(ctx context.Context, broker topology.Broker, topic, convention string, o *options, result *function.ResultData) *function.FuncError {
+// inPlaceNames returns the names of a topic on a broker without hold queues and exchanges.
+func inPlaceNames(broker topology.Broker, topic, convention string, o *options) (attr.Value, *function.FuncError) {
 	names, namesErr := broker.Names(topology.Names{
 		Topic: topic, Convention: topology.Convention(convention), ConsumerGroup: o.Text("consumer_group"),
 	}, o)
 	if err := o.finish(); err != nil {
-		return argumentError(2, err)
+		return nil, argumentError(2, err)
 	}
 	if _, err := topology.ParseConvention(convention); err != nil {
-		return argumentError(1, err)
+		return nil, argumentError(1, err)
 	}
 	if namesErr != nil {
-		return argumentError(0, namesErr)
+		return nil, argumentError(0, namesErr)
 	}
 	work := types.StringValue(names.Work)
-	return result.Set(ctx, types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
+	return types.ObjectValueMust(namesAttrTypes, map[string]attr.Value{
 		"work_queue": work, "work_queues": types.ListValueMust(types.StringType, []attr.Value{work}), "sequence_exchange": types.StringNull(),
-		"dead_letter_queue": textOrNull(names.DeadLetter), "parked_queue": textOrNull(names.Parked),
-		"retry_exchange": types.StringNull(), "hold_queues": types.ListValueMust(types.StringType, []attr.Value{}),
-	}))
-}
-
-func textOrNull(text string) types.String {
-	if text == "" {
-		return types.StringNull()
-	}
-	return types.StringValue(text)
+		"dead_letter_queue": tfutil.OptionalText(names.DeadLetter), "parked_queue": tfutil.OptionalText(names.Parked),
+		"retry_exchange": types.StringNull(), "hold_queues": tfutil.StringList(),
+	}), nil
 }
 
 // buildScheduleFunction computes the delays between attempts.
-type buildScheduleFunction struct{}
-
-func newBuildScheduleFunction() function.Function { return buildScheduleFunction{} }
-
-func (buildScheduleFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
-	resp.Name = "build_schedule"
-}
-
-func (buildScheduleFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
-	resp.Definition = function.Definition{
+var buildScheduleFunction = providerFunction{
+	name: "build_schedule", run: buildSchedule,
+	definition: function.Definition{
 		Summary: "The delays of a fixed or an exponential retry schedule",
 		MarkdownDescription: "Computes the delays between attempts: five attempts have four delays. A ladder takes each delay once, " +
 			"so wrap the result in `distinct()`.\n\n- `\"fixed\"` takes `{ attempts, delay }`.\n- `\"exponential\"` takes `{ attempts, initial, max }`: " +
@@ -271,14 +274,14 @@ func (buildScheduleFunction) Definition(_ context.Context, _ function.Definition
 			function.DynamicParameter{Name: "options", MarkdownDescription: "An object: see above."},
 		},
 		Return: function.ListReturn{ElementType: types.StringType},
-	}
+	},
 }
 
-func (buildScheduleFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
+func buildSchedule(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
 	var kind string
 	var raw types.Dynamic
-	if resp.Error = req.Arguments.Get(ctx, &kind, &raw); resp.Error != nil {
-		return
+	if err := args.Get(ctx, &kind, &raw); err != nil {
+		return nil, err
 	}
 	o := newOptions(raw)
 	broker, attempts, granularity := o.broker(), o.number("attempts"), o.duration("granularity")
@@ -291,47 +294,32 @@ func (buildScheduleFunction) Run(ctx context.Context, req function.RunRequest, r
 		initial, maxDelay := o.duration("initial"), o.duration("max")
 		build = func() ([]time.Duration, error) { return topology.Exponential(attempts, initial, maxDelay) }
 	default:
-		resp.Error = argumentError(0, fmt.Errorf("kind %q: use \"fixed\" or \"exponential\"", kind))
-		return
+		return nil, argumentError(0, fmt.Errorf("kind %q: use \"fixed\" or \"exponential\"", kind))
 	}
 	if err := o.finish(); err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return nil, argumentError(1, err)
 	}
 	delays, err := build()
 	if err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return nil, argumentError(1, err)
 	}
 	for i, delay := range delays {
 		delays[i] = topology.RoundUp(delay, granularity)
 	}
 	if delays, err = broker.Schedule(delays); err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return nil, argumentError(1, err)
 	}
-	texts := make([]string, len(delays))
-	for i, delay := range delays {
-		texts[i] = topology.FormatDuration(delay)
-	}
-	resp.Error = resp.Result.Set(ctx, texts)
+	return tfutil.DurationList(delays...), nil
 }
-
-// buildPermissionsFunction computes the minimum permissions of a role.
-type buildPermissionsFunction struct{}
-
-func newBuildPermissionsFunction() function.Function { return buildPermissionsFunction{} }
 
 var permissionsAttrTypes = map[string]attr.Type{
 	"configure": types.StringType, "write": types.StringType, "read": types.StringType, "notes": types.ListType{ElemType: types.StringType},
 }
 
-func (buildPermissionsFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
-	resp.Name = "build_permissions"
-}
-
-func (buildPermissionsFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
-	resp.Definition = function.Definition{
+// buildPermissionsFunction computes the minimum permissions of a role.
+var buildPermissionsFunction = providerFunction{
+	name: "build_permissions", run: buildPermissions,
+	definition: function.Definition{
 		Summary: "The minimum permissions that a role needs on a topic",
 		MarkdownDescription: "Computes RabbitMQ's three permission patterns, anchored and escaped, for a manifest and a role. " +
 			"The result is an object with `configure`, `write`, `read` and `notes`, which lists caveats of the patterns. For Amazon SQS, " +
@@ -342,24 +330,23 @@ func (buildPermissionsFunction) Definition(_ context.Context, _ function.Definit
 			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `confirming_consumer` (a consumer that copies a message if RabbitMQ could drop its reject), `publisher`, `delayed_publisher` (a publisher that also delays messages) or `operator`."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: permissionsAttrTypes},
-	}
+	},
 }
 
-func (buildPermissionsFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, rmqtopology.Name)
-	if !ok {
-		return
+func buildPermissions(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
+	manifest, role, argErr := manifestAndRole(ctx, args, rmqtopology.Name)
+	if argErr != nil {
+		return nil, argErr
 	}
 	set, err := rmqtopology.Permissions(manifest, role)
 	if err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return nil, argumentError(1, err)
 	}
 	set = rmqtopology.FitPermissions(set)
-	resp.Error = resp.Result.Set(ctx, types.ObjectValueMust(permissionsAttrTypes, map[string]attr.Value{
+	return types.ObjectValueMust(permissionsAttrTypes, map[string]attr.Value{
 		"configure": types.StringValue(set.Configure), "write": types.StringValue(set.Write), "read": types.StringValue(set.Read),
-		"notes": noteList(set.Notes),
-	}))
+		"notes": tfutil.StringList(set.Notes...),
+	}), nil
 }
 
 // permissionsFunctions maps a broker to the provider function that computes its permissions. Topics on the other
@@ -368,63 +355,75 @@ var permissionsFunctions = map[string]string{
 	rmqtopology.Name: "build_permissions", sqstopology.Name: "build_iam_policy", kafkatopology.Name: "build_acls",
 }
 
-// manifestAndRole reads the two arguments of a permissions function. It sets resp.Error and returns false if the
-// manifest is invalid or belongs to another broker.
-func manifestAndRole(ctx context.Context, req function.RunRequest, resp *function.RunResponse, broker string) (m topology.Manifest, role topology.AccessRole, ok bool) {
-	var text, roleName string
-	if resp.Error = req.Arguments.Get(ctx, &text, &roleName); resp.Error != nil {
-		return m, "", false
+// manifestArgument reads the manifest that is a function's first argument.
+func manifestArgument(ctx context.Context, args function.ArgumentsData) (topology.Manifest, *function.FuncError) {
+	var text string
+	if err := args.GetArgument(ctx, 0, &text); err != nil {
+		return topology.Manifest{}, err
 	}
 	m, err := brokers.All.Decode([]byte(text))
-	if err == nil {
-		if err = brokers.All.Require(m, broker); err != nil {
-			err = fmt.Errorf("%w, or use %s", err, cmp.Or(permissionsFunctions[m.Broker], "the topic's attribute permissions"))
-		}
-	}
 	if err != nil {
-		resp.Error = argumentError(0, err)
-		return m, "", false
+		return m, argumentError(0, err)
 	}
-	return m, topology.AccessRole(roleName), true
+	return m, nil
 }
 
-func noteList(notes []string) attr.Value {
-	values := make([]attr.Value, len(notes))
-	for i, note := range notes {
-		values[i] = types.StringValue(note)
+// manifestAndRole reads the two arguments of a permissions function. It refuses a manifest of another broker.
+func manifestAndRole(
+	ctx context.Context, args function.ArgumentsData, broker string,
+) (topology.Manifest, topology.AccessRole, *function.FuncError) {
+	m, argErr := manifestArgument(ctx, args)
+	if argErr != nil {
+		return m, "", argErr
 	}
-	return types.ListValueMust(types.StringType, values)
+	if err := brokers.All.Require(m, broker); err != nil {
+		alternative := cmp.Or(permissionsFunctions[m.Broker], "the topic's attribute permissions")
+		return m, "", argumentError(0, fmt.Errorf("%w, or use %s", err, alternative))
+	}
+	var role string
+	argErr = args.GetArgument(ctx, 1, &role)
+	return m, topology.AccessRole(role), argErr
 }
 
 // renderGraphFunction draws a topic's topology.
-type renderGraphFunction struct{}
-
-func newRenderGraphFunction() function.Function { return renderGraphFunction{} }
-
-func (renderGraphFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
-	resp.Name = "render_graph"
-}
-
-func (renderGraphFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
-	resp.Definition = function.Definition{
+var renderGraphFunction = providerFunction{
+	name: "render_graph", run: renderGraph,
+	definition: function.Definition{
 		Summary:             "A Mermaid diagram of a topic's topology",
 		MarkdownDescription: "Renders a manifest as a Mermaid flowchart with names, delays and arguments, for use in documentation.",
 		Parameters: []function.Parameter{
 			function.StringParameter{Name: "manifest", MarkdownDescription: "A topic's `manifest`."},
 		},
 		Return: function.StringReturn{},
-	}
+	},
 }
 
-func (renderGraphFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	var text string
-	if resp.Error = req.Arguments.Get(ctx, &text); resp.Error != nil {
-		return
-	}
-	manifest, err := brokers.All.Decode([]byte(text))
+func renderGraph(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
+	manifest, err := manifestArgument(ctx, args)
 	if err != nil {
-		resp.Error = argumentError(0, err)
-		return
+		return nil, err
 	}
-	resp.Error = resp.Result.Set(ctx, brokers.All.Draw(manifest).Mermaid())
+	return types.StringValue(brokers.All.Draw(manifest).Mermaid()), nil
+}
+
+// policyDigestFunction computes the digest that consumers report for a manifest.
+var policyDigestFunction = providerFunction{
+	name: "policy_digest", run: policyDigest,
+	definition: function.Definition{
+		Summary: "The digest that consumers report while they use a manifest",
+		MarkdownDescription: "Computes 12 hexadecimal digits from the whole manifest, including its retry policy and a " +
+			"pause. Consumers report the same digest in their health and in the metric `redeliver_policy_info`.",
+		Parameters: []function.Parameter{
+			function.StringParameter{Name: "manifest", MarkdownDescription: "The `manifest` of a topic."},
+		},
+		Return: function.StringReturn{},
+	},
+}
+
+func policyDigest(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
+	manifest, err := manifestArgument(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	return types.StringValue(manifest.PolicyDigest()), nil
 }

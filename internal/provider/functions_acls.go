@@ -10,23 +10,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// buildACLsFunction computes the minimum ACLs that a role needs on a Kafka topic.
-type buildACLsFunction struct{}
-
-func newBuildACLsFunction() function.Function { return buildACLsFunction{} }
-
 var aclType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"resource_type": types.StringType, "resource_name": types.StringType, "operation": types.StringType,
 }}
 
-func (buildACLsFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
-	resp.Name = "build_acls"
-}
-
-func (buildACLsFunction) Definition(
-	_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse,
-) {
-	resp.Definition = function.Definition{
+// buildACLsFunction computes the minimum ACLs that a role needs on a Kafka topic.
+var buildACLsFunction = providerFunction{
+	name: "build_acls", run: buildACLs,
+	definition: function.Definition{
 		Summary: "The least-privilege ACLs for a role on an Apache Kafka topic",
 		MarkdownDescription: "Computes a list of ACLs from a manifest and a role. Each has a `resource_type` (`Topic` or " +
 			"`Group`), a `resource_name` and an `operation`. Add each as an `Allow` ACL with the pattern type `Literal`. " +
@@ -36,18 +27,17 @@ func (buildACLsFunction) Definition(
 			function.StringParameter{Name: "role", MarkdownDescription: "`consumer`, `publisher` or `operator`."},
 		},
 		Return: function.ListReturn{ElementType: aclType},
-	}
+	},
 }
 
-func (buildACLsFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, kafkatopology.Name)
-	if !ok {
-		return
+func buildACLs(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
+	manifest, role, argErr := manifestAndRole(ctx, args, kafkatopology.Name)
+	if argErr != nil {
+		return nil, argErr
 	}
 	acls, err := kafkatopology.ACLs(manifest, role)
 	if err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return nil, argumentError(1, err)
 	}
 	elements := make([]attr.Value, len(acls))
 	for i, acl := range acls {
@@ -56,5 +46,5 @@ func (buildACLsFunction) Run(ctx context.Context, req function.RunRequest, resp 
 			"operation": types.StringValue(acl.Operation),
 		})
 	}
-	resp.Error = resp.Result.Set(ctx, types.ListValueMust(aclType, elements))
+	return types.ListValueMust(aclType, elements), nil
 }

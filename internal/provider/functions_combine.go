@@ -14,26 +14,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
-// combinePermissionsFunction computes one user's permissions on several topics.
-type combinePermissionsFunction struct{}
-
-func newCombinePermissionsFunction() function.Function { return combinePermissionsFunction{} }
-
 var combinedAttrTypes = map[string]attr.Type{
 	"configure": types.StringType, "write": types.StringType, "read": types.StringType, "document": types.StringType,
 	"notes": types.ListType{ElemType: types.StringType},
 }
 
-func (combinePermissionsFunction) Metadata(
-	_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse,
-) {
-	resp.Name = "combine_permissions"
-}
-
-func (combinePermissionsFunction) Definition(
-	_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse,
-) {
-	resp.Definition = function.Definition{
+// combinePermissionsFunction computes one user's permissions on several topics.
+var combinePermissionsFunction = providerFunction{
+	name: "combine_permissions", run: combinePermissions,
+	definition: function.Definition{
 		Summary: "The minimum permissions of a service with several topics or roles",
 		MarkdownDescription: "Computes one user's permissions on topics of one broker. For RabbitMQ, the result has the " +
 			"patterns `configure`, `write` and `read`, and the topics must share a vhost. For the other brokers it has " +
@@ -46,7 +35,7 @@ func (combinePermissionsFunction) Definition(
 			}},
 		}},
 		Return: function.ObjectReturn{AttributeTypes: combinedAttrTypes},
-	}
+	},
 }
 
 // topicRoles is an element of the parameter grants.
@@ -55,20 +44,20 @@ type topicRoles struct {
 	Roles    []topology.AccessRole `tfsdk:"roles"`
 }
 
-func (combinePermissionsFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
+func combinePermissions(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
 	var topics []topicRoles
-	if resp.Error = req.Arguments.Get(ctx, &topics); resp.Error != nil {
-		return
+	if err := args.Get(ctx, &topics); err != nil {
+		return nil, err
 	}
 	g, err := combine(topics)
 	if err != nil {
-		resp.Error = argumentError(0, err)
-		return
+		return nil, argumentError(0, err)
 	}
-	resp.Error = resp.Result.Set(ctx, types.ObjectValueMust(combinedAttrTypes, map[string]attr.Value{
+	return types.ObjectValueMust(combinedAttrTypes, map[string]attr.Value{
 		"configure": tfutil.OptionalText(g.Configure), "write": tfutil.OptionalText(g.Write),
-		"read": tfutil.OptionalText(g.Read), "document": tfutil.OptionalText(g.Policy + g.Rules), "notes": noteList(g.Notes),
-	}))
+		"read": tfutil.OptionalText(g.Read), "document": tfutil.OptionalText(g.Policy + g.Rules),
+		"notes": tfutil.StringList(g.Notes...),
+	}), nil
 }
 
 func combine(topics []topicRoles) (topology.Grant, error) {

@@ -7,22 +7,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/function"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// buildIAMPolicyFunction computes the least-privilege IAM policy for a role on an SQS topic.
-type buildIAMPolicyFunction struct{}
-
-func newBuildIAMPolicyFunction() function.Function { return buildIAMPolicyFunction{} }
-
 var iamPolicyAttrTypes = map[string]attr.Type{"document": types.StringType, "notes": types.ListType{ElemType: types.StringType}}
 
-func (buildIAMPolicyFunction) Metadata(_ context.Context, _ function.MetadataRequest, resp *function.MetadataResponse) {
-	resp.Name = "build_iam_policy"
-}
-
-func (buildIAMPolicyFunction) Definition(_ context.Context, _ function.DefinitionRequest, resp *function.DefinitionResponse) {
-	resp.Definition = function.Definition{
+// buildIAMPolicyFunction computes the least-privilege IAM policy for a role on an SQS topic.
+var buildIAMPolicyFunction = providerFunction{
+	name: "build_iam_policy", run: buildIAMPolicy,
+	definition: function.Definition{
 		Summary: "The least-privilege IAM policy for a role on an Amazon SQS topic",
 		MarkdownDescription: "Computes an identity-based IAM policy from a manifest and a role. The result is an object with `document`, " +
 			"the policy as JSON, and `notes`, which explains what it allows and omits. By default a consumer cannot send messages. " +
@@ -35,20 +29,19 @@ func (buildIAMPolicyFunction) Definition(_ context.Context, _ function.Definitio
 				"`delayed_publisher` (a publisher that also delays messages) or `operator`."},
 		},
 		Return: function.ObjectReturn{AttributeTypes: iamPolicyAttrTypes},
-	}
+	},
 }
 
-func (buildIAMPolicyFunction) Run(ctx context.Context, req function.RunRequest, resp *function.RunResponse) {
-	manifest, role, ok := manifestAndRole(ctx, req, resp, sqstopology.Name)
-	if !ok {
-		return
+func buildIAMPolicy(ctx context.Context, args function.ArgumentsData) (attr.Value, *function.FuncError) {
+	manifest, role, argErr := manifestAndRole(ctx, args, sqstopology.Name)
+	if argErr != nil {
+		return nil, argErr
 	}
 	document, notes, err := sqstopology.IAMPolicy(manifest, role)
 	if err != nil {
-		resp.Error = argumentError(1, err)
-		return
+		return nil, argumentError(1, err)
 	}
-	resp.Error = resp.Result.Set(ctx, types.ObjectValueMust(iamPolicyAttrTypes, map[string]attr.Value{
-		"document": types.StringValue(document), "notes": noteList(notes),
-	}))
+	return types.ObjectValueMust(iamPolicyAttrTypes, map[string]attr.Value{
+		"document": types.StringValue(document), "notes": tfutil.StringList(notes...),
+	}), nil
 }

@@ -76,7 +76,8 @@ func TestBuildNames(t *testing.T) {
 		},
 		"queuey": {"orders", "queuey", map[string]attr.Value{}, `{"dead_letter_queue":"orders.dead","hold_queues":[],"parked_queue":null,"retry_exchange":null,"sequence_exchange":null,"work_queue":"orders","work_queues":["orders"]}`},
 	} {
-		got, funcErr := call(t, buildNamesFunction{}, types.StringValue(test.topic), types.StringValue(test.convention), object(test.options))
+		got, funcErr := call(t, buildNamesFunction,
+			types.StringValue(test.topic), types.StringValue(test.convention), object(test.options))
 		if funcErr != nil {
 			t.Errorf("%s: %v", name, funcErr)
 			continue
@@ -116,7 +117,7 @@ func TestBuildNamesRefusals(t *testing.T) {
 		"queuey convention does not support a hold ladder":                                                   {"orders", "queuey", object(map[string]attr.Value{"delays": texts("5s")}), 2},
 		"Options must be an object, such as {}; it is 5":                                                     {"orders", "redeliver", types.DynamicValue(num("5")), 2},
 	} {
-		_, err := call(t, buildNamesFunction{}, types.StringValue(test.topic), types.StringValue(test.convention), test.options)
+		_, err := call(t, buildNamesFunction, types.StringValue(test.topic), types.StringValue(test.convention), test.options)
 		if err == nil || !strings.Contains(err.Text, says) {
 			t.Errorf("want %q, got %v", says, err)
 			continue
@@ -146,7 +147,7 @@ func TestBuildSchedule(t *testing.T) {
 		`["30s"]`:                             {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("29500ms"), "broker": types.StringValue("sqs")}},
 		`[]`:                                  {"fixed", map[string]attr.Value{"attempts": num("1"), "delay": types.StringValue("30s")}},
 	} {
-		got, funcErr := call(t, buildScheduleFunction{}, types.StringValue(test.kind), object(test.options))
+		got, funcErr := call(t, buildScheduleFunction, types.StringValue(test.kind), object(test.options))
 		if funcErr != nil {
 			t.Errorf("%s: %v", want, funcErr)
 			continue
@@ -168,7 +169,8 @@ func TestBuildSchedule(t *testing.T) {
 		"Delay 12h is too long for SQS":                                                {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
 		"is shorter than the initial one":                                              {"exponential", exponential("5", "2m", "60s")},
 	} {
-		if _, err := call(t, buildScheduleFunction{}, types.StringValue(test.kind), object(test.options)); err == nil || !strings.Contains(err.Text, says) {
+		if _, err := call(t, buildScheduleFunction, types.StringValue(test.kind), object(test.options)); err == nil ||
+			!strings.Contains(err.Text, says) {
 			t.Errorf("want %q, got %v", says, err)
 		}
 	}
@@ -178,17 +180,19 @@ func TestBuildPermissionsAndRenderGraphRefuseWhatIsNoManifest(t *testing.T) {
 	t.Parallel()
 	manifest := exampleManifest(t)
 	for _, text := range []string{"", "{}", "orders", strings.Replace(manifest, `"version": 1`, `"version": 2`, 1)} {
-		if _, err := call(t, buildPermissionsFunction{}, types.StringValue(text), types.StringValue("consumer")); err == nil || *err.FunctionArgument != 0 {
+		if _, err := call(t, buildPermissionsFunction, types.StringValue(text), types.StringValue("consumer")); err == nil ||
+			*err.FunctionArgument != 0 {
 			t.Errorf("build_permissions(%q): %v", text, err)
 		}
-		if _, err := call(t, buildIAMPolicyFunction{}, types.StringValue(text), types.StringValue("consumer")); err == nil || *err.FunctionArgument != 0 {
+		if _, err := call(t, buildIAMPolicyFunction, types.StringValue(text), types.StringValue("consumer")); err == nil ||
+			*err.FunctionArgument != 0 {
 			t.Errorf("build_iam_policy(%q): %v", text, err)
 		}
-		if _, err := call(t, renderGraphFunction{}, types.StringValue(text)); err == nil || *err.FunctionArgument != 0 {
+		if _, err := call(t, renderGraphFunction, types.StringValue(text)); err == nil || *err.FunctionArgument != 0 {
 			t.Errorf("render_graph(%q): %v", text, err)
 		}
 	}
-	_, err := call(t, buildPermissionsFunction{}, types.StringValue(manifest), types.StringValue("admin"))
+	_, err := call(t, buildPermissionsFunction, types.StringValue(manifest), types.StringValue("admin"))
 	if err == nil || *err.FunctionArgument != 1 || !strings.Contains(err.Text, `use one of "consumer", "publisher", "operator"`) {
 		t.Errorf("an unknown role: %v", err)
 	}
@@ -196,7 +200,7 @@ func TestBuildPermissionsAndRenderGraphRefuseWhatIsNoManifest(t *testing.T) {
 
 func TestBuildPermissionsOfAConsumerInPlace(t *testing.T) {
 	t.Parallel()
-	got, funcErr := call(t, buildPermissionsFunction{}, types.StringValue(exampleManifest(t)), types.StringValue("consumer"))
+	got, funcErr := call(t, buildPermissionsFunction, types.StringValue(exampleManifest(t)), types.StringValue("consumer"))
 	if funcErr != nil {
 		t.Fatal(funcErr)
 	}
@@ -214,7 +218,7 @@ func TestFunctionsOnAManifestOfSQS(t *testing.T) {
 		t.Fatal(err)
 	}
 	manifest := types.StringValue(string(m.Encode()))
-	got, funcErr := call(t, buildIAMPolicyFunction{}, manifest, types.StringValue("consumer"))
+	got, funcErr := call(t, buildIAMPolicyFunction, manifest, types.StringValue("consumer"))
 	if funcErr != nil {
 		t.Fatal(funcErr)
 	}
@@ -226,16 +230,22 @@ func TestFunctionsOnAManifestOfSQS(t *testing.T) {
 	if err != nil || policyErr != nil || canonical != want || topology.CanonicalJSON(policy["notes"]) != "[]" {
 		t.Errorf("got %v (%v, %v)\n%s", decoded, err, policyErr, canonical)
 	}
-	if _, err := call(t, buildIAMPolicyFunction{}, manifest, types.StringValue("admin")); err == nil || *err.FunctionArgument != 1 {
+	if _, err := call(t, buildIAMPolicyFunction, manifest, types.StringValue("admin")); err == nil ||
+		*err.FunctionArgument != 1 {
 		t.Errorf("an unknown role: %v", err)
 	}
-	if picture, err := call(t, renderGraphFunction{}, manifest); err != nil || contains(picture.String(), "flowchart", "orders-dlq", "moved after 1 receives") != nil {
+	if picture, err := call(t, renderGraphFunction, manifest); err != nil ||
+		contains(picture.String(), "flowchart", "orders-dlq", "moved after 1 receives") != nil {
 		t.Errorf("%v, %v", picture, err)
 	}
-	if _, err := call(t, buildPermissionsFunction{}, manifest, types.StringValue("consumer")); err == nil || *err.FunctionArgument != 0 || contains(err.Text, "is on Amazon SQS", "or use build_iam_policy") != nil {
+	if _, err := call(t, buildPermissionsFunction, manifest, types.StringValue("consumer")); err == nil ||
+		*err.FunctionArgument != 0 ||
+		contains(err.Text, "is on Amazon SQS", "or use build_iam_policy") != nil {
 		t.Errorf("build_permissions of a topic on SQS: %v", err)
 	}
-	if _, err := call(t, buildIAMPolicyFunction{}, types.StringValue(exampleManifest(t)), types.StringValue("consumer")); err == nil || contains(err.Text, "is on RabbitMQ", "or use build_permissions") != nil {
+	if _, err := call(t, buildIAMPolicyFunction,
+		types.StringValue(exampleManifest(t)), types.StringValue("consumer")); err == nil ||
+		contains(err.Text, "is on RabbitMQ", "or use build_permissions") != nil {
 		t.Errorf("build_iam_policy of a topic on RabbitMQ: %v", err)
 	}
 }

@@ -128,9 +128,12 @@ func collectFromServices[T any](field func(tfutil.Service) []T) (all []T) {
 	return all
 }
 
-func (p *redeliverProvider) Functions(context.Context) []func() function.Function {
-	return []func() function.Function{
-		newBuildNamesFunction, newBuildScheduleFunction, newBuildPermissionsFunction, newRenderGraphFunction,
-		newBuildIAMPolicyFunction, newBuildACLsFunction, newPolicyDigestFunction, newCombinePermissionsFunction,
+func (p *redeliverProvider) Functions(context.Context) (functions []func() function.Function) {
+	for _, f := range []providerFunction{
+		buildNamesFunction, buildScheduleFunction, buildPermissionsFunction, renderGraphFunction,
+		buildIAMPolicyFunction, buildACLsFunction, policyDigestFunction, combinePermissionsFunction,
+	} {
+		functions = append(functions, func() function.Function { return f })
 	}
+	return functions
 }
