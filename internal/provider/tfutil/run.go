@@ -22,12 +22,11 @@ type Run struct {
 	// Refreshed is set once this run refreshes a resource, which marks it as a plan. Applying is set once it writes.
 	Refreshed, Applying atomic.Bool
 
-	mu sync.Mutex
 	// stateKeys has the keys of the objects in the Terraform state that were refreshed so far.
-	stateKeys map[string]bool
+	stateKeys sync.Map
 	// createdKeys has the keys of the objects that this run created. It distinguishes two resources with the same name
 	// from an object that already existed.
-	createdKeys map[string]bool
+	createdKeys sync.Map
 	// adoptedKeys has the keys of the existing objects that this run took over and must not delete. Under
 	// create_before_destroy a replacement adopts the same object that its predecessor is then told to destroy.
 	adoptedKeys sync.Map
@@ -38,9 +37,7 @@ func NewRun(convention, consumerGroup types.String) *Run {
 	if convention.IsNull() {
 		convention = types.StringValue(string(topology.Redeliver))
 	}
-	return &Run{
-		convention: convention, consumerGroup: consumerGroup, stateKeys: map[string]bool{}, createdKeys: map[string]bool{},
-	}
+	return &Run{convention: convention, consumerGroup: consumerGroup}
 }
 
 // Names returns a topic's convention and consumer group. [ValueOrDefault] chooses each from the configuration, the
@@ -64,39 +61,27 @@ func (rt *Run) MayQueryBroker(exists bool) bool {
 
 // NoteInState records that these objects are in the state.
 func (rt *Run) NoteInState(keys ...string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
 	for _, key := range keys {
-		rt.stateKeys[key] = true
+		rt.stateKeys.Store(key, true)
 	}
 }
 
 // IsInState reports whether an object is in the part of the state that was refreshed so far.
 func (rt *Run) IsInState(key string) bool {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	return rt.stateKeys[key]
+	_, found := rt.stateKeys.Load(key)
+	return found
 }
 
 // NoteCreated records that this run created an object.
-func (rt *Run) NoteCreated(key string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	rt.createdKeys[key] = true
-}
+func (rt *Run) NoteCreated(key string) { rt.createdKeys.Store(key, true) }
 
 // ForgetCreated undoes [Run.NoteCreated] for an object that no longer exists.
-func (rt *Run) ForgetCreated(key string) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	delete(rt.createdKeys, key)
-}
+func (rt *Run) ForgetCreated(key string) { rt.createdKeys.Delete(key) }
 
 // WasCreated reports whether this run created an object.
 func (rt *Run) WasCreated(key string) bool {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	return rt.createdKeys[key]
+	_, created := rt.createdKeys.Load(key)
+	return created
 }
 
 // NoteAdopted notes that this run took an object over.
@@ -110,8 +95,7 @@ func (rt *Run) WasAdopted(key string) bool {
 
 // KeyedLocks is a set of mutexes, one for each key. It serialises work on the same object.
 type KeyedLocks struct {
-	mu    sync.Mutex
-	locks map[string]*sync.Mutex
+	locks sync.Map // of *sync.Mutex
 }
 
 // Lock locks all keys, in sorted order to avoid deadlocks, and returns a function that unlocks them.
@@ -119,16 +103,8 @@ func (k *KeyedLocks) Lock(keys ...string) (release func()) {
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	heldLocks := make([]*sync.Mutex, 0, len(keys))
 	for _, key := range keys {
-		k.mu.Lock()
-		if k.locks == nil {
-			k.locks = map[string]*sync.Mutex{}
-		}
-		l, ok := k.locks[key]
-		if !ok {
-			l = &sync.Mutex{}
-			k.locks[key] = l
-		}
-		k.mu.Unlock()
+		entry, _ := k.locks.LoadOrStore(key, &sync.Mutex{})
+		l := entry.(*sync.Mutex)
 		l.Lock()
 		heldLocks = append(heldLocks, l)
 	}
