@@ -26,28 +26,10 @@ func resourceIdentity(name, segment string, extraParams ...tfutil.IdentityPart) 
 	parts := append([]tfutil.IdentityPart{
 		tfutil.TopicIdentityParams[0], {Name: "consumer_group", Description: "The resource's consumer_group, if it has one."},
 	}, extraParams...)
-	var params []string
-	for _, p := range parts {
-		params = append(params, p.Name)
-	}
-	return lifecycle.ResourceType{
-		TypeName: tfutil.TypeName + "_kafka_" + name,
-		Identity: tfutil.IdentityForm{
-			Segments: []tfutil.IdentityPart{{Name: segment, Description: "The resource's " + segment + "."}}, Params: parts,
-		},
-		ParseID: func(text string) (tfutil.ImportID, error) {
-			id, err := tfutil.ParseImportID(text, strings.ToUpper(segment), params...)
-			if err != nil {
-				return id, err
-			}
-			if existing := id.Params["existing"]; !slices.Contains([]string{"", "true", "false"}, existing) {
-				return id, fmt.Errorf("parameter existing is %q: use true or false", existing)
-			}
-			names := topology.Names{Convention: topology.Convention(id.Params["convention"])}
-			return id, cmp.Or(names.ValidateOn("Kafka", kafkatopology.Conventions()),
-				kafkatopology.ValidateName(segment, id.Segments[0]))
-		},
-	}
+	first := tfutil.IdentityPart{Name: segment, Description: "The resource's " + segment + "."}
+	return lifecycle.NewResourceType("_kafka_"+name, first, parts, func(names topology.Names, topic string) error {
+		return cmp.Or(names.ValidateOn("Kafka", kafkatopology.Conventions()), kafkatopology.ValidateName(segment, topic))
+	})
 }
 
 // importID formats an import id with the parameters that are not empty.

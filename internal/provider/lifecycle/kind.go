@@ -2,6 +2,8 @@ package lifecycle
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -14,10 +16,30 @@ import (
 
 // ResourceType has a resource type's name, and the formats of its identity and import id.
 type ResourceType struct {
-	TypeName string
-	Identity tfutil.IdentityForm
+	tfutil.ResourceType
 	// ParseID parses and validates an import id, and returns it in its full form.
 	ParseID func(string) (tfutil.ImportID, error)
+}
+
+// NewResourceType returns a resource type whose import id is one name with parameters. The function validate checks
+// the id's convention and name.
+func NewResourceType(
+	suffix string, name tfutil.IdentityPart, params []tfutil.IdentityPart, validate func(topology.Names, string) error,
+) ResourceType {
+	form := tfutil.IdentityForm{Segments: []tfutil.IdentityPart{name}, Params: params}
+	return ResourceType{
+		ResourceType: tfutil.ResourceType{TypeName: tfutil.TypeName + suffix, Identity: form},
+		ParseID: func(text string) (tfutil.ImportID, error) {
+			id, err := form.Parse(text)
+			if err != nil {
+				return id, err
+			}
+			if existing := id.Params["existing"]; !slices.Contains([]string{"", "true", "false"}, existing) {
+				return id, fmt.Errorf("parameter existing is %q: use true or false", existing)
+			}
+			return id, validate(topology.Names{Convention: topology.Convention(id.Params["convention"])}, id.Segments[0])
+		},
+	}
 }
 
 // Kind is a type of resource. M is the interface of a broker's models.
@@ -30,22 +52,9 @@ type Kind[M Modeler] struct {
 	NewModel          func() M
 }
 
-// Metadata implements [resource.Resource].
-func (k Kind[M]) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = k.TypeName
-	resp.ResourceBehavior.MutableIdentity = true // an update can change the consumer or group, topic and convention
-}
-
 // Schema implements [resource.Resource].
 func (k Kind[M]) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{MarkdownDescription: k.Description, Attributes: k.Attributes(ctx)}
-}
-
-// IdentitySchema implements [resource.ResourceWithIdentity].
-func (k Kind[M]) IdentitySchema(
-	_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse,
-) {
-	resp.IdentitySchema = k.Identity.Schema()
 }
 
 // ImportState sets the id in its full form. The Read that follows sets the rest.

@@ -38,8 +38,8 @@ var (
 
 func resourceIdentity(name string, role topology.Role, identity tfutil.IdentityForm) lifecycle.ResourceType {
 	return lifecycle.ResourceType{
-		TypeName: tfutil.TypeName + "_nats_" + name, Identity: identity,
-		ParseID: func(text string) (tfutil.ImportID, error) { return parseID(role, text) },
+		ResourceType: tfutil.ResourceType{TypeName: tfutil.TypeName + "_nats_" + name, Identity: identity},
+		ParseID:      func(text string) (tfutil.ImportID, error) { return parseID(role, text) },
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,25 +37,10 @@ var (
 // resourceIdentity returns the type name, identity and id parser of a resource whose import id is a key with these
 // parameters.
 func resourceIdentity(name string, params []tfutil.IdentityPart) lifecycle.ResourceType {
-	var names []string
-	for _, p := range params {
-		names = append(names, p.Name)
-	}
-	return lifecycle.ResourceType{
-		TypeName: tfutil.TypeName + "_redis_" + name,
-		Identity: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "stream", Description: "The stream's key."}}, Params: params},
-		ParseID: func(text string) (tfutil.ImportID, error) {
-			id, err := tfutil.ParseImportID(text, "STREAM", names...)
-			if err != nil {
-				return id, err
-			}
-			if existing := id.Params["existing"]; !slices.Contains([]string{"", "true", "false"}, existing) {
-				return id, fmt.Errorf("parameter existing is %q: use true or false", existing)
-			}
-			convention := topology.Names{Convention: topology.Convention(id.Params["convention"])}
-			return id, cmp.Or(convention.ValidateOn("Redis", redistopology.Conventions()), redistopology.ValidateName("stream", id.Segments[0]))
-		},
-	}
+	stream := tfutil.IdentityPart{Name: "stream", Description: "The stream's key."}
+	return lifecycle.NewResourceType("_redis_"+name, stream, params, func(names topology.Names, key string) error {
+		return cmp.Or(names.ValidateOn("Redis", redistopology.Conventions()), redistopology.ValidateName("stream", key))
+	})
 }
 
 // Import implements [lifecycle.Driver].

@@ -1,10 +1,7 @@
 package rmqprovider
 
 import (
-	"context"
 	"slices"
-
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -40,25 +37,3 @@ var (
 		Params: []tfutil.IdentityPart{{Name: "routing_key", Description: "The routing key. Defaults to an empty key."}, {Name: "arguments", Description: "The binding's arguments, as a JSON object. Defaults to none."}},
 	}
 )
-
-var (
-	_ resource.ResourceWithIdentity = (*topicResource)(nil)
-	_ resource.ResourceWithIdentity = (*holdLadderResource)(nil)
-	_ resource.ResourceWithIdentity = (*failureQueueResource)(nil)
-	_ resource.ResourceWithIdentity = (*exchangeResource)(nil)
-	_ resource.ResourceWithIdentity = (*bindingResource)(nil)
-)
-
-func (l *lifecycle) IdentitySchema(
-	_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse,
-) {
-	resp.IdentitySchema = l.identity.Schema()
-}
-
-func (*exchangeResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = exchangeIdentity.Schema()
-}
-
-func (*bindingResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = bindingIdentity.Schema()
-}

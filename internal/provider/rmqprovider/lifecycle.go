@@ -59,20 +59,10 @@ func orNil[M interface {
 
 // lifecycle is the part that all queue resources share.
 type lifecycle struct {
-	rmqconfig.Base
-	role     topology.Role
-	typeName string
-	identity tfutil.IdentityForm
+	rmqconfig.Resource
+	role topology.Role
 	// noun and policies name the resource and its policies in errors.
 	noun, policies string
-}
-
-func (l *lifecycle) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = l.typeName, true // a rename is an update
-}
-
-func (l *lifecycle) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	l.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // beginPlan fills in settings_via and the provider's defaults for the vhost, convention and consumer group, and reports
@@ -109,7 +99,7 @@ func (l *lifecycle) planResource(
 	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
 	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
 	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), plan.changes().acknowledged(ctx)
-	p.ImportBlock = tfutil.ImportBlock(l.typeName, m.ID.ValueString())
+	p.ImportBlock = tfutil.ImportBlock(l.TypeName, m.ID.ValueString())
 	p.ExistsAdvice = tfutil.ExistsCause + "\n" + tfutil.AddressChangeAdvice
 	if state != nil {
 		p.StateArguments = state.queueArguments(ctx)
@@ -261,7 +251,7 @@ func (l *lifecycle) createRequest(
 ) rmqchange.CreateRequest {
 	return rmqchange.CreateRequest{
 		VHost: m.VHost.ValueString(), Objects: objects, Adopt: m.AdoptExisting.ValueBool(), Merge: m.MergePolicy.ValueBool(),
-		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: l.typeName, ImportID: m.ID.ValueString(),
+		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: l.TypeName, ImportID: m.ID.ValueString(),
 		Diags: diags,
 	}
 }
@@ -352,11 +342,11 @@ func (l *lifecycle) importState(
 	ctx context.Context, m queueModel, req resource.ImportStateRequest, resp *resource.ImportStateResponse,
 	complete func(id tfutil.ImportID, topic types.String) error, params ...string,
 ) {
-	defer l.identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer l.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if !l.CanImport(&resp.Diagnostics) {
 		return
 	}
-	id, topic, err := m.part().importPart(l.identity.ImportText(ctx, req, &resp.Diagnostics), params...)
+	id, topic, err := m.part().importPart(l.Identity.ImportText(ctx, req, &resp.Diagnostics), params...)
 	if err == nil {
 		err = complete(id, topic)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/list/schema"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -27,7 +28,6 @@ type listResource struct {
 	rmqconfig.Base
 	// listedResource is the resource that is listed.
 	listedResource tfutil.ManagedResource
-	identityForm   tfutil.IdentityForm
 	// description is the text for the documentation.
 	description string
 	// findIDs returns the import ids of the live objects.
@@ -36,14 +36,7 @@ type listResource struct {
 	role topology.Role
 }
 
-var (
-	_ list.ListResourceWithConfigure = (*listResource)(nil)
-
-	_ tfutil.ManagedResource = (*topicResource)(nil)
-	_ tfutil.ManagedResource = (*holdLadderResource)(nil)
-	_ tfutil.ManagedResource = (*failureQueueResource)(nil)
-	_ tfutil.ManagedResource = (*exchangeResource)(nil)
-)
+var _ list.ListResourceWithConfigure = (*listResource)(nil)
 
 type listModel struct {
 	VHost         types.String `tfsdk:"vhost"`
@@ -54,40 +47,40 @@ type listModel struct {
 // listResources returns the list resources for RabbitMQ.
 func listResources() []func() list.ListResource {
 	byConvention := func(
-		listedResource tfutil.ManagedResource, identityForm tfutil.IdentityForm, role topology.Role, description string,
+		listedResource tfutil.ManagedResource, role topology.Role, description string,
 		resourceID func(rmqtopology.Recognised) (tfutil.ImportID, bool),
 	) func() list.ListResource {
 		return func() list.ListResource {
 			return &listResource{
-				listedResource: listedResource, identityForm: identityForm, description: description,
+				listedResource: listedResource, description: description,
 				findIDs: conventionFinder(resourceID), role: role,
 			}
 		}
 	}
 	return []func() list.ListResource{
-		byConvention(newTopicResource(), topicIdentity, topology.RoleWork,
+		byConvention(newTopicResource(), topology.RoleWork,
 			"Lists the topics of a vhost. A queue counts as a topic if it has a dead-letter, "+
 				"parked or hold queue named by the convention, or uses the convention's dead-letter route.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.WorkQueue }),
-		byConvention(newHoldLadderResource(), ladderIdentity, topology.RoleHold, "Lists the hold ladders of a vhost: "+
+		byConvention(newHoldLadderResource(), topology.RoleHold, "Lists the hold ladders of a vhost: "+
 			"hold queues that are named by the convention and dead-letter to their topic.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) { return idOf(r.Identity, ""), r.Ladder }),
-		byConvention(newFailureQueueResource(topology.RoleDeadLetter), failureQueueIdentity, topology.RoleDeadLetter,
+		byConvention(newFailureQueueResource(topology.RoleDeadLetter), topology.RoleDeadLetter,
 			"Lists the dead-letter queues of a vhost: "+
 				"queues that are named by the convention, or that a topic's work queue dead-letters to.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, tfutil.OmitIfImplied(r.DeadLetterQueueName(), r.DeadLetterQueue)), r.DeadLetterQueue != ""
 			}),
-		byConvention(newFailureQueueResource(topology.RoleParked), failureQueueIdentity, topology.RoleParked,
+		byConvention(newFailureQueueResource(topology.RoleParked), topology.RoleParked,
 			"Lists the parked queues of a vhost that are named by the convention.",
 			func(r rmqtopology.Recognised) (tfutil.ImportID, bool) {
 				return idOf(r.Identity, ""), r.ParkedQueue != ""
 			}),
 		func() list.ListResource {
 			return &listResource{
-				listedResource: &exchangeResource{}, identityForm: exchangeIdentity,
-				description: "Lists the exchanges of a vhost, except RabbitMQ's built-in ones.",
-				findIDs:     findExchangeIDs,
+				listedResource: newExchangeResource(),
+				description:    "Lists the exchanges of a vhost, except RabbitMQ's built-in ones.",
+				findIDs:        findExchangeIDs,
 			}
 		},
 	}
@@ -185,18 +178,15 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListRe
 
 func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
 	var diags diag.Diagnostics
-	ids := l.ids(ctx, req.Config, &diags)
-	if diags.HasError() {
-		stream.Results = list.ListResultsStreamDiagnostics(diags)
-		return
-	}
-	stream.Results = func(push func(list.ListResult) bool) {
-		for i, id := range ids {
-			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, id)) {
-				return
-			}
+	var objects []tfutil.Listed
+	for _, id := range l.ids(ctx, req.Config, &diags) {
+		displayName := fmt.Sprintf("%s in vhost %s", id.Segments[1], id.Segments[0])
+		if name := id.Params["name"]; name != "" {
+			displayName = fmt.Sprintf("%s of topic %s", name, displayName)
 		}
+		objects = append(objects, tfutil.Listed{ImportID: id.String(), DisplayName: displayName})
 	}
+	stream.Results = tfutil.ListResults(ctx, req, l.listedResource, objects, diags)
 }
 
 // ids returns the import ids of the live objects, in order.
@@ -205,11 +195,7 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 	if l.role != "" {
 		diags.Append(config.Get(ctx, &m)...)
 	} else {
-		var vhostConfig struct {
-			VHost types.String `tfsdk:"vhost"`
-		}
-		diags.Append(config.Get(ctx, &vhostConfig)...)
-		m.VHost = vhostConfig.VHost
+		diags.Append(config.GetAttribute(ctx, path.Root("vhost"), &m.VHost)...)
 	}
 	view, ok := l.Runtime.Reader(diags)
 	if !ok || diags.HasError() {
@@ -232,18 +218,4 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 	ids, err := findIDs(ctx, view, identity)
 	AddBrokerError(diags, "Could not list", err)
 	return ids
-}
-
-// result returns a resource's identity and, if requested, the state that an import would give it.
-func (l *listResource) result(ctx context.Context, req list.ListRequest, id tfutil.ImportID) list.ListResult {
-	result := req.NewListResult(ctx)
-	result.DisplayName = fmt.Sprintf("%s in vhost %s", id.Segments[1], id.Segments[0])
-	if name := id.Params["name"]; name != "" {
-		result.DisplayName = fmt.Sprintf("%s of topic %s", name, result.DisplayName)
-	}
-	l.identityForm.SetIdentityFromID(ctx, id.String(), result.Identity, &result.Diagnostics)
-	if req.IncludeResource {
-		tfutil.IncludeResource(ctx, l.listedResource, id.String(), &result)
-	}
-	return result
 }

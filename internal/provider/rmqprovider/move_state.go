@@ -23,14 +23,6 @@ const (
 	communityBinding        = "rabbitmq_binding"
 )
 
-var (
-	_ resource.ResourceWithMoveState = (*topicResource)(nil)
-	_ resource.ResourceWithMoveState = (*failureQueueResource)(nil)
-	_ resource.ResourceWithMoveState = (*holdLadderResource)(nil)
-	_ resource.ResourceWithMoveState = (*exchangeResource)(nil)
-	_ resource.ResourceWithMoveState = (*bindingResource)(nil)
-)
-
 // communityState has the attributes that identify an object in the community provider's state.
 type communityState struct {
 	Name            string            `json:"name"`

@@ -23,15 +23,11 @@ import (
 const bindingTypeName = tfutil.TypeName + "_rabbitmq_binding"
 
 // bindingResource manages a binding that has typed arguments, or whose destination is not a topic.
-type bindingResource struct{ rmqconfig.Base }
+type bindingResource struct{ rmqconfig.Resource }
 
-var (
-	_ resource.ResourceWithConfigure   = (*bindingResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*bindingResource)(nil)
-	_ resource.ResourceWithImportState = (*bindingResource)(nil)
-)
-
-func newBindingResource() resource.Resource { return &bindingResource{} }
+func newBindingResource() tfutil.ManagedResource {
+	return &bindingResource{rmqconfig.NewResource(bindingTypeName, bindingIdentity)}
+}
 
 type bindingResourceModel struct {
 	ID              types.String  `tfsdk:"id"`
@@ -43,10 +39,6 @@ type bindingResourceModel struct {
 	Arguments       types.Dynamic `tfsdk:"arguments"`
 	AdoptExisting   types.Bool    `tfsdk:"adopt_existing"`
 	Migrating       types.Bool    `tfsdk:"migrating"`
-}
-
-func (*bindingResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = bindingTypeName, true // every change is an update
 }
 
 func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -91,10 +83,6 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 			},
 		},
 	}
-}
-
-func (r *bindingResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 // binding converts the model to a binding. The result known is false while its arguments are unknown.
@@ -216,13 +204,8 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 
 func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer bindingIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.CanImport(&resp.Diagnostics) {
-		return
-	}
-	id, err := tfutil.ParseImportID(bindingIdentity.ImportText(ctx, req, &resp.Diagnostics),
-		"VHOST/SOURCE/DESTINATION_TYPE/DESTINATION", "routing_key", "arguments")
-	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
-	if err != nil {
+	id, ok := r.ImportID(ctx, req, &resp.Diagnostics)
+	if !ok {
 		return
 	}
 	m := bindingResourceModel{
@@ -232,6 +215,7 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 		Migrating: types.BoolValue(false), // marks the import for the Read that follows
 	}
 	if text := id.Params["arguments"]; text != "" {
+		var err error
 		m.Arguments, err = tfutil.DynamicOf(text)
 		AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 		if err != nil {

@@ -25,15 +25,11 @@ const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
 
 // exchangeResource manages an exchange that messages are published to. The exchanges of the retry topology belong to
 // the resources that need them.
-type exchangeResource struct{ rmqconfig.Base }
+type exchangeResource struct{ rmqconfig.Resource }
 
-var (
-	_ resource.ResourceWithConfigure   = (*exchangeResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*exchangeResource)(nil)
-	_ resource.ResourceWithImportState = (*exchangeResource)(nil)
-)
-
-func newExchangeResource() resource.Resource { return &exchangeResource{} }
+func newExchangeResource() tfutil.ManagedResource {
+	return &exchangeResource{rmqconfig.NewResource(exchangeTypeName, exchangeIdentity)}
+}
 
 type exchangeModel struct {
 	ID             types.String  `tfsdk:"id"`
@@ -48,10 +44,6 @@ type exchangeModel struct {
 	DeleteInUse    types.Bool    `tfsdk:"delete_in_use"`
 	AdoptExisting  types.Bool    `tfsdk:"adopt_existing"`
 	Migrating      types.Bool    `tfsdk:"migrating"`
-}
-
-func (*exchangeResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName, resp.ResourceBehavior.MutableIdentity = exchangeTypeName, true // a rename is an update
 }
 
 func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -109,10 +101,6 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 			},
 		},
 	}
-}
-
-func (r *exchangeResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
 }
 
 func (m *exchangeModel) importID() string {
@@ -341,12 +329,8 @@ func (r *exchangeResource) delete(
 
 func (r *exchangeResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	defer exchangeIdentity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.CanImport(&resp.Diagnostics) {
-		return
-	}
-	id, err := tfutil.ParseImportID(exchangeIdentity.ImportText(ctx, req, &resp.Diagnostics), "VHOST/NAME")
-	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
-	if err != nil {
+	id, ok := r.ImportID(ctx, req, &resp.Diagnostics)
+	if !ok {
 		return
 	}
 	m := exchangeModel{

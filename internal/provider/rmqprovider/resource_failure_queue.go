@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -18,12 +19,6 @@ import (
 // failureQueueResource is a dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct{ sideLifecycle }
 
-var (
-	_ resource.ResourceWithConfigure   = (*failureQueueResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*failureQueueResource)(nil)
-	_ resource.ResourceWithImportState = (*failureQueueResource)(nil)
-)
-
 func newFailureQueueResource(role topology.Role) *failureQueueResource {
 	noun, suffix := "dead-letter queue", "_rabbitmq_dead_letter_queue"
 	if role == topology.RoleParked {
@@ -31,7 +26,7 @@ func newFailureQueueResource(role topology.Role) *failureQueueResource {
 	}
 	return &failureQueueResource{sideLifecycle{
 		lifecycle: lifecycle{
-			role: role, typeName: tfutil.TypeName + suffix, identity: failureQueueIdentity, noun: noun,
+			Resource: rmqconfig.NewResource(tfutil.TypeName+suffix, failureQueueIdentity), role: role, noun: noun,
 			policies: "the policy of the " + noun,
 		},
 		newModel: func() sideQueue { return &failureQueueModel{} },

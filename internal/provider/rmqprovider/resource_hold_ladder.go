@@ -18,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -27,16 +28,10 @@ const ladderTypeName = tfutil.TypeName + "_rabbitmq_hold_ladder"
 
 type holdLadderResource struct{ sideLifecycle }
 
-var (
-	_ resource.ResourceWithConfigure   = (*holdLadderResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*holdLadderResource)(nil)
-	_ resource.ResourceWithImportState = (*holdLadderResource)(nil)
-)
-
 func newHoldLadderResource() *holdLadderResource {
 	return &holdLadderResource{sideLifecycle{
 		lifecycle: lifecycle{
-			role: topology.RoleHold, typeName: ladderTypeName, identity: ladderIdentity, noun: "hold ladder",
+			Resource: rmqconfig.NewResource(ladderTypeName, ladderIdentity), role: topology.RoleHold, noun: "hold ladder",
 			policies: "the policies of the hold ladder",
 		},
 		newModel: func() sideQueue { return &holdLadderModel{} },

@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -19,17 +20,11 @@ import (
 
 type topicResource struct{ lifecycle }
 
-var (
-	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*topicResource)(nil)
-	_ resource.ResourceWithImportState = (*topicResource)(nil)
-
-	_ resource.ResourceWithValidateConfig = (*topicResource)(nil)
-)
+var _ resource.ResourceWithValidateConfig = (*topicResource)(nil)
 
 func newTopicResource() *topicResource {
 	return &topicResource{lifecycle{
-		role: topology.RoleWork, typeName: TopicTypeName, identity: topicIdentity, noun: "topic",
+		Resource: rmqconfig.NewResource(TopicTypeName, topicIdentity), role: topology.RoleWork, noun: "topic",
 		policies: "the topic's policies",
 	}}
 }

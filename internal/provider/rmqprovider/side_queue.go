@@ -111,7 +111,7 @@ func (l *sideLifecycle) completePlan(
 }
 
 func (l *sideLifecycle) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer l.identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer l.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	if plan, objects, ok := l.completePlan(ctx, req.Plan, &resp.Diagnostics); ok {
 		l.create(ctx, plan, objects, nil, resp, func(leftoverQueues []string) {
 			if ladder, isLadder := plan.(*holdLadderModel); isLadder && len(leftoverQueues) > 0 {
@@ -140,7 +140,7 @@ func (l *sideLifecycle) readRoutes(
 }
 
 func (l *sideLifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer l.identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer l.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	state := l.newModel()
 	resp.Diagnostics.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, state)...)
 	plan, objects, ok := l.completePlan(ctx, req.Plan, &resp.Diagnostics)

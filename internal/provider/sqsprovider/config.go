@@ -202,10 +202,3 @@ func (rt *runtime) mergedTags(resourceTags types.Map) types.Map {
 	}
 	return types.MapValueMust(types.StringType, merged)
 }
-
-// runtimeHolder gives a resource the provider's runtime.
-type runtimeHolder struct{ rt *runtime }
-
-func (c *runtimeHolder) configure(data any, diags *diag.Diagnostics) {
-	tfutil.RuntimeOf(data, &c.rt, diags)
-}

@@ -15,10 +15,10 @@ const readTimeNote = "\n\nTerraform reads it during the plan, " +
 	"or during the apply if it depends on a resource with pending changes."
 
 // dataSource is embedded by every SQS data source.
-type dataSource struct{ runtimeHolder }
+type dataSource struct{ rt *runtime }
 
 func (d *dataSource) Configure(_ context.Context, req datasource.ConfigureRequest, resp *datasource.ConfigureResponse) {
-	d.configure(req.ProviderData, &resp.Diagnostics)
+	tfutil.RuntimeOf(req.ProviderData, &d.rt, &resp.Diagnostics)
 }
 
 // locate returns the provider's region and account, with their client.

@@ -3,7 +3,6 @@ package sqsprovider
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -21,23 +20,12 @@ import (
 
 // failureQueueResource is a topic's dead-letter or parked queue. The two differ only in their role.
 type failureQueueResource struct {
-	runtimeHolder
+	queueResource
 	role topology.Role
 }
 
-var (
-	_ resource.ResourceWithConfigure   = (*failureQueueResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*failureQueueResource)(nil)
-	_ resource.ResourceWithImportState = (*failureQueueResource)(nil)
-	_ resource.ResourceWithIdentity    = (*failureQueueResource)(nil)
-)
-
-func newDeadLetterQueueResource() resource.Resource {
-	return &failureQueueResource{role: topology.RoleDeadLetter}
-}
-
-func newParkedQueueResource() resource.Resource {
-	return &failureQueueResource{role: topology.RoleParked}
+func newFailureQueueResource(role topology.Role) *failureQueueResource {
+	return &failureQueueResource{newQueueResource(role.Text(), failureQueueForm), role}
 }
 
 type failureQueueModel struct {
@@ -47,18 +35,6 @@ type failureQueueModel struct {
 	SourceQueue    types.String `tfsdk:"source_queue"`
 	SourceQueues   types.Set    `tfsdk:"source_queues"`
 	AllowedSources types.String `tfsdk:"allowed_sources"`
-}
-
-// noun returns the queue's kind for messages, such as "parked queue".
-func (r *failureQueueResource) noun() string { return r.role.Text() }
-
-func (r *failureQueueResource) typeName() string {
-	return tfutil.TypeName + "_sqs_" + strings.NewReplacer("-", "_", " ", "_").Replace(r.noun())
-}
-
-func (r *failureQueueResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = r.typeName()
-	resp.ResourceBehavior.MutableIdentity = true // the queue and the topic change in place
 }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -72,9 +48,10 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"to it. Under `custom` it has no implied attributes."
 		exampleName = "orders-parked"
 	}
+	const params = "convention=...&consumer_group=...&topic=..."
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
-		Attributes: queueAttributes(ctx, "the "+r.noun(), "convention=...&consumer_group=...&topic=...", sqstopology.MaxRetention, map[string]schema.Attribute{
+		Attributes: queueAttributes(ctx, "the "+r.noun, params, sqstopology.MaxRetention, map[string]schema.Attribute{
 			"topic": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "The topic's name. Required unless the convention is `custom`. The default `name` depends on it.",
 			},
@@ -104,10 +81,6 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			},
 		}),
 	}
-}
-
-func (r *failureQueueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
 }
 
 // spec converts the model, but leaves QueueSettings unset. The parameter loc is empty if the region and account are
@@ -142,7 +115,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 	if state != nil {
 		oldQueue = &state.queueModel
 	}
-	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, oldQueue, r.typeName())
+	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, oldQueue, r.TypeName)
 	settings, settingsKnown := plan.settings(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -157,7 +130,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 			queue.QueueSettings = settings
 		}
 		if err := queue.Validate(); err != nil {
-			tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+			tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun, err)
 			return
 		}
 		plan.Name = types.StringValue(queue.QueueName())
@@ -167,7 +140,7 @@ func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.Modi
 		if settingsKnown && p.hasLocation {
 			var err error
 			if attributes, err = queue.Attributes(); err != nil {
-				tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun(), err)
+				tfutil.AddError(&resp.Diagnostics, "Invalid "+r.noun, err)
 				return
 			}
 		}
@@ -197,7 +170,7 @@ func (r *failureQueueResource) apply(
 	ctx context.Context, w queueWrite, plan *failureQueueModel, diags *diag.Diagnostics,
 ) bool {
 	loc, err := r.rt.beginWrite(ctx, &plan.queueModel)
-	r.rt.addFailure(diags, "Could not apply the "+r.noun(), err)
+	r.rt.addFailure(diags, "Could not apply the "+r.noun, err)
 	if err != nil {
 		return false
 	}
@@ -207,12 +180,12 @@ func (r *failureQueueResource) apply(
 	spec := r.spec(ctx, plan, loc)
 	spec.QueueSettings, _ = plan.settings(ctx, diags)
 	attributes, err := spec.Attributes()
-	tfutil.AddError(diags, "Invalid "+r.noun(), err)
+	tfutil.AddError(diags, "Invalid "+r.noun, err)
 	if diags.HasError() {
 		return false
 	}
 	plan.Name = types.StringValue(spec.QueueName())
-	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, r.noun(), r.typeName()
+	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, r.noun, r.TypeName
 	w.queue = plan.setComputed(ctx, loc.address(spec.QueueName()), attributes)
 	plan.ID = types.StringValue(r.importID(plan))
 	return r.rt.writeQueue(ctx, w, diags)
@@ -275,14 +248,7 @@ func (r *failureQueueResource) Update(ctx context.Context, req resource.UpdateRe
 func (r *failureQueueResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state failureQueueModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
-	if err != nil {
-		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the "+r.noun(), err)
-		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
-	}
+	r.delete(ctx, &state.queueModel, req, resp)
 }
 
 func (r *failureQueueResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -26,14 +25,6 @@ var (
 		},
 	}
 )
-
-func (*topicResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = topicForm.Schema()
-}
-
-func (*failureQueueResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = failureQueueForm.Schema()
-}
 
 // formatImportID is the import id of a queue: its ARN and parameters. Nothing in an ARN has to be encoded.
 func formatImportID(arn types.String, params map[string]string) string {
@@ -156,7 +147,7 @@ func queueAt(arn string, role topology.Role, names topology.Names) (q importedQu
 	case ok && nameRole != topology.RoleWork:
 		return q, fmt.Errorf("queue %q is named like the %s of topic %q: "+
 			"import it as that resource type, or as %[1]s?convention=custom", q.name,
-			(&failureQueueResource{role: nameRole}).typeName(), topic)
+			newFailureQueueResource(nameRole).TypeName, topic)
 	case role == topology.RoleWork:
 		return q, fmt.Errorf("queue %q cannot be the work queue of a topic under the %s convention; import it as %[1]s?convention=custom", q.name, q.Convention)
 	default:

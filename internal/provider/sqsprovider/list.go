@@ -19,20 +19,14 @@ import (
 // listResource lists an account's resources of one type in a region, for terraform query. It recognises queues by a
 // convention's names, even if Terraform did not create them.
 type listResource struct {
-	runtimeHolder
+	rt      *runtime
 	managed tfutil.ManagedResource
-	form    tfutil.IdentityForm
 	// description is the text for the documentation.
 	description string
 	role        topology.Role
 }
 
-var (
-	_ list.ListResourceWithConfigure = (*listResource)(nil)
-
-	_ tfutil.ManagedResource = (*topicResource)(nil)
-	_ tfutil.ManagedResource = (*failureQueueResource)(nil)
-)
+var _ list.ListResourceWithConfigure = (*listResource)(nil)
 
 type sqsListModel struct {
 	NamePrefix    types.String `tfsdk:"name_prefix"`
@@ -42,20 +36,19 @@ type sqsListModel struct {
 
 // listResources returns the list resources for SQS.
 func listResources() []func() list.ListResource {
-	newList := func(
-		managed tfutil.ManagedResource, form tfutil.IdentityForm, role topology.Role, description string,
-	) func() list.ListResource {
+	newList := func(managed tfutil.ManagedResource, role topology.Role, description string) func() list.ListResource {
+		description += " Queues are recognised by their names alone."
 		return func() list.ListResource {
-			return &listResource{managed: managed, form: form, role: role, description: description + " Queues are recognised by their names alone."}
+			return &listResource{managed: managed, role: role, description: description}
 		}
 	}
 	return []func() list.ListResource{
-		newList(&topicResource{}, topicForm, topology.RoleWork, "Lists the topics in an account and region: "+
+		newList(newTopicResource(), topology.RoleWork, "Lists the topics in an account and region: "+
 			"queues that have a dead-letter or parked queue named by the convention."),
-		newList(&failureQueueResource{role: topology.RoleDeadLetter}, failureQueueForm, topology.RoleDeadLetter,
+		newList(newFailureQueueResource(topology.RoleDeadLetter), topology.RoleDeadLetter,
 			"Lists the dead-letter queues in an account "+
 				"and region that are named by the convention."),
-		newList(&failureQueueResource{role: topology.RoleParked}, failureQueueForm, topology.RoleParked,
+		newList(newFailureQueueResource(topology.RoleParked), topology.RoleParked,
 			"Lists the parked queues in an account and "+
 				"region that are named by the convention."),
 	}
@@ -66,7 +59,7 @@ func (l *listResource) Metadata(ctx context.Context, req resource.MetadataReques
 }
 
 func (l *listResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	l.configure(req.ProviderData, &resp.Diagnostics)
+	tfutil.RuntimeOf(req.ProviderData, &l.rt, &resp.Diagnostics)
 	l.managed.Configure(ctx, req, resp)
 }
 
@@ -87,24 +80,11 @@ func (l *listResource) ListResourceConfigSchema(_ context.Context, _ list.ListRe
 func (l *listResource) List(ctx context.Context, req list.ListRequest, stream *list.ListResultsStream) {
 	var diags diag.Diagnostics
 	queues := l.find(ctx, req.Config, &diags)
-	if diags.HasError() {
-		stream.Results = list.ListResultsStreamDiagnostics(diags)
-		return
-	}
-	stream.Results = func(push func(list.ListResult) bool) {
-		for i, queue := range queues {
-			if req.Limit > 0 && int64(i) >= req.Limit || !push(l.result(ctx, req, queue)) {
-				return
-			}
-		}
-	}
+	stream.Results = tfutil.ListResults(ctx, req, l.managed, queues, diags)
 }
 
-// listedQueue is a queue that a list found.
-type listedQueue struct{ id, name string }
-
 // find returns the account's queues whose names match the convention and role.
-func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []listedQueue {
+func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) []tfutil.Listed {
 	var m sqsListModel
 	diags.Append(config.Get(ctx, &m)...)
 	if diags.HasError() {
@@ -128,7 +108,7 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 	if err != nil {
 		return nil
 	}
-	var queues []listedQueue
+	var queues []tfutil.Listed
 	for _, name := range names {
 		topic, role, fifo, ok := sqstopology.TopicOf(topology.Convention(naming.Convention.ValueString()),
 			naming.ConsumerGroup.ValueString(), name)
@@ -141,20 +121,9 @@ func (l *listResource) find(ctx context.Context, config tfsdk.Config, diags *dia
 			!slices.Contains(names, id.DeadLetterQueueName()) && !slices.Contains(names, id.ParkedQueueName()) {
 			continue // nothing suggests that this queue is part of a topic
 		}
-		queues = append(queues, listedQueue{
-			id: formatImportID(types.StringValue(loc.scope.ARN(name)), queue.importParams()), name: name,
+		queues = append(queues, tfutil.Listed{
+			ImportID: formatImportID(types.StringValue(loc.scope.ARN(name)), queue.importParams()), DisplayName: name,
 		})
 	}
 	return queues
-}
-
-// result returns a resource's identity and, if requested, the state that an import would give it.
-func (l *listResource) result(ctx context.Context, req list.ListRequest, queue listedQueue) list.ListResult {
-	result := req.NewListResult(ctx)
-	result.DisplayName = queue.name
-	l.form.SetIdentityFromID(ctx, queue.id, result.Identity, &result.Diagnostics)
-	if req.IncludeResource {
-		tfutil.IncludeResource(ctx, l.managed, queue.id, &result)
-	}
-	return result
 }

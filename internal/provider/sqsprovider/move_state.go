@@ -20,11 +20,6 @@ const (
 	awsQueue    = "aws_sqs_queue"
 )
 
-var (
-	_ resource.ResourceWithMoveState = (*topicResource)(nil)
-	_ resource.ResourceWithMoveState = (*failureQueueResource)(nil)
-)
-
 func (r *topicResource) MoveState(context.Context) []resource.StateMover {
 	return stateMovers(topology.RoleWork, topicForm, r.importedState)
 }

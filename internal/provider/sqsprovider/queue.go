@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
@@ -14,6 +16,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
+
+// queueResource is the part that topics share with dead-letter and parked queues.
+type queueResource struct {
+	tfutil.ResourceType
+	rt *runtime
+	// noun names the resource in errors, such as "parked queue".
+	noun string
+}
+
+func newQueueResource(noun string, identity tfutil.IdentityForm) queueResource {
+	typeName := tfutil.TypeName + "_sqs_" + strings.NewReplacer("-", "_", " ", "_").Replace(noun)
+	return queueResource{ResourceType: tfutil.ResourceType{TypeName: typeName, Identity: identity}, noun: noun}
+}
+
+func (r *queueResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	tfutil.RuntimeOf(req.ProviderData, &r.rt, &resp.Diagnostics)
+}
 
 // queueWrite is the create or update of one resource.
 type queueWrite struct {
@@ -226,16 +245,24 @@ func checkARN(want sqsadmin.Address, got string) error {
 		"correct sqs.account_id and sqs.region", want.Name, got, want.ARN)
 }
 
-// addDeleteError adds the error of a Delete, with the way to override a refusal.
-func (rt *runtime) addDeleteError(diags *diag.Diagnostics, summary string, err error) {
-	var notEmpty *sqsadmin.NotEmptyError
-	var redriveTargetErr *sqsadmin.RedriveTargetError
-	if errors.As(err, &notEmpty) || errors.As(err, &redriveTargetErr) {
+// delete performs a Delete, unless its state could not be read. An error says how to override a refusal.
+func (r *queueResource) delete(
+	ctx context.Context, state *queueModel, req resource.DeleteRequest, resp *resource.DeleteResponse,
+) {
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	err := r.rt.destroy(ctx, state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	if err == nil {
+		return
+	}
+	if errors.As(err, new(*sqsadmin.NotEmptyError)) || errors.As(err, new(*sqsadmin.RedriveTargetError)) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. "+
 			"A replacement can set it in the same apply; a destroy needs a separate apply first (terraform apply "+
 			"-target=ADDRESS, then destroy again)", err)
 	}
-	rt.addFailure(diags, summary, err)
+	r.rt.addFailure(&resp.Diagnostics, "Could not delete the "+r.noun, err)
+	tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 }
 
 // addFailure adds the error of a write, and the queues that the apply has deleted so far.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -25,7 +26,11 @@ func Service() tfutil.Service {
 			}
 			return rt, rt.configure(ctx, object, s.Version)
 		},
-		Resources:     []func() resource.Resource{newTopicResource, newDeadLetterQueueResource, newParkedQueueResource},
+		Resources: []func() resource.Resource{
+			func() resource.Resource { return newTopicResource() },
+			func() resource.Resource { return newFailureQueueResource(topology.RoleDeadLetter) },
+			func() resource.Resource { return newFailureQueueResource(topology.RoleParked) },
+		},
 		DataSources:   []func() datasource.DataSource{newQueueDataSource, newTopologyDataSource},
 		ListResources: listResources(),
 	}

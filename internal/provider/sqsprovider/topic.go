@@ -17,25 +17,9 @@ import (
 
 const topicTypeName = tfutil.TypeName + "_sqs_topic"
 
-type topicResource struct{ runtimeHolder }
+type topicResource struct{ queueResource }
 
-var (
-	_ resource.ResourceWithConfigure   = (*topicResource)(nil)
-	_ resource.ResourceWithModifyPlan  = (*topicResource)(nil)
-	_ resource.ResourceWithImportState = (*topicResource)(nil)
-	_ resource.ResourceWithIdentity    = (*topicResource)(nil)
-)
-
-func newTopicResource() resource.Resource { return &topicResource{} }
-
-func (*topicResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = topicTypeName
-	resp.ResourceBehavior.MutableIdentity = true // the queue and the convention change in place
-}
-
-func (r *topicResource) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.configure(req.ProviderData, &resp.Diagnostics)
-}
+func newTopicResource() *topicResource { return &topicResource{newQueueResource("topic", topicForm)} }
 
 func (r *topicResource) importID(m *topicModel) string {
 	return formatImportID(m.ARN, m.importParams())
@@ -263,14 +247,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state topicModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	err := r.rt.destroy(ctx, &state.queueModel, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
-	if err != nil {
-		r.rt.addDeleteError(&resp.Diagnostics, "Could not delete the topic", err)
-		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
-	}
+	r.delete(ctx, &state.queueModel, req, resp)
 }
 
 func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {

@@ -45,6 +45,18 @@ func (f IdentityForm) Schema() identityschema.Schema {
 	return identityschema.Schema{Attributes: attributes}
 }
 
+// Parse reads an import id that has the form's parts.
+func (f IdentityForm) Parse(text string) (ImportID, error) {
+	return ParseImportID(text, strings.ToUpper(strings.Join(partNames(f.Segments), "/")), partNames(f.Params)...)
+}
+
+func partNames(parts []IdentityPart) (names []string) {
+	for _, part := range parts {
+		names = append(names, part.Name)
+	}
+	return names
+}
+
 // ImportText returns the request's import id. If the request has an identity instead, the id is built from it.
 func (f IdentityForm) ImportText(ctx context.Context, req resource.ImportStateRequest, diags *diag.Diagnostics) string {
 	if req.ID != "" || req.Identity == nil {
@@ -87,13 +99,7 @@ func (f IdentityForm) SetIdentity(
 func (f IdentityForm) SetIdentityFromID(
 	ctx context.Context, text string, identity *tfsdk.ResourceIdentity, diags *diag.Diagnostics,
 ) {
-	segmentNames, params := make([]string, len(f.Segments)), make([]string, len(f.Params))
-	for i, part := range f.Segments {
-		segmentNames[i] = part.Name
-	}
-	for i, part := range f.Params {
-		params[i] = part.Name
-	}
+	segmentNames, params := partNames(f.Segments), partNames(f.Params)
 	id, err := ParseImportID(text, strings.Join(segmentNames, "/"), params...)
 	if err != nil {
 		AddError(diags, "Could not determine the resource's identity", err)

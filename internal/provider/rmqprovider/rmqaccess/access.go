@@ -24,41 +24,26 @@ import (
 )
 
 // accessResource is the common part of the vhost, user, permissions and policy resources.
-type accessResource struct {
-	rmqconfig.Base
-	typeName     string
-	identityForm tfutil.IdentityForm
-	// importSyntax is the syntax of the import id, such as "VHOST/USER".
-	importSyntax string
+type accessResource struct{ rmqconfig.Resource }
+
+// newAccessResource returns the base of a resource that a rename replaces. The segments are the parts of its import id.
+func newAccessResource(name string, segments ...tfutil.IdentityPart) accessResource {
+	r := rmqconfig.NewResource(tfutil.TypeName+"_rabbitmq_"+name, tfutil.IdentityForm{Segments: segments})
+	r.HasFixedIdentity = true
+	return accessResource{r}
 }
 
 const administratorNote = " The provider's user needs the tag `administrator`."
 
-func (r *accessResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
-	resp.TypeName = r.typeName
-}
-
-func (r *accessResource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
-	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
-}
-
-func (r *accessResource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRequest, resp *resource.IdentitySchemaResponse) {
-	resp.IdentitySchema = r.identityForm.Schema()
-}
-
 // ImportState sets the id and the attributes in it. Read sets the rest.
 func (r *accessResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	if !r.CanImport(&resp.Diagnostics) {
-		return
-	}
-	id, err := tfutil.ParseImportID(r.identityForm.ImportText(ctx, req, &resp.Diagnostics), r.importSyntax)
-	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
-	if err != nil {
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	id, ok := r.ImportID(ctx, req, &resp.Diagnostics)
+	if !ok {
 		return
 	}
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("id"), id.String())...)
-	for i, part := range r.identityForm.Segments {
+	for i, part := range r.Identity.Segments {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(part.Name), id.Segments[i])...)
 	}
 }
@@ -144,7 +129,7 @@ func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, chan
 }
 
 func (r *accessResource) importBlock(id types.String) string {
-	return tfutil.ImportBlock(r.typeName, id.ValueString())
+	return tfutil.ImportBlock(r.TypeName, id.ValueString())
 }
 
 // tagsAttribute returns the schema of a set of tags. The management API takes them as one comma-separated string.

@@ -31,12 +31,8 @@ var _ resource.ResourceWithModifyPlan = (*permissionsResource)(nil)
 
 // NewPermissionsResource returns the resource redeliver_rabbitmq_permissions.
 func NewPermissionsResource() resource.Resource {
-	return &permissionsResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_permissions", importSyntax: "VHOST/USER",
-		identityForm: tfutil.IdentityForm{
-			Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, {Name: "user", Description: "The user's name."}},
-		},
-	}}
+	user := tfutil.IdentityPart{Name: "user", Description: "The user's name."}
+	return &permissionsResource{newAccessResource("permissions", rmqconfig.VHostPart, user)}
 }
 
 type permissionsModel struct {
@@ -237,7 +233,7 @@ func (m *permissionsModel) refuseProviderUser(providerUser string) error {
 }
 
 func (r *permissionsResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -251,7 +247,7 @@ func (r *permissionsResource) Create(ctx context.Context, req resource.CreateReq
 }
 
 func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	if resp.Diagnostics.HasError() {
@@ -286,7 +282,7 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 }
 
 func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state permissionsModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

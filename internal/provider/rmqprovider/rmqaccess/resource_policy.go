@@ -36,10 +36,9 @@ var (
 // NewPolicyResource returns the resource redeliver_rabbitmq_policy.
 func NewPolicyResource() resource.Resource {
 	name := tfutil.IdentityPart{Name: "name", Description: "The policy's name."}
-	return &policyResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_policy", importSyntax: "VHOST/NAME",
-		identityForm: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{rmqconfig.VHostPart, name}},
-	}}
+	r := newAccessResource("policy", rmqconfig.VHostPart, name)
+	r.HasFixedIdentity = false // a rename is an update
+	return &policyResource{r}
 }
 
 type policyModel struct {
@@ -81,11 +80,6 @@ func findPolicy(policies []rmqtopology.Policy, name string) *rmqtopology.Policy 
 		return nil
 	}
 	return &policies[index]
-}
-
-func (r *policyResource) Metadata(ctx context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
-	r.accessResource.Metadata(ctx, req, resp)
-	resp.ResourceBehavior.MutableIdentity = true
 }
 
 func (*policyResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -171,7 +165,7 @@ func (*policyResource) ValidateConfig(
 }
 
 func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state policyModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

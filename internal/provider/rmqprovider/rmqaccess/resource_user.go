@@ -26,10 +26,7 @@ var _ resource.ResourceWithModifyPlan = (*userResource)(nil)
 
 // NewUserResource returns the resource redeliver_rabbitmq_user.
 func NewUserResource() resource.Resource {
-	return &userResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_user", importSyntax: "NAME",
-		identityForm: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "name", Description: "The user's name."}}},
-	}}
+	return &userResource{newAccessResource("user", tfutil.IdentityPart{Name: "name", Description: "The user's name."})}
 }
 
 type userModel struct {
@@ -149,7 +146,7 @@ func (m *userModel) refuseSelfUpdate(ctx context.Context, providerUser string, s
 }
 
 func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -164,7 +161,7 @@ func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, r
 }
 
 func (r *userResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan, state userModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
@@ -209,7 +206,7 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 }
 
 func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state userModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

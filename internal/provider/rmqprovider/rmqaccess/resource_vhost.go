@@ -24,10 +24,7 @@ var _ resource.ResourceWithModifyPlan = (*vhostResource)(nil)
 
 // NewVHostResource returns the resource redeliver_rabbitmq_vhost.
 func NewVHostResource() resource.Resource {
-	return &vhostResource{accessResource{
-		typeName: tfutil.TypeName + "_rabbitmq_vhost", importSyntax: "NAME",
-		identityForm: tfutil.IdentityForm{Segments: []tfutil.IdentityPart{{Name: "name", Description: "The vhost's name."}}},
-	}}
+	return &vhostResource{newAccessResource("vhost", tfutil.IdentityPart{Name: "name", Description: "The vhost's name."})}
 }
 
 type vhostModel struct {
@@ -87,7 +84,7 @@ func (*vhostResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 }
 
 func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -102,7 +99,7 @@ func (r *vhostResource) Create(ctx context.Context, req resource.CreateRequest, 
 }
 
 func (r *vhostResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	defer r.identityForm.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan vhostModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -163,7 +160,7 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isC
 }
 
 func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	defer r.identityForm.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
+	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
 	var state vhostModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
@@ -52,6 +53,34 @@ func (c *Base) Attach(ctx context.Context, data any, diags *diag.Diagnostics) {
 	if c.Runtime != nil {
 		c.Runtime.pingDeferred(ctx, diags)
 	}
+}
+
+// Resource is the [Base] of a resource.
+type Resource struct {
+	Base
+	tfutil.ResourceType
+}
+
+// NewResource returns the base of a resource whose identity an update can change.
+func NewResource(typeName string, identity tfutil.IdentityForm) Resource {
+	return Resource{ResourceType: tfutil.ResourceType{TypeName: typeName, Identity: identity}}
+}
+
+// Configure implements [resource.ResourceWithConfigure].
+func (r *Resource) Configure(ctx context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
+	r.Attach(ctx, req.ProviderData, &resp.Diagnostics)
+}
+
+// ImportID returns the id of an import, or false if the import is refused.
+func (r *Resource) ImportID(
+	ctx context.Context, req resource.ImportStateRequest, diags *diag.Diagnostics,
+) (tfutil.ImportID, bool) {
+	if !r.CanImport(diags) {
+		return tfutil.ImportID{}, false
+	}
+	id, err := r.Identity.Parse(r.Identity.ImportText(ctx, req, diags))
+	rmqchange.AddBrokerError(diags, "Invalid import id", err)
+	return id, err == nil
 }
 
 // CanImport refuses an import if the broker cannot be read. Every import gets the error, because it would otherwise
