@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -34,10 +35,8 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", tfutil.Sentence(err))
 		return
 	}
-	if state == nil {
-		plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, &resp.Diagnostics)
-	} else {
-		plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
+	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &bindingResourceModel{}).VHost, &resp.Diagnostics)
+	if state != nil {
 		r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
 	}
 	plan.ID, plan.Migrating = types.StringUnknown(), types.BoolNull()

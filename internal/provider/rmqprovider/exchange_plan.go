@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -41,10 +42,8 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 		return
 	}
 	var stateArgs map[string]string
-	if state == nil {
-		plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, &resp.Diagnostics)
-	} else {
-		plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, &resp.Diagnostics)
+	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &exchangeModel{}).VHost, &resp.Diagnostics)
+	if state != nil {
 		r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
 		stateArgs = tfutil.MapOf(ctx, state.Arguments)
 	}

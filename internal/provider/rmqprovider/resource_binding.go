@@ -172,12 +172,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 
 func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer bindingIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state bindingResourceModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, admin, ok := rmqconfig.BeginRead[bindingResourceModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}

@@ -221,12 +221,7 @@ func describeExchange(e rmqadmin.LiveExchange) string {
 
 func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer exchangeIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state exchangeModel
-	resp.Diagnostics.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, admin, ok := rmqconfig.BeginRead[exchangeModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}

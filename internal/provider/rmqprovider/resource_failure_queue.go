@@ -139,12 +139,7 @@ func (m *failureQueueModel) setOptions(state sideQueue, o *rmqplan.Options) {
 
 func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer failureQueueIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state failureQueueModel
-	resp.Diagnostics.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, admin, ok := rmqconfig.BeginRead[failureQueueModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}

@@ -153,12 +153,7 @@ func (m *holdLadderModel) keepOnly(ctx context.Context, objects rmqtopology.Obje
 
 func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer ladderIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state holdLadderModel
-	resp.Diagnostics.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, admin, ok := rmqconfig.BeginRead[holdLadderModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}

@@ -137,12 +137,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer topicIdentity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state topicModel
-	resp.Diagnostics.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	admin, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, admin, ok := rmqconfig.BeginRead[topicModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}

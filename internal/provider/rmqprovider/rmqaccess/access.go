@@ -24,13 +24,17 @@ import (
 )
 
 // accessResource is the common part of the vhost, user, permissions and policy resources.
-type accessResource struct{ rmqconfig.Resource }
+type accessResource struct {
+	rmqconfig.Resource
+	// noun names the resource in errors.
+	noun string
+}
 
 // newAccessResource returns the base of a resource that a rename replaces. The segments are the parts of its import id.
-func newAccessResource(name string, segments ...tfutil.IdentityPart) accessResource {
-	r := rmqconfig.NewResource(tfutil.TypeName+"_rabbitmq_"+name, tfutil.IdentityForm{Segments: segments})
+func newAccessResource(noun string, segments ...tfutil.IdentityPart) accessResource {
+	r := rmqconfig.NewResource(tfutil.TypeName+"_rabbitmq_"+noun, tfutil.IdentityForm{Segments: segments})
 	r.HasFixedIdentity = true
-	return accessResource{r}
+	return accessResource{r, noun}
 }
 
 const administratorNote = " The provider's user needs the tag `administrator`."
@@ -153,14 +157,20 @@ func tagSet(tags []string) types.Set {
 	return tfutil.StringSet(slices.Compact(slices.Sorted(slices.Values(tags))))
 }
 
-// keepsState reports whether a failed refresh should keep the old state, and warns if so. That is the case if the
-// provider's user is not an administrator. It is never the case during an import, which has no old state.
-func (r *accessResource) keepsState(err error, isImport bool, diags *diag.Diagnostics) bool {
-	shouldKeep := !isImport && errors.Is(err, rmqadmin.ErrPermission)
-	if shouldKeep {
-		r.Runtime.WarnReadOnly(diags, manageAccessAction)
+// isRefreshable reports whether a Read has found its object. Otherwise it reports err, or removes the resource from the
+// state. If the provider's user is not an administrator, it only warns and keeps the old state, which an import lacks.
+func (r *accessResource) isRefreshable(
+	ctx context.Context, found bool, err error, isImport bool, resp *resource.ReadResponse,
+) bool {
+	switch {
+	case !isImport && errors.Is(err, rmqadmin.ErrPermission):
+		r.Runtime.WarnReadOnly(&resp.Diagnostics, manageAccessAction)
+	case err != nil:
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun, err)
+	case !found:
+		resp.State.RemoveResource(ctx)
 	}
-	return shouldKeep
+	return err == nil && found
 }
 
 const manageAccessAction = "manage vhosts, users and permissions"

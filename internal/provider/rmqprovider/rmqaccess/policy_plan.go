@@ -65,11 +65,7 @@ func (r *policyResource) ModifyPlan(
 	}
 	if plan != nil {
 		r.Runtime.Claims.KeepsAny.Store(true)
-		if state == nil {
-			plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, diags)
-		} else {
-			plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, diags)
-		}
+		plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &policyModel{}).VHost, diags)
 		plan.ID = accessID(plan.VHost, plan.Name)
 		diags.Append(resp.Plan.Set(ctx, plan)...)
 		if plan.policy() == nil {

@@ -120,10 +120,8 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 	}
 	if plan != nil {
 		r.Runtime.Claims.KeepsAny.Store(true)
-		if state == nil {
-			plan.VHost = r.Runtime.PlannedVHost(config.VHost, nil, diags)
-		} else {
-			plan.VHost = r.Runtime.PlannedVHost(config.VHost, &state.VHost, diags)
+		plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &permissionsModel{}).VHost, diags)
+		if state != nil {
 			r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
 			r.Runtime.ReplaceChanged(resp, "user", state.User, plan.User)
 		}
@@ -283,26 +281,13 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 
 func (r *permissionsResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state permissionsModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	view, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, view, ok := rmqconfig.BeginRead[permissionsModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}
 	livePermissions, err := view.Permissions(ctx)
-	if r.keepsState(err, state.Read.IsNull(), &resp.Diagnostics) {
-		return
-	}
-	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the permissions", err)
-	if err != nil {
-		return
-	}
 	live, found := livePermissions[state.userInVHost()]
-	if !found {
-		resp.State.RemoveResource(ctx)
+	if !r.isRefreshable(ctx, found, err, state.Read.IsNull(), resp) {
 		return
 	}
 	state.setPatterns(live.Configure, live.Write, live.Read)

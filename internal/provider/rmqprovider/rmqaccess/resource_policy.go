@@ -166,12 +166,7 @@ func (*policyResource) ValidateConfig(
 
 func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state policyModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	view, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, view, ok := rmqconfig.BeginRead[policyModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}

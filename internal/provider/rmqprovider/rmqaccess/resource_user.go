@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -207,26 +208,13 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 
 func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state userModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	view, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, view, ok := rmqconfig.BeginRead[userModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}
 	users, err := view.Users(ctx)
-	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
-		return
-	}
-	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the user", err)
-	if err != nil {
-		return
-	}
 	live, found := users[state.Name.ValueString()]
-	if !found {
-		resp.State.RemoveResource(ctx)
+	if !r.isRefreshable(ctx, found, err, state.Tags.IsNull(), resp) {
 		return
 	}
 	state.Tags, state.HasPassword = tagSet(live.Tags), types.BoolValue(live.HasPassword())

@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -161,26 +162,13 @@ func (r *vhostResource) write(ctx context.Context, config, plan *vhostModel, isC
 
 func (r *vhostResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	defer r.Identity.SetIdentity(ctx, &req.State, resp.Identity, &resp.Diagnostics)
-	var state vhostModel
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	view, ok := r.Runtime.Reader(&resp.Diagnostics)
+	state, view, ok := rmqconfig.BeginRead[vhostModel](ctx, r.Runtime, req, &resp.Diagnostics)
 	if !ok {
 		return
 	}
 	vhosts, err := view.LiveVHosts(ctx)
-	if r.keepsState(err, state.Tags.IsNull(), &resp.Diagnostics) {
-		return
-	}
-	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the vhost", err)
-	if err != nil {
-		return
-	}
 	live, found := vhosts[state.Name.ValueString()]
-	if !found {
-		resp.State.RemoveResource(ctx)
+	if !r.isRefreshable(ctx, found, err, state.Tags.IsNull(), resp) {
 		return
 	}
 	state.Description, state.Tags = types.StringValue(live.Description), tagSet(live.Tags)

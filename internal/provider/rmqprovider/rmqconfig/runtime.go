@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -33,14 +34,13 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 	return &Runtime{Runtime: rmqchange.NewRuntime(defaults), DefaultVHost: types.StringValue(rmqtopology.DefaultVHost)}
 }
 
-// PlannedVHost returns the vhost for the plan of a resource that belongs to no topic. state is nil for a new resource.
-func (rt *Runtime) PlannedVHost(config types.String, state *types.String, diags *diag.Diagnostics) types.String {
+// PlannedVHost returns the vhost for the plan of a resource that belongs to no topic. state is null for a new resource.
+func (rt *Runtime) PlannedVHost(config, state types.String, diags *diag.Diagnostics) types.String {
 	rt.RefuseUnconfigured(diags)
-	stateVHost := types.StringUnknown()
-	if state != nil {
-		stateVHost = *state
+	if state.IsNull() {
+		state = types.StringUnknown()
 	}
-	return tfutil.ValueOrDefault(config, rt.DefaultVHost, stateVHost)
+	return tfutil.ValueOrDefault(config, rt.DefaultVHost, state)
 }
 
 // Base is embedded in every resource, data source and action. It holds the runtime that the framework passes to
@@ -101,4 +101,15 @@ func (c *Base) CanImport(diags *diag.Diagnostics) bool {
 		return true
 	}
 	return false
+}
+
+// BeginRead returns the last applied state and the view of the broker, or false if the Read is over.
+func BeginRead[Model any](
+	ctx context.Context, rt *Runtime, req resource.ReadRequest, diags *diag.Diagnostics,
+) (state Model, view *rmqadmin.View, ok bool) {
+	diags.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, &state)...)
+	if !diags.HasError() {
+		view, ok = rt.Reader(diags)
+	}
+	return state, view, ok
 }
