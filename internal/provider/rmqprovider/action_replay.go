@@ -23,7 +23,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -165,10 +164,7 @@ func diagnoseReplay(diags *diag.Diagnostics, queue string, report transfer.Repor
 
 // source returns the topic's manifest and the queue to replay.
 func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ topology.ManifestQueue, ok bool) {
-	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
-	if err == nil {
-		err = brokers.All.Require(manifest, rmqtopology.Name)
-	}
+	manifest, err := tfutil.DecodeManifest(m.Manifest.ValueString(), rmqtopology.Name)
 	if err != nil {
 		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
 		return manifest, topology.ManifestQueue{}, false

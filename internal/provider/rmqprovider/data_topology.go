@@ -3,7 +3,6 @@ package rmqprovider
 import (
 	"context"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -11,9 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -25,25 +22,25 @@ var _ datasource.DataSourceWithConfigure = (*topologyDataSource)(nil)
 func newTopologyDataSource() datasource.DataSource { return &topologyDataSource{} }
 
 type topologyDataModel struct {
-	Manifest types.String `tfsdk:"manifest"`
-	VHost    types.String `tfsdk:"vhost"`
-	Topic    types.String `tfsdk:"topic"`
-	InOrder  types.Bool   `tfsdk:"in_order"`
-	Objects  types.List   `tfsdk:"objects"`
-	Unseen   types.List   `tfsdk:"unseen"`
-	Warnings types.List   `tfsdk:"warnings"`
+	Manifest types.String  `tfsdk:"manifest"`
+	VHost    types.String  `tfsdk:"vhost"`
+	Topic    types.String  `tfsdk:"topic"`
+	InOrder  types.Bool    `tfsdk:"in_order"`
+	Objects  []objectModel `tfsdk:"objects"`
+	Unseen   types.List    `tfsdk:"unseen"`
+	Warnings types.List    `tfsdk:"warnings"`
 }
 
-var (
-	differenceType = types.ObjectType{AttrTypes: map[string]attr.Type{
-		"key": types.StringType, "want": types.StringType, "live": types.StringType, "meaning": types.StringType, "explanation": types.StringType,
-	}}
-	objectReportType = types.ObjectType{AttrTypes: map[string]attr.Type{
-		"kind": types.StringType, "name": types.StringType, "role": types.StringType, "status": types.StringType,
-		"differences": types.ListType{ElemType: differenceType}, "overridden_by": types.ListType{ElemType: overrideType},
-		"consumers": types.Int64Type, "messages": messagesType,
-	}}
-)
+type objectModel struct {
+	Kind         string              `tfsdk:"kind"`
+	Name         string              `tfsdk:"name"`
+	Role         types.String        `tfsdk:"role"`
+	Status       string              `tfsdk:"status"`
+	Differences  []tfutil.Difference `tfsdk:"differences"`
+	OverriddenBy types.List          `tfsdk:"overridden_by"`
+	Consumers    types.Int64         `tfsdk:"consumers"`
+	Messages     types.Object        `tfsdk:"messages"`
+}
 
 func (*topologyDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest, resp *datasource.MetadataResponse) {
 	resp.TypeName = tfutil.TypeName + "_rabbitmq_topology"
@@ -115,10 +112,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
-	if err == nil {
-		err = brokers.All.Require(manifest, rmqtopology.Name)
-	}
+	manifest, err := tfutil.DecodeManifest(m.Manifest.ValueString(), rmqtopology.Name)
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
 		return
@@ -134,38 +128,17 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	}
 	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic),
 		types.BoolValue(report.AllPresent())
-	objects := make([]attr.Value, len(report.Objects))
+	m.Objects = make([]objectModel, len(report.Objects))
 	for i, o := range report.Objects {
-		objects[i] = objectReportValue(o)
+		m.Objects[i] = objectModel{
+			Kind: string(o.Kind), Name: o.Name, Role: tfutil.OptionalText(string(o.Role)), Status: string(o.Status),
+			Differences: tfutil.DifferencesOf(o.Differences), OverriddenBy: overridesOf(o.OverriddenBy),
+			Messages: messagesOf((*rmqadmin.Depth)(o.Messages)),
+		}
+		if o.Consumers != nil {
+			m.Objects[i].Consumers = types.Int64Value(int64(*o.Consumers))
+		}
 	}
-	m.Objects = types.ListValueMust(objectReportType, objects)
-	m.Unseen, m.Warnings = stringList(report.Unseen), stringList(report.Warnings)
+	m.Unseen, m.Warnings = tfutil.StringList(report.Unseen...), tfutil.StringList(report.Warnings...)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
-}
-
-func stringList(texts []string) types.List {
-	values := make([]attr.Value, len(texts))
-	for i, text := range texts {
-		values[i] = types.StringValue(text)
-	}
-	return types.ListValueMust(types.StringType, values)
-}
-
-func objectReportValue(o verify.Object) types.Object {
-	differences := make([]attr.Value, len(o.Differences))
-	for i, d := range o.Differences {
-		differences[i] = types.ObjectValueMust(differenceType.AttrTypes, map[string]attr.Value{
-			"key": types.StringValue(d.Key), "want": tfutil.OptionalText(d.Want), "live": tfutil.OptionalText(d.Live),
-			"meaning": types.StringValue(string(d.Meaning)), "explanation": types.StringValue(d.Explanation),
-		})
-	}
-	consumers := types.Int64Null()
-	if o.Consumers != nil {
-		consumers = types.Int64Value(int64(*o.Consumers))
-	}
-	return types.ObjectValueMust(objectReportType.AttrTypes, map[string]attr.Value{
-		"kind": types.StringValue(string(o.Kind)), "name": types.StringValue(o.Name), "role": tfutil.OptionalText(string(o.Role)),
-		"status": types.StringValue(string(o.Status)), "differences": types.ListValueMust(differenceType, differences),
-		"overridden_by": overridesOf(o.OverriddenBy), "consumers": consumers, "messages": messagesOf((*rmqadmin.Depth)(o.Messages)),
-	})
 }

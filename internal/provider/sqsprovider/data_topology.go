@@ -13,7 +13,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -34,20 +33,12 @@ type topologyDataModel struct {
 }
 
 type objectModel struct {
-	Kind        string            `tfsdk:"kind"`
-	Name        string            `tfsdk:"name"`
-	Role        string            `tfsdk:"role"`
-	Status      string            `tfsdk:"status"`
-	Differences []differenceModel `tfsdk:"differences"`
-	Messages    *messagesModel    `tfsdk:"messages"`
-}
-
-type differenceModel struct {
-	Key         string       `tfsdk:"key"`
-	Want        types.String `tfsdk:"want"`
-	Live        types.String `tfsdk:"live"`
-	Meaning     string       `tfsdk:"meaning"`
-	Explanation string       `tfsdk:"explanation"`
+	Kind        string              `tfsdk:"kind"`
+	Name        string              `tfsdk:"name"`
+	Role        string              `tfsdk:"role"`
+	Status      string              `tfsdk:"status"`
+	Differences []tfutil.Difference `tfsdk:"differences"`
+	Messages    *messagesModel      `tfsdk:"messages"`
 }
 
 func (*topologyDataSource) Metadata(_ context.Context, _ datasource.MetadataRequest, resp *datasource.MetadataResponse) {
@@ -106,10 +97,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	manifest, err := brokers.All.Decode([]byte(m.Manifest.ValueString()))
-	if err == nil {
-		err = brokers.All.Require(manifest, sqstopology.Name)
-	}
+	manifest, err := tfutil.DecodeManifest(m.Manifest.ValueString(), sqstopology.Name)
 	if err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
 		return
@@ -143,12 +131,8 @@ func (loc location) readManifestQueue(ctx context.Context, q topology.ManifestQu
 }
 
 func objectOf(o verify.Object) objectModel {
-	m := objectModel{Kind: string(o.Kind), Name: o.Name, Role: string(o.Role), Status: string(o.Status), Differences: []differenceModel{}}
-	for _, d := range o.Differences {
-		m.Differences = append(m.Differences, differenceModel{
-			Key: d.Key, Want: tfutil.OptionalText(d.Want), Live: tfutil.OptionalText(d.Live), Meaning: string(d.Meaning), Explanation: d.Explanation,
-		})
-	}
+	m := objectModel{Kind: string(o.Kind), Name: o.Name, Role: string(o.Role), Status: string(o.Status)}
+	m.Differences = tfutil.DifferencesOf(o.Differences)
 	if o.Messages != nil {
 		m.Messages = messagesOf(o.Messages.Total, o.Messages.Ready, o.Messages.Unacknowledged)
 	}

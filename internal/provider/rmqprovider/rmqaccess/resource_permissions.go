@@ -20,7 +20,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -200,10 +199,7 @@ func (m *permissionsModel) computePatterns(ctx context.Context, state *permissio
 
 // permissions returns one set for each role.
 func (g grantModel) permissions(vhost types.String) ([]topology.PermissionSet, error) {
-	manifest, err := brokers.All.Decode([]byte(g.Manifest))
-	if err == nil {
-		err = brokers.All.Require(manifest, rmqtopology.Name)
-	}
+	manifest, err := tfutil.DecodeManifest(g.Manifest, rmqtopology.Name)
 	if err != nil {
 		return nil, err
 	}
