@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -97,8 +98,8 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 		wording.Remedy = "Drain the queue and stop the consumers"
 	}
 	wording.ReportLosses(c.name(), report.Losses, c.AcceptLoss, !c.edit.Destroys, diags)
-	warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()), report.Repeats, diags)
-	warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()), report.Notes, diags)
+	lifecycle.Warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()), report.Repeats, diags)
+	lifecycle.Warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()), report.Notes, diags)
 	for _, name := range slices.Sorted(maps.Keys(report.Retired)) {
 		diags.AddWarning(fmt.Sprintf("Topic %q is retired", name),
 			report.Retired[name]+" Clients with an old manifest still use it, and no record moves by itself. "+
@@ -107,18 +108,12 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 	}
 }
 
-func warn(summary string, lines []string, diags *diag.Diagnostics) {
-	if len(lines) > 0 {
-		diags.AddWarning(summary, strings.Join(lines, "\n"))
-	}
-}
-
 // audit warns of live settings that an apply leaves as they are.
 func (c change) audit(ctx context.Context, live map[string]kafkatopology.Topic, diags *diag.Diagnostics) {
 	acknowledged := tfutil.StringsOf(ctx, c.edit.Plan.Common().AcknowledgeWarnings)
 	warnUnlessAcknowledged := func(id, summary string, lines []string) {
 		if len(lines) > 0 && !slices.Contains(acknowledged, id) {
-			warn(summary, append(lines, fmt.Sprintf("To accept this, add %q to acknowledge_warnings.", id)), diags)
+			lifecycle.Warn(summary, append(lines, fmt.Sprintf("To accept this, add %q to acknowledge_warnings.", id)), diags)
 		}
 	}
 	for _, q := range c.To.Topics {
@@ -151,6 +146,6 @@ func (c change) audit(ctx context.Context, live map[string]kafkatopology.Topic, 
 		for _, d := range slices.DeleteFunc(kafkatopology.Diff(q, t), isRepairable) {
 			unrepairableDiffs = append(unrepairableDiffs, d.String())
 		}
-		warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", q.Topic), unrepairableDiffs, diags)
+		lifecycle.Warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", q.Topic), unrepairableDiffs, diags)
 	}
 }

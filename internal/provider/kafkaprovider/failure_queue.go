@@ -53,7 +53,9 @@ type failureModel struct {
 }
 
 func (m *failureModel) applyDefaults(context.Context) {
-	m.AllowMessageLoss = orFalse(m.AllowMessageLoss)
+	if m.AllowMessageLoss.IsNull() {
+		m.AllowMessageLoss = types.BoolValue(false)
+	}
 	if !m.Name.IsNull() {
 		return
 	}

@@ -184,10 +184,3 @@ func lossAttribute(description string) schema.Attribute {
 		MarkdownDescription: description + " Defaults to `false`.",
 	}
 }
-
-func orFalse(value types.Bool) types.Bool {
-	if value.IsNull() {
-		return types.BoolValue(false)
-	}
-	return value
-}

@@ -176,13 +176,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) kafkatop
 	if !tfutil.FullyKnown(m.Retry) {
 		return s
 	}
-	retry := m.Retry
-	if !retry.IsNull() {
-		fields := maps.Clone(retry.Attributes())
-		delete(fields, "strategy")
-		retry = types.ObjectValueMust(tfutil.RetryTypes, fields)
-	}
-	s.Retry = tfutil.RetryPolicy(ctx, retry, diags)
+	s.Retry = tfutil.RetryPolicy(ctx, m.Retry, diags)
 	if strategy, ok := m.Retry.Attributes()["strategy"].(types.String); ok {
 		s.Retry.Strategy = topology.Strategy(strategy.ValueString())
 	}

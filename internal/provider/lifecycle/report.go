@@ -70,8 +70,13 @@ func (m *Model) WarnOfFindings(ctx context.Context, findings []topology.Finding,
 			lines = append(lines, fmt.Sprintf("%s %s To accept this, add %q to acknowledge_warnings.", f.Consequence, f.Fix, f.Rule))
 		}
 	}
+	Warn(fmt.Sprintf("Stream %q can lose messages", m.Stream.ValueString()), lines, diags)
+}
+
+// Warn adds a warning with these lines, if there are any.
+func Warn(summary string, lines []string, diags *diag.Diagnostics) {
 	if len(lines) > 0 {
-		diags.AddWarning(fmt.Sprintf("Stream %q can lose messages", m.Stream.ValueString()), strings.Join(lines, "\n"))
+		diags.AddWarning(summary, strings.Join(lines, "\n"))
 	}
 }
 

@@ -31,14 +31,10 @@ type Policy struct {
 	Permissions      types.Map    `tfsdk:"permissions"`
 }
 
-// TopicAttributes adds the name attribute and the attributes of [Topic] to the broker's attributes, which must already
-// include existing_stream. The parameters delays and permissions hold broker-specific sentences for the descriptions of
-// the attributes with these names.
+// TopicAttributes adds the attributes of [Topic] to the broker's attributes, which must already include
+// existing_stream. The parameters delays and permissions hold broker-specific sentences for the descriptions of the
+// attributes with these names.
 func TopicAttributes(broker, delays, permissions string, attributes map[string]schema.Attribute) map[string]schema.Attribute {
-	attributes["name"] = schema.StringAttribute{
-		Required:            true,
-		MarkdownDescription: "The topic's name. Without `existing_stream` it is also the stream's name.",
-	}
 	attributes["retry"] = tfutil.RetryAttribute(
 		"The retry policy. A message stays in the stream while it waits for a retry. Every redelivery counts as a retry, including one after a crash.",
 		"The delays, shortest first; the last one repeats. "+delays)

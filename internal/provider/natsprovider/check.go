@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -116,13 +115,8 @@ func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags
 		lifecycle.RefuseNoStream(c.To.Stream, diags)
 	}
 	rt.RefuseConflicts(c.stream(), report.Conflicts, diags)
-	if len(report.Repeats) > 0 {
-		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()),
-			strings.Join(report.Repeats, "\n"))
-	}
-	if len(report.Notes) > 0 {
-		diags.AddWarning(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), strings.Join(report.Notes, "\n"))
-	}
+	lifecycle.Warn(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()), report.Repeats, diags)
+	lifecycle.Warn(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), report.Notes, diags)
 	lifecycle.ReportUse(c.stream(), report.ActiveClients, report.LastPublish, c.refusesUse, diags)
 	rt.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.hasPlan, diags)
 }

@@ -13,17 +13,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
-	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
-
-type retryModel struct {
-	MaxRetries  types.Int64   `tfsdk:"max_retries"`
-	Delays      types.List    `tfsdk:"delays"`
-	GiveUpAfter types.String  `tfsdk:"give_up_after"`
-	Jitter      types.Float64 `tfsdk:"jitter"`
-}
 
 // RetryTypes are the types of [RetryAttribute].
 var RetryTypes = map[string]attr.Type{
@@ -58,28 +50,23 @@ func RetryAttribute(description, delaysDescription string) schema.SingleNestedAt
 	}
 }
 
-// RetryPolicy reads a fully known [RetryAttribute] value, and uses defaults for omitted fields.
+// RetryPolicy reads a fully known [RetryAttribute] value, and uses defaults for omitted fields. It ignores the fields
+// that a broker has added.
 func RetryPolicy(ctx context.Context, retry types.Object, diags *diag.Diagnostics) topology.RetryPolicy {
 	policy := topology.RetryPolicy{MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter}
-	if retry.IsNull() {
-		return policy
-	}
-	var r retryModel
-	if d := retry.As(ctx, &r, basetypes.ObjectAsOptions{}); d.HasError() {
-		diags.Append(d...)
-		return policy
-	}
+	fields := retry.Attributes()
 	attrPath := path.Root("retry")
-	if !r.MaxRetries.IsNull() {
-		policy.MaxRetries = int(r.MaxRetries.ValueInt64())
+	if maxRetries, _ := fields["max_retries"].(types.Int64); !maxRetries.IsNull() {
+		policy.MaxRetries = int(maxRetries.ValueInt64())
 	}
-	if !r.Jitter.IsNull() {
-		policy.Jitter = r.Jitter.ValueFloat64()
+	if jitter, _ := fields["jitter"].(types.Float64); !jitter.IsNull() {
+		policy.Jitter = jitter.ValueFloat64()
 	}
-	policy.GiveUpAfter = DurationOf(attrPath.AtName("give_up_after"), r.GiveUpAfter,
+	giveUpAfter, _ := fields["give_up_after"].(types.String)
+	policy.GiveUpAfter = DurationOf(attrPath.AtName("give_up_after"), giveUpAfter,
 		"no message would ever be retried: use retry.max_retries = 0 for that", diags)
-	if !r.Delays.IsNull() {
-		delays, _, err := Durations(ctx, r.Delays)
+	if list, _ := fields["delays"].(types.List); !list.IsNull() {
+		delays, _, err := Durations(ctx, list)
 		if err != nil {
 			diags.AddAttributeError(attrPath.AtName("delays"), "Invalid retry policy", Sentence(err))
 		}
