@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 )
 
 // What a request's context holds can be collected once it is answered: an estate of thousands of resources makes tens of
@@ -32,7 +32,9 @@ func TestServerKeepsNoContexts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := server.ReadResource(ctx, &tfprotov6.ReadResourceRequest{TypeName: rmqprovider.TopicTypeName, CurrentState: &state}); err != nil {
+		if _, err := server.ReadResource(ctx, &tfprotov6.ReadResourceRequest{
+			TypeName: rmqchange.TopicTypeName, CurrentState: &state,
+		}); err != nil {
 			t.Fatal(err)
 		}
 		cancel() // as the transport does after the answer

@@ -20,6 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -115,7 +116,7 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 		return
 	}
 	queue, err := a.open(ctx, manifest, source)
-	AddBrokerError(&resp.Diagnostics, "Could not replay", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not replay", err)
 	if err != nil {
 		return
 	}
@@ -155,9 +156,9 @@ func diagnoseReplay(diags *diag.Diagnostics, queue string, report transfer.Repor
 		err = errors.New(report.Advice)
 	}
 	if errors.Is(err, rmqtopology.ErrMayLose) {
-		AddBrokerError(diags, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
+		rmqchange.AddBrokerError(diags, "Could not replay", fmt.Errorf("%w; or set accept_loss", err))
 	} else if err != nil {
-		AddBrokerError(diags, "The replay ended early", fmt.Errorf("replaying queue %q: %w.\nProgress: %s. %s. "+
+		rmqchange.AddBrokerError(diags, "The replay ended early", fmt.Errorf("replaying queue %q: %w.\nProgress: %s. %s. "+
 			"Invoke the action again to resume", queue, rmqtransfer.Advise(err), report, lossText))
 	}
 }

@@ -42,7 +42,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	plan.ID, plan.Migrating = types.StringUnknown(), types.BoolNull()
 	if argsKnown &&
 		tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
-		plan.ID = types.StringValue(plan.importID(b.Arguments))
+		plan.ID = types.StringValue(rmqchange.BindingID(plan.VHost.ValueString(), b))
 		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
 		claimBindingsTo(r.Runtime, plan.VHost.ValueString(), b, tfutil.Uses, &resp.Diagnostics)
 		if !isReplacement {

@@ -36,7 +36,7 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 		j, err = r.bind(detachedCtx, vhost, b)
 	}
 	if err == nil {
-		plan.ID = types.StringValue(plan.importID(b.Arguments))
+		plan.ID = types.StringValue(rmqchange.BindingID(plan.VHost.ValueString(), b))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 		rmqchange.AddUnbindSteps(j, []rmqtopology.Binding{oldBinding}, nil, false)
 		names := rmqplan.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})

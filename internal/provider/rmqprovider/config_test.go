@@ -20,6 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -43,7 +44,7 @@ func variables(env map[string]string) func(string) string {
 // configOf reads a configuration, with these environment variables.
 func configOf(t *testing.T, given attributes, env map[string]string) rmqadmin.Config {
 	t.Helper()
-	settings, unknown := rmqprovider.RabbitMQSettings(given.object(t), variables(env))
+	settings, unknown := rmqconfig.RabbitMQSettings(given.object(t), variables(env))
 	cfg, wrong := settings.Read()
 	if len(unknown) > 0 || len(wrong) > 0 {
 		t.Fatalf("unknown %v, wrong %v", unknown, wrong)
@@ -54,7 +55,7 @@ func configOf(t *testing.T, given attributes, env map[string]string) rmqadmin.Co
 // configuredWith is a runtime that has this configuration, and what was said about it.
 func configuredWith(t *testing.T, given attributes, env map[string]string) (*rmqprovider.Runtime, diag.Diagnostics) {
 	t.Helper()
-	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
+	rt := rmqconfig.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
 	diags := rt.ConfigureRabbitMQ(t.Context(), given.object(t), variables(env), "test")
 	return rt, diags
 }
@@ -227,7 +228,7 @@ func TestEveryAttributeNamesItsVariable(t *testing.T) {
 	}
 	asked := map[string]bool{}
 	var diags diag.Diagnostics
-	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
+	rt := rmqconfig.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
 	diags.Append(rt.ConfigureRabbitMQ(t.Context(), types.ObjectNull(nil), func(name string) string {
 		asked[name] = true
 		if name == config.EnvName("username") {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -109,7 +110,7 @@ func (d *queueDataSource) Read(ctx context.Context, req datasource.ReadRequest, 
 	if err == nil {
 		err = m.setComputed(ctx, view, live)
 	}
-	AddBrokerError(&resp.Diagnostics, "Could not read the queue", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the queue", err)
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -26,7 +27,7 @@ func (d *dataSource) Configure(ctx context.Context, req datasource.ConfigureRequ
 // view returns the view of the broker. It adds an error if the broker is unavailable, because a data source needs it.
 func (d *dataSource) view(diags *diag.Diagnostics) (*rmqadmin.View, bool) {
 	view, err := d.Runtime.View()
-	AddBrokerError(diags, "Could not read from RabbitMQ", err)
+	rmqchange.AddBrokerError(diags, "Could not read from RabbitMQ", err)
 	return view, err == nil
 }
 

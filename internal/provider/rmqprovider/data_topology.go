@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -122,7 +123,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 		return
 	}
 	report, err := rmqverify.Manifest(ctx, view, manifest)
-	AddBrokerError(&resp.Diagnostics, "Could not compare the manifest with the broker", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not compare the manifest with the broker", err)
 	if err != nil {
 		return
 	}

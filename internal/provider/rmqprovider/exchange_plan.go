@@ -139,9 +139,7 @@ func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags 
 		return nil
 	}
 	users, err := view.ExchangeUsers(ctx, vhost, name)
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-	}
+	r.Runtime.WarnUnchecked(diags, err)
 	return users
 }
 

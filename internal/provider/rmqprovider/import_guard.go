@@ -29,7 +29,7 @@ func refuseRecreateOnImport(
 // guardsImport reports whether a change that recreates a queue needs [refuseRecreateOnImport]. A plan after the import
 // may be an ordinary edit or drift. By default it is refused only if the configuration seems to describe another queue.
 func guardsImport(ctx context.Context, plan, state queueModel, c rmqplan.Change, private tfutil.PrivateState) bool {
-	if plan.onChange() == OnChangeMigrate || c.After.Queues[0].Role == topology.RoleHold {
+	if plan.onChange() == rmqplan.OnChangeMigrate || c.After.Queues[0].Role == topology.RoleHold {
 		return false
 	}
 	imported, _ := state.part().extraArguments(&diag.Diagnostics{})

@@ -52,8 +52,7 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
 			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
 			id.Topic, rmqplan.QuoteNames(skippedQueues), missingDelay,
-			tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: m.importParams()}.WithParam("delays",
-				strings.Join(delays, ","))))
+			m.idOf(id.Topic).WithParam("delays", strings.Join(delays, ","))))
 }
 
 // missingDelay is a placeholder for a delay that the user must supply.

@@ -62,18 +62,15 @@ func (m *holdLadderModel) markPoliciesUnknown() {
 // queueNames returns the sorted names of the ladder's hold queues. It combines the arguments attribute, which has the
 // queues that the last refresh found, with the computed queues attribute.
 func (m *holdLadderModel) queueNames() []string {
-	names := map[string]bool{}
-	for name := range m.Arguments.Elements() {
-		names[name] = true
-	}
+	names := slices.Collect(maps.Keys(m.Arguments.Elements()))
 	for _, element := range m.Queues.Elements() {
 		if object, ok := element.(types.Object); ok {
 			if name, ok := object.Attributes()["name"].(types.String); ok {
-				names[name.ValueString()] = true
+				names = append(names, name.ValueString())
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 func (m *holdLadderModel) hasKnownNames() bool { return !m.Queues.IsUnknown() }

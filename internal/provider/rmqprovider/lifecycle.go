@@ -191,7 +191,7 @@ func newChange(
 	ctx context.Context, plan, state queueModel, before, after rmqtopology.Objects, private tfutil.PrivateState,
 ) rmqplan.Change {
 	m := plan.part()
-	acceptsLoss, keepsBacklog := m.DeleteNonEmpty.ValueBool(), plan.onChange() != OnChangeReplace
+	acceptsLoss, keepsBacklog := m.DeleteNonEmpty.ValueBool(), plan.onChange() != rmqplan.OnChangeReplace
 	mayDiscard := acceptsLoss && plan.onChange() == ""
 	c := rmqplan.Change{
 		VHost: m.VHost.ValueString(), Before: before, After: after, LiveArguments: state.queueArguments(ctx),
@@ -216,9 +216,16 @@ func newChange(
 
 // resolve fills in the defaults that the plan left unknown.
 func (l *lifecycle) resolve(m *partModel, defaultVia types.String, diags *diag.Diagnostics) (known bool) {
-	m.resolveSettingsVia(defaultVia)
-	if known = m.resolveForApply(l.Runtime); !known {
-		AddBrokerError(diags, "Could not apply the "+l.noun, rmqchange.ErrConfigUnknown)
+	if m.SettingsVia.IsUnknown() {
+		m.SettingsVia = defaultVia
+	}
+	for _, attribute := range []*types.String{&m.VHost, &m.Convention, &m.ConsumerGroup} {
+		if attribute.IsUnknown() {
+			*attribute = types.StringNull()
+		}
+	}
+	if known = m.resolveDefaults(l.Runtime, nil); !known {
+		rmqchange.AddBrokerError(diags, "Could not apply the "+l.noun, rmqchange.ErrConfigUnknown)
 	}
 	return known
 }
@@ -230,7 +237,7 @@ func (l *lifecycle) completeQueues(
 ) (rmqtopology.Objects, bool) {
 	m, plannedArgs := plan.part(), plan.queueArguments(ctx)
 	objects, err := withPolicies(ctx, l.Runtime, m, plan.changes().acknowledged(ctx), objects, diags)
-	AddBrokerError(diags, "Could not read the policies to merge", err)
+	rmqchange.AddBrokerError(diags, "Could not read the policies to merge", err)
 	if diags.HasError() {
 		return objects, false
 	}
@@ -299,7 +306,7 @@ func (l *lifecycle) readQueues(
 		isUnfinished, err = l.Runtime.ReadQueueProgress(ctx, vhost, owned, isImport, diags)
 	}
 	if err != nil {
-		AddBrokerError(diags, "Could not read the "+l.noun, err)
+		rmqchange.AddBrokerError(diags, "Could not read the "+l.noun, err)
 		return false
 	}
 	// Keep the old state while an earlier update is unfinished. That update may have deleted a queue in order to
@@ -315,10 +322,10 @@ func (l *lifecycle) readQueues(
 		resp.State.RemoveResource(ctx)
 		return false
 	}
-	AddBrokerError(diags, "Could not read "+l.policies, err)
+	rmqchange.AddBrokerError(diags, "Could not read "+l.policies, err)
 	if err == nil && isImport {
 		err = importAttributes(liveArgs)
-		AddBrokerError(diags, "Could not import the "+l.noun, err)
+		rmqchange.AddBrokerError(diags, "Could not import the "+l.noun, err)
 	}
 	state.setQueueArguments(liveArgs)
 	state.setQueuePolicies(policies)
@@ -332,7 +339,7 @@ func (l *lifecycle) deleteQueues(
 ) error {
 	request.VHost, request.Queues = state.part().VHost.ValueString(), state.queueNames()
 	timeout := tfutil.Timeout(state.changes().Timeouts, "delete", defaultChangeTimeout)
-	mayMigrate := l.role != topology.RoleHold && state.onChange() != OnChangeReplace
+	mayMigrate := l.role != topology.RoleHold && state.onChange() != rmqplan.OnChangeReplace
 	return l.Runtime.SafeDelete(ctx, timeout, mayMigrate, request, exchanges, diags)
 }
 
@@ -350,7 +357,7 @@ func (l *lifecycle) importState(
 	if err == nil {
 		err = complete(id, topic)
 	}
-	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
 	}

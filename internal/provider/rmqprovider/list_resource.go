@@ -89,8 +89,7 @@ func listResources() []func() list.ListResource {
 // idOf returns the import id of one of a topic's resources. The parameter name is the queue's name, or "" if the
 // convention derives it.
 func idOf(id rmqtopology.Identity, name string) tfutil.ImportID {
-	part := partModel{Convention: types.StringValue(string(id.Convention)), ConsumerGroup: types.StringValue(id.ConsumerGroup)}
-	params := part.importParams()
+	params := tfutil.NamesParams(types.StringValue(string(id.Convention)), types.StringValue(id.ConsumerGroup))
 	params["name"] = name
 	return tfutil.ImportID{Segments: []string{id.VHost, id.Topic}, Params: params}
 }
@@ -203,7 +202,7 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 	}
 	part := partModel{VHost: m.VHost, Convention: m.Convention, ConsumerGroup: m.ConsumerGroup}
 	if !part.resolveDefaults(l.Runtime, nil) {
-		AddBrokerError(diags, "Could not list", rmqchange.ErrConfigUnknown)
+		rmqchange.AddBrokerError(diags, "Could not list", rmqchange.ErrConfigUnknown)
 		return nil
 	}
 	identity := part.identityOf(types.StringNull())
@@ -216,6 +215,6 @@ func (l *listResource) ids(ctx context.Context, config tfsdk.Config, diags *diag
 		findIDs = l.findCustomIDs
 	}
 	ids, err := findIDs(ctx, view, identity)
-	AddBrokerError(diags, "Could not list", err)
+	rmqchange.AddBrokerError(diags, "Could not list", err)
 	return ids
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -73,7 +74,7 @@ func defaultExchangeLossAttribute(object string) schema.Attribute {
 func migrateAttributes(ctx context.Context, object string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"on_argument_change": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf([]string{OnChangeReplace, OnChangeMigrate}),
+			Optional: true, Validators: tfutil.OneOf([]string{rmqplan.OnChangeReplace, rmqplan.OnChangeMigrate}),
 			MarkdownDescription: "By default, the backlog of " + object + " is [moved](../guides/changing_arguments.md) " +
 				"if its arguments or its name change; `delete_non_empty` deletes only a backlog that cannot be moved. " +
 				"`migrate` never deletes it. `replace` refuses a backlog, or deletes it with `delete_non_empty`.",

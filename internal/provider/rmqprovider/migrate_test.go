@@ -15,7 +15,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -343,7 +344,7 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 func TestProgressIsLogged(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	progress := rmqprovider.LogProgress(tflogtest.RootLogger(t.Context(), &out), "orders")
+	progress := rmqchange.LogProgress(tflogtest.RootLogger(t.Context(), &out), "orders")
 	for _, p := range []migration.Progress{
 		{Step: migration.StepEmpty, Left: 5},
 		{Step: migration.StepEmpty, Moved: 2, Left: 3},
@@ -379,11 +380,11 @@ func TestMovedTopicIsRefusedWhileItHoldsMessages(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ identity, on, refusal, applied string }{
 		"to another name": {
-			`name = "purchases"`, rmqprovider.OnChangeReplace,
+			`name = "purchases"`, rmqplan.OnChangeReplace,
 			"this plan recreates or renames it. Drain it first", "0 added, 1 changed, 0 destroyed",
 		},
 		"to another vhost": {
-			"name = \"orders\"\n vhost = \"OTHER\"", rmqprovider.OnChangeMigrate,
+			"name = \"orders\"\n vhost = \"OTHER\"", rmqplan.OnChangeMigrate,
 			"this plan replaces it. Drain it first, or set delete_non_empty = true", "1 added, 0 changed, 1 destroyed",
 		},
 	} {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -59,7 +60,7 @@ func (a communityArgs) arguments() (topology.Arguments, error) {
 // the object's identity. The refresh that follows reads the rest from the broker.
 func stateMovers(
 	sourceType string, target resource.ResourceWithImportState, form tfutil.IdentityForm,
-	importIDOf func(communityState) (tfutil.ImportID, error),
+	importIDOf func(communityState) (string, error),
 ) []resource.StateMover {
 	return []resource.StateMover{{StateMover: func(ctx context.Context, req resource.MoveStateRequest, resp *resource.MoveStateResponse) {
 		// OpenTofu 1.11 sends only the last part of the address.
@@ -72,12 +73,12 @@ func stateMovers(
 		if req.SourceRawState != nil {
 			err = json.Unmarshal(req.SourceRawState.JSON, &source)
 		}
-		var importID tfutil.ImportID
+		var importID string
 		if err == nil {
 			importID, err = importIDOf(source)
 		}
 		if err != nil {
-			AddBrokerError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\nInstead, "+
+			rmqchange.AddBrokerError(&resp.Diagnostics, "Could not move the state", fmt.Errorf("state of %s %q: %w.\nInstead, "+
 				"use a removed block with destroy = false for the old resource and an import block for the new one", sourceType,
 				source.Name, err))
 			return
@@ -85,7 +86,7 @@ func stateMovers(
 		importResp := resource.ImportStateResponse{
 			State: tfsdk.State{Raw: resp.TargetState.Raw, Schema: resp.TargetState.Schema},
 		}
-		target.ImportState(ctx, resource.ImportStateRequest{ID: importID.String()}, &importResp)
+		target.ImportState(ctx, resource.ImportStateRequest{ID: importID}, &importResp)
 		resp.Diagnostics.Append(importResp.Diagnostics...)
 		if resp.Diagnostics.HasError() {
 			return
@@ -97,20 +98,20 @@ func stateMovers(
 
 // queueIDGuesser returns a function that guesses a queue's topic and convention from its name and arguments, because a
 // moved block cannot state them. The plan then corrects a wrong guess to the configured values with an in-place update.
-func queueIDGuesser(role topology.Role) func(communityState) (tfutil.ImportID, error) {
-	return func(source communityState) (tfutil.ImportID, error) {
+func queueIDGuesser(role topology.Role) func(communityState) (string, error) {
+	return func(source communityState) (string, error) {
 		var args topology.Arguments
 		if len(source.Settings) > 0 {
 			var err error
 			if args, err = source.Settings[0].arguments(); err != nil {
-				return tfutil.ImportID{}, err
+				return "", err
 			}
 		}
 		id, ok := rmqtopology.GuessIdentity(role, source.VHost, source.Name, args)
 		if !ok || role == topology.RoleHold {
 			id = rmqtopology.Identity{Topic: source.Name, VHost: source.VHost, Convention: topology.Custom}
 		}
-		return idOf(id, ""), nil
+		return idOf(id, "").String(), nil
 	}
 }
 
@@ -127,21 +128,17 @@ func (r *holdLadderResource) MoveState(context.Context) []resource.StateMover {
 }
 
 func (r *exchangeResource) MoveState(context.Context) []resource.StateMover {
-	return stateMovers(communityExchange, r, exchangeIdentity, func(source communityState) (tfutil.ImportID, error) {
-		return tfutil.ImportID{Segments: []string{source.VHost, source.Name}}, nil
+	return stateMovers(communityExchange, r, exchangeIdentity, func(source communityState) (string, error) {
+		return tfutil.ImportID{Segments: []string{source.VHost, source.Name}}.String(), nil
 	})
 }
 
 func (r *bindingResource) MoveState(context.Context) []resource.StateMover {
-	return stateMovers(communityBinding, r, bindingIdentity, func(source communityState) (tfutil.ImportID, error) {
+	return stateMovers(communityBinding, r, bindingIdentity, func(source communityState) (string, error) {
 		args, err := communityArgs{source.Arguments, source.ArgumentsJSON}.arguments()
-		id := tfutil.ImportID{
-			Segments: []string{source.VHost, source.Source, source.DestinationType, source.Destination},
-			Params:   map[string]string{"routing_key": source.RoutingKey},
-		}
-		if len(args) > 0 {
-			id.Params["arguments"] = topology.CanonicalJSON(args)
-		}
-		return id, err
+		return rmqchange.BindingID(source.VHost, rmqtopology.Binding{
+			Source: source.Source, Destination: source.Destination, DestinationType: source.DestinationType,
+			RoutingKey: source.RoutingKey, Arguments: args,
+		}), err
 	})
 }

@@ -109,16 +109,6 @@ func (m *partModel) resolveDefaults(rt *Runtime, state *partModel) (known bool) 
 	return tfutil.AllKnown([]attr.Value{m.VHost, m.Convention, m.ConsumerGroup})
 }
 
-// resolveForApply is resolveDefaults for an apply. It keeps the values that were known in the plan.
-func (m *partModel) resolveForApply(rt *Runtime) (known bool) {
-	for _, attribute := range []*types.String{&m.VHost, &m.Convention, &m.ConsumerGroup} {
-		if attribute.IsUnknown() {
-			*attribute = types.StringNull()
-		}
-	}
-	return m.resolveDefaults(rt, nil)
-}
-
 // identityOf returns the topic's identity. m must be a state or a plan whose defaults are resolved.
 func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
 	return rmqtopology.Identity{
@@ -127,9 +117,10 @@ func (m *partModel) identityOf(topic types.String) rmqtopology.Identity {
 	}
 }
 
-// importParams returns the import id's parameters that differ from the defaults.
-func (m *partModel) importParams() map[string]string {
-	return tfutil.NamesParams(m.Convention, m.ConsumerGroup)
+// idOf returns the import id of the resource with this topic, or with this name under the custom convention.
+func (m *partModel) idOf(topic string) tfutil.ImportID {
+	params := tfutil.NamesParams(m.Convention, m.ConsumerGroup)
+	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), topic}, Params: params}
 }
 
 // extraArguments reads extra_arguments. The result known is false if extra_arguments or ignore_arguments is unknown.

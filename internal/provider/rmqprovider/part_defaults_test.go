@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
@@ -41,7 +42,7 @@ func TestIdentityDefaults(t *testing.T) {
 			text("p"), text("shove"), null, model(unknown, null, null), model(text("s"), text("shove"), null), model(unknown, text("shove"), null),
 		},
 	} {
-		rt := NewRuntime(tfutil.NewRun(test.convention, test.group))
+		rt := rmqconfig.NewRuntime(tfutil.NewRun(test.convention, test.group))
 		rt.DefaultVHost = test.vhost
 		vhost, convention, group := resolveIdentity(rt, test.config, test.state)
 		if !vhost.Equal(test.want.VHost) || !convention.Equal(test.want.Convention) || !group.Equal(test.want.ConsumerGroup) {

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
@@ -233,7 +233,7 @@ func TestAppliesReadNothingPerTopic(t *testing.T) {
 
 func TestAppliesAskNothingToPlan(t *testing.T) {
 	t.Parallel()
-	rt := rmqprovider.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
+	rt := rmqconfig.NewRuntime(tfutil.NewRun(types.StringNull(), types.StringNull()))
 	if !rt.MayQueryBroker(false) || rt.MayQueryBroker(true) {
 		t.Error("before anything: what is new is looked at, and what exists was not refreshed")
 	}

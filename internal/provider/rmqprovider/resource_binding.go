@@ -16,7 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -94,12 +93,6 @@ func (m *bindingResourceModel) binding() (b rmqtopology.Binding, known bool, err
 	}, known, err
 }
 
-func (m *bindingResourceModel) importID(args topology.Arguments) string {
-	return rmqchange.BindingID(m.VHost.ValueString(), rmqtopology.Binding{
-		Source: m.Source.ValueString(), Destination: m.Destination.ValueString(), DestinationType: m.DestinationType.ValueString(), RoutingKey: m.RoutingKey.ValueString(), Arguments: args,
-	})
-}
-
 func (m *bindingResourceModel) objects() []rmqchange.Object {
 	return []rmqchange.Object{{Kind: "binding", VHost: m.VHost.ValueString(), Name: m.ID.ValueString()}}
 }
@@ -132,7 +125,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 	if err != nil {
 		return err
 	}
-	plan.ID = types.StringValue(plan.importID(b.Arguments))
+	plan.ID = types.StringValue(rmqchange.BindingID(plan.VHost.ValueString(), b))
 	// Lock the destination queue too, because another resource may be migrating it.
 	defer r.Runtime.Locks.Lock(plan.ID.ValueString(), tfutil.ObjectKey("queue", plan.VHost.ValueString(), b.Destination))()
 	found, err := rmqchange.FindBinding(ctx, admin, plan.VHost.ValueString(), b)
@@ -177,14 +170,14 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 		return
 	}
 	b, _, err := state.binding()
-	AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
 	if err != nil {
 		return
 	}
 	r.Runtime.NoteInState(tfutil.ObjectKey("binding", state.VHost.ValueString(), state.ID.ValueString()))
 	found, err := rmqchange.FindBinding(ctx, admin, state.VHost.ValueString(), b)
 	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
-		AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the binding", err)
 		return
 	}
 	isUnfinished := r.isUnfinished(ctx, admin, state.VHost.ValueString(), b, found)
@@ -212,7 +205,7 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	if text := id.Params["arguments"]; text != "" {
 		var err error
 		m.Arguments, err = tfutil.DynamicOf(text)
-		AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 		if err != nil {
 			return
 		}
@@ -221,10 +214,10 @@ func (r *bindingResource) ImportState(ctx context.Context, req resource.ImportSt
 	if err == nil && b.DestinationType != rmqtopology.BindingToQueue && b.DestinationType != rmqtopology.BindingToExchange {
 		err = fmt.Errorf("import id %q: the destination's type is %q; use %q or %q", id, b.DestinationType, rmqtopology.BindingToQueue, rmqtopology.BindingToExchange)
 	}
-	AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid import id", err)
 	if err != nil {
 		return
 	}
-	m.ID = types.StringValue(m.importID(b.Arguments))
+	m.ID = types.StringValue(rmqchange.BindingID(m.VHost.ValueString(), b))
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 }

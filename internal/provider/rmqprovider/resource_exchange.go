@@ -227,7 +227,7 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	}
 	r.Runtime.NoteInState(state.objects()[0].Key())
 	isUnfinished, err := r.hasUnfinishedRename(ctx, state.VHost.ValueString(), state.Name.ValueString(), &resp.Diagnostics)
-	AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
 	if err != nil {
 		return
 	}
@@ -243,7 +243,7 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the exchange", err)
 	if err != nil {
 		return
 	}

@@ -115,15 +115,15 @@ func (m *failureQueueModel) objects(
 }
 
 func (m *failureQueueModel) importID(role topology.Role) string {
-	params := m.importParams()
+	id := m.idOf(m.idName(&m.partModel))
 	defaultName := m.identityOf(m.Topic).DeadLetterQueueName()
 	if role == topology.RoleParked {
 		defaultName = m.identityOf(m.Topic).ParkedQueueName()
 	}
 	if m.Name.ValueString() != defaultName && !m.isCustom() {
-		params["name"] = m.Name.ValueString()
+		id.Params["name"] = m.Name.ValueString()
 	}
-	return tfutil.ImportID{Segments: []string{m.VHost.ValueString(), m.idName(&m.partModel)}, Params: params}.String()
+	return id.String()
 }
 
 func (m *failureQueueModel) setNames(objects rmqtopology.Objects) {

@@ -127,11 +127,7 @@ func (m *holdLadderModel) objects(
 	}.BuildLadder()
 }
 
-func (m *holdLadderModel) importID() string {
-	return tfutil.ImportID{
-		Segments: []string{m.VHost.ValueString(), m.idName(&m.partModel)}, Params: m.importParams(),
-	}.String()
-}
+func (m *holdLadderModel) importID() string { return m.idOf(m.idName(&m.partModel)).String() }
 
 func (m *holdLadderModel) setNames(objects rmqtopology.Objects) {
 	m.ID, m.Queues = types.StringValue(m.importID()), holdRefList(objects.HoldRefs())
@@ -161,7 +157,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 	tfutil.NoteImported(ctx, isImport, resp)
 	if state.Delays.IsNull() {
 		found, err := r.importAttributes(ctx, admin, &state, &resp.Diagnostics)
-		AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the hold ladder", err)
 		if err != nil {
 			return
 		}

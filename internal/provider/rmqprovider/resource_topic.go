@@ -24,7 +24,7 @@ var _ resource.ResourceWithValidateConfig = (*topicResource)(nil)
 
 func newTopicResource() *topicResource {
 	return &topicResource{lifecycle{
-		Resource: rmqconfig.NewResource(TopicTypeName, topicIdentity), role: topology.RoleWork, noun: "topic",
+		Resource: rmqconfig.NewResource(rmqchange.TopicTypeName, topicIdentity), role: topology.RoleWork, noun: "topic",
 		policies: "the topic's policies",
 	}}
 }
@@ -52,21 +52,21 @@ func (r *topicResource) setComputed(
 ) (rmqtopology.Objects, bool) {
 	objects, err := spec.BuildWorkQueue()
 	if err != nil {
-		AddBrokerError(diags, "Invalid topic", err)
+		rmqchange.AddBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
 	manifest, err := spec.Manifest()
 	if err != nil {
-		AddBrokerError(diags, "Invalid topic", err)
+		rmqchange.AddBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
-	m.ID = types.StringValue(r.importID(m))
+	m.ID = types.StringValue(m.idOf(m.Name.ValueString()).String())
 	m.QueueType = types.StringValue(string(objects.Queues[0].Type))
 	m.Park = types.StringValue(string(manifest.Park))
 	m.Exchanges = tfutil.StringSet(rmqplan.ExchangeNames(objects.Exchanges))
 	requiredBindings, err := m.conventionBindings()
 	if err != nil {
-		AddBrokerError(diags, "Invalid topic", err)
+		rmqchange.AddBrokerError(diags, "Invalid topic", err)
 		return objects, false
 	}
 	m.HomeBindings = homeBindings(requiredBindings, requiredBindings)
@@ -84,7 +84,7 @@ func (r *topicResource) completePlan(
 	}
 	spec, _ := plan.spec(ctx, diags)
 	admin, err := r.Runtime.ClientForWrite()
-	AddBrokerError(diags, "Could not apply the topic", err)
+	rmqchange.AddBrokerError(diags, "Could not apply the topic", err)
 	if diags.HasError() {
 		return rmqtopology.Objects{}, false
 	}
@@ -103,7 +103,7 @@ func checkSupport(
 	broker, err := admin.Ping(ctx)
 	if err != nil {
 		if requireBroker {
-			AddBrokerError(diags, "Could not read the broker's capabilities", err)
+			rmqchange.AddBrokerError(diags, "Could not read the broker's capabilities", err)
 		}
 		return !requireBroker
 	}
@@ -145,7 +145,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	tfutil.NoteImported(ctx, isImport, resp)
 	if isImport {
 		err := r.importShards(ctx, admin, &state)
-		AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)
 		if err != nil {
 			return
 		}
@@ -158,12 +158,12 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	restorePostponedBindings(ctx, &state.Bindings, resp)
 	objects, err := state.baseObjects(ctx)
-	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
 		return
 	}
 	exchanges, liveBindings, err := rmqchange.ReadRoutes(ctx, admin, vhost, objects)
-	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
 		return
 	}
@@ -175,12 +175,12 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		}
 	}
 	requiredBindings, err := state.conventionBindings()
-	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
 		return
 	}
 	exchanges, err = markLostRoutes(ctx, admin, vhost, storedBindings(ctx, req.Private, sharedRoutesKey), exchanges)
-	AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
 		return
 	}
@@ -190,7 +190,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	if state.ExclusiveBindings.ValueBool() {
 		err := r.readUnmanagedBindings(ctx, &state, state.Bindings)
-		AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	}
 	tfutil.SaveRefresh(ctx, &state, state.drift(ctx), resp)
 }
@@ -266,7 +266,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	objects, err := state.baseObjects(ctx)
-	AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 	if err != nil {
 		return
 	}

@@ -15,12 +15,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+// Runtime is the state that the resources of one Terraform plan or apply share.
+type Runtime = rmqconfig.Runtime
+
 // Service is RabbitMQ's part of the provider.
 func Service() tfutil.Service {
 	return tfutil.Service{
 		Name: "rabbitmq", Schema: rmqconfig.Schema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
-			rt := NewRuntime(tfutil.NewRun(s.Convention, s.ConsumerGroup))
+			rt := rmqconfig.NewRuntime(tfutil.NewRun(s.Convention, s.ConsumerGroup))
 			return rt, rt.ConfigureRabbitMQ(ctx, object, s.Getenv, s.Version)
 		},
 		Resources: []func() resource.Resource{

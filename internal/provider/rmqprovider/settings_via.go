@@ -75,13 +75,6 @@ func (m *partModel) planSettingsVia(config, state *partModel, fallback types.Str
 	}
 }
 
-// resolveSettingsVia sets settings_via to its default during an apply, if the plan left it unknown.
-func (m *partModel) resolveSettingsVia(fallback types.String) {
-	if m.SettingsVia.IsUnknown() {
-		m.SettingsVia = fallback
-	}
-}
-
 // defaultSettingsVia is the default of settings_via for a resource without a retry strategy.
 func defaultSettingsVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
 

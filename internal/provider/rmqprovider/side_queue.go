@@ -40,7 +40,7 @@ func (l *sideLifecycle) setComputed(
 	ctx context.Context, m sideQueue, extra topology.Arguments, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
 	objects, err := m.objects(ctx, l.role, extra)
-	AddBrokerError(diags, "Invalid "+l.noun, err)
+	rmqchange.AddBrokerError(diags, "Invalid "+l.noun, err)
 	if diags.HasError() {
 		return objects, false
 	}
@@ -127,12 +127,12 @@ func (l *sideLifecycle) readRoutes(
 ) {
 	restorePostponedBindings(ctx, &state.side().Bindings, resp)
 	objects, err := state.objects(ctx, l.role, nil)
-	AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
 	if err != nil {
 		return
 	}
 	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, view, state.part().VHost.ValueString(), objects)
-	AddBrokerError(&resp.Diagnostics, "Could not read the "+l.noun, err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the "+l.noun, err)
 	if err == nil {
 		state.part().Exchanges, state.side().Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
 		tfutil.SaveRefresh(ctx, state, l.drift(ctx, state), resp)
@@ -164,7 +164,7 @@ func (l *sideLifecycle) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	objects, err := state.objects(ctx, l.role, nil)
-	AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid "+l.noun, err)
 	if err != nil {
 		return
 	}

@@ -86,9 +86,7 @@ func checkTopicSources(ctx context.Context, rt *Runtime, topic *topicModel, acti
 	}
 	vhost, name := topic.VHost.ValueString(), topic.Name.ValueString()
 	sources, err := deadLetterSources(ctx, rt, topic)
-	if err != nil {
-		rt.WarnUnchecked(diags, err)
-	}
+	rt.WarnUnchecked(diags, err)
 	sources = slices.DeleteFunc(sources, func(source string) bool {
 		return rt.Claims.DestroysQueue(vhost, source)
 	})

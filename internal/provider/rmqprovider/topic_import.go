@@ -15,12 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-func (r *topicResource) importID(m *topicModel) string {
-	return tfutil.ImportID{
-		Segments: []string{m.VHost.ValueString(), m.Name.ValueString()}, Params: m.importParams(),
-	}.String()
-}
-
 // importShards marks an imported topic as sequenced and sharded if the broker has shard queues for it, and no queue
 // with the topic's own name.
 func (r *topicResource) importShards(ctx context.Context, admin rmqchange.BrokerReader, state *topicModel) error {
@@ -149,7 +143,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 	}
 	r.importState(ctx, &m, req, resp, func(_ tfutil.ImportID, topic types.String) error {
 		m.Name = topic
-		m.ID = types.StringValue(r.importID(&m))
+		m.ID = types.StringValue(m.idOf(m.Name.ValueString()).String())
 		return nil
 	})
 }

@@ -99,12 +99,11 @@ func (m *topicModel) retryWithUnknowns(ctx context.Context) types.Object {
 	if m.Retry.IsNull() || m.Retry.IsUnknown() {
 		return types.ObjectUnknown(retryAttrTypes)
 	}
-	fields := map[string]attr.Value{}
-	for name, value := range m.Retry.Attributes() {
+	fields := m.Retry.Attributes()
+	for name, value := range fields {
 		if value.IsNull() && !slices.Contains(nonComputedRetryAttrs, name) {
-			value = tfutil.UnknownOf(ctx, retryAttrTypes[name])
+			fields[name] = tfutil.UnknownOf(ctx, retryAttrTypes[name])
 		}
-		fields[name] = value
 	}
 	return types.ObjectValueMust(retryAttrTypes, fields)
 }
@@ -233,13 +232,11 @@ func (m *topicModel) defaultSettingsVia(ctx context.Context) types.String {
 // value then counts as unset, and errors wait until all are known.
 func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rmqtopology.Spec, known bool) {
 	extra, known := m.extraArguments(diags)
-	for _, value := range []attr.Value{m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park, m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings} {
-		known = known && !value.IsUnknown()
-	}
-	for _, element := range append(m.HoldQueues.Elements(), m.Bindings.Elements()...) {
-		known = known && tfutil.FullyKnown(element)
-	}
-	if known = known && tfutil.FullyKnown(m.Retry) && !diags.HasError(); !known {
+	known = known && !diags.HasError() && tfutil.AllKnown([]attr.Value{
+		m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park,
+		m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings,
+	})
+	if !known {
 		diags = &diag.Diagnostics{}
 	}
 	spec = rmqtopology.Spec{
@@ -401,6 +398,5 @@ func (m *topicModel) maxPriority() *int {
 	if m.MaxPriority.IsNull() {
 		return nil
 	}
-	priority := int(m.MaxPriority.ValueInt64())
-	return &priority
+	return new(int(m.MaxPriority.ValueInt64()))
 }

@@ -195,7 +195,7 @@ func (r *topicResource) planChange(
 	}
 	if !r.Runtime.Applying.Load() {
 		summary := fmt.Sprintf("The shards of topic %q cannot be changed", p.state.Name.ValueString())
-		AddBrokerError(&resp.Diagnostics, summary, r.checkShards(ctx, c, p.state))
+		rmqchange.AddBrokerError(&resp.Diagnostics, summary, r.checkShards(ctx, c, p.state))
 	}
 }
 
@@ -240,7 +240,7 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 	switch {
 	case known && tfutil.AllKnown([]attr.Value{plan.SettingsVia, plan.MergePolicy}):
 		objects, err := spec.BuildWorkQueue()
-		AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
 		if err != nil {
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -28,7 +28,7 @@ func TestErrorsPointAtTheirAttribute(t *testing.T) {
 		"retry strategy \"in_place\" waits in delivery": path.Empty(),
 	} {
 		var diags diag.Diagnostics
-		rmqprovider.AddBrokerError(&diags, "Invalid topic", errors.New(text))
+		rmqchange.AddBrokerError(&diags, "Invalid topic", errors.New(text))
 		at := path.Empty()
 		if d, ok := diags[0].(diag.DiagnosticWithPath); ok {
 			at = d.Path()

@@ -101,9 +101,7 @@ func (r *policyResource) ModifyPlan(
 			storeExemptQueues(ctx, resp.Private, exemptQueues, diags)
 		}
 	}
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-	}
+	r.Runtime.WarnUnchecked(diags, err)
 }
 
 // claim records that the resource manages its policy. It adds an error and returns false if the policy is claimed
