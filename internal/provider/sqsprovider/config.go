@@ -92,8 +92,7 @@ func (rt *runtime) configure(ctx context.Context, object types.Object, version s
 		Progressf: func(ctx context.Context, msg string, fields map[string]any) { tflog.Info(ctx, msg, fields) },
 	}
 	if !m.MaxRetries.IsNull() {
-		n := int(m.MaxRetries.ValueInt64())
-		rt.cfg.MaxRetries = &n
+		rt.cfg.MaxRetries = new(int(m.MaxRetries.ValueInt64()))
 	}
 	if !m.AssumeRole.IsNull() {
 		var role assumeRoleModel

@@ -208,13 +208,8 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		return
 	}
 	isImport := state.Attributes.IsNull()
-	tfutil.NoteImported(ctx, isImport, resp)
-	live, loc, found, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), &resp.Diagnostics)
+	live, loc, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), resp)
 	if !ok {
-		return
-	}
-	if !found {
-		resp.State.RemoveResource(ctx)
 		return
 	}
 	queue := sqstopology.FailureQueueOf(loc.qualify(state.identityOf(state.Topic)), r.role, state.Name.ValueString(),

@@ -195,24 +195,27 @@ func (rt *runtime) deleteQueue(ctx context.Context, loc location, name string, d
 	return nil
 }
 
-// read refreshes the attributes that all SQS resources share. The result found is false if the queue is gone, and ok is
-// false if it could not be read.
+// read refreshes the attributes that all SQS resources share. The result ok is false if the Read is over: the queue
+// could not be read, or it is gone and was removed from the state.
 func (rt *runtime) read(
-	ctx context.Context, m *queueModel, name string, diags *diag.Diagnostics,
-) (live sqsadmin.LiveQueue, loc location, found, ok bool) {
+	ctx context.Context, m *queueModel, name string, resp *resource.ReadResponse,
+) (live sqsadmin.LiveQueue, loc location, ok bool) {
+	diags, isImport := &resp.Diagnostics, m.Attributes.IsNull()
+	tfutil.NoteImported(ctx, isImport, resp)
 	if loc, ok = rt.locateForRead(ctx, diags); !ok {
-		return live, loc, false, false
+		return live, loc, false
 	}
 	summary := fmt.Sprintf("Could not read queue %q", name)
 	if err := loc.checkSameLocation(m.ARN.ValueString()); err != nil {
 		tfutil.AddError(diags, summary, err)
-		return live, loc, false, false
+		return live, loc, false
 	}
-	address, isImport := loc.address(name), m.Attributes.IsNull()
+	address := loc.address(name)
 	rt.NoteInState(queueKey(address.ARN))
 	live, err := loc.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
-		return live, loc, false, true
+		resp.State.RemoveResource(ctx)
+		return live, loc, false
 	}
 	m.ARN, m.URL = types.StringValue(address.ARN), types.StringValue(address.URL)
 	if err = cmp.Or(err, checkARN(address, live.Attributes.ARN())); err == nil && !isImport {
@@ -220,7 +223,7 @@ func (rt *runtime) read(
 	}
 	if err != nil {
 		tfutil.AddError(diags, summary, err)
-		return live, loc, false, false
+		return live, loc, false
 	}
 	rt.recordLiveAttributes(address.ARN, live.Attributes)
 	attributes := live.Attributes.Managed()
@@ -229,7 +232,7 @@ func (rt *runtime) read(
 		delete(attributes, sqstopology.AttrPolicy) // another resource may manage it
 	}
 	m.Attributes, m.TagsAll = tfutil.StringMap(attributes), tfutil.StringMap(live.Tags)
-	return live, loc, true, true
+	return live, loc, true
 }
 
 // checkARN refuses a response that is about another queue.

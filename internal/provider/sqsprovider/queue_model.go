@@ -95,13 +95,11 @@ func (m *queueModel) importParams() map[string]string {
 // settings reads the configured settings and tags. The result known is false if a setting is unknown. An unknown access
 // policy or tag is left out instead, because nothing else depends on it.
 func (m *queueModel) settings(ctx context.Context, diags *diag.Diagnostics) (q sqstopology.QueueSettings, known bool) {
-	for _, value := range []attr.Value{
+	if !tfutil.AllKnown([]attr.Value{
 		m.VisibilityTimeout, m.Retention, m.Delay, m.ReceiveWait, m.MaxMessageSize, m.Encryption, m.KMSKey, m.KMSDataKeyReuse,
 		m.ContentBasedDeduplication, m.DeduplicationScope, m.ThroughputLimit,
-	} {
-		if value.IsUnknown() {
-			return q, false
-		}
+	}) {
+		return q, false
 	}
 	whyNotZero := "every message would be received again at once"
 	if m.isCustom() || m.Convention.IsUnknown() {

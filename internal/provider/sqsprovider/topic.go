@@ -21,9 +21,7 @@ type topicResource struct{ queueResource }
 
 func newTopicResource() *topicResource { return &topicResource{newQueueResource("topic", topicForm)} }
 
-func (r *topicResource) importID(m *topicModel) string {
-	return formatImportID(m.ARN, m.importParams())
-}
+func (m *topicModel) importID() string { return formatImportID(m.ARN, m.importParams()) }
 
 func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	config, plan, state := tfutil.PlanModels[topicModel](ctx, req, &resp.Diagnostics)
@@ -45,7 +43,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	name := plan.workQueue()
-	p.planAddress(ctx, name, func() string { return r.importID(plan) })
+	p.planAddress(ctx, name, plan.importID)
 	p.changesQueues = state != nil &&
 		(p.isRename() || !state.DeadLetterQueue.Equal(plan.DeadLetterQueue) || !state.ParkedQueue.Equal(plan.ParkedQueue))
 	p.warnOfMissingKeys(plan, state)
@@ -160,7 +158,7 @@ func (r *topicResource) apply(
 	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, "topic", topicTypeName
 	w.queue = plan.setComputed(ctx, loc.address(spec.WorkQueueName()), attributes)
 	w.queue.PreviousSpec = state.specOrNil(ctx, loc)
-	plan.ID = types.StringValue(r.importID(plan))
+	plan.ID = types.StringValue(plan.importID())
 	if plan.QueueName.IsUnknown() {
 		plan.QueueName = plan.workQueue()
 	}
@@ -186,13 +184,8 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	isImport := state.Attributes.IsNull()
-	tfutil.NoteImported(ctx, isImport, resp)
-	live, loc, found, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), &resp.Diagnostics)
+	live, loc, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), resp)
 	if !ok {
-		return
-	}
-	if !found {
-		resp.State.RemoveResource(ctx)
 		return
 	}
 	if isImport {
@@ -205,7 +198,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 			setManifest(&state, spec, &resp.Diagnostics)
 		}
 	}
-	state.ID, state.QueueName = types.StringValue(r.importID(&state)), state.workQueue()
+	state.ID, state.QueueName = types.StringValue(state.importID()), state.workQueue()
 	tfutil.SaveRefresh(ctx, &state, r.drift(ctx, &state, loc), resp)
 }
 
@@ -265,6 +258,6 @@ func (r *topicResource) importedState(q importedQueue) *topicModel {
 		queueModel: q.model(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
 		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
 	}
-	m.ID = types.StringValue(r.importID(m))
+	m.ID = types.StringValue(m.importID())
 	return m
 }
