@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -242,13 +243,6 @@ func (c *Client) lookUpAccount(ctx context.Context) (string, error) {
 // isAWS reports whether an endpoint belongs to AWS, so that AWS's STS can identify the account.
 func isAWS(endpoint string) bool {
 	u, err := url.Parse(endpoint)
-	if err != nil {
-		return false
-	}
-	for _, domain := range []string{".amazonaws.com", ".amazonaws.com.cn", ".api.aws"} {
-		if strings.HasSuffix(u.Hostname(), domain) {
-			return true
-		}
-	}
-	return false
+	domains := []string{".amazonaws.com", ".amazonaws.com.cn", ".api.aws"}
+	return err == nil && slices.ContainsFunc(domains, func(d string) bool { return strings.HasSuffix(u.Hostname(), d) })
 }

@@ -1,6 +1,7 @@
 package sqsadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,10 +132,7 @@ func (cfg Config) load(ctx context.Context) (aws.Config, error) {
 	if cfg.AssumeRole.ARN != "" {
 		role := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(awsConfig), cfg.AssumeRole.ARN,
 			func(o *stscreds.AssumeRoleOptions) {
-				o.RoleSessionName = defaultSession
-				if cfg.AssumeRole.SessionName != "" {
-					o.RoleSessionName = cfg.AssumeRole.SessionName
-				}
+				o.RoleSessionName = cmp.Or(cfg.AssumeRole.SessionName, defaultSession)
 				if cfg.AssumeRole.ExternalID != "" {
 					o.ExternalID = aws.String(cfg.AssumeRole.ExternalID)
 				}

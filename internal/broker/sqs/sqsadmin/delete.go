@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
@@ -44,11 +45,7 @@ func (d Depth) String() string {
 			parts = append(parts, fmt.Sprintf("%d %s", part.n, part.state))
 		}
 	}
-	messages := "messages"
-	if d.Total() == 1 {
-		messages = "message"
-	}
-	return fmt.Sprintf("about %d %s (%s)", d.Total(), messages, strings.Join(parts, ", "))
+	return fmt.Sprintf("about %s (%s)", plural.Messages(d.Total()), strings.Join(parts, ", "))
 }
 
 // RedriveTargetError says that a queue was not deleted because other queues redrive to it.
@@ -111,10 +108,7 @@ func (c *Client) checkUnused(ctx context.Context, q Address) error {
 			return nil
 		case len(sourceARNs) == 0:
 			return c.checkEmpty(ctx, q) // messages may have been redriven meanwhile
-		case n == emptyChecks-1:
-			return &RedriveTargetError{ARN: q.ARN, SourceARNs: sourceARNs}
-		}
-		if sleep.For(ctx, c.timing.countPause) != nil {
+		case n == emptyChecks-1 || sleep.For(ctx, c.timing.countPause) != nil:
 			return &RedriveTargetError{ARN: q.ARN, SourceARNs: sourceARNs}
 		}
 	}

@@ -1,6 +1,7 @@
 package sqsadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,8 +81,7 @@ func describeQueue(arn string) string {
 
 // isMissing reports whether SQS says that a queue does not exist.
 func isMissing(err error) bool {
-	var missing *types.QueueDoesNotExist
-	return errors.As(err, &missing)
+	return errors.As(err, new(*types.QueueDoesNotExist))
 }
 
 // codeUnknown is the SDK's code for an error response that has no code. Such a response comes from an intermediary,
@@ -144,16 +144,12 @@ func isDenial(code string) bool {
 func advice(action, arn string, err error) string {
 	var apiErr smithy.APIError
 	if !errors.As(err, &apiErr) || apiErr.ErrorCode() == codeUnknown {
-		var (
-			response *smithyhttp.ResponseError
-			request  *smithyhttp.RequestSendError
-		)
 		switch {
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.As(err, new(accountError)):
 			return ""
-		case errors.As(err, &request):
+		case errors.As(err, new(*smithyhttp.RequestSendError)):
 			return "check sqs.region and sqs.endpoint, and that this machine can reach the endpoint"
-		case errors.As(err, &response):
+		case errors.As(err, new(*smithyhttp.ResponseError)):
 			return "check that sqs.endpoint points to SQS and that no proxy intercepts it"
 		}
 		return "check the credentials: set access_key and secret_key, or profile, in sqs = { } of the provider block, " +
@@ -166,11 +162,9 @@ func advice(action, arn string, err error) string {
 		if action == "" {
 			return ""
 		}
-		if arn == "" {
-			arn = "*"
-		}
 		return fmt.Sprintf("Terraform's identity lacks the IAM action %s on %s, "+
-			"or a policy denies it (a service control policy, a permissions boundary, or the queue's access policy)", action, arn)
+			"or a policy denies it (a service control policy, a permissions boundary, or the queue's access policy)",
+			action, cmp.Or(arn, "*"))
 	case c == "ExpiredToken" || c == "ExpiredTokenException" || c == "RequestExpired":
 		return "the credentials expired: get new ones"
 	case c == "InvalidClientTokenId" || c == "UnrecognizedClientException" || c == "SignatureDoesNotMatch" || c == "InvalidAccessKeyId" ||

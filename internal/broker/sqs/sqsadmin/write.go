@@ -51,10 +51,6 @@ func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
 	return depth.Total() > 0 && (!keepsUp || !q.PreviousSpec.RetriesEndWithin(retention))
 }
 
-// errNameExists is the advice if a queue of the same name exists.
-var errNameExists = errors.New(
-	"another client created it at the same time; apply again to compare it with the configuration")
-
 // Create creates a queue and waits until it is visible. The result exists is true if the queue exists, even if the wait
 // failed. If the name was deleted within the last minute, Create retries until ctx ends. SQS does not say whether it
 // created the queue or found a queue with the same attributes. If that matters, check beforehand whether the queue
@@ -72,7 +68,6 @@ func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 			answer, err = c.sqs.CreateQueue(ctx, in)
 			return err
 		})
-		var nameExistsErr *types.QueueNameExists
 		switch {
 		case ctx.Err() != nil && recentlyDeletedErr != nil:
 			return false, queueError("create", q.ARN, "", recentlyDeletedErr)
@@ -90,9 +85,10 @@ func (c *Client) Create(ctx context.Context, q Queue) (exists bool, err error) {
 				return true, err
 			}
 			return true, c.awaitWritten(ctx, q)
-		case errors.As(err, &nameExistsErr):
+		case errors.As(err, new(*types.QueueNameExists)):
 			return false, &Error{
-				Op: "create", Queue: describeQueue(q.ARN), Reason: reason(err), Advice: errNameExists.Error(), cause: err,
+				Op: "create", Queue: describeQueue(q.ARN), Reason: reason(err), cause: err,
+				Advice: "another client created it at the same time; apply again to compare it with the configuration",
 			}
 		case !errors.As(err, &recentlyDeletedErr) && sqsapi.Unanswered(err) && c.wasCreated(ctx, q):
 			if ctx.Err() != nil {
