@@ -57,11 +57,9 @@ const startAtFirst, startAtEnd = "first", "end"
 func retryAttribute() schema.SingleNestedAttribute {
 	retry := tfutil.RetryAttribute("The retry policy.", "The delays, shortest first; the last one repeats. In place, "+
 		"their total must fit into the topic's retention. With `hold_queues` they default to the ladder's.")
-	retry.Attributes["strategy"] = schema.StringAttribute{
-		Optional: true, Validators: tfutil.OneOf([]topology.Strategy{topology.InPlace, topology.Republish}),
-		MarkdownDescription: "Where a retry waits: `in_place` (in the consumer, while later records run; the default) or " +
-			"`republish` (in a hold queue, which needs `hold_queues`).",
-	}
+	retry.Attributes["strategy"] = tfutil.ChoiceAttribute([]topology.Strategy{topology.InPlace, topology.Republish},
+		"Where a retry waits: `in_place` (in the consumer, while later records run; the default) or `republish` (in a "+
+			"hold queue, which needs `hold_queues`).")
 	return retry
 }
 
@@ -82,11 +80,9 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: "The consumer group's id. Defaults to the convention's, such as `orders-consumer`, or " +
 				"`consumer_group`. If it changes, a new group takes over the old one's offsets and retry counts.",
 		},
-		"start_at": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf([]string{startAtFirst, startAtEnd}),
-			MarkdownDescription: "Where a new group of an `existing` topic starts: `first` (the default) or `end`. The " +
-				"apply commits that position. A group that has offsets keeps them.",
-		},
+		"start_at": tfutil.ChoiceAttribute([]string{startAtFirst, startAtEnd},
+			"Where a new group of an `existing` topic starts: `first` (the default) or `end`. The apply commits that "+
+				"position. A group that has offsets keeps them."),
 		"replay_topic": schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether to create a Kafka topic for replays, such as `orders-replay`, which only this " +

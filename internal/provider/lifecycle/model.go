@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -50,11 +49,8 @@ func Attributes(ctx context.Context, conventions []topology.Convention) map[stri
 			Optional: true, Computed: true, Validators: tfutil.OneOf(conventions),
 			MarkdownDescription: "The scheme of names and headers: `redeliver` or `shove`. Defaults to the provider's convention.",
 		},
-		"delete_non_empty": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Allows a delete, a replacement or a change that loses, strands or repeats messages. " +
-				"Before a destroy, set it in an apply of its own. Defaults to `false`.",
-		},
+		"delete_non_empty": tfutil.FlagAttribute("Allows a delete, a replacement or a change that loses, strands or " +
+			"repeats messages. Before a destroy, set it in an apply of its own. Defaults to `false`."),
 		"timeouts": tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
 			Create: true, Update: true, Delete: true, CreateDescription: timeout, UpdateDescription: timeout, DeleteDescription: timeout,
 		}),

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -55,10 +54,8 @@ func PolicyAttributes(broker, store, permissions string) map[string]schema.Attri
 		Optional: true, Validators: tfutil.QueueNameValidators(),
 		MarkdownDescription: "The " + store + " for unreadable messages: the `name` of a `" + prefix + "_parked_queue`.",
 	}
-	attributes["allow_message_loss"] = schema.BoolAttribute{
-		Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-		MarkdownDescription: "Allows a topic without a dead-letter queue, which discards rejected and exhausted messages. Defaults to `false`.",
-	}
+	attributes["allow_message_loss"] = tfutil.FlagAttribute("Allows a topic without a dead-letter queue, which " +
+		"discards rejected and exhausted messages. Defaults to `false`.")
 	attributes["paused"] = tfutil.PausedAttribute()
 	attributes["manifest"] = schema.StringAttribute{
 		Computed: true,

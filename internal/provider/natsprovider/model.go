@@ -84,15 +84,11 @@ func withSharedAttributes(
 			Optional: true, Validators: []validator.Int64{int64validator.Between(1, 5)},
 			MarkdownDescription: "How many servers of a cluster store the stream, from 1 to 5. Defaults to `1`.",
 		},
-		"storage": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf([]string{natstopology.StorageFile, natstopology.StorageMemory}),
-			MarkdownDescription: "`file` (the default), or `memory`, which loses messages in a restart. " +
-				"It can change only together with the stream's name, or with `delete_non_empty`.",
-		},
-		"max_age": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationValidators(),
-			MarkdownDescription: "The age at which the server deletes a message, even if it is unread or waits for a retry. Defaults to no limit.",
-		},
+		"storage": tfutil.ChoiceAttribute([]string{natstopology.StorageFile, natstopology.StorageMemory},
+			"`file` (the default), or `memory`, which loses messages in a restart. It can change only together with the "+
+				"stream's name, or with `delete_non_empty`."),
+		"max_age": tfutil.DurationAttribute("The age at which the server deletes a message, even if it is unread or waits " +
+			"for a retry. Defaults to no limit."),
 		"max_messages":     limitAttribute("The number of messages at which the stream refuses new ones."),
 		"max_bytes":        limitAttribute("The size in bytes at which the stream refuses new messages."),
 		"max_message_size": limitAttribute("The largest message that the stream accepts, in bytes and with its headers."),

@@ -70,11 +70,9 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 				"Keep it above the failure rate times the total delay. Defaults to `%d`, "+
 				"or to a lower limit of the server, the account or the stream.", natstopology.DefaultMaxAckPending),
 		},
-		"deliver_policy": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf([]string{natstopology.DeliverAll, natstopology.DeliverNew}),
-			MarkdownDescription: "Where a new consumer of `existing_stream` starts: `all` (the default) at the first stored message, " +
-				"or `new` after the last. A consumer that exists keeps its position.",
-		},
+		"deliver_policy": tfutil.ChoiceAttribute([]string{natstopology.DeliverAll, natstopology.DeliverNew},
+			"Where a new consumer of `existing_stream` starts: `all` (the default) at the first stored message, or `new` "+
+				"after the last. A consumer that exists keeps its position."),
 		"extra_consumer_settings": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
 			MarkdownDescription: "Settings of a consumer that another client library reads, " +

@@ -61,16 +61,11 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 			MarkdownDescription: fmt.Sprintf("How soon the messages of a crashed consumer are redelivered, from `%s` to `%s`. Defaults to `%s`.",
 				topology.FormatDuration(redistopology.MinLease), topology.FormatDuration(redistopology.MaxLease), topology.FormatDuration(redistopology.DefaultLease)),
 		},
-		"keep_acked": schema.StringAttribute{
-			Optional: true, Validators: tfutil.DurationValidators(),
-			MarkdownDescription: "The age until which entries stay in the stream after every group has acked them. " +
-				"By default, consumers trim them without delay. Conflicts with `existing_stream`.",
-		},
-		"start_at": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf([]string{startAtFirst, startAtEnd}),
-			MarkdownDescription: "Where a new group of `existing_stream` starts: `first` (the default) at the first entry, or `end` after the last. " +
-				"Changing it moves no group, and a repaired group always starts at the first entry.",
-		},
+		"keep_acked": tfutil.DurationAttribute("The age until which entries stay in the stream after every group has " +
+			"acked them. By default, consumers trim them without delay. Conflicts with `existing_stream`."),
+		"start_at": tfutil.ChoiceAttribute([]string{startAtFirst, startAtEnd},
+			"Where a new group of `existing_stream` starts: `first` (the default) at the first entry, or `end` after the "+
+				"last. Changing it moves no group, and a repaired group always starts at the first entry."),
 	})
 	attributes["name"] = schema.StringAttribute{
 		Required: true,

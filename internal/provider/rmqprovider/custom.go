@@ -35,10 +35,8 @@ func sideQueueAttributes(attributes map[string]schema.Attribute) map[string]sche
 		Optional: true, Validators: tfutil.NameValidators("topic"),
 		MarkdownDescription: "The topic's name. Changing it renames the queues. Required, except under `custom`, where it has no effect and topics can share the queue.",
 	}
-	attributes["queue_type"] = schema.StringAttribute{
-		Optional: true, Validators: tfutil.OneOf(rmqtopology.QueueTypes(topology.Custom)),
-		MarkdownDescription: "The queue's type under `custom`: `classic` (the default) or `quorum`.",
-	}
+	attributes["queue_type"] = tfutil.ChoiceAttribute(rmqtopology.QueueTypes(topology.Custom),
+		"The queue's type under `custom`: `classic` (the default) or `quorum`.")
 	attributes["bindings"] = schema.SetNestedAttribute{
 		Optional: true, Computed: true,
 		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{

@@ -73,12 +73,10 @@ func defaultExchangeLossAttribute(object string) schema.Attribute {
 
 func migrateAttributes(ctx context.Context, object string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
-		"on_argument_change": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf([]string{rmqplan.OnChangeReplace, rmqplan.OnChangeMigrate}),
-			MarkdownDescription: "By default, the backlog of " + object + " is [moved](../guides/changing_arguments.md) " +
-				"if its arguments or its name change; `delete_non_empty` deletes only a backlog that cannot be moved. " +
-				"`migrate` never deletes it. `replace` refuses a backlog, or deletes it with `delete_non_empty`.",
-		},
+		"on_argument_change": tfutil.ChoiceAttribute([]string{rmqplan.OnChangeReplace, rmqplan.OnChangeMigrate},
+			"By default, the backlog of "+object+" is [moved](../guides/changing_arguments.md) if its arguments or its "+
+				"name change; `delete_non_empty` deletes only a backlog that cannot be moved. `migrate` never deletes it. "+
+				"`replace` refuses a backlog, or deletes it with `delete_non_empty`."),
 		"allow_default_exchange_loss": defaultExchangeLossAttribute(object),
 		"migrating":                   migratingAttribute(),
 		"timeouts": tfutil.TimeoutsAttribute(ctx, timeouts.Opts{

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
@@ -72,17 +71,11 @@ func partAttributes(
 			MarkdownDescription: "The names of arguments whose drift is ignored and does not recreate the queue. " +
 				"A queue that is recreated for another reason keeps their values.",
 		},
-		"delete_non_empty": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Allow deleting " + object + " despite remaining messages or queues that dead-letter " +
-				"there, and allow an edit that cannot keep all messages. The affected messages are lost. Defaults to `false`; " +
-				"before a destroy, apply the setting first.",
-		},
-		"adopt_existing": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "On create, adopt " + object + " instead of failing if the name exists with the same arguments. During import, " +
-				"allow recreating a queue whose arguments differ. Defaults to `false`.",
-		},
+		"delete_non_empty": tfutil.FlagAttribute("Allow deleting " + object + " despite remaining messages or queues that " +
+			"dead-letter there, and allow an edit that cannot keep all messages. The affected messages are lost. Defaults to " +
+			"`false`; before a destroy, apply the setting first."),
+		"adopt_existing": tfutil.FlagAttribute("On create, adopt " + object + " instead of failing if the name exists " +
+			"with the same arguments. During import, allow recreating a queue whose arguments differ. Defaults to `false`."),
 		"exchanges": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "The exchanges that the resource declares. A missing exchange shows as drift.",

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringdefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -76,10 +75,8 @@ func (*bindingResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "Arguments, such as `{ \"x-match\" = \"all\", priority = 5 }`. Types are kept: a number stays a number and `\"5\"` a string.",
 			},
 			"migrating": migratingAttribute(),
-			"adopt_existing": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "On create, adopt the binding instead of failing if it exists. Defaults to `false`.",
-			},
+			"adopt_existing": tfutil.FlagAttribute("On create, adopt the binding instead of failing if it exists. Defaults " +
+				"to `false`."),
 		},
 	}
 }

@@ -71,15 +71,10 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 				Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 				MarkdownDescription: "Whether the exchange survives a restart of the broker. Defaults to `true`. Changing it recreates the exchange.",
 			},
-			"auto_delete": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Whether the broker deletes the exchange when its last binding is removed. Defaults to `false`. " +
-					"Changing it recreates the exchange.",
-			},
-			"internal": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Whether only other exchanges may publish to it. Defaults to `false`. Changing it recreates the exchange.",
-			},
+			"auto_delete": tfutil.FlagAttribute("Whether the broker deletes the exchange when its last binding is removed. " +
+				"Defaults to `false`. Changing it recreates the exchange."),
+			"internal": tfutil.FlagAttribute("Whether only other exchanges may publish to it. Defaults to `false`. Changing " +
+				"it recreates the exchange."),
 			"extra_arguments": schema.DynamicAttribute{
 				Optional:            true,
 				MarkdownDescription: "Arguments, such as `{ \"alternate-exchange\" = \"unrouted\" }`; types are kept. Changing one recreates the exchange.",
@@ -89,16 +84,12 @@ func (*exchangeResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 				MarkdownDescription: "All arguments of the exchange as canonical JSON, by name. " +
 					"A difference between the broker and the configuration recreates the exchange.",
 			},
-			"delete_in_use": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Allow deleting or recreating the exchange while bindings or dead-letter arguments refer to it; " +
-					"messages published to it are then lost. A recreated exchange gets its bindings back. Defaults to `false`.",
-			},
+			"delete_in_use": tfutil.FlagAttribute("Allow deleting or recreating the exchange while bindings or dead-letter " +
+				"arguments refer to it; messages published to it are then lost. A recreated exchange gets its bindings back. " +
+				"Defaults to `false`."),
 			"migrating": migratingAttribute(),
-			"adopt_existing": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "On create, adopt the exchange instead of failing if it exists with the same settings. Defaults to `false`.",
-			},
+			"adopt_existing": tfutil.FlagAttribute("On create, adopt the exchange instead of failing if it exists with the " +
+				"same settings. Defaults to `false`."),
 		},
 	}
 }

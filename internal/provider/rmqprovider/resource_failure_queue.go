@@ -81,11 +81,9 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				Optional: true, Computed: true, Validators: tfutil.NameValidators(r.noun),
 				MarkdownDescription: nameDescription,
 			},
-			"work_queue_type": schema.StringAttribute{
-				Optional: true, Validators: tfutil.OneOf([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum}),
-				MarkdownDescription: "The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. " +
-					"Defaults to the convention's default.",
-			},
+			"work_queue_type": tfutil.ChoiceAttribute([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum},
+				"The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. Defaults to the "+
+					"convention's default."),
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningMessagesDropped, rmqplan.WarningPolicy,
 				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,
 				rmqplan.WarningDeliveryLimit),

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -48,10 +47,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					// delay and name are required, but the plan checks that. If the schema required them, the
 					// framework would refuse an element that is not known yet, such as ladder.queues[0].
-					"delay": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationValidators(), MarkdownDescription: "The queue's delay. Required.",
-					},
-					"name": schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
+					"delay": tfutil.DurationAttribute("The queue's delay. Required."),
+					"name":  schema.StringAttribute{Optional: true, MarkdownDescription: "The queue's name. Required."},
 					"shard": schema.Int64Attribute{Optional: true, MarkdownDescription: "The queue's jitter shard or sequence shard number. " +
 						"Defaults to 0."},
 					"exchange": schema.StringAttribute{
@@ -87,17 +84,11 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 						MarkdownDescription: "The delays, shortest first; the last one repeats. Conflicts with `hold_queues`, " +
 							"which supplies the delays.",
 					},
-					"delay_min": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationValidators(),
-						MarkdownDescription: "The delay step for `broker_delayed`, instead of `delays`: " +
-							"a message waits `delay_min` times its retry count, up to `delay_max`. Changing it recreates the queue, " +
-							"unless `settings_via = \"policy\"`.",
-					},
-					"delay_max": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationValidators(),
-						MarkdownDescription: "The longest delay for `broker_delayed`. Changing it recreates the queue, " +
-							"unless `settings_via = \"policy\"`.",
-					},
+					"delay_min": tfutil.DurationAttribute("The delay step for `broker_delayed`, instead of `delays`: a message " +
+						"waits `delay_min` times its retry count, up to `delay_max`. Changing it recreates the queue, unless " +
+						"`settings_via = \"policy\"`."),
+					"delay_max": tfutil.DurationAttribute("The longest delay for `broker_delayed`. Changing it recreates the " +
+						"queue, unless `settings_via = \"policy\"`."),
 					"last_delay_repeats": schema.BoolAttribute{
 						Optional: true,
 						MarkdownDescription: "Under `rabbitkit`, allow fewer delays than retries; Go consumers then reuse the last hold queue. " +
@@ -107,24 +98,18 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 						Optional: true, Computed: true, Validators: tfutil.DurationValidators(),
 						MarkdownDescription: "The shortest delay for which the `hybrid` strategy uses a hold queue. Defaults to `" + topology.FormatDuration(topology.DefaultHoldFrom) + "`.",
 					},
-					"give_up_after": schema.StringAttribute{
-						Optional: true, Validators: tfutil.DurationValidators(),
-						MarkdownDescription: "The age after which a message is no longer retried, even if it has retries left. " +
-							"It does not apply to a message of unknown age. No limit by default.",
-					},
+					"give_up_after": tfutil.DurationAttribute("The age after which a message is no longer retried, even if it has " +
+						"retries left. It does not apply to a message of unknown age. No limit by default."),
 					"jitter": schema.Float64Attribute{
 						Optional: true, Computed: true,
 						MarkdownDescription: fmt.Sprintf("The factor by which in-place delays vary up or down, from 0 to below 1. Defaults to `%v`.", topology.DefaultJitter),
 					},
 				},
 			},
-			"sequenced": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Keep messages with the same key in order, even during retries; " +
-					"this sets `x-single-active-consumer` and requires the strategy `in_place`. `queuey` does not support it, " +
-					"and under `acemq` and `rabbitkit` an application that declares the queue must declare that argument too. Defaults to `false`; " +
-					"changing it recreates the queue, which must not be in use.",
-			},
+			"sequenced": tfutil.FlagAttribute("Keep messages with the same key in order, even during retries; this sets " +
+				"`x-single-active-consumer` and requires the strategy `in_place`. `queuey` does not support it, and under " +
+				"`acemq` and `rabbitkit` an application that declares the queue must declare that argument too. Defaults to " +
+				"`false`; changing it recreates the queue, which must not be in use."),
 			"sequence_shards": schema.Int64Attribute{
 				Optional: true, Validators: []validator.Int64{int64validator.Between(1, rmqtopology.MaxSequenceShards)},
 				MarkdownDescription: "The number of shards of a sequenced topic, required under `shove`, " +
@@ -132,12 +117,11 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"and the exchange `orders-seq-hash` picks one by routing key, which needs the plugin `" + rmqtopology.ConsistentHashPlugin + "`. " +
 					"Changing it needs a topic without consumers or messages.",
 			},
-			"dead_letter_via": schema.StringAttribute{
-				Optional: true, Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
-				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `reject` (the broker moves it, and the error is only logged) or " +
-					"`publish` (the consumer publishes it with cause, error, attempts and time, which needs write permission). " +
-					"Defaults to `reject`; the strategies `republish` and `dead_letter_loop` and the convention `queuey` always publish.",
-			},
+			"dead_letter_via": tfutil.ChoiceAttribute([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish},
+				"How a message that failed permanently reaches the dead-letter queue: `reject` (the broker moves it, and the "+
+					"error is only logged) or `publish` (the consumer publishes it with cause, error, attempts and time, which "+
+					"needs write permission). Defaults to `reject`; the strategies `republish` and `dead_letter_loop` and the "+
+					"convention `queuey` always publish."),
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
 				MarkdownDescription: "How a consumer that retries in place parks a message: " +
@@ -155,10 +139,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "The `x-max-priority` of a classic work queue; `0` disables priorities. Defaults to 10 under `queuey`, " +
 					"and to none otherwise. Changing it recreates the queue.",
 			},
-			"allow_message_loss": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Accept a topic without a dead-letter queue, or one whose dead letters do not reach it: rejected and exhausted messages are discarded. Defaults to `false`.",
-			},
+			"allow_message_loss": tfutil.FlagAttribute("Accept a topic without a dead-letter queue, or one whose dead " +
+				"letters do not reach it: rejected and exhausted messages are discarded. Defaults to `false`."),
 			"bindings": schema.SetNestedAttribute{
 				Optional: true, NestedObject: bindingAttributes(false),
 				MarkdownDescription: "The bindings that route messages to the topic; bindings created elsewhere are kept, " +

@@ -71,14 +71,11 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: fmt.Sprintf("The names of up to %d queues that may redrive to this one, "+
 					"if topics share it. Conflicts with `source_queue`.", sqstopology.MaxSourceQueues),
 			},
-			"allowed_sources": schema.StringAttribute{
-				Optional: true, Validators: tfutil.OneOf(sqstopology.SourceModes()),
-				MarkdownDescription: "Which queues may redrive to this one: `listed` (the default), " +
-					"`all` in the account and region, `none` (`custom` only), " +
-					"or `unmanaged` to leave `RedriveAllowPolicy` unchanged. " +
-					"`listed` means `source_queues` or `source_queue`, or else the topic's work queue. Under `custom`, " +
-					"a queue that lists no sources has no `RedriveAllowPolicy` by default.",
-			},
+			"allowed_sources": tfutil.ChoiceAttribute(sqstopology.SourceModes(),
+				"Which queues may redrive to this one: `listed` (the default), `all` in the account and region, `none` "+
+					"(`custom` only), or `unmanaged` to leave `RedriveAllowPolicy` unchanged. `listed` means `source_queues` or "+
+					"`source_queue`, or else the topic's work queue. Under `custom`, a queue that lists no sources has no "+
+					"`RedriveAllowPolicy` by default."),
 		}),
 	}
 }

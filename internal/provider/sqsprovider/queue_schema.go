@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -32,11 +31,7 @@ func queueAttributes(
 	ctx context.Context, object, params string, retention time.Duration, resourceAttributes map[string]schema.Attribute,
 ) map[string]schema.Attribute {
 	durationAttribute := func(description string, defaultValue time.Duration) schema.Attribute {
-		text := description
-		if defaultValue > 0 {
-			text += " Defaults to `" + topology.FormatDuration(defaultValue) + "`."
-		}
-		return schema.StringAttribute{Optional: true, Validators: tfutil.DurationValidators(), MarkdownDescription: text}
+		return tfutil.DurationAttribute(description + " Defaults to `" + topology.FormatDuration(defaultValue) + "`.")
 	}
 	retentionDefault := "`" + topology.FormatDuration(retention) + "`"
 	if retention != sqstopology.DefaultRetention {
@@ -60,33 +55,28 @@ func queueAttributes(
 			MarkdownDescription: "The consumer group, which the `shove` convention inserts after the topic's name in " +
 				"derived names; other conventions have none. Defaults to the provider's.",
 		},
-		"fifo": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Whether this is a FIFO queue, which keeps each message group in order and has the " +
-				"suffix `.fifo`. Defaults to `false`, and must be the same for all queues of a topic. " + renameNote,
-		},
+		"fifo": tfutil.FlagAttribute("Whether this is a FIFO queue, which keeps each message group in order and has the " +
+			"suffix `.fifo`. Defaults to `false`, and must be the same for all queues of a topic. " + renameNote),
 		"visibility_timeout": durationAttribute("How long a received message stays invisible, "+
 			"unless its consumer sets another timeout. The Go consumer extends it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
-		"retention": durationAttribute("How long SQS keeps a message before silently deleting it, from `"+
-			topology.FormatDuration(sqstopology.MinRetention)+"` to `"+topology.FormatDuration(sqstopology.MaxRetention)+
-			"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter "+
-			"queue. Defaults to "+retentionDefault+".", 0),
-		"delay": durationAttribute("The delivery delay for new messages, at most `"+
-			topology.FormatDuration(sqstopology.MaxQueueDelay)+
-			"`. Defaults to none.", 0),
-		"receive_wait": durationAttribute("The long polling wait time for receives that do not set their own, at most `"+
-			topology.FormatDuration(sqstopology.MaxReceiveWait)+"`. The Go consumer sets its own. Defaults to none (short polling).", 0),
+		"retention": tfutil.DurationAttribute("How long SQS keeps a message before silently deleting it, from `" +
+			topology.FormatDuration(sqstopology.MinRetention) + "` to `" + topology.FormatDuration(sqstopology.MaxRetention) +
+			"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter queue. " +
+			"Defaults to " + retentionDefault + "."),
+		"delay": tfutil.DurationAttribute("The delivery delay for new messages, at most `" +
+			topology.FormatDuration(sqstopology.MaxQueueDelay) + "`. Defaults to none."),
+		"receive_wait": tfutil.DurationAttribute("The long polling wait time for receives that do not set their own, at " +
+			"most `" + topology.FormatDuration(sqstopology.MaxReceiveWait) + "`. The Go consumer sets its own. Defaults to " +
+			"none (short polling)."),
 		"max_message_size": schema.Int64Attribute{
 			Optional: true, Validators: []validator.Int64{int64validator.Between(sqstopology.MinMessageSize, sqstopology.MaxMessageSize)},
 			MarkdownDescription: fmt.Sprintf("The maximum message size in bytes, from `%d` to `%d`. "+
 				"Defaults to AWS's default: `%d`, or `%d` in some regions and on older queues. Neither default counts as drift.",
 				sqstopology.MinMessageSize, sqstopology.MaxMessageSize, sqstopology.MaxMessageSize, sqstopology.OldMaxMessageSize),
 		},
-		"encryption": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf(sqstopology.SSEModes()),
-			MarkdownDescription: "Server-side encryption: `sqs` (SQS-managed keys), `kms` (with `kms_key`) or `none`. " +
-				"Defaults to `kms` if `kms_key` is set, and to `sqs` otherwise.",
-		},
+		"encryption": tfutil.ChoiceAttribute(sqstopology.SSEModes(),
+			"Server-side encryption: `sqs` (SQS-managed keys), `kms` (with `kms_key`) or `none`. Defaults to `kms` if "+
+				"`kms_key` is set, and to `sqs` otherwise."),
 		"kms_key": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The id, ARN or alias (`alias/NAME`) of the key for `kms` encryption. " +
 				"Consumers and publishers need permissions on it, which `build_iam_policy` includes.",
@@ -97,15 +87,11 @@ func queueAttributes(
 			Optional: true, MarkdownDescription: "Whether a FIFO queue uses a hash of the message body as the " +
 				"deduplication id. Defaults to `false`.",
 		},
-		"deduplication_scope": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf(sqstopology.DeduplicationScopes()), MarkdownDescription: "The deduplication scope of a FIFO queue: " +
-				"`queue` (the default) or `messageGroup`.",
-		},
-		"throughput_limit": schema.StringAttribute{
-			Optional: true, Validators: tfutil.OneOf(sqstopology.ThroughputLimits()),
-			MarkdownDescription: "The scope of a FIFO queue's throughput quota: `perQueue` (the default) or " +
-				"`perMessageGroupId`, which requires `deduplication_scope = \"messageGroup\"`.",
-		},
+		"deduplication_scope": tfutil.ChoiceAttribute(sqstopology.DeduplicationScopes(),
+			"The deduplication scope of a FIFO queue: `queue` (the default) or `messageGroup`."),
+		"throughput_limit": tfutil.ChoiceAttribute(sqstopology.ThroughputLimits(),
+			"The scope of a FIFO queue's throughput quota: `perQueue` (the default) or `perMessageGroupId`, which requires "+
+				"`deduplication_scope = \"messageGroup\"`."),
 		"policy": schema.StringAttribute{
 			Optional: true, MarkdownDescription: "The queue's access policy in JSON, for senders such as SNS or S3; " +
 				"equivalent policies are not drift. Removing this attribute removes the policy from the queue. " +
@@ -118,18 +104,12 @@ func queueAttributes(
 			Computed: true, ElementType: types.StringType, MarkdownDescription: "All of the queue's tags, " +
 				"including the provider's `sqs.default_tags`. Drift is repaired in place.",
 		},
-		"delete_non_empty": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "Allows deleting or replacing " + object + ", or lowering its `retention`, " +
-				"even if it has messages or another queue redrives to it; those messages are lost. " +
-				"While it is set, an apply deletes the `retired` queues. " +
-				"Defaults to `false`; to destroy the queue, first set this in a separate apply.",
-		},
-		"adopt_existing": schema.BoolAttribute{
-			Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-			MarkdownDescription: "On a create or rename, adopts " + object + " if it already exists " +
-				"and updates its attributes, instead of failing. Defaults to `false`.",
-		},
+		"delete_non_empty": tfutil.FlagAttribute("Allows deleting or replacing " + object + ", or lowering its " +
+			"`retention`, even if it has messages or another queue redrives to it; those messages are lost. While it is set, " +
+			"an apply deletes the `retired` queues. Defaults to `false`; to destroy the queue, first set this in a separate " +
+			"apply."),
+		"adopt_existing": tfutil.FlagAttribute("On a create or rename, adopts " + object + " if it already exists and " +
+			"updates its attributes, instead of failing. Defaults to `false`."),
 		"retired": schema.SetAttribute{
 			Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "The names of the queues that the resource had before it was renamed. They keep working " +

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -66,34 +65,23 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Optional: true, MarkdownDescription: "The `kms_key` of the parked queue. It is added to the manifest, " +
 					"so that `build_iam_policy` allows its use.",
 			},
-			"dead_letter_via": schema.StringAttribute{
-				Optional: true, Validators: tfutil.OneOf(sqstopology.DeadLetterVias()),
-				MarkdownDescription: "How a permanently failed message reaches the dead-letter queue. " +
-					"With `redrive` (the default), SQS moves it after `max_retries` + 1 receives. With `send`, " +
-					"the consumer sends it with the reason and deletes the original; this needs `sqs:SendMessage`, " +
-					"and the redrive policy remains as a fallback for crashes.",
-			},
+			"dead_letter_via": tfutil.ChoiceAttribute(sqstopology.DeadLetterVias(),
+				"How a permanently failed message reaches the dead-letter queue. With `redrive` (the default), SQS moves it "+
+					"after `max_retries` + 1 receives. With `send`, the consumer sends it with the reason and deletes the original; "+
+					"this needs `sqs:SendMessage`, and the redrive policy remains as a fallback for crashes."),
 			"retry": tfutil.RetryAttribute(
 				"The retry policy. A message stays invisible in the queue while it waits for a "+
 					"retry. Every receive counts as a retry, including one after Defer, a crash or an expired visibility timeout.",
 				"The delays in whole seconds, shortest first; the last one repeats. Their total, including jitter, must fit into `retention`."),
-			"park": schema.StringAttribute{
-				Optional: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
-				MarkdownDescription: "How a consumer parks a message: `reject` dead-letters it, " +
-					"and `publish` sends it to the parked queue, which needs `sqs:SendMessage`. " +
-					"Defaults to `publish` if the topic has a parked queue and `dead_letter_via = \"send\"`, and to `reject` otherwise.",
-			},
-			"handler_timeout": schema.StringAttribute{
-				Optional: true, Validators: tfutil.DurationValidators(),
-				MarkdownDescription: "How long you expect a handler to take at most, for the plan's checks: " +
-					"`visibility_timeout` must not be shorter, and all attempts must fit into `retention`. It stops no handler. " +
-					"For that, set the library's `Config.HandlerTimeout`, or the sidecar's `--timeout`.",
-			},
-			"allow_message_loss": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Allows a topic without a dead-letter queue, which discards rejected and " +
-					"exhausted messages. Defaults to `false`.",
-			},
+			"park": tfutil.ChoiceAttribute([]topology.ParkMode{topology.ParkReject, topology.ParkPublish},
+				"How a consumer parks a message: `reject` dead-letters it, and `publish` sends it to the parked queue, which "+
+					"needs `sqs:SendMessage`. Defaults to `publish` if the topic has a parked queue and `dead_letter_via = "+
+					"\"send\"`, and to `reject` otherwise."),
+			"handler_timeout": tfutil.DurationAttribute("How long you expect a handler to take at most, for the plan's " +
+				"checks: `visibility_timeout` must not be shorter, and all attempts must fit into `retention`. It stops no " +
+				"handler. For that, set the library's `Config.HandlerTimeout`, or the sidecar's `--timeout`."),
+			"allow_message_loss": tfutil.FlagAttribute("Allows a topic without a dead-letter queue, which discards rejected " +
+				"and exhausted messages. Defaults to `false`."),
 			"acknowledge_warnings": tfutil.WarningsAttribute(warnings...),
 			"paused":               tfutil.PausedAttribute(),
 			"manifest": schema.StringAttribute{

@@ -37,10 +37,8 @@ func RetryAttribute(description, delaysDescription string) schema.SingleNestedAt
 				Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(Duration)},
 				MarkdownDescription: delaysDescription,
 			},
-			"give_up_after": schema.StringAttribute{
-				Optional: true, Validators: DurationValidators(), MarkdownDescription: "The age at which a message is no longer " +
-					"retried, even if it has retries left. Defaults to no limit.",
-			},
+			"give_up_after": DurationAttribute("The age at which a message is no longer retried, even if it has retries " +
+				"left. Defaults to no limit."),
 			"jitter": schema.Float64Attribute{
 				Optional: true,
 				MarkdownDescription: fmt.Sprintf("The fraction by which each delay randomly varies up or down, "+

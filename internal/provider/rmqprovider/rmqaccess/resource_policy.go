@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/int64default"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringdefault"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -121,17 +120,11 @@ func (*policyResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 				MarkdownDescription: "The settings, such as `{ \"dead-letter-exchange\" = \"dlx\", \"max-length\" = " +
 					"10000 }`; types are kept. A plan shows drift in each key.",
 			},
-			"allow_message_loss": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Allows a change after which the broker discards messages, such as removing a " +
-					"dead-letter route, or setting a limit on a queue without one. Before you remove the resource, " +
-					"set it in an apply of its own. Defaults to `false`.",
-			},
-			"delete_non_empty": schema.BoolAttribute{
-				Optional: true, Computed: true, Default: booldefault.StaticBool(false),
-				MarkdownDescription: "Allows a change that removes stored messages, such as a length limit below a " +
-					"queue's depth. Before a destroy, set it in an apply of its own. Defaults to `false`.",
-			},
+			"allow_message_loss": tfutil.FlagAttribute("Allows a change after which the broker discards messages, such as " +
+				"removing a dead-letter route, or setting a limit on a queue without one. Before you remove the resource, set " +
+				"it in an apply of its own. Defaults to `false`."),
+			"delete_non_empty": tfutil.FlagAttribute("Allows a change that removes stored messages, such as a length limit " +
+				"below a queue's depth. Before a destroy, set it in an apply of its own. Defaults to `false`."),
 		},
 	}
 }
