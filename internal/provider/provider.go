@@ -76,8 +76,9 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 				Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
 			},
 			"consumer_group": schema.StringAttribute{
-				Optional:            true,
-				MarkdownDescription: "The default consumer group for resources. Only the `shove` convention has consumer groups.",
+				Optional: true,
+				MarkdownDescription: "The default consumer group for resources. It applies only under the `shove` " +
+					"convention, on RabbitMQ, Amazon SQS and Apache Kafka.",
 			},
 		},
 	}
