@@ -61,7 +61,7 @@ func (c *Consumer) work(worker int) {
 			current = t
 			outcome := c.handle(c.handlerCtx, t)
 			current = nil
-			if outcome.Kind() == redeliver.OutcomeAck && t.session.retryStore != nil {
+			if outcome.Kind() == redeliver.OutcomeAck && c.policy().BuffersAcks {
 				next = c.ackAndContinue(worker, t, outcome)
 			} else {
 				c.applyOutcome(worker, t, outcome)
@@ -70,7 +70,7 @@ func (c *Consumer) work(worker int) {
 	}
 }
 
-// ackAndContinue is a faster applyOutcome for an ack that cannot block. It returns the worker's next task, or nil.
+// ackAndContinue is a faster applyOutcome for an ack that is only buffered. It returns the worker's next task, or nil.
 func (c *Consumer) ackAndContinue(worker int, t *task, ack redeliver.Outcome) *task {
 	isSettled := c.settle(t, Action{Fate: FateAcked, Verb: VerbAck})
 	next, outageEnded := c.scheduler.finishSettled(worker, &ack)

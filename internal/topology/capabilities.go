@@ -10,6 +10,8 @@ type Capabilities struct {
 	// StoresRetryState is true if a failed message waits for its retry in the consumer, which stores the retry count
 	// and due time in the broker.
 	StoresRetryState bool
+	// BuffersAcks is true if an ack only joins a buffer, so a worker need not be counted as free while it acks.
+	BuffersAcks bool
 	// Partitioned is true if a queue consists of logs that one consumer each reads in order. Neither a requeue nor a
 	// smaller prefetch passes a message to another consumer.
 	Partitioned bool

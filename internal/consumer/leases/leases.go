@@ -8,8 +8,8 @@ import (
 	"io"
 	"iter"
 	"maps"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -27,8 +27,12 @@ type Lease[K comparable, M any] struct {
 	ReceivedAt, RenewedAt time.Time
 
 	// cancel ends the context of its handler; nil if none has run.
-	cancel context.CancelCauseFunc
+	cancel   context.CancelCauseFunc
+	hasEnded atomic.Bool
 }
+
+// HasEnded reports whether the delivery is settled or lost. It needs no lock.
+func (l *Lease[K, M]) HasEnded() bool { return l.hasEnded.Load() }
 
 // HasStarted reports whether a handler has had the message.
 func (l *Lease[K, M]) HasStarted() bool { return l.cancel != nil }
@@ -40,17 +44,17 @@ func (l *Lease[K, M]) Interrupt() {
 	}
 }
 
-// Table has the leases of one session. The caller holds its lock, except for [Table.Next] and [Table.Lease].
+// Table has the leases of one session. The caller holds its lock, except for [Table.Next], [Table.HasBuffered]
+// and [Table.Lease]. A delivery's Entry is its lease.
 type Table[K comparable, M any] struct {
 	sync.Mutex
 	// Changed wakes [Table.Next]. The session broadcasts after a delivery and at its end.
 	Changed sync.Cond
 
-	byTag map[uint64]*Lease[K, M]
 	byKey map[K]*Lease[K, M]
-	// arrivals[next:] are the leases that Next has not returned yet.
-	arrivals []*Lease[K, M]
-	next     int
+	// Next has not yet returned the leases in burst[next:] and in arrivals. Only its caller uses burst and next.
+	arrivals, burst []*Lease[K, M]
+	next            int
 	// lastTag is the tag of the newest lease.
 	lastTag uint64
 	window  consumer.Window
@@ -58,9 +62,7 @@ type Table[K comparable, M any] struct {
 
 // New makes a table whose prefetch window has this size.
 func New[K comparable, M any](size int) *Table[K, M] {
-	t := &Table[K, M]{
-		byTag: map[uint64]*Lease[K, M]{}, byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Capacity: size},
-	}
+	t := &Table[K, M]{byKey: map[K]*Lease[K, M]{}, window: consumer.Window{Capacity: size}}
 	t.Changed.L = t
 	return t
 }
@@ -69,35 +71,32 @@ func New[K comparable, M any](size int) *Table[K, M] {
 func (t *Table[K, M]) Admit(key K, data M, now time.Time) {
 	t.lastTag++
 	l := &Lease[K, M]{Key: key, Data: data, Tag: t.lastTag, ReceivedAt: now, RenewedAt: now}
-	t.byTag[l.Tag], t.byKey[key], t.arrivals = l, l, append(t.arrivals, l)
+	t.byKey[key], t.arrivals = l, append(t.arrivals, l)
 }
 
 // Forget ends a lease, and frees its place in the window.
 func (t *Table[K, M]) Forget(l *Lease[K, M]) {
-	delete(t.byTag, l.Tag)
+	l.hasEnded.Store(true)
 	delete(t.byKey, l.Key)
 }
-
-// ByTag returns a delivery's lease; nil if it has ended.
-func (t *Table[K, M]) ByTag(tag uint64) *Lease[K, M] { return t.byTag[tag] }
 
 // ByKey returns a message's lease; nil if it has none.
 func (t *Table[K, M]) ByKey(key K) *Lease[K, M] { return t.byKey[key] }
 
 // All yields the leases, which may be forgotten meanwhile.
-func (t *Table[K, M]) All() iter.Seq[*Lease[K, M]] { return maps.Values(t.byTag) }
+func (t *Table[K, M]) All() iter.Seq[*Lease[K, M]] { return maps.Values(t.byKey) }
 
 // Len counts the leases.
-func (t *Table[K, M]) Len() int { return len(t.byTag) }
+func (t *Table[K, M]) Len() int { return len(t.byKey) }
 
 // Resize sets the window.
 func (t *Table[K, M]) Resize(w consumer.Window) { t.window = w }
 
 // FreeCapacity returns how many more deliveries fit into the window.
-func (t *Table[K, M]) FreeCapacity() int { return t.window.Capacity + t.window.Held - len(t.byTag) }
+func (t *Table[K, M]) FreeCapacity() int { return t.window.Capacity + t.window.Held - len(t.byKey) }
 
 // Active counts the leases that a worker has or takes next.
-func (t *Table[K, M]) Active() int { return len(t.byTag) - t.window.Held }
+func (t *Table[K, M]) Active() int { return len(t.byKey) - t.window.Held }
 
 // Capacity is the size of the window without the extra places for messages that wait, such as for a retry.
 func (t *Table[K, M]) Capacity() int { return t.window.Capacity }
@@ -105,21 +104,24 @@ func (t *Table[K, M]) Capacity() int { return t.window.Capacity }
 // Next waits for the next delivery. It returns the cause if sessionCtx has ended. It returns io.EOF if no delivery is
 // left and isDrained reports that no more will come.
 func (t *Table[K, M]) Next(sessionCtx context.Context, isDrained func() bool) (*Lease[K, M], error) {
-	t.Lock()
-	defer t.Unlock()
-	for len(t.arrivals) == 0 && !isDrained() && sessionCtx.Err() == nil {
-		t.Changed.Wait()
+	if !t.HasBuffered() {
+		t.Lock()
+		defer t.Unlock()
+		for len(t.arrivals) == 0 && !isDrained() && sessionCtx.Err() == nil {
+			t.Changed.Wait()
+		}
+		if sessionCtx.Err() != nil || len(t.arrivals) == 0 {
+			return nil, cmp.Or(context.Cause(sessionCtx), io.EOF)
+		}
+		t.burst, t.arrivals, t.next = t.arrivals, t.burst[:0], 0
 	}
-	if sessionCtx.Err() != nil || len(t.arrivals) == 0 {
-		return nil, cmp.Or(context.Cause(sessionCtx), io.EOF)
-	}
-	l := t.arrivals[t.next]
-	t.arrivals[t.next], t.next = nil, t.next+1
-	if t.next > len(t.arrivals)/2 {
-		t.arrivals, t.next = slices.Delete(t.arrivals, 0, t.next), 0
-	}
+	l := t.burst[t.next]
+	t.burst[t.next], t.next = nil, t.next+1
 	return l, nil
 }
+
+// HasBuffered implements [consumer.Buffer].
+func (t *Table[K, M]) HasBuffered() bool { return t.next < len(t.burst) }
 
 // Lease is [consumer.Leaser.Lease] for a session that lasts as long as sessionCtx.
 func (t *Table[K, M]) Lease(
@@ -128,7 +130,7 @@ func (t *Table[K, M]) Lease(
 	ctx, cancel := context.WithCancelCause(ctx)
 	t.Lock()
 	defer t.Unlock()
-	if l := t.byTag[d.Tag]; l != nil && sessionCtx.Err() == nil {
+	if l := d.Entry.(*Lease[K, M]); !l.HasEnded() && sessionCtx.Err() == nil {
 		l.cancel = cancel
 	} else {
 		cancel(redeliver.ErrLeaseLost)

@@ -54,14 +54,14 @@ func TestLostLeaseCancelsItsHandler(t *testing.T) {
 	table := leases.New[string, struct{}](1)
 	table.Admit("a", struct{}{}, time.Time{})
 	l := table.ByKey("a")
-	running, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Tag: l.Tag})
+	running, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Entry: l})
 	defer release()
 	if running.Err() != nil || !l.HasStarted() {
 		t.Fatalf("started = %t: %v", l.HasStarted(), running.Err())
 	}
 	table.Forget(l)
 	l.Interrupt()
-	late, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Tag: l.Tag})
+	late, release := table.Lease(t.Context(), t.Context(), &consumer.Delivery{Entry: l})
 	defer release()
 	for _, ctx := range []context.Context{running, late} {
 		if err := context.Cause(ctx); !errors.Is(err, redeliver.ErrLeaseLost) {

@@ -2,7 +2,7 @@ package natstransport
 
 import (
 	"context"
-	"strconv"
+	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -50,26 +50,24 @@ func (s *session) lose(l *lease) {
 	l.Interrupt()
 }
 
-// validLease returns the lease of a tag; nil if it is lost. s.leases is locked.
-func (s *session) validLease(tag uint64) *lease {
-	l := s.leases.ByTag(tag)
-	if l != nil && time.Since(l.RenewedAt) >= s.ackWait() {
+// isLost reports whether a lease has ended, and ends it if its time is up. s.leases is locked.
+func (s *session) isLost(l *lease) bool {
+	if !l.HasEnded() && time.Since(l.RenewedAt) >= s.ackWait() {
 		s.lose(l)
-		return nil
 	}
-	return l
+	return l.HasEnded()
 }
 
 // renew sends a heartbeat for each lease that has used a third of its time. s.leases is locked.
 func (s *session) renew(now time.Time) {
 	for l := range s.leases.All() {
-		if now.Sub(l.RenewedAt) < s.ackWait()/3 || s.validLease(l.Tag) == nil {
+		if now.Sub(l.RenewedAt) < s.ackWait()/3 || s.isLost(l) {
 			continue
 		}
 		if l.Data.heartbeatSentAt.IsZero() {
 			l.Data.heartbeatSentAt = now
 		}
-		s.send(l.Data.msg.Reply, s.inbox+kindHeartbeat+strconv.FormatUint(l.Tag, 10), inProgress)
+		s.send(l.Data.msg.Reply, fmt.Sprintf("%s%s%d-%d", s.inbox, kindHeartbeat, l.Key, l.Tag), inProgress)
 	}
 }
 
@@ -82,5 +80,5 @@ func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Cont
 func (s *session) Lost(d *consumer.Delivery) bool {
 	s.leases.Lock()
 	defer s.leases.Unlock()
-	return s.validLease(d.Tag) == nil
+	return s.isLost(d.Entry.(*lease))
 }

@@ -52,6 +52,7 @@ type session struct {
 
 var (
 	_ consumer.Session           = (*session)(nil)
+	_ consumer.Buffer            = (*session)(nil)
 	_ consumer.Leaser            = (*session)(nil)
 	_ consumer.AckBatcher        = (*session)(nil)
 	_ consumer.RetentionReporter = (*session)(nil)
@@ -140,11 +141,14 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	m := l.Data.msg
 	*d = consumer.Delivery{
 		Message: MessageOf(m.Subject, m.Header, m.Data, time.Unix(0, l.Data.storedAt)), Count: l.Data.deliveries - 1,
-		Tag: l.Tag, Receipt: m.Reply, Received: l.ReceivedAt,
+		Tag: l.Tag, Receipt: m.Reply, Received: l.ReceivedAt, Entry: l,
 	}
 	d.Message.Redelivered = d.Count > 0
 	return nil
 }
+
+// HasBuffered implements consumer.Buffer.
+func (s *session) HasBuffered() bool { return s.leases.HasBuffered() }
 
 // Stop implements consumer.Session. The server drops the pull requests of an inbox that has no subscriber.
 func (s *session) Stop(ctx context.Context) error {

@@ -58,8 +58,8 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	if s.lifetime.Err() != nil {
 		return context.Cause(s.lifetime)
 	}
-	l := s.validLease(d.Tag)
-	if l == nil {
+	l := d.Entry.(*lease)
+	if s.isLost(l) {
 		return redeliver.ErrLeaseLost
 	}
 	s.settle(l, verb, after)
@@ -149,9 +149,11 @@ func (s *session) onConfirmation(m *nats.Msg) {
 		if s.stopped && len(s.unconfirmed) == 0 {
 			s.leases.Changed.Broadcast()
 		}
-	} else if number, ok := strings.CutPrefix(m.Subject, s.inbox+kindHeartbeat); ok {
-		tag, _ := strconv.ParseUint(number, 10, 64)
-		if l := s.leases.ByTag(tag); l != nil && !l.Data.heartbeatSentAt.IsZero() {
+	} else if numbers, ok := strings.CutPrefix(m.Subject, s.inbox+kindHeartbeat); ok {
+		var sequence int64
+		var tag uint64
+		_, _ = fmt.Sscanf(numbers, "%d-%d", &sequence, &tag) // renew wrote them
+		if l := s.leases.ByKey(sequence); l != nil && l.Tag == tag && !l.Data.heartbeatSentAt.IsZero() {
 			l.RenewedAt, l.Data.heartbeatSentAt = l.Data.heartbeatSentAt, time.Time{}
 		}
 	}

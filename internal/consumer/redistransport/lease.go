@@ -53,14 +53,6 @@ func (s *session) admit(entries []entry, requestedAt time.Time) {
 	}
 }
 
-// leaseOf returns the lease of a delivery; nil if it is lost. s.leases is locked.
-func (s *session) leaseOf(d *consumer.Delivery) *lease {
-	if s.lifetime.Err() != nil {
-		return nil
-	}
-	return s.leases.ByTag(d.Tag)
-}
-
 // forget ends a lease. s.leases is locked.
 func (s *session) forget(l *lease) {
 	s.leases.Forget(l)
@@ -69,7 +61,7 @@ func (s *session) forget(l *lease) {
 
 // lose ends a lease whose entry another consumer may have. s.leases is locked.
 func (s *session) lose(l *lease) {
-	if s.leases.ByTag(l.Tag) != nil {
+	if !l.HasEnded() {
 		s.forget(l)
 		s.b.leasesLost.Add(1)
 		l.Interrupt()
@@ -104,9 +96,7 @@ func (s *session) Lease(ctx context.Context, d *consumer.Delivery) (context.Cont
 	return s.leases.Lease(ctx, s.lifetime, d)
 }
 
-// Lost implements consumer.Leaser.
+// Lost implements consumer.Leaser. It needs no lock.
 func (s *session) Lost(d *consumer.Delivery) bool {
-	s.leases.Lock()
-	defer s.leases.Unlock()
-	return s.leaseOf(d) == nil
+	return d.Entry.(*lease).HasEnded() || s.lifetime.Err() != nil
 }

@@ -47,6 +47,7 @@ type session struct {
 
 var (
 	_ consumer.Session    = (*session)(nil)
+	_ consumer.Buffer     = (*session)(nil)
 	_ consumer.Leaser     = (*session)(nil)
 	_ consumer.AckBatcher = (*session)(nil)
 )
@@ -93,11 +94,14 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 	*d = consumer.Delivery{
 		Message: MessageOf(l.Key, s.b.queue.Redis.BodyField, l.Data.fields), Count: l.Data.count - 1, Tag: l.Tag,
-		Receipt: l.Key, Received: l.ReceivedAt,
+		Receipt: l.Key, Received: l.ReceivedAt, Entry: l,
 	}
 	d.Message.Redelivered = d.Count > 0
 	return nil
 }
+
+// HasBuffered implements consumer.Buffer.
+func (s *session) HasBuffered() bool { return s.leases.HasBuffered() }
 
 // MessageOf converts an entry to a handler's message.
 func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {

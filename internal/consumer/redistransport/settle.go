@@ -63,7 +63,7 @@ func (x settlement) action() any {
 
 // Settle implements consumer.Session. It queues the settlement for the next turn (iteration) of the session's loop.
 func (s *session) Settle(d *consumer.Delivery, engineVerb consumer.Verb, after time.Duration) error {
-	x := settlement{verb: verbAck}
+	x := settlement{lease: d.Entry.(*lease), verb: verbAck}
 	if engineVerb != consumer.VerbAck {
 		x.verb, x.due = verbRetry, time.Now().Add(after)
 	}
@@ -71,8 +71,7 @@ func (s *session) Settle(d *consumer.Delivery, engineVerb consumer.Verb, after t
 		x.verb = verbHandBack
 	}
 	s.leases.Lock()
-	x.lease = s.leaseOf(d)
-	if x.lease == nil {
+	if s.Lost(d) {
 		s.leases.Unlock()
 		return cmp.Or(context.Cause(s.lifetime), redeliver.ErrLeaseLost)
 	}

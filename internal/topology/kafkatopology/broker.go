@@ -38,7 +38,7 @@ func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, 
 
 func capabilities(_ topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
-		StoresRetryState: true, Partitioned: true, HasTombstones: true, DiscardByAck: true,
+		StoresRetryState: true, Partitioned: true, HasTombstones: true, DiscardByAck: true, BuffersAcks: true,
 		NativeOrderKey: true, StopKeepsOrder: true, MaxUnacked: MaxDelay,
 	}
 	if role == topology.RoleWork {

@@ -35,7 +35,7 @@ func queueNames(n topology.Names, _ topology.NameOptions) (topology.QueueNames, 
 func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities {
 	c := topology.Capabilities{
 		Counts: topology.CountsDeliveries, DelayStep: time.Millisecond, Defers: topology.DefersInConsumer,
-		DiscardByAck: true, HasRoutingKeys: true,
+		DiscardByAck: true, BuffersAcks: true, HasRoutingKeys: true,
 		MaxUnacked: MaxDelay,
 	}
 	if role == topology.RoleWork {
