@@ -238,7 +238,7 @@ bench-all: ## everything in docs/performance.md, in about an hour; rewrites benc
 .PHONY: bench
 bench: withbroker ## consumer and publisher beside bare amqp091-go loops and Watermill, in 5 minutes; LONG=1: an hour, and bench/results.json
 	@go build -C bench -o ../bin/bench .
-	bin/withbroker -version $(RABBITMQ) -- bin/bench $(if $(LONG),-runs 15 -messages 200000 -o bench/results.json) $(BENCHFLAGS)
+	bin/withbroker -version $(RABBITMQ) -- bin/bench $(if $(LONG),-runs 15 -o bench/results.json) $(BENCHFLAGS)
 
 .PHONY: bench-provider
 bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; LONG=1: 1,000, 80 minutes, and bench/provider.json
