@@ -1,8 +1,7 @@
 package memory
 
 import (
-	"cmp"
-	"slices"
+	"container/heap"
 	"sync"
 	"time"
 )
@@ -11,7 +10,7 @@ import (
 type clock struct {
 	mu     sync.Mutex
 	now    time.Time
-	events []*event // sorted by compareEvents
+	events eventHeap
 	// sequence is the latest event's sequence number. Events that are due at the same time fire in that order.
 	sequence uint64
 	// isRealTime is true if the clock delegates to package time, which a test may have replaced with testing/synctest.
@@ -25,10 +24,8 @@ type event struct {
 	at       time.Time
 	sequence uint64
 	fire     func()
-}
-
-func compareEvents(a, b *event) int {
-	return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.sequence, b.sequence))
+	// index is the event's place in the heap, -1 when it is no longer there.
+	index int
 }
 
 func (c *clock) Now() time.Time {
@@ -44,14 +41,13 @@ func (c *clock) Now() time.Time {
 func (c *clock) at(at time.Time, fire func()) *event {
 	if c.isRealTime && !c.takesTurns() {
 		time.AfterFunc(time.Until(at), fire)
-		return &event{}
+		return &event{index: -1}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sequence++
 	e := &event{at: at, sequence: c.sequence, fire: fire}
-	i, _ := slices.BinarySearchFunc(c.events, e, compareEvents)
-	c.events = slices.Insert(c.events, i, e)
+	heap.Push(&c.events, e)
 	select {
 	case c.scheduled <- struct{}{}:
 	default:
@@ -63,11 +59,11 @@ func (c *clock) at(at time.Time, fire func()) *event {
 func (c *clock) cancel(e *event) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	i, isPending := slices.BinarySearchFunc(c.events, e, compareEvents)
-	if isPending {
-		c.events = slices.Delete(c.events, i, i+1)
+	if e == nil || e.index < 0 {
+		return false
 	}
-	return isPending
+	heap.Remove(&c.events, e.index)
+	return true
 }
 
 // step moves the clock to the next event and fires it. If no event is due by limit, it moves the clock to limit and
@@ -81,8 +77,7 @@ func (c *clock) step(limit time.Time) bool {
 		c.mu.Unlock()
 		return false
 	}
-	e := c.events[0]
-	c.events[0], c.events = nil, c.events[1:]
+	e := heap.Pop(&c.events).(*event)
 	if e.at.After(c.now) {
 		c.now = e.at
 	}
@@ -105,4 +100,37 @@ func (c *clock) next() (at time.Time, ok bool) {
 func (c *clock) AfterFunc(d time.Duration, f func()) (stop func() bool) {
 	e := c.at(c.Now().Add(d), f)
 	return func() bool { return c.cancel(e) }
+}
+
+// eventHeap orders events; it implements heap.Interface.
+type eventHeap []*event
+
+func (h eventHeap) Len() int { return len(h) }
+func (h eventHeap) Less(i, j int) bool {
+	if h[i].at.Equal(h[j].at) {
+		return h[i].sequence < h[j].sequence
+	}
+	return h[i].at.Before(h[j].at)
+}
+
+func (h eventHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = i, j
+}
+
+// Push implements heap.Interface.
+func (h *eventHeap) Push(x any) {
+	e := x.(*event)
+	e.index = len(*h)
+	*h = append(*h, e)
+}
+
+// Pop implements heap.Interface.
+func (h *eventHeap) Pop() any {
+	old := *h
+	e := old[len(old)-1]
+	old[len(old)-1] = nil
+	*h = old[:len(old)-1]
+	e.index = -1
+	return e
 }
