@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -51,7 +50,7 @@ func warnOfGap(m *holdLadderModel, queues []rmqtopology.Queue, refs []rmqtopolog
 	diags.AddWarning(fmt.Sprintf("Hold queue %q is not imported", skippedQueues[0]),
 		fmt.Sprintf("In vhost %q topic %q has more hold queues after a gap in the ladder: %s. The delay of the missing queue is unknown. "+
 			"Import with this id, replacing %s with that delay, and the next apply creates the queue:\n  %s", id.VHost,
-			id.Topic, rmqplan.QuoteNames(skippedQueues), missingDelay,
+			id.Topic, topology.QuotedList(skippedQueues), missingDelay,
 			m.idOf(id.Topic).WithParam("delays", strings.Join(delays, ","))))
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
@@ -52,7 +53,7 @@ func deleteTarget(
 	if errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, leaveIfUsedKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", inUseErr.Queue),
 			rmqchange.LeftInPlaceDetail(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue),
-				rmqplan.QuoteNames(inUseErr.Sources)))
+				topology.QuotedList(inUseErr.Sources)))
 		rt.DeleteLater(inUseErr.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)

@@ -61,7 +61,7 @@ func CheckNeededBinding(vhost string, b rmqtopology.Binding, queues []string) Fi
 	}
 	return Findings{newWarning(fmt.Sprintf("Dead letters need a binding of %q", b.Destination),
 		fmt.Sprintf("In vhost %q these queues dead-letter through a binding that this plan removes: %s.\n%s\n"+
-			"The binding stays until they no longer need it.", vhost, QuoteNames(queues),
+			"The binding stays until they no longer need it.", vhost, topology.QuotedList(queues),
 			ListBindings([]rmqtopology.Binding{b})))}
 }
 
@@ -74,7 +74,7 @@ func CheckDuplicates(vhost string, b rmqtopology.Binding, receivers []string, is
 	return Findings{newWarning(fmt.Sprintf("Queue %q will get duplicates", b.Destination),
 		fmt.Sprintf("In vhost %q exchange %q also routes the key %q to %s, so each message is delivered twice. "+
 			"Use another key. To change a delay or a name, edit the existing resource instead of adding one.",
-			vhost, b.Source, b.RoutingKey, QuoteNames(receivers)))}
+			vhost, b.Source, b.RoutingKey, topology.QuotedList(receivers)))}
 }
 
 // TakeOver returns the bindings that a [Rename] copies to the new exchange, and the steps that remove copies. The

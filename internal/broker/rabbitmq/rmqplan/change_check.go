@@ -145,5 +145,5 @@ func CheckStranded(vhost string, s Step, sources []Source, pending []Step) Findi
 	return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be migrated", s.From),
 		fmt.Sprintf("In vhost %q these queues return messages to it by name, and would not follow it to %q: %s. Change "+
 			"them in the same apply and let the topic depend on them, or first route them through an exchange.",
-			vhost, s.To, QuoteNames(unchanged)))}
+			vhost, s.To, topology.QuotedList(unchanged)))}
 }

@@ -2,8 +2,6 @@ package rmqplan
 
 import (
 	"slices"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Finding is a reason to refuse a plan, or a warning.
@@ -82,6 +80,3 @@ const (
 	// WarningRoute accepts a dead-letter route that the provider cannot verify but the user knows to work.
 	WarningRoute = "dead_letter_route"
 )
-
-// QuoteNames quotes names and joins them with commas.
-func QuoteNames(names []string) string { return topology.QuotedList(names) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
@@ -148,7 +149,7 @@ func CheckUncountable(vhost string, queues []string, reason string, isReadOnly b
 		fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
 			"other objects. %s. To accept the loss of any messages, set delete_non_empty = true without "+
 			"on_argument_change = %q; before a destroy, apply that setting first.",
-			QuoteNames(queues), vhost, reason, OnChangeMigrate))}
+			topology.QuotedList(queues), vhost, reason, OnChangeMigrate))}
 }
 
 // Target is a queue that a plan destroys, and to which other queues may dead-letter.
@@ -166,7 +167,7 @@ type Target struct {
 func (t Target) Check() (found Findings, mayLeave bool) {
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", t.Queue)
 	detail := fmt.Sprintf("In vhost %q this plan destroys queue %q, but these queues dead-letter to it: %s. ",
-		t.VHost, t.Queue, QuoteNames(t.Sources))
+		t.VHost, t.Queue, topology.QuotedList(t.Sources))
 	switch {
 	case t.BlocksDestroy:
 		return Findings{newRefusal(summary, detail+"Delete or change them first. To lose their dead letters, apply "+

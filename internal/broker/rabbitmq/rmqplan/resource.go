@@ -120,7 +120,7 @@ func (r Resource) checkExisting(f Facts) Findings {
 	default:
 		return Findings{newWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
 			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and "+
-				"consumers, and creates any missing objects.", QuoteNames(names), r.VHost))}
+				"consumers, and creates any missing objects.", topology.QuotedList(names), r.VHost))}
 	}
 }
 

@@ -83,7 +83,7 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 func CheckTopicSources(vhost, queue, action string, sources []string, depths []Depth) Finding {
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", queue)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
-		"Their dead letters are lost while it does not exist. ", vhost, action, queue, QuoteNames(sources))
+		"Their dead letters are lost while it does not exist. ", vhost, action, queue, topology.QuotedList(sources))
 	if slices.ContainsFunc(depths, func(d Depth) bool { return d.Known }) {
 		return newRefusal(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail,
 			ListDepths(depths)))

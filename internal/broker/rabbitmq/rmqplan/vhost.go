@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -81,9 +82,9 @@ func NameQueues(names []string) string {
 	const maxListed = 10
 	switch {
 	case len(names) == 1:
-		return "the queue " + QuoteNames(names)
+		return "the queue " + topology.QuotedList(names)
 	case len(names) > maxListed:
-		return fmt.Sprintf("%d queues, among them %s", len(names), QuoteNames(names[:maxListed]))
+		return fmt.Sprintf("%d queues, among them %s", len(names), topology.QuotedList(names[:maxListed]))
 	}
-	return "the queues " + QuoteNames(names)
+	return "the queues " + topology.QuotedList(names)
 }
