@@ -28,6 +28,7 @@ type Difference struct {
 	// Key is the argument's name, or one of rmqtopology's KeyDurable, KeyAutoDelete and KeyExclusive.
 	Key string
 	// Want is the computed value and Live is the broker's value, in the form of [CanonicalJSON]; "" is absent.
+	// An SQS attribute is plain text.
 	Want, Live string
 	// Meaning says whether the difference matters.
 	Meaning Meaning

@@ -162,7 +162,8 @@ func TestDiffSQSAttributes(t *testing.T) {
 		var keys, texts []string
 		for _, d := range diffs {
 			keys, texts = append(keys, d.Key), append(texts, d.Explanation)
-			if d.Want == d.Have || d.Explanation == "" || strings.ContainsAny(d.Explanation, "{}") && !strings.Contains(d.Explanation, `{"`) {
+			if d.Want == d.Live || d.Explanation == "" ||
+				strings.ContainsAny(d.Explanation, "{}") && !strings.Contains(d.Explanation, `{"`) {
 				t.Errorf("%s: %+v", name, d)
 			}
 		}

@@ -150,40 +150,28 @@ func sortedSet(list []any) []any {
 	return slices.CompactFunc(sorted, func(a, b any) bool { return topology.CanonicalValue(a) == topology.CanonicalValue(b) })
 }
 
-// Difference is an attribute whose live value differs from the desired value.
-type Difference struct {
-	// Key is the attribute's name.
-	Key string
-	// Want and Have are in the form of [Attributes.Managed]; "" means unset.
-	Want, Have string
-	// Explanation says in one sentence what the difference means for messages.
-	Explanation string
-}
-
-// String writes the difference on one line, for logs and diagnostics.
-func (d Difference) String() string {
-	return topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Explanation: d.Explanation}.String()
-}
-
 // DiffAttributes compares desired and live attributes in canonical form, and returns the differences sorted by name. It
 // ignores unmanaged attributes, and uses AWS's default for absent attributes. The access policy and the redrive-allow
 // policy are compared only if the map want has an entry for them, which may be "", because other tools attach such
 // policies.
-func DiffAttributes(want, have Attributes) []Difference {
+func DiffAttributes(want, have Attributes) []topology.Difference {
 	wanted, live := want.ManagedOn(have), have.Managed()
 	for _, name := range []string{AttrPolicy, AttrRedriveAllowPolicy} {
 		if _, managed := want[name]; !managed {
 			delete(live, name)
 		}
 	}
-	var out []Difference
+	var out []topology.Difference
 	for _, name := range slices.Sorted(maps.Keys(defaults)) {
 		if wanted[name] == live[name] || (slices.Contains(fifoOnly, name) || name == AttrKMSReuse) && (wanted[name] == "" || live[name] == "") {
 			// Skip equal values. Also skip a FIFO or KMS reuse attribute that one side lacks, because the difference in
 			// the queue type or the KMS key already covers it.
 			continue
 		}
-		out = append(out, Difference{Key: name, Want: wanted[name], Have: live[name], Explanation: explain(name, wanted[name], live[name])})
+		out = append(out, topology.Difference{
+			Key: name, Want: wanted[name], Live: live[name], Meaning: topology.ChangesBehaviour,
+			Explanation: explain(name, wanted[name], live[name]),
+		})
 	}
 	return out
 }

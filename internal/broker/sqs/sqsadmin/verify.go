@@ -100,14 +100,10 @@ func removeAcceptableDifferences(o *verify.Object) (warnings []string) {
 
 // workDifferences compares the work queue's attributes. A manifest has all of them except the access policy.
 func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
-	var out []topology.Difference
 	want = maps.Clone(want)
 	// Expect no redrive allow policy. The key is added here, because a manifest omits unset attributes.
 	want[sqstopology.AttrRedriveAllowPolicy] = ""
-	for _, d := range sqstopology.DiffAttributes(want, have) {
-		out = append(out, topology.Difference{Key: d.Key, Want: d.Want, Live: d.Have, Meaning: topology.ChangesBehaviour, Explanation: d.Explanation})
-	}
-	return out
+	return sqstopology.DiffAttributes(want, have)
 }
 
 // failureQueueDifferences checks a dead-letter or parked queue, whose attributes are not in the manifest. It checks the
