@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -17,10 +18,14 @@ const nodeTries = 3
 // errNoAnswer ends a run before its first message, because its node cannot count the queue.
 var errNoAnswer = errors.New("the messages cannot be counted")
 
-// throughAnyNode repeats a run on a new connection while it ends with errNoAnswer.
+// throughAnyNode repeats a run on a new connection while it ends with errNoAnswer. It keeps each try's warnings.
 func throughAnyNode(run func() (transfer.Report, error)) (r transfer.Report, err error) {
 	for range nodeTries {
-		if r, err = run(); !errors.Is(err, errNoAnswer) {
+		earlier := r.Warnings
+		r, err = run()
+		isRepeated := func(warning string) bool { return slices.Contains(r.Warnings, warning) }
+		r.Warnings = append(slices.DeleteFunc(earlier, isRepeated), r.Warnings...)
+		if !errors.Is(err, errNoAnswer) || r.Lost > 0 {
 			break
 		}
 	}
@@ -91,7 +96,8 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	case isFound:
 		amqp.Empty(0).Record(&d)
 		m.keepUnread(&d)
-		return errStale
+		return fmt.Errorf("%w, because queue %q seems empty through %s but delivers a message: run again",
+			errNoAnswer, s.queue, s.conn.Address)
 	case amqp.ReplyCode(err) != 0: // a stream has no basic.get, and a count needs no read permission
 		return nil
 	}

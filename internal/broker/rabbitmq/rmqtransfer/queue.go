@@ -77,7 +77,7 @@ func (q Queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	}
 	o.Selection = s
 	r, err := transfer.Report{}, errStale
-	for errors.Is(err, errStale) && r.Lost == 0 {
+	for errors.Is(err, errStale) {
 		r, err = throughAnyNode(func() (transfer.Report, error) {
 			return move(ctx, o, &guard{Queue: q, acceptLoss: to.AcceptLoss, foundEarlier: r.Found})
 		})
