@@ -39,14 +39,19 @@ func (s *source) ask(ctx context.Context, request func() error) error {
 	if !stop() {
 		return interruptedError(ctx)
 	}
-	switch amqp.ReplyCode(err) {
-	case amqp091.NotFound, amqp091.AccessRefused, amqp091.ResourceLocked, amqp091.NotImplemented:
-	default:
-		if err != nil {
-			return s.leaveNode()
-		}
+	if isNoAnswer(err) {
+		return s.leaveNode()
 	}
 	return err
+}
+
+// isNoAnswer reports whether a request failed in a way that another node may not repeat.
+func isNoAnswer(err error) bool {
+	switch amqp.ReplyCode(err) {
+	case amqp091.NotFound, amqp091.AccessRefused, amqp091.ResourceLocked, amqp091.NotImplemented:
+		return false
+	}
+	return err != nil
 }
 
 func (s *source) leaveNode() error {

@@ -112,6 +112,9 @@ func (q Queue) purge(ctx context.Context) (transfer.Report, error) {
 		r.Moved, err = s.ch.QueuePurge(s.queue, false)
 		return err
 	})
+	if r.Found+r.Consumers == 0 && isNoAnswer(err) { // a node that reaches no leader counts nothing
+		return r, s.leaveNode()
+	}
 	if err != nil {
 		return r, fmt.Errorf("purging queue %q: %w", s.queue, err)
 	}
