@@ -61,7 +61,8 @@ func (c *Consumer) work(worker int) {
 			current = t
 			outcome := c.handle(c.handlerCtx, t)
 			current = nil
-			if outcome.Kind() == redeliver.OutcomeAck && c.policy().BuffersAcks {
+			// Under a rate limit the window shrinks when a task ends. An ack before that would fetch a message too many.
+			if outcome.Kind() == redeliver.OutcomeAck && c.policy().BuffersAcks && c.cfg.RateLimit == 0 {
 				next = c.ackAndContinue(worker, t, outcome)
 			} else {
 				c.applyOutcome(worker, t, outcome)
