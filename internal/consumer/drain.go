@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -164,9 +165,5 @@ func (s *strandedSet) remove(t *task) {
 func (s *strandedSet) list() []redeliver.Stranded {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := make([]redeliver.Stranded, 0, len(s.set))
-	for _, x := range s.set {
-		list = append(list, x)
-	}
-	return list
+	return slices.Collect(maps.Values(s.set))
 }

@@ -81,12 +81,7 @@ func (m *member) add(src source) { m.sources[src.topic], m.topicNames[src.id] = 
 func (m *member) topics() []string { return slices.Sorted(maps.Keys(m.sources)) }
 
 // nameOf returns the name of a topic in a response. Newer versions have only its id.
-func (m *member) nameOf(name string, id [16]byte) string {
-	if name == "" {
-		return m.topicNames[id]
-	}
-	return name
-}
+func (m *member) nameOf(name string, id [16]byte) string { return cmp.Or(name, m.topicNames[id]) }
 
 // join starts the client. serverSide says that the application has chosen KIP-848.
 func (m *member) join(seeds []string, serverSide bool) error {

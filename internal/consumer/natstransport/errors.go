@@ -21,11 +21,10 @@ func (e settingsError) Error() string { return strings.Join(e, "; ") }
 
 // kindOf classifies an error as a kind of [redeliver.BindError].
 func kindOf(err error) error {
-	_, isDenied := errors.AsType[*natsapi.PermissionError](err)
 	_, isRefused := errors.AsType[*jetstream.APIError](err)
 	_, isUnsafe := errors.AsType[settingsError](err)
 	switch {
-	case isDenied:
+	case natsapi.IsDenied(err):
 		return redeliver.ErrPermission
 	case natsapi.IsMissing(err):
 		return redeliver.ErrQueueNotFound

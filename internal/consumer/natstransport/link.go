@@ -87,11 +87,10 @@ func (l *link) publish(ctx context.Context, stream string, msg *nats.Msg) error 
 		return err
 	}
 	reply, err := conn.Send(ctx, msg)
-	_, isDenied := errors.AsType[*natsapi.PermissionError](err)
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return l.whyUnanswered(ctx, conn, stream, msg.Subject)
-	case isDenied, isInvalid(err):
+	case natsapi.IsDenied(err), isInvalid(err):
 		return err
 	case err != nil:
 		return fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, err)

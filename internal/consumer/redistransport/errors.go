@@ -26,10 +26,7 @@ func noGroupError(name string) error {
 }
 
 // isReply reports whether the server answered with an error.
-func isReply(err error) bool {
-	_, ok := errors.AsType[redis.Error](err)
-	return ok
-}
+func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
 
 // kindOf classifies an error as a kind of [redeliver.BindError].
 func kindOf(err error) error {

@@ -1,6 +1,7 @@
 package rmqtransport
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"sync"
@@ -142,10 +143,7 @@ func (a *ackBatcher) ack(d *consumer.Delivery) error {
 	a.mu.Lock()
 	if a.closed || a.flushErr != nil {
 		defer a.mu.Unlock()
-		if a.flushErr != nil {
-			return a.flushErr
-		}
-		return errAcksClosed
+		return cmp.Or(a.flushErr, errAcksClosed)
 	}
 	a.forget(d)
 	a.freshTags = append(a.freshTags, d.Tag)

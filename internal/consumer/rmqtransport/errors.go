@@ -1,6 +1,7 @@
 package rmqtransport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,10 +28,6 @@ func (b *Broker) bindError(kind error, address, advice string, err error) *redel
 
 // dialError says why connecting failed.
 func (b *Broker) dialError(address string, err error) error {
-	var (
-		tlsFileErr     *tlsconfig.Error
-		credentialsErr *amqp.CredentialsError
-	)
 	switch cause := connerr.Of(err); {
 	case errors.Is(err, context.Canceled):
 		// Return no BindError, because a cancellation says nothing about the broker.
@@ -52,9 +49,9 @@ func (b *Broker) dialError(address string, err error) error {
 		return b.bindError(redeliver.ErrVHost, address,
 			fmt.Sprintf("the vhost must exist and the user must have permissions in it; the manifest says vhost %q, "+
 				"so check that the URL points to the broker where Terraform created it", b.cfg.VHost), serverReply(err))
-	case errors.As(err, &credentialsErr):
+	case errors.As(err, new(*amqp.CredentialsError)):
 		return b.bindError(redeliver.ErrCredentials, address, "Config.Credentials returned an error", err)
-	case errors.As(err, &tlsFileErr):
+	case errors.As(err, new(*tlsconfig.Error)):
 		return b.bindError(redeliver.ErrUnreachable, address, "fix the file, or the URL parameter that names it "+
 			"(cacertfile, certfile, keyfile)", err)
 	case cause == connerr.TimedOut:
@@ -119,10 +116,6 @@ func (b *Broker) subscribeError(address string, err error) error {
 
 // publishError says that a target's exchange is missing, or the permission to write to it.
 func (b *Broker) publishError(target *topology.ManifestTarget, err error) error {
-	name := target.Exchange
-	if name == "" {
-		name = "amq.default"
-	}
 	var e *redeliver.BindError
 	if errors.Is(err, amqp.ErrNoExchange) {
 		e = b.bindError(redeliver.ErrExchangeNotFound, b.nodes.Address(), fmt.Sprintf(
@@ -133,7 +126,7 @@ func (b *Broker) publishError(target *topology.ManifestTarget, err error) error 
 			"grant the user write permission on the exchange, because messages are published to %q through it "+
 				"(the provider function build_permissions gives the expressions for the role consumer)", target.Name), err)
 	}
-	e.Exchange = name
+	e.Exchange = cmp.Or(target.Exchange, "amq.default")
 	return e
 }
 

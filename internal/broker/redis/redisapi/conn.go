@@ -86,9 +86,7 @@ func (cfg Config) Options() (*redis.Options, error) {
 	o.MaxRetries, o.DialerRetries, o.DisableIdentity, o.ContextTimeoutEnabled, o.Protocol = -1, 1, true, true, 2
 	o.PoolSize = cmp.Or(o.PoolSize, cfg.PoolSize)
 	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, cfg.PipelinePoolSize)
-	if o.ReadTimeout == 0 {
-		o.ReadTimeout = RequestTimeout
-	}
+	o.ReadTimeout = cmp.Or(o.ReadTimeout, RequestTimeout)
 	return o, nil
 }
 

@@ -12,7 +12,4 @@ func IsStarting(err error) bool {
 		redis.IsNoReplicasError(err) || errors.Is(err, errNoMaster) && !isReply(err)
 }
 
-func isReply(err error) bool {
-	_, ok := errors.AsType[redis.Error](err)
-	return ok
-}
+func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
