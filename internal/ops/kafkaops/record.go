@@ -110,7 +110,10 @@ func exportRecord(r *kgo.Record) jsonl.Record {
 
 // importRecord is the reverse of exportRecord, for the fields that a producer can set.
 func importRecord(r *jsonl.Record) (*kgo.Record, error) {
-	err := r.Check(kafkatopology.Name, "Kafka",
+	if r.Broker != kafkatopology.Name {
+		return nil, r.WrongBrokerError(kafkatopology.Name, "Kafka")
+	}
+	err := r.CheckProperties("Kafka",
 		propertyTopic, propertyPartition, propertyOffset, propertyTimestamp, propertyKey, propertyTombstone, propertyOrder)
 	if err != nil {
 		return nil, err

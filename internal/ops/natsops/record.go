@@ -59,8 +59,10 @@ func recordOf(m *natstransfer.Message) jsonl.Record {
 
 // importRecord is the reverse of recordOf, for the fields that a publisher can set.
 func importRecord(r *jsonl.Record) (*natstransfer.Message, error) {
-	err := r.Check(natstopology.Name, "NATS", propertyStream, propertySequence, propertySubject, propertyTime)
-	if err != nil {
+	if r.Broker != natstopology.Name {
+		return nil, r.WrongBrokerError(natstopology.Name, "NATS")
+	}
+	if err := r.CheckProperties("NATS", propertyStream, propertySequence, propertySubject, propertyTime); err != nil {
 		return nil, err
 	}
 	m := &natstransfer.Message{Header: make(nats.Header, len(r.Headers)), Data: r.Body}

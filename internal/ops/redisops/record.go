@@ -71,7 +71,10 @@ func recordOf(q topology.RedisQueue, e *redistransfer.Entry) jsonl.Record {
 // entryOf is the reverse of recordOf, with the headers in the order of their names. If the record names no field for
 // the body, the parameter bodyField supplies that name.
 func entryOf(r *jsonl.Record, bodyField string) (*redistransfer.Entry, error) {
-	if err := r.Check(redistopology.Name, "Redis", propertyStream, propertyID, propertyBodyField); err != nil {
+	if r.Broker != redistopology.Name {
+		return nil, r.WrongBrokerError(redistopology.Name, "Redis")
+	}
+	if err := r.CheckProperties("Redis", propertyStream, propertyID, propertyBodyField); err != nil {
 		return nil, err
 	}
 	e := &redistransfer.Entry{ID: r.Properties[propertyID]}

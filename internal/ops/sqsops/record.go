@@ -62,7 +62,7 @@ func entryOf(r *jsonl.Record) (entry, error) {
 	e := entry{MessageBody: new(string(r.Body)), MessageAttributes: map[string]types.MessageAttributeValue{}}
 	switch {
 	case r.Broker != string(sqstopology.Name):
-		return e, r.WrongBrokerError(sqstopology.Name, "Amazon SQS")
+		return e, fmt.Errorf(`"broker" is %.40q: only messages with "broker": %q can be imported to Amazon SQS`, r.Broker, sqstopology.Name)
 	case !utf8.Valid(r.Body) || !validText.Match(r.Body):
 		return e, errors.New("the body is empty, binary or has control characters: SQS accepts only text")
 	case len(r.Headers) > sqsapi.AttributesMax:

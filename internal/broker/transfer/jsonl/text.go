@@ -44,11 +44,8 @@ func (r *Record) WrongBrokerError(broker, displayName string) error {
 		r.Broker, broker, displayName)
 }
 
-// Check refuses a record of another kind of broker, and a property that the broker does not have.
-func (r *Record) Check(broker, displayName string, properties ...string) error {
-	if r.Broker != broker {
-		return r.WrongBrokerError(broker, displayName)
-	}
+// CheckProperties refuses a property that a broker does not have.
+func (r *Record) CheckProperties(displayName string, properties ...string) error {
 	for name := range r.Properties {
 		if !slices.Contains(properties, name) {
 			return fmt.Errorf("property %.60q does not exist on %s: correct the name, or make it a header", name, displayName)
