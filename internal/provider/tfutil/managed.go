@@ -30,7 +30,8 @@ func (t ResourceType) IdentitySchema(
 	resp.IdentitySchema = t.Identity.Schema()
 }
 
-func (t ResourceType) identityForm() IdentityForm { return t.Identity }
+// IdentityForm implements [ManagedResource].
+func (t ResourceType) IdentityForm() IdentityForm { return t.Identity }
 
 // ManagedResource is a resource that can be imported, listed, and moved in from another provider.
 type ManagedResource interface {
@@ -39,7 +40,7 @@ type ManagedResource interface {
 	resource.ResourceWithIdentity
 	resource.ResourceWithImportState
 	resource.ResourceWithMoveState
-	identityForm() IdentityForm
+	IdentityForm() IdentityForm
 }
 
 // Listed is an object that a list resource has found.
@@ -57,7 +58,7 @@ func ListResults(
 		for i, o := range objects {
 			result := req.NewListResult(ctx)
 			result.DisplayName = o.DisplayName
-			managed.identityForm().SetIdentityFromID(ctx, o.ImportID, result.Identity, &result.Diagnostics)
+			managed.IdentityForm().SetIdentityFromID(ctx, o.ImportID, result.Identity, &result.Diagnostics)
 			if req.IncludeResource {
 				includeResource(ctx, managed, o.ImportID, &result)
 			}
