@@ -163,7 +163,7 @@ func TestUIRetriesOfThreeReplicas(t *testing.T) {
 	page.shows("Scanned 12 of 12 messages")
 	page.click(".groups th:nth-child(2) button")
 	page.click(".groups th:nth-child(2) button")
-	page.has(".groups td.wide", "the card was declined")
+	page.has(".groups td.wide", "HTTP 500 Internal Server Error: the card was declined")
 	page.click(".groups td button")
 	page.shows("A replica reports no bodies")
 	page.click("#copy-link")
