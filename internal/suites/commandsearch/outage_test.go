@@ -93,7 +93,7 @@ func TestAnAlarmIsReportedAndOutlasted(t *testing.T) {
 	vhost := r.manifest().VHost
 	ch := rmqtest.Channel(t, b, vhost)
 	_, err := ch.QueueDeclare("late", true, false, false, false,
-		amqp091.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
+		amqp091.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": r.manifest().DeadLetter.Name})
 	testkit.Must(t, err)
 	rmqtest.Publish(t, b, vhost, "", "late", amqp091.Publishing{})
 	late, _, err := ch.Get("late", false)
