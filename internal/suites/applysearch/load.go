@@ -69,8 +69,11 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) {
 	s.awaitConsumers(ctx, beforeApply, s.routes)
 }
 
+// stopAndDrain waits for every sent message. An empty queue is not enough: the broker requeues a cancelled consumer's
+// last delivery a moment later.
 func (s *stepRun) stopAndDrain(ctx context.Context, deployments ...Deployment) error {
-	return errors.Join(s.stopLoad(), s.drain(ctx, func() bool { return true }, deployments...))
+	isComplete := func() bool { return s.ledger.isComplete(s.expect(s.old)) }
+	return errors.Join(s.stopLoad(), s.drain(ctx, isComplete, deployments...))
 }
 
 // drain empties the queues and records their messages as found in s.ledger, the list of sent messages. It ends when no
