@@ -3,7 +3,8 @@
 //	gotest RESULTS [ARG]...   runs go test with the arguments, and appends "pass|fail|skip PACKAGE TEST TIME" to RESULTS
 //	gotest RESULTS            prints the failed tests in RESULTS, and starts a line with the counts
 //
-// Like go test, it prints a line for each package and the output of failed tests, or all output with -v.
+// Like go test, it prints a line for each package and the output of failed tests, or all output with -v. The result of
+// a failed test ends with its first line of output.
 package main
 
 import (
@@ -105,12 +106,15 @@ func report(events io.Reader, text, results io.Writer, verbose bool) error {
 		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 			output[e.Test] += e.Output
 		case e.Test != "" && (e.Action == "pass" || e.Action == "fail" || e.Action == "skip"):
+			var reason string
 			if e.Action == "fail" {
 				hasFailure[e.Package] = true
 				fmt.Fprint(text, output[e.Test])
+				firstLine, _, _ := strings.Cut(strings.TrimSpace(output[e.Test]), "\n")
+				reason = fmt.Sprintf(" %.300s", firstLine)
 			}
 			delete(output, e.Test)
-			fmt.Fprintf(results, "%s %s %s %.0fs\n", e.Action, e.Package, e.Test, e.Elapsed)
+			fmt.Fprintf(results, "%s %s %s %.0fs%s\n", e.Action, e.Package, e.Test, e.Elapsed, reason)
 		case e.Action == "fail":
 			// After a panic or a timeout, some tests have not ended. The package's own lines come last.
 			for _, test := range slices.Backward(slices.Sorted(maps.Keys(output))) {
