@@ -63,10 +63,16 @@ func TestCopyHasTheSameProperties(t *testing.T) {
 	defer conn.Abandon()
 	ch, err := conn.Channel()
 	testkit.Must(t, err)
+	f := publish(t, Options{Dial: dialer(t, b, vhost)})
+	const gets = 2
+	for range gets {
+		d, err := conn.Get(ch, "from")
+		testkit.Must(t, err)
+		f.sendMessage("", "to", d.MessageId, Copy(d, nil, nil))
+	}
 	from, err := conn.Consume(ch, "from", "c")
 	testkit.Must(t, err)
-	f := publish(t, Options{Dial: dialer(t, b, vhost)})
-	for range want {
+	for range len(want) - gets {
 		d := from.Next()
 		f.sendMessage("", "to", d.MessageId, Copy(d, nil, nil))
 	}

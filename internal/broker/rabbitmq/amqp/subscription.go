@@ -40,7 +40,7 @@ type Subscription struct {
 }
 
 // Consume starts a consumer with manual acks, on a channel of this connection, under a tag that no other consumer of
-// the connection has. It is used in place of the channel's Consume and Get, because amqp091-go cannot decode every
+// the connection has. It is used in place of the channel's Consume, because amqp091-go cannot decode every
 // message's headers: see the type wire. The channel's Cancel ends it; the connection keeps its tag, and its unread
 // deliveries, until Next has returned nil or the channel is closed.
 func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, error) {
@@ -59,6 +59,23 @@ func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.
 	}
 	s.closeSignal = ch.NotifyClose(make(chan *amqp091.Error, 1))
 	return s, nil
+}
+
+// getTag names the subscription of [Conn.Get].
+const getTag = "basic.get"
+
+// Get replaces the channel's Get, with a manual ack. It returns nil if the queue is empty. A connection takes one call
+// at a time.
+func (c *Conn) Get(ch *amqp091.Channel, queue string) (*amqp091.Delivery, error) {
+	s, err := c.wire.subscriptions.add(ch, getTag)
+	if err != nil {
+		return nil, err
+	}
+	defer s.unregister()
+	if _, _, err := ch.Get(queue, false); err != nil || len(s.inbox) == 0 {
+		return nil, err
+	}
+	return s.inbox[0], nil
 }
 
 // probeMark separates a subscription's tag from the number of one of its probes.

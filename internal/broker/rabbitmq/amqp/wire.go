@@ -43,7 +43,11 @@ const (
 	classBasic   = 60
 	basicReturn  = classBasic<<16 | 50
 	basicDeliver = classBasic<<16 | 60
+	basicGetOK   = classBasic<<16 | 71
 )
+
+// basicGetEmpty is the payload of that method's frame.
+var basicGetEmpty = []byte{0, classBasic, 0, 72, 0}
 
 var (
 	errMalformed       = errors.New("it is malformed")
@@ -205,9 +209,13 @@ func (w *wire) read(size int64) ([]byte, error) {
 // a delivery to a subscription.
 func (w *wire) handleMethod(channel uint16, frame, payload []byte) error {
 	d := decoder{unread: payload}
-	switch d.long() {
-	case basicDeliver:
-		if subscription := w.subscriptions.find(d.shortBytes()); subscription != nil {
+	switch method := d.long(); method {
+	case basicDeliver, basicGetOK:
+		tag := []byte(getTag)
+		if method == basicDeliver {
+			tag = d.shortBytes()
+		}
+		if subscription := w.subscriptions.find(tag); subscription != nil {
 			msg := &partialMessage{subscription: subscription}
 			d.readDeliver(&msg.Delivery)
 			w.partialMessages[channel] = msg
@@ -243,8 +251,11 @@ func (w *wire) handleContent(channel uint16, msg *partialMessage, kind byte, pay
 	delete(w.partialMessages, channel)
 	if msg.subscription == nil {
 		w.pending = encodeFrame(frameHeader, channel, idOnlyHeader(msg.MessageId))
-	} else {
-		msg.subscription.put(&msg.Delivery)
+		return nil
+	}
+	msg.subscription.put(&msg.Delivery)
+	if msg.subscription.tag == getTag {
+		w.pending = encodeFrame(frameMethod, channel, basicGetEmpty) // amqp091-go awaits an answer
 	}
 	return nil
 }

@@ -36,10 +36,10 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
 	return &depths[0].Unacknowledged
 }
 
-// LacksMajority reports whether most replicas of a queue are known to be away.
-func (v *View) LacksMajority(ctx context.Context, vhost, queue string) bool {
+// IsEmpty reports whether a queue is known to have most of its replicas, and no ready message in its statistics.
+func (v *View) IsEmpty(ctx context.Context, vhost, queue string) bool {
 	stats, err := v.c.Stats(ctx, vhost, queue)
-	return err == nil && stats.LacksMajority
+	return err == nil && !stats.LacksMajority && (stats.Ready == nil || *stats.Ready == 0)
 }
 
 // Version returns the RabbitMQ version, such as "3.10.8". The broker is asked once.

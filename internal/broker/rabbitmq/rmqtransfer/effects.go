@@ -117,9 +117,13 @@ func (g *guard) reportRequeues(m *mover) {
 	limit, hasLimit := g.sourceSettings.Limit(g.version)
 	if m.limitTracker != nil && m.limitTracker.copiedCount > 0 {
 		requeuedCount -= m.limitTracker.copiedCount
-		m.warn("%s copied to the back of the queue, because requeues could exceed its delivery limit of %d. "+
+		exceeded := fmt.Sprint("its delivery limit of ", limit)
+		if !hasLimit || limit != m.limitTracker.limit {
+			exceeded = "a policy's delivery limit"
+		}
+		m.warn("%s copied to the back of the queue, because requeues could exceed %s. "+
 			"A copy starts with a new delivery count and TTL.",
-			formatMessageCount(m.limitTracker.copiedCount, "was", "were"), limit)
+			formatMessageCount(m.limitTracker.copiedCount, "was", "were"), exceeded)
 	}
 	if !g.isQuorumSource() || requeuedCount <= 0 || g.requeuesByClosing() && !hasLimit {
 		return

@@ -112,33 +112,37 @@ func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) err
 	}
 	limit, _ := g.sourceSettings.Limit(g.version)
 	m.limitTracker = &deliveryLimitTracker{limit: limit, nackIsDelivery: !rmqtopology.AtLeast(g.version, "4.3")}
-	var obstacle string
-	switch c := g.sourceSettings.Queue.Capacity(g.sourceSettings.Policies); {
-	case limit == 0:
+	if limit == 0 {
 		return risk
-	case g.isHold: // see checkHoldLimit
+	} else if g.isHold { // see checkHoldLimit
 		return nil
+	}
+	if obstacle := g.copyObstacle(ctx, m, isMigrating); obstacle != "" {
+		return fmt.Errorf("messages cannot be copied to the back of their queue, because %s; so %w", obstacle, risk)
+	}
+	m.limitTracker.canCopy = true
+	return nil
+}
+
+// copyObstacle says why a message cannot be copied to the back of the source, or returns "".
+func (g *guard) copyObstacle(ctx context.Context, m *mover, isMigrating bool) string {
+	switch c := g.sourceSettings.Queue.Capacity(g.sourceSettings.Policies); {
 	case isMigrating:
-		obstacle = "the queue is being migrated"
+		return "the queue is being migrated"
 	case g.sourceSettings.DeadLetters() && g.sourceSettings.Setting(rmqtopology.ArgDeadLetterKey) == nil:
-		obstacle = "the queue dead-letters by each message's routing key, which a copy loses"
+		return "the queue dead-letters by each message's routing key, which a copy loses"
 	case c.Bytes != rmqtopology.Unlimited:
-		obstacle = "a copy could exceed its " + rmqtopology.ArgMaxLengthBytes
+		return "a copy could exceed its " + rmqtopology.ArgMaxLengthBytes
 	// A queue that was full rejects publishes until its depth is 20% below the limit.
 	case c.RejectsWhenFull && int64(m.report.Found) >= c.Messages-c.Messages/5:
-		obstacle = "the queue is nearly full, and could reject a copy"
-	default:
-		err := m.probeExchange(ctx, "")
-		m.limitTracker.canCopy = err == nil
-		if m.limitTracker.canCopy {
-			return nil
-		}
-		obstacle = "a test message failed: " + err.Error()
-		if errors.Is(err, amqp.ErrForbidden) {
-			obstacle = `the user lacks write permission on exchange "amq.default"`
-		}
+		return "the queue is nearly full, and could reject a copy"
 	}
-	return fmt.Errorf("messages cannot be copied to the back of their queue, because %s; so %w", obstacle, risk)
+	if err := m.probeExchange(ctx, ""); errors.Is(err, amqp.ErrForbidden) {
+		return `the user lacks write permission on exchange "amq.default"`
+	} else if err != nil {
+		return "a test message failed: " + err.Error()
+	}
+	return ""
 }
 
 // JoinRisks makes one error of all risks that are not nil.

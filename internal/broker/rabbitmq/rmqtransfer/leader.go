@@ -1,15 +1,18 @@
 package rmqtransfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // nodeTries is how many connections a run opens to find a node through which its queue answers.
@@ -33,8 +36,15 @@ func throughAnyNode(run func() (transfer.Report, error)) (r transfer.Report, err
 }
 
 // ask sends one of a run's first requests. If the queue does not answer, the next connection prefers another node.
+// After an interruption it still waits briefly, because the answer may have a message.
 func (s *source) ask(ctx context.Context, request func() error) error {
-	stop := context.AfterFunc(ctx, s.conn.Abandon)
+	unanswered, answered := context.WithCancel(context.WithoutCancel(ctx))
+	defer answered()
+	stop := context.AfterFunc(ctx, func() {
+		if sleep.For(unanswered, time.Second) == nil {
+			s.conn.Abandon()
+		}
+	})
 	err := request()
 	if !stop() {
 		return interruptedError(ctx)
@@ -79,32 +89,60 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	s := m.source
 	optional, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	_ = g.readSource(optional, f) // the manifest's settings stand in
+	isLimitUnknown := g.readSource(optional, f) != nil && g.isQuorumSource() && !g.isHold
 	if g.hasLiveSettings && !g.isQuorumSource() {
 		return nil
 	}
-	if mayLose := g.checkSource(ctx, m, isMigrating) != nil; mayLose {
-		if f.api != nil && f.api.LacksMajority(ctx, f.vhost, s.queue) {
-			return s.leaveNode()
-		}
-		return nil
+	if mayLose := g.checkSource(ctx, m, isMigrating) != nil; mayLose && !g.acceptLoss {
+		return confirmUnread(ctx, m, f)
 	}
-	var d amqp091.Delivery
-	var isFound bool
+	var d *amqp091.Delivery
 	err := s.ask(ctx, func() error {
 		return s.withTimeout(func() (err error) {
-			d, isFound, err = s.ch.Get(s.queue, false)
+			d, err = s.conn.Get(s.ch, s.queue)
 			return err
 		})
 	})
 	switch {
-	case isFound:
-		amqp.Empty(0).Record(&d)
-		m.keepUnread(&d)
-		return fmt.Errorf("%w, because queue %q seems empty through %s but delivers a message: run again",
-			errNoAnswer, s.queue, s.conn.Address)
+	case d != nil:
+		if isLimitUnknown && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
+			m.limitTracker = &deliveryLimitTracker{limit: deliveryCount(d), canCopy: true} // assume the worst
+		}
+		m.keepUnread(d)
+		return cmp.Or(err, s.wrongCountError())
 	case amqp.ReplyCode(err) != 0: // a stream has no basic.get, and a count needs no read permission
 		return nil
 	}
 	return err
+}
+
+// confirmUnread is [guard.confirmEmpty] for a queue that could drop a message that is read. It waits for the management
+// API's statistics, which lag, to agree with the count.
+func confirmUnread(ctx context.Context, m *mover, f vhostInfo) error {
+	s := m.source
+	waiting, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	for {
+		isEmpty := f.api != nil && f.api.IsEmpty(waiting, f.vhost, s.queue)
+		switch counts, err := s.firstCount(ctx); {
+		case err != nil:
+			return err
+		case counts.Messages > 0:
+			return s.wrongCountError()
+		case isEmpty:
+			return nil
+		case f.api == nil:
+			m.warn("queue %q seems empty, as it would without a leader. Confirming that needs the management API, "+
+				"because a read could drop a message at the delivery limit.", s.queue)
+			return nil
+		case waiting.Err() != nil:
+			return s.leaveNode()
+		}
+		_ = sleep.For(waiting, idleWait) // the next round notices the end
+	}
+}
+
+func (s *source) wrongCountError() error {
+	return fmt.Errorf("%w, because queue %q seemed empty through %s but has messages: run again",
+		errNoAnswer, s.queue, s.conn.Address)
 }

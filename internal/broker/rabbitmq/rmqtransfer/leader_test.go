@@ -2,12 +2,15 @@ package rmqtransfer
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"maps"
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -15,12 +18,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// endElectionAfterFirstCount makes the first queue.declare-ok count nothing, as it does without a leader.
-func (y *yard) endElectionAfterFirstCount() {
+// endElectionAfterFirstCount makes the first queue.declare-ok count nothing, as it does without a leader. It calls
+// onGet before it passes on a basic.get-ok.
+func (y *yard) endElectionAfterFirstCount(onGet func()) {
 	var once sync.Once
 	y.url = tcpproxy.New(y.t, y.b.Address(), func(client, server net.Conn) {
 		go func() { _, _ = io.Copy(server, client); _ = server.Close() }()
@@ -32,37 +37,113 @@ func (y *yard) endElectionAfterFirstCount() {
 			_, _ = io.ReadFull(server, rest)
 			if bytes.HasPrefix(rest, []byte{0, 50, 0, 11}) {
 				once.Do(func() { clear(rest[len(rest)-9 : len(rest)-1]) })
+			} else if bytes.HasPrefix(rest, []byte{0, 60, 0, 71}) {
+				onGet()
 			}
 			_, _ = (&net.Buffers{prefix, rest}).WriteTo(client)
 		}
 	}).Rewrite(y.url)
 }
 
+// wear stores a message in "from" that the next requeue drops.
+func (y *yard) wear() {
+	y.exhaust(amqp091.Publishing{MessageId: "worn"})
+	if ch := rmqtest.Channel(y.t, y.b, y.vhost); !rmqtest.HasVersion(y.b, "4.0") { // its count starts again
+		for range 4 {
+			d, _, err := ch.Get("from", false)
+			testkit.Must(y.t, err)
+			testkit.Must(y.t, d.Reject(true))
+			rmqtest.WaitDepth(y.t, y.b, y.vhost, "from", 1)
+		}
+	}
+}
+
 func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 	t.Parallel()
 	uncopyable := maps.Clone(limitOf4)
 	uncopyable[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
-	for wantScanned, args := range []topology.Arguments{uncopyable, limitOf4} {
-		y := newYard(t, rmqtest.Shared(t))
-		y.declare("from", amqp091.Table(args))
-		scan := func(want int) {
-			r, err := y.open("from", args, nil).Run(t.Context(), transfer.Target{}, Selection{DryRun: true})
-			if err != nil || r.Moved != want || want == 0 && len(r.Warnings) > 0 {
-				t.Errorf("want %d scanned: %+v, %v", want, r, err)
+	unlimited := topology.Arguments{rmqtopology.ArgDeliveryLimit: int64(1 << 30)}
+	for name, c := range map[string]struct {
+		live, manifest topology.Arguments
+		management     func(context.Context) (Management, error)
+		isInterrupted  bool
+		wantScanned    int
+		wantErr        error
+	}{
+		"low limit":    {live: limitOf4, manifest: limitOf4, wantScanned: 1},
+		"interrupted":  {live: limitOf4, manifest: limitOf4, isInterrupted: true, wantErr: context.Canceled},
+		"no safe read": {live: uncopyable, manifest: uncopyable, wantErr: rmqtopology.ErrMayLose},
+		"unseen limit": {
+			live: limitOf4, manifest: unlimited, wantErr: ErrUnchecked,
+			management: func(context.Context) (Management, error) { return nil, io.EOF },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			y := newYard(t, rmqtest.Shared(t))
+			y.declare("from", amqp091.Table(c.live))
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			scan := func() (transfer.Report, error) {
+				q := y.open("from", c.manifest, nil)
+				q.cfg.Management = c.management
+				return q.Run(ctx, transfer.Target{}, Selection{DryRun: true})
 			}
-		}
-		scan(0)
-		y.exhaust(amqp091.Publishing{MessageId: "worn"})
-		if ch := rmqtest.Channel(t, y.b, y.vhost); !rmqtest.HasVersion(y.b, "4.0") { // its count starts again
-			for range 4 {
-				d, _, err := ch.Get("from", false)
-				testkit.Must(t, err)
-				testkit.Must(t, d.Reject(true))
-				rmqtest.WaitDepth(t, y.b, y.vhost, "from", 1)
+			if r, err := scan(); err != nil || len(r.Warnings) > 0 != (name == "no safe read") {
+				t.Errorf("an empty queue: %+v, %v", r, err)
 			}
+			y.wear()
+			y.endElectionAfterFirstCount(func() {
+				if c.isInterrupted {
+					interrupt()
+					time.Sleep(10 * time.Millisecond) // the message is in transit
+				}
+			})
+			if r, err := scan(); !errors.Is(err, c.wantErr) || r.Moved != c.wantScanned {
+				t.Errorf("%+v, %v", r, err)
+			}
+			same(t, "messages", y.ids("from", 1), []string{"worn"})
+		})
+	}
+}
+
+func TestAPurgeAtTheEndOfAnElectionCountsWhatItDeletes(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, rmqtest.Shared(t))
+	y.declare("from", amqp091.Table(limitOf4))
+	y.fill("from", 7)
+	y.endElectionAfterFirstCount(func() {})
+	for _, want := range []int{7, 0} {
+		if r, err := y.open("from", limitOf4, nil).Purge(t.Context()); err != nil || r.Found != want || r.Moved != want {
+			t.Errorf("want %d found and deleted: %+v, %v", want, r, err)
 		}
-		y.endElectionAfterFirstCount()
-		scan(wantScanned)
-		same(t, "messages", y.ids("from", 1), []string{"worn"})
+	}
+}
+
+// laggingStatistics is a management API that shows an empty queue from the given call on.
+type laggingStatistics struct {
+	Management
+	emptyAt int
+}
+
+func (l *laggingStatistics) IsEmpty(context.Context, string, string) bool {
+	l.emptyAt--
+	return l.emptyAt <= 0
+}
+
+func TestAnUnreadableQueueIsEmptyOnlyIfTheStatisticsAgree(t *testing.T) {
+	t.Parallel()
+	testtier.Slow(t)
+	y := newYard(t, rmqtest.Shared(t))
+	y.declare("from", amqp091.Table(limitOf4))
+	for emptyAt, want := range map[int]error{1: nil, 3: nil, 1000: errNoAnswer} {
+		s, err := openSource(t.Context(), y.options("from", ""))
+		testkit.Must(t, err)
+		m := &mover{source: s}
+		err = confirmUnread(t.Context(), m, vhostInfo{api: &laggingStatistics{emptyAt: emptyAt}})
+		if !errors.Is(err, want) || len(m.report.Warnings) > 0 {
+			t.Errorf("empty at call %d: %v, %q", emptyAt, err, m.report.Warnings)
+		}
+		s.close(t.Context())
 	}
 }

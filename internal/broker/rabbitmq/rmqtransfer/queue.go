@@ -26,8 +26,8 @@ type Management interface {
 	IsMigrating(ctx context.Context, vhost, queue string) (bool, error)
 	// Unacked counts a queue's unacked messages. It returns nil if the count is unknown.
 	Unacked(ctx context.Context, vhost, queue string) *int64
-	// LacksMajority reports whether most replicas of a queue are known to be away.
-	LacksMajority(ctx context.Context, vhost, queue string) bool
+	// IsEmpty reports whether a queue is known to have most of its replicas, and no ready message.
+	IsEmpty(ctx context.Context, vhost, queue string) bool
 	// HasAMQP10Clients reports whether a vhost is known to have a client of AMQP 1.0.
 	HasAMQP10Clients(ctx context.Context, vhost string) bool
 }
@@ -105,15 +105,18 @@ func (q Queue) purge(ctx context.Context) (transfer.Report, error) {
 		return r, err
 	}
 	r.Found, r.Consumers = counts.Messages, counts.Consumers
-	if ctx.Err() != nil {
-		return r, interruptedError(ctx)
+	if r.Found+r.Consumers == 0 { // it may have no leader, and a later one could still carry out the request
+		discard := Options{Dial: q.cfg.Dial, Source: s.queue, Selection: Selection{Discard: true}}
+		r, err = move(ctx, discard, &guard{Queue: q, acceptLoss: true})
+		r.Left = -1
+		return r, err
 	}
 	err = s.withTimeout(func() (err error) {
 		r.Moved, err = s.ch.QueuePurge(s.queue, false)
 		return err
 	})
-	if r.Found+r.Consumers == 0 && isNoAnswer(err) { // a node that reaches no leader counts nothing
-		return r, s.leaveNode()
+	if isNoAnswer(err) {
+		return r, fmt.Errorf("the purge of queue %q is not confirmed, and may still take effect: %w", s.queue, err)
 	}
 	if err != nil {
 		return r, fmt.Errorf("purging queue %q: %w", s.queue, err)
