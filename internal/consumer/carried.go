@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -11,7 +12,7 @@ import (
 // restored returns a message as applications and operators see it: the fields that travelled in a header are back in
 // their places. It does not modify stored, from which copies are made, and returns it if no field travelled that way.
 func restored(stored *redeliver.Message) *redeliver.Message {
-	if len(stored.Headers) == 0 {
+	if !mayCarryFields(stored) {
 		return stored
 	}
 	contentType := firstHeader(stored, topology.ContentTypeHeaders)
@@ -35,6 +36,17 @@ func restored(stored *redeliver.Message) *redeliver.Message {
 	// A routing key of the broker stays, because it orders the message.
 	m.RoutingKey, m.OriginalRoutingKey = cmp.Or(m.RoutingKey, f.RoutingKey), cmp.Or(f.RoutingKey, m.OriginalRoutingKey)
 	return m
+}
+
+// mayCarryFields rules out most messages, faster than a lookup of each header that [restored] reads.
+func mayCarryFields(m *redeliver.Message) bool {
+	for name := range m.Headers {
+		if name == topology.HeaderFields || name == topology.HeaderTimestamp ||
+			strings.HasPrefix(name, "content") || strings.HasPrefix(name, "Content") {
+			return true
+		}
+	}
+	return false
 }
 
 // firstHeader returns the text of the first of some headers that has one.

@@ -68,10 +68,7 @@ func entriesOf(list []any) []entry {
 	entries := make([]entry, len(list))
 	for i := range list {
 		e := elementAt[[]any](list, i)
-		entries[i] = entry{
-			id: elementAt[string](e, 0), fields: stringsOf(elementAt[[]any](e, 1)),
-			count: max(1, elementAt[int64](e, 2)),
-		}
+		entries[i] = entry{id: elementAt[string](e, 0), fields: elementAt[[]any](e, 1), count: max(1, elementAt[int64](e, 2))}
 	}
 	return entries
 }

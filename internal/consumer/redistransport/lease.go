@@ -6,12 +6,13 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
 // entry is a delivered entry. count is the number of its deliveries, this one included.
 type entry struct {
 	id     string
-	fields []string
+	fields []any // strings, as the client has parsed them
 	count  int64
 	// isMoved is true if a script has acked the entry and added its copy to the dead-letter or parked queue. isDeleted
 	// is true if another client has deleted it, so this process has the only copy. In both cases the entry is no longer
@@ -23,8 +24,9 @@ func (e *entry) isPending() bool { return !e.isMoved && !e.isDeleted }
 
 func (e *entry) size() int { return sizeOf(e.fields) }
 
-func sizeOf(fields []string) (bytes int) {
-	for _, text := range fields {
+func sizeOf[T redistopology.Field](fields []T) (bytes int) {
+	for _, field := range fields {
+		text, _ := any(field).(string)
 		bytes += len(text)
 	}
 	return bytes

@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+const maxOverlap = 2
+
 // overlap lets two turns (round trips that settle and fetch) be in flight, each for half of the prefetch window. The
 // server then works on one half while the workers handle the other. Only turns that ack and read overlap. Every other
 // turn waits until it is alone.
@@ -38,11 +40,13 @@ func (s *session) limitToHalf(t *turn) (acks int) {
 
 func (t turn) maxEntries() int { return max(t.fetchLimit, len(t.settlements)) }
 
-// runOverlapping executes a turn concurrently with the loop.
-func (s *session) runOverlapping(t turn) {
-	err := s.runTurn(s.lifetime, t)
-	s.leases.Lock()
-	s.overlap.turns, s.overlap.failure = s.overlap.turns-1, cmp.Or(s.overlap.failure, err)
-	s.leases.Unlock()
-	signal(s.wake)
+// runOverlapping executes turns concurrently with the loop. A new goroutine for each would have to grow its stack.
+func (s *session) runOverlapping(turns <-chan turn) {
+	for t := range turns {
+		err := s.runTurn(s.lifetime, t)
+		s.leases.Lock()
+		s.overlap.turns, s.overlap.failure = s.overlap.turns-1, cmp.Or(s.overlap.failure, err)
+		s.leases.Unlock()
+		signal(s.wake)
+	}
 }

@@ -104,7 +104,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 func (s *session) HasBuffered() bool { return s.leases.HasBuffered() }
 
 // MessageOf converts an entry to a handler's message.
-func MessageOf(entryID, bodyField string, fields []string) redeliver.Message {
+func MessageOf[T redistopology.Field](entryID, bodyField string, fields []T) redeliver.Message {
 	m := redistopology.Decode(entryID, bodyField, fields)
 	return redeliver.Message{ID: m.ID, Body: m.Body, Headers: m.Headers, Timestamp: redistopology.AddedAt(entryID)}
 }

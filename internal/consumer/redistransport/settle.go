@@ -105,7 +105,7 @@ func (s *session) enqueue(x settlement) {
 // that is unknown.
 func (b *Broker) settleArgs(owner string, maxPending int, batch []settlement) []any {
 	byID := func(x, y settlement) int { return redisapi.CompareIDs(x.Key, y.Key) }
-	args := append(make([]any, 0, 7+3*len(batch)), b.queue.Redis.Group, owner, b.deleteMode(),
+	args := append(make([]any, 0, 7+len(batch)), b.queue.Redis.Group, owner, b.deleteMode(),
 		slices.MinFunc(batch, byID).Key, slices.MaxFunc(batch, byID).Key)
 	simpleAcks := 0
 	for i, x := range batch {
@@ -116,7 +116,7 @@ func (b *Broker) settleArgs(owner string, maxPending int, batch []settlement) []
 	}
 	args = append(args, maxPending, simpleAcks)
 	for i, x := range batch {
-		args = append(args, x.Key)
+		args = append(args, &x.Key) // unlike a string, a pointer needs no allocation
 		if i >= simpleAcks {
 			args = append(args, x.Data.count, x.action())
 		}

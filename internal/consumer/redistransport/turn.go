@@ -72,6 +72,11 @@ func (s *session) run() {
 	defer close(s.loopDone)
 	var overlapping sync.WaitGroup
 	defer overlapping.Wait()
+	turns := make(chan turn, maxOverlap)
+	defer close(turns)
+	for range maxOverlap {
+		overlapping.Go(func() { s.runOverlapping(turns) })
+	}
 	watchdog := time.AfterFunc(s.b.leaseDuration(), func() {
 		err := fmt.Errorf("the server did not answer within the lease of %s", s.b.leaseDuration())
 		if reason := s.outage.Load(); reason != nil {
@@ -94,7 +99,7 @@ func (s *session) run() {
 		} else if t.failure != nil {
 			s.fail(t.failure)
 		} else if t.overlaps {
-			overlapping.Go(func() { s.runOverlapping(t) })
+			turns <- t
 		} else if err := s.runTurn(s.lifetime, t); err != nil {
 			s.fail(err)
 		} else if t.sweep || t.peek {
@@ -118,7 +123,7 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 	s.leases.Lock()
 	defer s.leases.Unlock()
 	t.overlaps = s.mayOverlap(now)
-	if s.overlap.turns > 1 || s.overlap.turns > 0 && !t.overlaps {
+	if s.overlap.turns == maxOverlap || s.overlap.turns > 0 && !t.overlaps {
 		return t, sweepInterval // the end of a turn wakes the loop
 	}
 	t.failure, s.overlap.failure = s.overlap.failure, nil

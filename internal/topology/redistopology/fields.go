@@ -37,13 +37,17 @@ type Message struct {
 	Headers map[string]any
 }
 
+// Field is a name or a value of an entry: a string, or an interface that holds one, as in a client's reply.
+type Field any
+
 // Decode reads an entry. fields are its names and values, alternating.
-func Decode(entryID, bodyField string, fields []string) Message {
+func Decode[T Field](entryID, bodyField string, fields []T) Message {
 	m := Message{ID: entryID}
 	for i := 0; i+1 < len(fields); i += 2 {
-		name, value := fields[i], fields[i+1]
-		if name == bodyField && m.Body == nil {
-			m.Body = []byte(value)
+		name, _ := any(fields[i]).(string)
+		value := any(fields[i+1])
+		if text, _ := value.(string); name == bodyField && m.Body == nil {
+			m.Body = []byte(text)
 			continue
 		}
 		if m.Headers == nil {
