@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strconv"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -42,7 +43,8 @@ func UnwrapSNS(next Handler) Handler {
 			}
 		}
 		for _, name := range topology.ContentTypeHeaders {
-			inner.ContentType = cmp.Or(inner.ContentType, e.MessageAttributes[name].Value)
+			unquoted, _ := strconv.Unquote(e.MessageAttributes[name].Value) // Spring Cloud Stream writes a JSON string
+			inner.ContentType = cmp.Or(inner.ContentType, unquoted, e.MessageAttributes[name].Value)
 		}
 		for _, name := range topology.ContentEncodingHeaders {
 			inner.ContentEncoding = cmp.Or(inner.ContentEncoding, e.MessageAttributes[name].Value)

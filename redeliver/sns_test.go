@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -35,6 +36,19 @@ func TestUnwrapSNS(t *testing.T) {
 		if outcome.Kind() != redeliver.OutcomeAck || string(msg.Body) != body || len(msg.Headers) != 1 {
 			t.Errorf("%s: outcome %v; the message is now %+v", body, outcome, msg)
 		}
+	}
+}
+
+func TestUnwrapSNSReadsTheContentType(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{`text/csv`, `\"text/csv\"`} {
+		body := strings.NewReplacer("shop", "contentType", "north", value).Replace(notification)
+		redeliver.UnwrapSNS(redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if m.ContentType != "text/csv" {
+				t.Errorf("%s gives %q", value, m.ContentType)
+			}
+			return redeliver.Ack()
+		})).Handle(t.Context(), &redeliver.Message{Body: []byte(body)})
 	}
 }
 
