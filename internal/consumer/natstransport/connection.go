@@ -178,7 +178,7 @@ func (s *session) move() {
 	ctx, cancel := context.WithTimeout(s.lifetime, moveTimeout)
 	defer cancel()
 	s.change(func() {
-		_ = s.pullSub.Drain() // it fails if the subscription has ended
+		_ = s.endPulls(ctx) // it fails if the subscription has ended
 		s.await(ctx, func() bool { return !s.pullSub.IsValid() })
 		if s.lifetime.Err() == nil && !s.conn.IsClosed() { // a lost connection needs the checks of redial
 			unused = s.conn

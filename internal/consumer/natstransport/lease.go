@@ -30,7 +30,8 @@ func (s *session) admit(m *nats.Msg, r receipt) {
 	if old := s.leases.ByKey(r.sequence); old != nil {
 		s.lose(old)
 	}
-	s.leases.Admit(r.sequence, delivery{msg: m, deliveries: r.deliveries, storedAt: r.storedAt}, time.Now())
+	s.lastDeliveryAt = time.Now()
+	s.leases.Admit(r.sequence, delivery{msg: m, deliveries: r.deliveries, storedAt: r.storedAt}, s.lastDeliveryAt)
 	s.b.inFlight.Add(1)
 	if r.sequence > s.newestReceipt.sequence {
 		s.newestReceipt = r

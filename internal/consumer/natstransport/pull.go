@@ -2,6 +2,7 @@ package natstransport
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -22,6 +23,9 @@ const pullExpires = 5 * time.Second
 // Several topics share that limit.
 const pullBytes = 4 << 20
 
+// transitTime is how long a cluster may take to replicate a delivery and send it.
+const transitTime = time.Second
+
 // pullState is the state of the pull requests.
 type pullState struct {
 	// pendingMsgs is how many messages the open pull requests may still deliver, and lastPullAt is when the last one
@@ -32,6 +36,9 @@ type pullState struct {
 	largestSize int
 	// isBackingOff is true if the server refused a pull request. The next request then waits for pullAgain.
 	isBackingOff bool
+	// isEnding is true if the connection gets no more pull requests.
+	isEnding       bool
+	lastDeliveryAt time.Time
 }
 
 // pull requests messages to fill the prefetch window, which has a slot for each worker and a buffer. It waits until the
@@ -39,7 +46,7 @@ type pullState struct {
 // the server limits the number of open requests (max_waiting). s.leases is locked.
 func (s *session) pull() {
 	free, minBatch := s.leases.FreeCapacity()-s.pendingMsgs, max(1, (s.leases.Capacity()-s.b.workers)/2, s.pendingMsgs/2)
-	if s.stopped || s.isBackingOff || free < minBatch || len(s.unconfirmed) >= maxUnconfirmed {
+	if s.stopped || s.isEnding || s.isBackingOff || free < minBatch || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
 	now := time.Now()
@@ -68,6 +75,27 @@ func (s *session) pullAgain(now time.Time) {
 	}
 	s.isBackingOff = false
 	s.pull()
+}
+
+// endPulls unsubscribes, which drops the open pull requests. On a cluster that would strand the deliveries in transit
+// until ack_wait, so it first lets busy requests finish. That takes at most an eighth of ctx's time, because their
+// messages must still be handled. s.leases is locked.
+func (s *session) endPulls(ctx context.Context) error {
+	s.isEnding = true
+	maxWait := pullExpires
+	if deadline, ok := ctx.Deadline(); ok {
+		maxWait = min(maxWait, time.Until(deadline)/8)
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	for isBusy := s.conn.HasPeers(); isBusy; {
+		pending, idleFor := s.pendingMsgs, min(time.Since(s.lastPullAt), time.Since(s.lastDeliveryAt))
+		transit, cancel := context.WithTimeout(ctx, transitTime-idleFor)
+		s.await(transit, func() bool { return s.pendingMsgs < pending || pending == 0 })
+		cancel()
+		isBusy = s.pendingMsgs < pending
+	}
+	return s.pullSub.Drain()
 }
 
 // onPulled takes a delivery, or the status with which a pull request ended.

@@ -150,7 +150,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 // HasBuffered implements consumer.Buffer.
 func (s *session) HasBuffered() bool { return s.leases.HasBuffered() }
 
-// Stop implements consumer.Session. The server drops the pull requests of an inbox that has no subscriber.
+// Stop implements consumer.Session.
 func (s *session) Stop(ctx context.Context) error {
 	return runUntilDone(ctx, func() {
 		s.leases.Lock()
@@ -163,7 +163,7 @@ func (s *session) Stop(ctx context.Context) error {
 func (s *session) stop(ctx context.Context) {
 	if !s.stopped {
 		s.stopped = true
-		s.drained = s.pullSub.Drain() != nil
+		s.drained = s.endPulls(ctx) != nil
 		s.leases.Changed.Broadcast()
 	}
 	s.await(ctx, func() bool { return s.drained })
