@@ -11,6 +11,9 @@ import (
 // flagError returns the usage error for a flag that cannot be parsed. It replaces pflag's text with the expected
 // format.
 func flagError(err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "json" {
+		return usagef("%w; use -o json", err)
+	}
 	valueErr, isValue := errors.AsType[*pflag.InvalidValueError](err)
 	if !isValue {
 		return usagef("%w", err)

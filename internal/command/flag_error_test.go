@@ -12,6 +12,7 @@ func TestUnreadableNumbersExplainTheirFormat(t *testing.T) {
 		"consume --park-on 415,42x":              "such as 415",
 		"consume --max-message-size 10MB":        "without a unit (park bodies above this many bytes)",
 		"consume --workers 99999999999999999999": "use a smaller number",
+		"dlq summary --json":                     "use -o json",
 		"consume --rate 5/s":                     "use a number without a unit",
 		"consume --allow-remote=yes":             "use true or false",
 		"dlq replay --limit ten":                 `"ten" for --limit: use a whole number`,

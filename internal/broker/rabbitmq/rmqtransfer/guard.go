@@ -69,7 +69,7 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	var risks []error
 	if isScan && settingsErr != nil {
 		// Include the cause as text only, so that callers do not match it and add misleading advice.
-		risks = append(risks, fmt.Errorf("scanning queue %q %w: a scan can count as a delivery, and a quorum queue drops "+
+		risks = append(risks, fmt.Errorf("queue %q %w: a scan can count as a delivery, and a quorum queue drops "+
 			"messages at its delivery limit. Checking that limit %w: %s",
 			g.source.Name, rmqtopology.ErrMayLose, ErrUnchecked,
 			settingsErr.Error()))
