@@ -78,6 +78,9 @@ func (c *Consumer) emitFor(t *task, e redeliver.Event) {
 }
 
 func messageAttrs(t *task, more ...any) []any {
+	if t.Message.ID == "" && t.Receipt != "" {
+		more = append(more, "receipt", t.Receipt)
+	}
 	return append([]any{"message_id", t.Message.ID, "retry_count", t.retries()}, more...)
 }
 

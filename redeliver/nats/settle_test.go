@@ -3,6 +3,7 @@ package nats_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,7 +16,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 )
 
 func TestPullsOnlyThePrefetch(t *testing.T) {
@@ -238,4 +241,19 @@ func TestRetryBeyondLiveMaxAgeIsDeadLettered(t *testing.T) {
 	if cause := o.dead()[0].Cause; !strings.Contains(cause, "retention") {
 		t.Errorf("the cause is %q", cause)
 	}
+}
+
+func TestTheLogLocatesAMessageWithoutAnID(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	for range 2 {
+		_, err := o.js.Publish(t.Context(), "orders", nil)
+		testkit.Must(t, err)
+	}
+	cfg, log := o.config(topology.AccessConsumer), conformance.NewLog(t)
+	cfg.Handler, cfg.Consumer.Logger = always(redeliver.Reject(errBoom)), slog.New(slog.NewTextHandler(log, nil))
+	o.run(nats.Open(t.Context(), cfg))
+	testkit.WaitFor(t, func() (bool, string) {
+		return strings.Contains(log.String(), ".orders.orders-consumer.1.2."), "the log lacks the second sequence"
+	})
 }
