@@ -22,6 +22,7 @@ step() {
 # measure NAME TARGET [FLAG]... writes DIR/NAME.json.
 measure() { step "$1" "$2" BENCHFLAGS="${*:3} -o '$dir/$1.json'"; }
 
+measure rabbitmq bench -runs 7 -only ^default_settings
 measure results bench -runs 7
 measure sqs bench-sqs
 measure nats bench-nats -runs 7

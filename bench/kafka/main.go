@@ -10,7 +10,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/contest"
@@ -63,9 +62,9 @@ func (o *options) measureThroughput(ctx context.Context, cluster *kafkatest.Clus
 	republish := consumer("republish", b.libraryLoop(topology.Republish))
 	failingInPlace := consumer("in_place, 5% failing", b.failingLoop(topology.InPlace))
 	failingRepublish := consumer("republish, 5% failing", b.failingLoop(topology.Republish))
-	for _, work := range []time.Duration{0, contest.Work} {
-		ratios = append(ratios, contest.Ratio{Work: work, Ours: failingInPlace, Baseline: library},
-			contest.Ratio{Work: work, Ours: failingRepublish, Baseline: republish})
-	}
+	// With an empty handler, in_place would exceed its bound on waiting retries within a second, and stop fetching.
+	ratios = append(ratios, contest.Ratio{Ours: failingRepublish, Baseline: republish},
+		contest.Ratio{Work: contest.Work, Ours: failingInPlace, Baseline: library},
+		contest.Ratio{Work: contest.Work, Ours: failingRepublish, Baseline: republish})
 	return contest.Measure(ctx, o.Options, ratios)
 }
