@@ -112,7 +112,8 @@ func (o *topic) stopServer() {
 	want := o.durable().Delivered.Consumer
 	testkit.WaitFor(o.t, func() (bool, string) {
 		state, err := os.ReadFile(file)
-		return want == 0 || len(state) > deliveriesAt && uint64(state[deliveriesAt]) >= want, fmt.Sprint(state, err)
+		isSaved := want == 0 || len(state) > deliveriesAt && uint64(state[deliveriesAt]) >= want
+		return isSaved, fmt.Sprintf("the state is %x: %v", state, err)
 	})
 	o.server.Stop(0)
 }
