@@ -26,6 +26,8 @@ func TestMalformedHeaderCrashesNoConsumer(t *testing.T) {
 	_, err = fmt.Fprintf(conn, "CONNECT {\"headers\":true,\"user\":%q,\"pass\":%q}\r\nHPUB %s %d %d\r\n%s{}\r\n",
 		server.User.Username(), password, o.doc.WorkQueue.JetStream.Subjects[0], len(header), len(header)+2, header)
 	testkit.Must(t, err)
+	// Adding the consumer's user reloads the server, which closes connections that have not logged in yet.
+	testkit.WaitFor(t, func() (bool, string) { return o.left() == 1, "the message is not stored" })
 	c := o.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 		return redeliver.Ack()
 	})
