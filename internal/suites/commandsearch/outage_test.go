@@ -2,6 +2,7 @@ package commandsearch
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,8 +17,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // The first listed node is cut off. Then the other two lose each other.
@@ -33,6 +36,8 @@ func TestSearchWithANodeAway(t *testing.T) {
 		s.Variant, s.Fault = 0, noFault
 		runs[i] = newRunIn(t, newRabbitMQOn(t, s, nodes...), s)
 	}
+	s := scenario{Variant: 1, Orders: 12, Command: "summary"} // on RabbitMQ 4, its low delivery limit forbids a test read
+	limited := newRunIn(t, newRabbitMQOn(t, s, nodes...), s)
 	defer func() { // without a majority, the vhosts cannot be deleted
 		for _, node := range nodes {
 			_ = node.Kill()
@@ -40,20 +45,45 @@ func TestSearchWithANodeAway(t *testing.T) {
 	}()
 	testkit.Must(t, nodes[0].Partition())
 	testkit.Must(t, nodes[1:].AwaitRunning(t.Context(), 2))
-	for _, r := range runs {
+	for _, r := range append(runs, limited) {
 		r.play()
 	}
 	r := runs[0]
 	r.expect("dlq summary orders.json", 0, "0 messages")
 	r.expect("verify orders.json", 0)
 	r.store(r.stored)
+	limited.expect("dlq summary orders.json", 0, "0 messages")
+	limited.store(limited.stored)
 
 	testkit.Must(t, nodes[1].Partition())
 	testkit.WaitFor(t, func() (bool, string) {
 		got := r.command(strings.Fields("verify orders.json"), nil)
 		return got.code != 0, got.text
 	})
-	r.expectEveryCommandToFail()
+	limited.world.(*rabbitMQ).nodes = nodes[:1] // it is not the leader, so it counts nothing
+	var both sync.WaitGroup
+	both.Go(r.expectEveryCommandToFail)
+	both.Go(limited.expectEveryCommandToFail)
+	both.Wait()
+}
+
+func TestAnEmptyQueueWithALowDeliveryLimit(t *testing.T) {
+	t.Parallel()
+	w := newRabbitMQOn(t, scenario{}, rmqtest.Shared(t))
+	q := w.m.DeadLetter
+	q.Arguments[rmqtopology.ArgDeliveryLimit] = int64(4)
+	w.m.Fingerprint = w.m.Digest()
+	_, err := w.ch.QueueDelete(q.Name, false, false, false)
+	testkit.Must(t, err)
+	_, err = w.ch.QueueDeclare(q.Name, true, false, false, false, amqp091.Table(q.Arguments))
+	testkit.Must(t, err)
+	r := newRunIn(t, w, scenario{})
+	if text := r.expect("dlq summary orders.json", 0, "0 messages"); strings.Contains(text, "seems empty") {
+		t.Error("the management API has not confirmed the count")
+	}
+	ports, err := testproc.Ports(1)
+	testkit.Must(t, err)
+	r.expect(fmt.Sprint("dlq replay orders.json --management-url http://127.0.0.1:", ports[0]), 0, "seems empty")
 }
 
 func (r *run) expectEveryCommandToFail() {

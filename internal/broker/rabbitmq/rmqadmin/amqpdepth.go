@@ -176,12 +176,12 @@ func (a *amqpCounter) basicGet(ctx context.Context, vhost, queue string) (answer
 		return false, false
 	}
 	defer channel.Close()
-	message, found, err := channel.Get(queue, false)
-	if found {
+	message, err := v.conn.Get(channel, queue)
+	if message != nil {
 		// If the nack fails, closing the channel requeues the message.
 		_ = message.Nack(false, true)
 	}
-	return err == nil, err == nil && !found
+	return err == nil, err == nil && message == nil
 }
 
 func amqpAdvice(refusal *amqp091.Error) string {

@@ -36,10 +36,17 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
 	return &depths[0].Unacknowledged
 }
 
-// IsEmpty reports whether a queue is known to have most of its replicas, and no ready message in its statistics.
-func (v *View) IsEmpty(ctx context.Context, vhost, queue string) bool {
+// ConfirmsZero reports whether a passive declare that counts no ready message can be trusted: all replicas of the queue
+// are online, or most are and the statistics agree.
+func (v *View) ConfirmsZero(ctx context.Context, vhost, queue string) bool {
+	switch q, err := v.c.currentMembers(ctx, vhost, queue); {
+	case err != nil || 2*len(q.Online) <= len(q.Members):
+		return false
+	case len(q.Online) == len(q.Members):
+		return true
+	}
 	stats, err := v.c.Stats(ctx, vhost, queue)
-	return err == nil && !stats.LacksMajority && (stats.Ready == nil || *stats.Ready == 0)
+	return err == nil && stats.Ready != nil && *stats.Ready == 0
 }
 
 // Version returns the RabbitMQ version, such as "3.10.8". The broker is asked once.

@@ -49,11 +49,16 @@ func (q LiveQueue) LacksMajority() bool {
 	return len(q.Online) > 0 && 2*len(q.Online) <= len(q.Members)
 }
 
+// currentMembers reads a queue's members. Without statistics, the answering node asks the other nodes instead of
+// reporting what it last heard.
+func (c *Client) currentMembers(ctx context.Context, vhost, queue string) (wireQueue, error) {
+	return get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost),
+		query("disable_stats", "true", "columns", "name,members,online"), "queues", vhost, queue)
+}
+
 // RequireMembers returns a [*MemberAwayError] if a member of the queue is away now. A missing queue is not an error.
 func (c *Client) RequireMembers(ctx context.Context, vhost, queue string) error {
-	// Without statistics, the answering node asks the other nodes instead of reporting what it last heard.
-	response, err := get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost),
-		query("disable_stats", "true", "columns", "name,members,online"), "queues", vhost, queue)
+	response, err := c.currentMembers(ctx, vhost, queue)
 	if err != nil {
 		return ignoreNotFound(err)
 	}

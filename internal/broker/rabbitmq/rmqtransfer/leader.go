@@ -84,17 +84,25 @@ func (s *source) firstCount(ctx context.Context) (q amqp091.Queue, err error) {
 // queue succeeds and counts nothing, but a basic.get fails.
 //
 // That request gets a message if one has just arrived, or if an election has just ended. The message is kept as in any
-// scan, and the run starts again.
+// scan, and the run starts again. An unanswered request can use a delivery too, so a queue with a low delivery limit is
+// not read. A hold queue is, because its limit only ends a wait.
 func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigrating bool) error {
 	s := m.source
 	optional, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	isLimitUnknown := g.readSource(optional, f) != nil && g.isQuorumSource() && !g.isHold
+	apiErr := g.readSource(optional, f)
 	if g.hasLiveSettings && !g.isQuorumSource() {
 		return nil
 	}
-	if mayLose := g.checkSource(ctx, m, isMigrating) != nil; mayLose && !g.acceptLoss {
-		return confirmUnread(ctx, m, f)
+	mayDrop := g.isQuorumSource() && !g.isHold
+	hasLowLimit := mayDrop && g.sourceSettings.Check(g.version) != nil
+	if g.acceptLoss {
+		_ = g.checkSource(ctx, m, isMigrating) // it still protects the message if it can
+	} else if hasLowLimit || g.checkSource(ctx, m, isMigrating) != nil {
+		if g.hasLiveSettings {
+			return confirmThroughAPI(ctx, s, f)
+		}
+		return recountOnAnotherNode(ctx, m)
 	}
 	var d *amqp091.Delivery
 	err := s.ask(ctx, func() error {
@@ -105,7 +113,7 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	})
 	switch {
 	case d != nil:
-		if isLimitUnknown && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
+		if apiErr != nil && mayDrop && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
 			m.limitTracker = &deliveryLimitTracker{limit: deliveryCount(d), canCopy: true} // assume the worst
 		}
 		m.keepUnread(d)
@@ -116,30 +124,41 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	return err
 }
 
-// confirmUnread is [guard.confirmEmpty] for a queue that could drop a message that is read. It waits for the management
-// API's statistics, which lag, to agree with the count.
-func confirmUnread(ctx context.Context, m *mover, f vhostInfo) error {
-	s := m.source
+// confirmThroughAPI waits for the management API, whose statistics lag, to agree with a count of 0.
+func confirmThroughAPI(ctx context.Context, s *source, f vhostInfo) error {
 	waiting, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	for {
-		isEmpty := f.api != nil && f.api.IsEmpty(waiting, f.vhost, s.queue)
+		isConfirmed := f.api.ConfirmsZero(waiting, f.vhost, s.queue)
 		switch counts, err := s.firstCount(ctx); {
 		case err != nil:
 			return err
 		case counts.Messages > 0:
 			return s.wrongCountError()
-		case isEmpty:
-			return nil
-		case f.api == nil:
-			m.warn("queue %q seems empty, as it would without a leader. Confirming that needs the management API, "+
-				"because a read could drop a message at the delivery limit.", s.queue)
+		case isConfirmed:
 			return nil
 		case waiting.Err() != nil:
 			return s.leaveNode()
 		}
 		_ = sleep.For(waiting, idleWait) // the next round notices the end
 	}
+}
+
+// recountOnAnotherNode checks a count of 0 with AMQP alone. It notices a cut-off node, but not a lost majority.
+func recountOnAnotherNode(ctx context.Context, m *mover) error {
+	m.source.conn.Avoid()
+	if other, err := openSource(ctx, m.opts); err == nil {
+		defer other.conn.Close(ctx)
+		if counts, _ := other.firstCount(ctx); counts.Messages > 0 {
+			return m.source.wrongCountError()
+		}
+	}
+	if ctx.Err() != nil {
+		return interruptedError(ctx)
+	}
+	m.warn("queue %q seems empty, as it would without a leader. Confirming that needs the management API, "+
+		"because a read could drop a message at the delivery limit.", m.source.queue)
+	return nil
 }
 
 func (s *source) wrongCountError() error {

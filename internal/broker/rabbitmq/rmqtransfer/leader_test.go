@@ -25,7 +25,7 @@ import (
 
 // endElectionAfterFirstCount makes the first queue.declare-ok count nothing, as it does without a leader. It calls
 // onGet before it passes on a basic.get-ok.
-func (y *yard) endElectionAfterFirstCount(onGet func()) {
+func (y *yard) endElectionAfterFirstCount(onGet func(client net.Conn)) {
 	var once sync.Once
 	y.url = tcpproxy.New(y.t, y.b.Address(), func(client, server net.Conn) {
 		go func() { _, _ = io.Copy(server, client); _ = server.Close() }()
@@ -38,7 +38,7 @@ func (y *yard) endElectionAfterFirstCount(onGet func()) {
 			if bytes.HasPrefix(rest, []byte{0, 50, 0, 11}) {
 				once.Do(func() { clear(rest[len(rest)-9 : len(rest)-1]) })
 			} else if bytes.HasPrefix(rest, []byte{0, 60, 0, 71}) {
-				onGet()
+				onGet(client)
 			}
 			_, _ = (&net.Buffers{prefix, rest}).WriteTo(client)
 		}
@@ -63,19 +63,21 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 	uncopyable := maps.Clone(limitOf4)
 	uncopyable[rmqtopology.ArgMaxLengthBytes] = int64(1 << 20)
 	unlimited := topology.Arguments{rmqtopology.ArgDeliveryLimit: int64(1 << 30)}
+	failing := func(context.Context) (Management, error) { return nil, io.EOF }
 	for name, c := range map[string]struct {
 		live, manifest topology.Arguments
 		management     func(context.Context) (Management, error)
 		isInterrupted  bool
+		isUnread       bool // its connection breaks if it is read
 		wantScanned    int
 		wantErr        error
 	}{
-		"low limit":    {live: limitOf4, manifest: limitOf4, wantScanned: 1},
-		"interrupted":  {live: limitOf4, manifest: limitOf4, isInterrupted: true, wantErr: context.Canceled},
-		"no safe read": {live: uncopyable, manifest: uncopyable, wantErr: rmqtopology.ErrMayLose},
-		"unseen limit": {
-			live: limitOf4, manifest: unlimited, wantErr: ErrUnchecked,
-			management: func(context.Context) (Management, error) { return nil, io.EOF },
+		"low limit":    {live: limitOf4, manifest: limitOf4, isUnread: true, wantScanned: 1},
+		"no API":       {live: limitOf4, manifest: limitOf4, management: failing, isUnread: true, wantErr: ErrUnchecked},
+		"no safe read": {live: uncopyable, manifest: uncopyable, isUnread: true, wantErr: rmqtopology.ErrMayLose},
+		"unseen limit": {live: limitOf4, manifest: unlimited, management: failing, wantErr: ErrUnchecked},
+		"interrupted": {
+			live: limitOf4, manifest: unlimited, management: failing, isInterrupted: true, wantErr: context.Canceled,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -89,12 +91,14 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 				q.cfg.Management = c.management
 				return q.Run(ctx, transfer.Target{}, Selection{DryRun: true})
 			}
-			if r, err := scan(); err != nil || len(r.Warnings) > 0 != (name == "no safe read") {
+			if r, err := scan(); err != nil || len(r.Warnings) > 0 != c.isUnread {
 				t.Errorf("an empty queue: %+v, %v", r, err)
 			}
 			y.wear()
-			y.endElectionAfterFirstCount(func() {
-				if c.isInterrupted {
+			y.endElectionAfterFirstCount(func(client net.Conn) {
+				if c.isUnread {
+					_ = client.Close()
+				} else if c.isInterrupted {
 					interrupt()
 					time.Sleep(10 * time.Millisecond) // the message is in transit
 				}
@@ -112,7 +116,7 @@ func TestAPurgeAtTheEndOfAnElectionCountsWhatItDeletes(t *testing.T) {
 	y := newYard(t, rmqtest.Shared(t))
 	y.declare("from", amqp091.Table(limitOf4))
 	y.fill("from", 7)
-	y.endElectionAfterFirstCount(func() {})
+	y.endElectionAfterFirstCount(func(net.Conn) {})
 	for _, want := range []int{7, 0} {
 		if r, err := y.open("from", limitOf4, nil).Purge(t.Context()); err != nil || r.Found != want || r.Moved != want {
 			t.Errorf("want %d found and deleted: %+v, %v", want, r, err)
@@ -126,7 +130,7 @@ type laggingStatistics struct {
 	emptyAt int
 }
 
-func (l *laggingStatistics) IsEmpty(context.Context, string, string) bool {
+func (l *laggingStatistics) ConfirmsZero(context.Context, string, string) bool {
 	l.emptyAt--
 	return l.emptyAt <= 0
 }
@@ -139,10 +143,9 @@ func TestAnUnreadableQueueIsEmptyOnlyIfTheStatisticsAgree(t *testing.T) {
 	for emptyAt, want := range map[int]error{1: nil, 3: nil, 1000: errNoAnswer} {
 		s, err := openSource(t.Context(), y.options("from", ""))
 		testkit.Must(t, err)
-		m := &mover{source: s}
-		err = confirmUnread(t.Context(), m, vhostInfo{api: &laggingStatistics{emptyAt: emptyAt}})
-		if !errors.Is(err, want) || len(m.report.Warnings) > 0 {
-			t.Errorf("empty at call %d: %v, %q", emptyAt, err, m.report.Warnings)
+		err = confirmThroughAPI(t.Context(), s, vhostInfo{api: &laggingStatistics{emptyAt: emptyAt}})
+		if !errors.Is(err, want) {
+			t.Errorf("empty at call %d: %v", emptyAt, err)
 		}
 		s.close(t.Context())
 	}
