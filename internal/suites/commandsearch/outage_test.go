@@ -45,9 +45,10 @@ func TestSearchWithANodeAway(t *testing.T) {
 	}()
 	testkit.Must(t, nodes[0].Partition())
 	testkit.Must(t, nodes[1:].AwaitRunning(t.Context(), 2))
-	for _, r := range append(runs, limited) {
+	for _, r := range runs {
 		r.play()
 	}
+	limited.play()
 	r := runs[0]
 	r.expect("dlq summary orders.json", 0, "0 messages")
 	r.expect("verify orders.json", 0)

@@ -23,6 +23,13 @@ func AvoidNode(address string) {
 	failedNodes.at[address] = time.Now()
 }
 
+// RestoreNode undoes [AvoidNode].
+func RestoreNode(address string) {
+	failedNodes.Lock()
+	defer failedNodes.Unlock()
+	delete(failedNodes.at, address)
+}
+
 // dialOrder returns the nodes in the given order, followed by those that have failed, the latest last.
 func (b *Broker) dialOrder(urls []*url.URL) []*url.URL {
 	if b.cfg.KeepsOrder {

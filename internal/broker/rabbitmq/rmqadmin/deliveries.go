@@ -36,17 +36,13 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
 	return &depths[0].Unacknowledged
 }
 
-// ConfirmsZero reports whether a passive declare that counts no ready message can be trusted: all replicas of the queue
-// are online, or most are and the statistics agree.
-func (v *View) ConfirmsZero(ctx context.Context, vhost, queue string) bool {
-	switch q, err := v.c.currentMembers(ctx, vhost, queue); {
-	case err != nil || 2*len(q.Online) <= len(q.Members):
+// IsEmpty reports whether a quorum queue has most of its replicas, and no ready message in its last report.
+func (v *View) IsEmpty(ctx context.Context, vhost, queue string) bool {
+	if q, err := v.c.currentMembers(ctx, vhost, queue); err != nil || 2*len(q.Online) <= len(q.Members) {
 		return false
-	case len(q.Online) == len(q.Members):
-		return true
 	}
-	stats, err := v.c.Stats(ctx, vhost, queue)
-	return err == nil && stats.Ready != nil && *stats.Ready == 0
+	depths, err := v.c.Depths(ctx, vhost, []string{queue})
+	return err == nil && depths[0].Known && depths[0].Ready == 0
 }
 
 // Version returns the RabbitMQ version, such as "3.10.8". The broker is asked once.

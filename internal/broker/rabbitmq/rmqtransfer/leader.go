@@ -95,11 +95,12 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 		return nil
 	}
 	mayDrop := g.isQuorumSource() && !g.isHold
-	hasLowLimit := mayDrop && g.sourceSettings.Check(g.version) != nil
-	if g.acceptLoss {
-		_ = g.checkSource(ctx, m, isMigrating) // it still protects the message if it can
-	} else if hasLowLimit || g.checkSource(ctx, m, isMigrating) != nil {
-		if g.hasLiveSettings {
+	mayLose := mayDrop && g.sourceSettings.Check(g.version) != nil
+	if !mayLose || g.acceptLoss {
+		mayLose = g.checkSource(ctx, m, isMigrating) != nil && !g.acceptLoss
+	}
+	if mayLose {
+		if f.api != nil && (apiErr == nil || optional.Err() != nil || g.cfg.NeedsManagement) {
 			return confirmThroughAPI(ctx, s, f)
 		}
 		return recountOnAnotherNode(ctx, m)
@@ -129,13 +130,13 @@ func confirmThroughAPI(ctx context.Context, s *source, f vhostInfo) error {
 	waiting, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	for {
-		isConfirmed := f.api.ConfirmsZero(waiting, f.vhost, s.queue)
+		isEmpty := f.api.IsEmpty(waiting, f.vhost, s.queue)
 		switch counts, err := s.firstCount(ctx); {
 		case err != nil:
 			return err
 		case counts.Messages > 0:
 			return s.wrongCountError()
-		case isConfirmed:
+		case isEmpty:
 			return nil
 		case waiting.Err() != nil:
 			return s.leaveNode()
@@ -146,13 +147,16 @@ func confirmThroughAPI(ctx context.Context, s *source, f vhostInfo) error {
 
 // recountOnAnotherNode checks a count of 0 with AMQP alone. It notices a cut-off node, but not a lost majority.
 func recountOnAnotherNode(ctx context.Context, m *mover) error {
-	m.source.conn.Avoid()
-	if other, err := openSource(ctx, m.opts); err == nil {
+	optional, cancel := context.WithTimeout(ctx, optionalTimeout)
+	defer cancel()
+	amqp.AvoidNode(m.source.conn.Address)
+	if other, err := openSource(optional, m.opts); err == nil {
 		defer other.conn.Close(ctx)
-		if counts, _ := other.firstCount(ctx); counts.Messages > 0 {
+		if counts, _ := other.firstCount(optional); counts.Messages > 0 {
 			return m.source.wrongCountError()
 		}
 	}
+	amqp.RestoreNode(m.source.conn.Address) // the process's other connections choose by the same list
 	if ctx.Err() != nil {
 		return interruptedError(ctx)
 	}

@@ -130,7 +130,7 @@ type laggingStatistics struct {
 	emptyAt int
 }
 
-func (l *laggingStatistics) ConfirmsZero(context.Context, string, string) bool {
+func (l *laggingStatistics) IsEmpty(context.Context, string, string) bool {
 	l.emptyAt--
 	return l.emptyAt <= 0
 }

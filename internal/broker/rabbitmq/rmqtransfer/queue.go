@@ -26,8 +26,8 @@ type Management interface {
 	IsMigrating(ctx context.Context, vhost, queue string) (bool, error)
 	// Unacked counts a queue's unacked messages. It returns nil if the count is unknown.
 	Unacked(ctx context.Context, vhost, queue string) *int64
-	// ConfirmsZero reports whether a passive declare that counts no ready message can be trusted.
-	ConfirmsZero(ctx context.Context, vhost, queue string) bool
+	// IsEmpty reports whether a queue is known to have most of its replicas, and no ready message.
+	IsEmpty(ctx context.Context, vhost, queue string) bool
 	// HasAMQP10Clients reports whether a vhost is known to have a client of AMQP 1.0.
 	HasAMQP10Clients(ctx context.Context, vhost string) bool
 }
