@@ -45,18 +45,20 @@ func (w Terms) RefuseConflicts(stream string, conflicts []string, diags *diag.Di
 }
 
 // ReportLosses reports the ways in which a change would lose messages, as a warning if acceptsLoss is true and as an
-// error otherwise. keepsResource is false if the resource is destroyed.
-func (w Terms) ReportLosses(stream string, losses []string, acceptsLoss, keepsResource bool, diags *diag.Diagnostics) {
+// error otherwise. keepsResource is false if the resource is destroyed. An empty remedy advises draining the queue.
+func (w Terms) ReportLosses(
+	stream string, losses []string, remedy string, acceptsLoss, keepsResource bool, diags *diag.Diagnostics,
+) {
 	summary := fmt.Sprintf("Messages of %s %q are at risk", w.Store, stream)
-	remedy := cmp.Or(w.Remedy, "Drain the queue")
+	remedy = cmp.Or(remedy, "Drain the queue first")
 	switch text := strings.Join(losses, "\n") + "\n"; {
 	case len(losses) == 0:
 	case acceptsLoss:
 		diags.AddWarning(summary, text+"delete_non_empty is true, so the change is allowed.")
 	case keepsResource:
-		diags.AddError(summary, text+remedy+" first, or set delete_non_empty = true to accept this.")
+		diags.AddError(summary, text+remedy+", or set delete_non_empty = true to accept this.")
 	default:
-		diags.AddError(summary, text+remedy+" first. If only the resource's address "+
+		diags.AddError(summary, text+remedy+". If only the resource's address "+
 			"changed, add a moved block. To accept the loss, set delete_non_empty = true in an apply before the destroy.")
 	}
 }

@@ -67,8 +67,6 @@ type Terms struct {
 	Broker, Store string
 	// Uses lists the attributes by which a topic names another resource's queue.
 	Uses string
-	// Remedy tells the user how to avoid a loss of messages. The default is "Drain the queue".
-	Remedy string
 }
 
 // StreamTerms returns the terms of a broker that stores messages in streams.

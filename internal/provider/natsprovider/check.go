@@ -118,7 +118,7 @@ func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags
 	lifecycle.Warn(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()), report.Repeats, diags)
 	lifecycle.Warn(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), report.Notes, diags)
 	lifecycle.ReportUse(c.stream(), report.ActiveClients, report.LastPublish, c.refusesUse, diags)
-	rt.ReportLosses(c.stream(), report.Losses, c.AcceptLoss, c.hasPlan, diags)
+	rt.ReportLosses(c.stream(), report.Losses, report.Remedy, c.AcceptLoss, c.hasPlan, diags)
 }
 
 // audit reports settings that can make the queue lose messages.

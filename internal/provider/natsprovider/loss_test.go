@@ -33,6 +33,20 @@ func TestLossesFailThePlan(t *testing.T) {
 		"would skip", `"gone-consumer" of stream "log" has not acked 2 messages`, "an interest stream drops with the consumer", "missing for a moment")
 }
 
+func TestADrainedQueueGetsOtherAdvice(t *testing.T) {
+	w := setup(t)
+	w.stream(jetstream.StreamConfig{Name: "log"})
+	w.stream(jetstream.StreamConfig{Name: "bus", Retention: jetstream.InterestPolicy})
+	w.publish("log.a")
+	const log = `existing_stream = "log"`
+	w.Configure(topic("replay", log), topic("skip", log, `deliver_policy = "new"`),
+		topic("interest", `existing_stream = "bus"`)).Apply()
+	w.Must(w.next("log", "replay-consumer").DoubleAck(t.Context()))
+	for _, name := range []string{"replay", "skip", "interest"} {
+		w.PlanFails("-replace=redeliver_nats_topic." + name).Says("Do not replace the resource, or set").Omits("Drain")
+	}
+}
+
 func TestApplyChecksAgain(t *testing.T) {
 	w := setup(t)
 	w.stream(jetstream.StreamConfig{Name: "log"})

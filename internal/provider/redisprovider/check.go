@@ -117,7 +117,7 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", stream), report.Repeats)
 	}
 	lifecycle.ReportUse(stream, report.ActiveClients, report.LastPublish, c.refusesUse, diags)
-	rt.ReportLosses(stream, report.Losses, c.AcceptLoss, c.hasPlan, diags)
+	rt.ReportLosses(stream, report.Losses, report.Remedy, c.AcceptLoss, c.hasPlan, diags)
 	return nil
 }
 

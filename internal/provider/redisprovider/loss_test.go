@@ -22,6 +22,19 @@ func TestLossesFailThePlan(t *testing.T) {
 		`Group "gone" of stream "log" has messages`, `"gap" would skip`, `consumers trim stream "log"`)
 }
 
+func TestADrainedQueueGetsOtherAdvice(t *testing.T) {
+	w := setup(t)
+	w.publish("log")
+	const replace = "-replace=redeliver_redis_topic.gap"
+	gap := topic("gap", onLog, `start_at = "end"`)
+	w.Configure(gap, topic("log", onLog)).Apply()
+	w.handles("log", "log", 1)
+	w.Configure(gap, topic("log")).PlanFails(replace).
+		Says("Keep existing_stream, or set", `Set start_at = "first", or set`).Omits("Drain")
+	w.Configure(topic("gap", onLog, `start_at = "first"`), topic("log", onLog)).Apply(replace)
+	w.Configure(topic("gap", onLog), topic("log", accept)).Apply()
+}
+
 func TestApplyChecksAgain(t *testing.T) {
 	w := setup(t)
 	w.do("XGROUP CREATE log theirs 0 MKSTREAM")

@@ -30,6 +30,8 @@ type Report struct {
 	// Conflicts are reasons that always forbid the change. Losses are ways in which it may lose records. They forbid
 	// the change only if [Change.AcceptLoss] is false.
 	Conflicts, Losses []string
+	// Remedy says how to avoid a loss that draining the queue does not avoid; "" if there is none.
+	Remedy string
 	// RunningConsumerLosses counts the losses whose cause is a running consumer, and not a stored record.
 	RunningConsumerLosses int
 	// Repeats say which records may be handled twice, and Notes give other effects.
@@ -148,6 +150,7 @@ func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (
 // checkUnknownReaders adds a loss if an ACL hides the offsets of a listed group, because that group may read the topic.
 func (c *checker) checkUnknownReaders(t kafkatopology.Topic) {
 	if c.groupDeniedErr != nil && !slices.Equal(t.Start, t.End) {
+		c.Remedy = "Allow Terraform's user to describe that group"
 		appendf(&c.Losses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
 	}
 }

@@ -24,6 +24,8 @@ type Report struct {
 	Conflicts []string
 	// Losses are the ways in which the change loses messages, leaves them undeliverable, or repeats them.
 	Losses []string
+	// Remedy says how to avoid a loss that draining the queue does not avoid; "" if there is none.
+	Remedy string
 	// Repeats are the ways in which the change keeps all messages, but may deliver some twice.
 	Repeats []string
 	// Notes are other effects on consumers.
@@ -189,6 +191,9 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 	}
 	consumer := fmt.Sprintf("Consumer %q of stream %q", c.From.Consumer, c.From.Stream)
 	isRecreated := c.To != nil && c.To.Stream == c.From.Stream
+	if isRecreated {
+		c.Remedy = "Do not replace the resource"
+	}
 	switch backlog := live.consumer.Backlog(); {
 	case !isRecreated:
 		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer,

@@ -55,6 +55,8 @@ type Report struct {
 	OtherGroups []string
 	// Conflicts always forbid the change. Losses forbid it unless AcceptLoss is set. Notes only inform.
 	Conflicts, Losses, Notes []string
+	// Remedy says how to avoid a loss that draining the queue does not avoid; "" if there is none.
+	Remedy string
 	// Repeats says which messages may be handled twice; "" if none.
 	Repeats string
 }
@@ -159,6 +161,7 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 	case found && (!sameStream || c.From.Group != c.To.Group):
 		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 	case c.Start == StartAtEnd && sameStream:
+		r.Remedy = `Set start_at = "first"`
 		r.Losses = append(r.Losses, fmt.Sprintf("Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group))
 	case c.Start != StartAtEnd:
 		r.noteRepeats(key, c.To.Group)
@@ -197,6 +200,7 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 			return fmt.Errorf("reading stream %q: %w", key.Name, err)
 		}
 		if readCount > old.Pending {
+			r.Remedy = "Keep existing_stream"
 			r.Losses = append(r.Losses, fmt.Sprintf("Without existing_stream, consumers trim stream %q. It has entries that group %q "+
 				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
 		}
