@@ -55,6 +55,12 @@ func TestSearchWithANodeAway(t *testing.T) {
 	r.store(r.stored)
 	limited.expect("dlq summary orders.json", 0, "0 messages")
 	limited.store(limited.stored)
+	ports, err := testproc.Ports(1)
+	testkit.Must(t, err)
+	withoutAPI := fmt.Sprint("dlq summary orders.json --management-url http://127.0.0.1:", ports[0])
+	if got := limited.command(strings.Fields(withoutAPI), nil); got.code == 0 {
+		t.Errorf("O7: without the management API, the cut-off node's count is believed:\n%s", got.text)
+	}
 
 	testkit.Must(t, nodes[1].Partition())
 	testkit.WaitFor(t, func() (bool, string) {

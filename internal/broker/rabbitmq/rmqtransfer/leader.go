@@ -95,12 +95,13 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 		return nil
 	}
 	mayDrop := g.isQuorumSource() && !g.isHold
-	mayLose := mayDrop && g.sourceSettings.Check(g.version) != nil
+	isSlow := f.api != nil && apiErr != nil && optional.Err() != nil // as it is during an election
+	mayLose := mayDrop && (isSlow || g.sourceSettings.Check(g.version) != nil)
 	if !mayLose || g.acceptLoss {
 		mayLose = g.checkSource(ctx, m, isMigrating) != nil && !g.acceptLoss
 	}
 	if mayLose {
-		if f.api != nil && (apiErr == nil || optional.Err() != nil || g.cfg.NeedsManagement) {
+		if f.api != nil && (apiErr == nil || isSlow || g.cfg.NeedsManagement) {
 			return confirmThroughAPI(ctx, s, f)
 		}
 		return recountOnAnotherNode(ctx, m)
@@ -114,7 +115,8 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	})
 	switch {
 	case d != nil:
-		if apiErr != nil && mayDrop && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
+		mayHavePolicy := !g.hasLiveSettings && !g.isHold && (mayDrop || deliveryCount(d) > 0)
+		if mayHavePolicy && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
 			m.limitTracker = &deliveryLimitTracker{limit: deliveryCount(d), canCopy: true} // assume the worst
 		}
 		m.keepUnread(d)

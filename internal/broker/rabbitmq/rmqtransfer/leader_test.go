@@ -76,6 +76,7 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 		"no API":       {live: limitOf4, manifest: limitOf4, management: failing, isUnread: true, wantErr: ErrUnchecked},
 		"no safe read": {live: uncopyable, manifest: uncopyable, isUnread: true, wantErr: rmqtopology.ErrMayLose},
 		"unseen limit": {live: limitOf4, manifest: unlimited, management: failing, wantErr: ErrUnchecked},
+		"the library":  {live: limitOf4, manifest: unlimited, wantScanned: 1},
 		"interrupted": {
 			live: limitOf4, manifest: unlimited, management: failing, isInterrupted: true, wantErr: context.Canceled,
 		},
@@ -109,6 +110,41 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 			same(t, "messages", y.ids("from", 1), []string{"worn"})
 		})
 	}
+}
+
+// slowAPI is a management API that connects, but does not show a queue's settings in time.
+type slowAPI struct{ laggingStatistics }
+
+func (*slowAPI) Unacked(context.Context, string, string) *int64 { return nil }
+
+func (*slowAPI) IsMigrating(context.Context, string, string) (bool, error) { return false, nil }
+
+func (*slowAPI) Deliveries(ctx context.Context, _ string, _ topology.ManifestQueue) (rmqtopology.Deliveries, error) {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline {
+		<-ctx.Done()
+	}
+	return rmqtopology.Deliveries{}, context.DeadlineExceeded
+}
+
+func TestASlowAPIAtTheEndOfAnElectionLosesNothing(t *testing.T) {
+	t.Parallel()
+	testtier.Slow(t)
+	y := newYard(t, rmqtest.Shared(t))
+	y.declare("from", amqp091.Table(limitOf4))
+	scan := func() (transfer.Report, error) {
+		q := y.open("from", topology.Arguments{rmqtopology.ArgDeliveryLimit: int64(1 << 30)}, nil)
+		q.cfg.Management = func(context.Context) (Management, error) { return &slowAPI{}, nil }
+		return q.Run(t.Context(), transfer.Target{}, Selection{DryRun: true})
+	}
+	if r, err := scan(); err != nil || len(r.Warnings) > 0 {
+		t.Errorf("an empty queue: %+v, %v", r, err)
+	}
+	y.wear()
+	y.endElectionAfterFirstCount(func(client net.Conn) { _ = client.Close() })
+	if r, err := scan(); !errors.Is(err, ErrUnchecked) {
+		t.Errorf("%+v, %v", r, err)
+	}
+	same(t, "messages", y.ids("from", 1), []string{"worn"})
 }
 
 func TestAPurgeAtTheEndOfAnElectionCountsWhatItDeletes(t *testing.T) {
