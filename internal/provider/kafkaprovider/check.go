@@ -91,13 +91,13 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 				"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
-	remedy := report.Remedy
+	var remedy string
 	if report.RunningConsumerLosses == len(report.Losses) {
 		remedy = "Stop the consumers first"
 	} else if report.RunningConsumerLosses > 0 {
 		remedy = "Drain the queue and stop the consumers first"
 	}
-	rt.ReportLosses(c.name(), report.Losses, remedy, c.AcceptLoss, !c.edit.Destroys, diags)
+	rt.ReportLosses(c.name(), report.Losses, cmp.Or(report.Remedy, remedy), c.AcceptLoss, !c.edit.Destroys, diags)
 	lifecycle.Warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()), report.Repeats, diags)
 	lifecycle.Warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()), report.Notes, diags)
 	for _, name := range slices.Sorted(maps.Keys(report.Retired)) {

@@ -58,8 +58,8 @@ func TestSearchWithANodeAway(t *testing.T) {
 	ports, err := testproc.Ports(1)
 	testkit.Must(t, err)
 	withoutAPI := fmt.Sprint("dlq summary orders.json --management-url http://127.0.0.1:", ports[0])
-	if got := limited.command(strings.Fields(withoutAPI), nil); got.code == 0 {
-		t.Errorf("O7: without the management API, the cut-off node's count is believed:\n%s", got.text)
+	if got := limited.command(strings.Fields(withoutAPI), nil); !strings.Contains(got.text, "may lose messages") {
+		t.Errorf("O7: without the management API, a scan does not find the messages and refuse:\n%s", got.text)
 	}
 
 	testkit.Must(t, nodes[1].Partition())

@@ -150,7 +150,7 @@ func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (
 // checkUnknownReaders adds a loss if an ACL hides the offsets of a listed group, because that group may read the topic.
 func (c *checker) checkUnknownReaders(t kafkatopology.Topic) {
 	if c.groupDeniedErr != nil && !slices.Equal(t.Start, t.End) {
-		c.Remedy = "Allow Terraform's user to describe that group"
+		c.Remedy = "Allow Terraform's user to describe that group first"
 		appendf(&c.Losses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
 	}
 }

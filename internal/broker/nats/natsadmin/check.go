@@ -191,7 +191,8 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 	}
 	consumer := fmt.Sprintf("Consumer %q of stream %q", c.From.Consumer, c.From.Stream)
 	isRecreated := c.To != nil && c.To.Stream == c.From.Stream
-	if isRecreated {
+	startsAtEnd := isRecreated && c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew
+	if startsAtEnd || isRecreated && !live.hasRetention(natstopology.RetentionWorkQueue) {
 		c.Remedy = "Do not replace the resource"
 	}
 	switch backlog := live.consumer.Backlog(); {
@@ -203,7 +204,7 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 			consumer, plural.Messages(backlog))
 		appendIf(&c.Losses, true, "%s would be missing for a moment, and an interest stream drops the "+
 			"messages that arrive then; changing its name instead has no such gap.", consumer)
-	case c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew:
+	case startsAtEnd:
 		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer,
 			plural.Messages(backlog))
 		appendIf(&c.Losses, backlog == 0,

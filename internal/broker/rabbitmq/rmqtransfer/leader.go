@@ -115,8 +115,8 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	})
 	switch {
 	case d != nil:
-		mayHavePolicy := !g.hasLiveSettings && !g.isHold && (mayDrop || deliveryCount(d) > 0)
-		if mayHavePolicy && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
+		mayHavePolicy := !g.hasLiveSettings && !g.isHold && (deliveryCount(d) > 0 || apiErr != nil && mayDrop)
+		if mayHavePolicy && !m.needsCopy(d) && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
 			m.limitTracker = &deliveryLimitTracker{limit: deliveryCount(d), canCopy: true} // assume the worst
 		}
 		m.keepUnread(d)

@@ -112,6 +112,20 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 	}
 }
 
+func TestATestReadLeavesANewMessageInPlace(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, rmqtest.Shared(t))
+	unlimited := maps.Clone(limitOf4)
+	unlimited[rmqtopology.ArgDeliveryLimit] = int64(1 << 30)
+	y.declare("from", amqp091.Table(unlimited))
+	ids := y.fill("from", 3)
+	y.endElectionAfterFirstCount(func(net.Conn) {})
+	if r, err := y.open("from", unlimited, nil).Run(t.Context(), transfer.Target{}, Selection{DryRun: true}); err != nil {
+		t.Errorf("%+v, %v", r, err)
+	}
+	same(t, "messages", y.ids("from", 3), ids)
+}
+
 // slowAPI is a management API that connects, but does not show a queue's settings in time.
 type slowAPI struct{ laggingStatistics }
 

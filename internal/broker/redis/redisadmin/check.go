@@ -162,6 +162,9 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 	case c.Start == StartAtEnd && sameStream:
 		r.Remedy = `Set start_at = "first"`
+		if len(r.Losses) > 0 {
+			r.Remedy += " and drain the queue"
+		}
 		r.Losses = append(r.Losses, fmt.Sprintf("Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group))
 	case c.Start != StartAtEnd:
 		r.noteRepeats(key, c.To.Group)
