@@ -102,7 +102,8 @@ func TestDeleteRefusesGroupsThatAreHidden(t *testing.T) {
 		kafkatest.ClusterACL(kadm.OpDescribe)) // Kafka then lists every group
 	w.Provider = fmt.Sprintf("kafka = { brokers = %q, sasl_mechanism = %q, username = %q, password = %q }",
 		user.Address(), user.Mechanism, user.Username, user.Password)
-	w.with().PlanFails().Says("may hold messages that another group has not read", "allow the user Describe").Omits("Drain")
+	w.with().PlanFails().Says("may hold messages that another group has not read", "allow the user Describe").
+		Omits("Drain")
 	w.Must(w.cluster.Allow(t.Context(), user.Username, kafkatest.GroupACL("*", kadm.OpDescribe)))
 	w.Apply().Says("1 destroyed")
 }
