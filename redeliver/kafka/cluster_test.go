@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
@@ -53,6 +54,22 @@ func (c threeBrokers) await(t *testing.T, away int32, isReady func(*kadm.Client,
 		})
 		return err == nil, fmt.Sprint(err)
 	})
+}
+
+// awaitTopic waits until each of some brokers knows a new topic. The controller confirms it before they do.
+func (c threeBrokers) awaitTopic(t *testing.T, name string, addresses []string) {
+	t.Helper()
+	client, _ := c.Admin(t, kgo.SeedBrokers(addresses...))
+	for _, broker := range client.SeedBrokers() {
+		testkit.WaitFor(t, func() (bool, string) {
+			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
+			response, err := request.RequestWith(t.Context(), broker)
+			if err == nil {
+				err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
+			}
+			return err == nil, fmt.Sprint(err)
+		})
+	}
 }
 
 // awaitReturn waits until a broker is in sync, and leads its partitions again.
@@ -157,6 +174,7 @@ func TestServiceStartsAtABrokerInTheMinority(t *testing.T) {
 			_, err := admin.CreateTopic(t.Context(), 3, 3, nil, q.Topic)
 			return err == nil || errors.Is(err, kerr.TopicAlreadyExists), fmt.Sprint(err)
 		})
+		c.awaitTopic(t, q.Topic, addresses[1:])
 	}
 	c.await(t, id, func(*kadm.Client, kadm.PartitionDetail) bool { return true })
 	manifest, err := redeliver.ParseManifest(doc.Encode())
