@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"syscall"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
 // process is a child process that dies with this process.
@@ -78,7 +80,7 @@ func (p *process) hasExited() bool {
 
 // signal sends a signal to the child alone. A child that has ended is no error.
 func (p *process) signal(sig os.Signal) error {
-	if err := p.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := testproc.Signal(p.cmd.Process, sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("sending %v to process %d (%s): %w", sig, p.cmd.Process.Pid, p.cmd.Path, err)
 	}
 	return nil

@@ -47,7 +47,7 @@ func Start(logPath, program string, args ...string) (*Process, error) {
 }
 
 // Signal sends a signal to the process.
-func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
+func (p *Process) Signal(s os.Signal) error { return Signal(p.cmd.Process, s) }
 
 // Stop sends a signal and waits for the process to end. A process that has ended ignores it.
 func (p *Process) Stop(s os.Signal) {

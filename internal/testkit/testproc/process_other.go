@@ -2,6 +2,12 @@
 
 package testproc
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
 func dieWithParent() *syscall.SysProcAttr { return nil }
+
+// Signal sends a signal to a child.
+func Signal(child *os.Process, s os.Signal) error { return child.Signal(s) }
