@@ -110,7 +110,10 @@ func TestWithoutAMQP(t *testing.T) {
 	o.Client = y.client(g.management, "")
 	y.fill(1)
 	y.refused(o, "holds 1 message", "moving messages needs AMQP", "amqp_endpoints")
-	y.deliveries()
+	// A consumer would stay in the statistics for some seconds after its end.
+	if _, isThere, err := rmqtest.Channel(t, y.b, y.vhost).Get("orders", true); !isThere {
+		t.Fatalf("the message is gone: %v", err)
+	}
 	o.Client = y.client(g.management, "")
 	y.runTo(o)
 	y.settled(y.after())
