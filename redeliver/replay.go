@@ -59,6 +59,11 @@ type ReplayOptions struct {
 	// number of messages. Limits are read from the manifest, because AMQP does not show policies.
 	AcceptLoss bool
 
+	// NoTestRead leaves a RabbitMQ queue that seems empty unread. Set it if a policy may give the queue a low delivery
+	// limit, at which a read can drop a message. The replay then logs a warning, because a queue without a leader also
+	// seems empty. Other brokers need no such read.
+	NoTestRead bool
+
 	// KeepCount preserves each message's retry count and age. Amazon SQS, NATS and Redis reset both on every move, so it
 	// is an error there.
 	//

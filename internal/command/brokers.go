@@ -1,9 +1,12 @@
 package command
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,8 +27,13 @@ func (a *app) initBrokers(cmd *cobra.Command) {
 	}
 	a.applyDefaultVHost(cmd)
 	a.rabbitMQ = rmqops.New(func(ctx context.Context) (rmqops.Access, error) {
+		noTestRead, err := strconv.ParseBool(cmp.Or(os.Getenv(envNoTestRead), "false"))
+		if err != nil {
+			return rmqops.Access{}, fmt.Errorf("%s is %q: use true or false", envNoTestRead, os.Getenv(envNoTestRead))
+		}
 		cfg, amqpURL, err := a.config(ctx)
-		return rmqops.Access{Config: cfg, AMQP: func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }}, err
+		dialer := func(vhost string) (*amqp.Broker, error) { return amqpBroker(cfg, amqpURL, vhost) }
+		return rmqops.Access{Config: cfg, AMQP: dialer, NoTestRead: noTestRead}, err
 	})
 	a.brokers = opsbrokers.Brokers{rmqtopology.Name: a.rabbitMQ}
 	for _, k := range opsbrokers.Kinds {

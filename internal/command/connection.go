@@ -31,6 +31,9 @@ const envAMQPURL = "AMQP_URL"
 // which is not an existing file is a queue or topic name. Setting the variable does not.
 var envVHost = config.EnvName("vhost")
 
+// envNoTestRead is the environment variable that sets NoTestRead for commands and the page.
+var envNoTestRead = config.EnvName("no_test_read")
+
 // connectionFlags holds RabbitMQ's addresses; [loginFlags] lists the flags for credentials and TLS. An unset flag falls
 // back to the environment variable that the Terraform provider reads.
 type connectionFlags struct {

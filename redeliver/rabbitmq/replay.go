@@ -52,7 +52,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 			if err != nil {
 				return nil, err
 			}
-			return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, EmptyKey: true}, doc, q), nil
+			return rmqtransfer.Open(rmqtransfer.Config{Dial: broker.Dial, EmptyKey: true, NoTestRead: o.NoTestRead}, doc, q), nil
 		},
 	}.Run(ctx, o)
 	if errors.Is(err, rmqtopology.ErrMayLose) {

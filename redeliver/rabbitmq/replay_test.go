@@ -48,6 +48,19 @@ func (w *world) die(ids ...string) {
 	w.waitDepth(w.doc.DeadLetter.Name, len(ids))
 }
 
+func TestAnEmptyQueueWarnsOnlyWithoutTheTestRead(t *testing.T) {
+	t.Parallel()
+	cfg := newWorld(t).operator()
+	for _, noTestRead := range []bool{false, true} {
+		var log strings.Builder
+		cfg.Consumer.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		_, err := rabbitmq.Replay(t.Context(), cfg, redeliver.ReplayOptions{NoTestRead: noTestRead})
+		if err != nil || strings.Contains(log.String(), "seems empty") != noTestRead {
+			t.Errorf("NoTestRead %t: %v\n%s", noTestRead, err, &log)
+		}
+	}
+}
+
 // TestReplay: dead letters go back to the work queue, all or some, whoever put them where they are.
 func TestReplay(t *testing.T) {
 	t.Parallel()

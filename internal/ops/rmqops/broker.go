@@ -28,6 +28,8 @@ type Access struct {
 	Config rmqadmin.Config
 	// AMQP returns the AMQP dialer for a vhost.
 	AMQP func(vhost string) (*amqp.Broker, error)
+	// NoTestRead leaves a dead-letter or parked queue that seems empty unread, if its live settings are unknown.
+	NoTestRead bool
 }
 
 // Broker is a RabbitMQ broker. It is safe for concurrent use.

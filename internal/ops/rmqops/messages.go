@@ -46,7 +46,7 @@ func (t *topic) open(
 	if err != nil {
 		return rmqtransfer.Queue{}, err
 	}
-	cfg := rmqtransfer.Config{Dial: broker.Dial, Management: t.management}
+	cfg := rmqtransfer.Config{Dial: broker.Dial, Management: t.management, NoTestRead: t.access.NoTestRead}
 	if client, err := t.sharedClient(t.access.Config); err == nil { // some runs need no management API
 		cfg.Dial = client.InMajority(broker)
 	}

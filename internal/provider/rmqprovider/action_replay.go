@@ -200,6 +200,8 @@ func (a *replayAction) open(
 		return rmqtransfer.Queue{}, err
 	}
 	management := func(context.Context) (rmqtransfer.Management, error) { return client.FreshView(), nil }
-	cfg := rmqtransfer.Config{Dial: client.InMajority(broker), Management: management, NeedsManagement: true}
+	cfg := rmqtransfer.Config{
+		Dial: client.InMajority(broker), Management: management, NeedsManagement: true, NoTestRead: true,
+	}
 	return rmqtransfer.Open(cfg, m, source), nil
 }

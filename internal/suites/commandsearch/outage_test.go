@@ -93,6 +93,29 @@ func TestAnEmptyQueueWithALowDeliveryLimit(t *testing.T) {
 	r.expect(fmt.Sprint("dlq replay orders.json --management-url http://127.0.0.1:", ports[0]), 0, "seems empty")
 }
 
+func TestNoTestReadWarnsOnlyWithoutTheAPI(t *testing.T) {
+	t.Parallel()
+	r := newRunIn(t, newRabbitMQOn(t, scenario{}, rmqtest.Shared(t)), scenario{})
+	ports, err := testproc.Ports(1)
+	testkit.Must(t, err)
+	noAPI := fmt.Sprint(" --management-url http://127.0.0.1:", ports[0])
+	for _, c := range []struct {
+		value, flags string
+		warns, fails bool
+	}{
+		{flags: noAPI}, {value: "true"}, {value: "true", flags: noAPI, warns: true}, {value: "perhaps", fails: true},
+	} {
+		env := append(r.env(), "REDELIVER_RABBITMQ_NO_TEST_READ="+c.value)
+		cmd := commandtest.Command(t, env, strings.Fields("dlq replay orders.json"+c.flags)...)
+		cmd.Dir = r.dir
+		out, err := cmd.CombinedOutput()
+		if (err != nil) != c.fails || strings.Contains(string(out), "true or false") != c.fails ||
+			strings.Contains(string(out), "seems empty") != c.warns {
+			t.Errorf("%+v: %v\n%s", c, err, out)
+		}
+	}
+}
+
 func (r *run) expectEveryCommandToFail() {
 	var commands sync.WaitGroup
 	for _, line := range []string{

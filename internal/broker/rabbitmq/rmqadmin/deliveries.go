@@ -36,9 +36,10 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string) *int64 {
 	return &depths[0].Unacknowledged
 }
 
-// IsEmpty reports whether a quorum queue has most of its replicas, and no ready message in its last report.
+// IsEmpty reports whether a queue has most of its replicas, if any, and no ready message in its last report.
 func (v *View) IsEmpty(ctx context.Context, vhost, queue string) bool {
-	if q, err := v.c.currentMembers(ctx, vhost, queue); err != nil || 2*len(q.Online) <= len(q.Members) {
+	q, err := v.c.currentMembers(ctx, vhost, queue)
+	if err != nil || q.Type != rmqtopology.Classic && 2*len(q.Online) <= len(q.Members) {
 		return false
 	}
 	depths, err := v.c.Depths(ctx, vhost, []string{queue})

@@ -44,3 +44,19 @@ func TestLiveStats(t *testing.T) {
 		t.Errorf("of a queue that is not there: %v", err)
 	}
 }
+
+func TestLiveIsEmpty(t *testing.T) {
+	t.Parallel()
+	c, b, vhost := live(t, nil)
+	makeQueue(t, c, vhost, "classic", rmqtopology.Classic, nil)
+	makeQueue(t, c, vhost, "quorum", rmqtopology.Quorum, nil)
+	ch := rmqtest.Channel(t, b, vhost)
+	for _, want := range []bool{true, false} {
+		for _, queue := range []string{"classic", "quorum"} {
+			testkit.WaitFor(t, func() (bool, string) {
+				return c.View().IsEmpty(t.Context(), vhost, queue) == want, fmt.Sprintf("%s: want %t", queue, want)
+			})
+			testkit.Must(t, ch.PublishWithContext(t.Context(), "", queue, false, false, amqp091.Publishing{}))
+		}
+	}
+}

@@ -53,7 +53,7 @@ func (q LiveQueue) LacksMajority() bool {
 // reporting what it last heard.
 func (c *Client) currentMembers(ctx context.Context, vhost, queue string) (wireQueue, error) {
 	return get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost),
-		query("disable_stats", "true", "columns", "name,members,online"), "queues", vhost, queue)
+		query("disable_stats", "true", "columns", "name,type,members,online"), "queues", vhost, queue)
 }
 
 // RequireMembers returns a [*MemberAwayError] if a member of the queue is away now. A missing queue is not an error.

@@ -96,11 +96,12 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	}
 	mayDrop := g.isQuorumSource() && !g.isHold
 	isSlow := f.api != nil && apiErr != nil && optional.Err() != nil // as it is during an election
+	mayHavePolicy := !g.hasLiveSettings && !g.isHold
 	mayLose := mayDrop && (isSlow || g.sourceSettings.Check(g.version) != nil)
 	if !mayLose || g.acceptLoss {
 		mayLose = g.checkSource(ctx, m, isMigrating) != nil && !g.acceptLoss
 	}
-	if mayLose {
+	if mayLose || mayHavePolicy && g.cfg.NoTestRead {
 		if f.api != nil && (apiErr == nil || isSlow || g.cfg.NeedsManagement) {
 			return confirmThroughAPI(ctx, s, f)
 		}
@@ -115,8 +116,8 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 	})
 	switch {
 	case d != nil:
-		mayHavePolicy := !g.hasLiveSettings && !g.isHold && (deliveryCount(d) > 0 || apiErr != nil && mayDrop)
-		if mayHavePolicy && !m.needsCopy(d) && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
+		mayBeAtLimit := mayHavePolicy && (deliveryCount(d) > 0 || apiErr != nil && mayDrop)
+		if mayBeAtLimit && !m.needsCopy(d) && g.copyObstacle(context.WithoutCancel(ctx), m, isMigrating) == "" {
 			m.limitTracker = &deliveryLimitTracker{limit: deliveryCount(d), canCopy: true} // assume the worst
 		}
 		m.keepUnread(d)

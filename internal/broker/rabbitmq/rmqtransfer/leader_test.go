@@ -68,6 +68,7 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 		live, manifest topology.Arguments
 		management     func(context.Context) (Management, error)
 		isInterrupted  bool
+		noTestRead     bool
 		isUnread       bool // its connection breaks if it is read
 		wantScanned    int
 		wantErr        error
@@ -77,6 +78,9 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 		"no safe read": {live: uncopyable, manifest: uncopyable, isUnread: true, wantErr: rmqtopology.ErrMayLose},
 		"unseen limit": {live: limitOf4, manifest: unlimited, management: failing, wantErr: ErrUnchecked},
 		"the library":  {live: limitOf4, manifest: unlimited, wantScanned: 1},
+		"no test read": {
+			live: limitOf4, manifest: unlimited, management: failing, noTestRead: true, isUnread: true, wantErr: ErrUnchecked,
+		},
 		"interrupted": {
 			live: limitOf4, manifest: unlimited, management: failing, isInterrupted: true, wantErr: context.Canceled,
 		},
@@ -89,7 +93,7 @@ func TestAScanAtTheEndOfAnElectionLosesNothing(t *testing.T) {
 			defer interrupt()
 			scan := func() (transfer.Report, error) {
 				q := y.open("from", c.manifest, nil)
-				q.cfg.Management = c.management
+				q.cfg.Management, q.cfg.NoTestRead = c.management, c.noTestRead
 				return q.Run(ctx, transfer.Target{}, Selection{DryRun: true})
 			}
 			if r, err := scan(); err != nil || len(r.Warnings) > 0 != c.isUnread {

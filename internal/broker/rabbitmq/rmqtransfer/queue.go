@@ -41,6 +41,8 @@ type Config struct {
 	Management func(context.Context) (Management, error)
 	// NeedsManagement also refuses a move if the management API cannot show the target's limits.
 	NeedsManagement bool
+	// NoTestRead leaves a dead-letter or parked queue that seems empty unread, if its live settings are unknown.
+	NoTestRead bool
 	// EmptyKey publishes to an exchange with an empty routing key if the target names no key. The default is each
 	// message's original key.
 	EmptyKey bool
