@@ -41,7 +41,10 @@ func watermillLoop(workers, prefetch int) loop {
 		for _, messages := range subscriptions {
 			running.Go(func() {
 				for msg := range messages {
-					m.countDelivery()
+					// Watermill may subscribe again after ctx ends, and get the messages whose acks its close has lost.
+					if ctx.Err() == nil {
+						m.countDelivery()
+					}
 					msg.Ack()
 				}
 			})
