@@ -1,6 +1,7 @@
 package commandsearch
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -235,6 +236,15 @@ func TestNATSWithoutAMajority(t *testing.T) {
 	testkit.WaitFor(t, func() (bool, string) {
 		got := r.command(strings.Fields("verify orders.json"), nil)
 		return got.code != 0, got.text
+	})
+	testkit.WaitFor(t, func() (bool, string) { // each stream's leader notices the loss on its own
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		stream, err := w.js.Stream(ctx, w.queue(deadLetters))
+		if err != nil {
+			return strings.Contains(err.Error(), "temporarily unavailable"), err.Error()
+		}
+		return stream.CachedInfo().Cluster.Leader == "", "the dead-letter stream still has a leader"
 	})
 	r.expectEveryCommandToFail()
 }
