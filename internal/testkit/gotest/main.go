@@ -4,7 +4,8 @@
 //	gotest RESULTS            prints the failed tests in RESULTS, and starts a line with the counts
 //
 // Like go test, it prints a line for each package and the output of failed tests, or all output with -v. The result of
-// a failed test ends with its first line of output.
+// a failed test ends with its first line of output. Each run also appends "cpu SECONDS ELAPSED PACKAGE...". Those
+// seconds include the linker, and the servers and programs that the tests started, but no shared broker.
 package main
 
 import (
@@ -21,6 +22,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
@@ -57,11 +59,13 @@ func run(resultsFile string, args []string) error {
 	if err != nil {
 		return err
 	}
+	start := time.Now()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	var recorded strings.Builder
-	if err := report(events, os.Stdout, &recorded, slices.Contains(args, "-v")); err != nil {
+	packages, err := report(events, os.Stdout, &recorded, slices.Contains(args, "-v"))
+	if err != nil {
 		return err
 	}
 	testErr := cmd.Wait()
@@ -71,21 +75,24 @@ func run(resultsFile string, args []string) error {
 	if testErr != nil && !strings.Contains("\n"+recorded.String(), "\nfail ") { // it did not get as far as a package
 		fmt.Fprintln(&recorded, "fail", cmd)
 	}
+	fmt.Fprintf(&recorded, "cpu %.1f %.0fs %s\n", (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(),
+		time.Since(start).Seconds(), strings.Join(packages, " "))
 	_, err = results.WriteString(recorded.String())
 	return errors.Join(err, testErr)
 }
 
-// report turns the events of go test -json into text and results.
-func report(events io.Reader, text, results io.Writer, verbose bool) error {
+// report turns the events of go test -json into text and results, and returns the packages.
+func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, error) {
 	// held has the output of the tests that have not ended, by package and test.
 	held := map[string]map[string]string{}
 	hasFailure := map[string]bool{}
 	for lines := bufio.NewReader(events); ; {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
-			return nil
+			delete(held, "")
+			return slices.Sorted(maps.Keys(held)), nil
 		} else if err != nil {
-			return err
+			return nil, err
 		}
 		var e struct {
 			Action, Package, Test, Output string

@@ -28,7 +28,11 @@ func TestEveryFailureIsShownAndCounted(t *testing.T) {
 no JSON
 `
 	var text, results strings.Builder
-	testkit.Must(t, report(strings.NewReader(events), &text, &results, false))
+	packages, err := report(strings.NewReader(events), &text, &results, false)
+	testkit.Must(t, err)
+	if got := strings.Join(packages, " "); got != "bad broken good hung" {
+		t.Errorf("the packages are %s", got)
+	}
 	file := filepath.Join(t.TempDir(), "results")
 	testkit.Must(t, os.WriteFile(file, []byte(results.String()), 0o600))
 	testkit.Must(t, summarize(file, &text))
