@@ -1,0 +1,17 @@
+// Package loss tests that no broker's code acks, deletes, commits, trims or reports success before a message is safe.
+// It is part of make test, so it needs no server but RabbitMQ.
+//
+// Each scenario drives the real clients through the public API, and then compares the messages that the broker has with
+// the messages that it must have. A message's body says what the handler does with it.
+//
+//	main_test.go       the tables of brokers and scenarios
+//	topic_test.go      what a broker supplies, and the steps that scenarios share
+//	consume_test.go    scenarios: outcomes, shutdowns, lost connections and refused copies
+//	transfer_test.go   scenarios: publishing, replays and purges
+//	delete_test.go     scenarios: deleting queues
+//	rabbitmq*_test.go  the shared RabbitMQ, with the provider's deletes and a migration
+//	sqs_test.go        the test double of Amazon SQS
+//	kafka_test.go      franz-go's kfake
+//	redis_test.go      miniredis, which runs the Lua scripts
+//	nats*_test.go      a fake of the NATS protocol and of JetStream
+package loss
