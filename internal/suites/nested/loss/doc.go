@@ -9,6 +9,7 @@
 //	consume_test.go    scenarios: outcomes, shutdowns, lost connections and refused copies
 //	transfer_test.go   scenarios: publishing, replays and purges
 //	delete_test.go     scenarios: deleting queues
+//	provider_test.go   the provider, called in process as Terraform calls it
 //	rabbitmq*_test.go  the shared RabbitMQ, with the provider's deletes and a migration
 //	sqs_test.go        the test double of Amazon SQS
 //	kafka_test.go      franz-go's kfake

@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkatransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
@@ -34,6 +35,7 @@ var kafkaBroker = broker{
 
 type kafkaDriver struct {
 	tp        *topic
+	cluster   *kfake.Cluster
 	addresses []string
 	client    *kgo.Client
 	proxy     *tcpproxy.Proxy
@@ -44,7 +46,7 @@ type kafkaDriver struct {
 func newKafka(tp *topic) driver {
 	cluster := kfake.MustCluster(kfake.NumBrokers(1))
 	tp.t.Cleanup(cluster.Close)
-	d := &kafkaDriver{tp: tp, addresses: cluster.ListenAddrs()}
+	d := &kafkaDriver{tp: tp, cluster: cluster, addresses: cluster.ListenAddrs()}
 	d.proxy, d.client = tcpproxy.New(tp.t, d.addresses[0], nil), d.newClient()
 	tp.t.Cleanup(d.client.Close)
 	names := []string{tp.work.Kafka.ReplayTopic}
@@ -89,6 +91,10 @@ func (d *kafkaDriver) config() kafka.Config {
 		Manifest: d.tp.manifest, Consumer: d.tp.config, Publisher: d.tp.publisherConfig,
 		Brokers: d.addresses, Options: []kgo.Opt{kgo.Dialer(dialProxy)},
 	}
+}
+
+func (d *kafkaDriver) environment() map[string]string {
+	return map[string]string{"REDELIVER_KAFKA_BROKERS": d.addresses[0]}
 }
 
 func (d *kafkaDriver) open(handler redeliver.Handler) (runner, error) {
@@ -162,3 +168,38 @@ func (d *kafkaDriver) unsettled(q topology.KafkaQueue) (bodies []string) {
 func (d *kafkaDriver) refuse(topology.ManifestQueue, refusal) { d.refuses.Store(true) }
 
 func (d *kafkaDriver) disconnect() { d.proxy.Cut() }
+
+// A consumer commits before it has fetched all records that its predecessor left unsettled.
+func TestKafkaCommitKeepsUnfetchedRetries(t *testing.T) {
+	t.Parallel()
+	v := inPlace
+	v.Broker = kafkatopology.Name
+	tp := newTopic(t, v, newKafka)
+	d, work := tp.driver.(*kafkaDriver), tp.work.Kafka
+	tp.publish("ack 1", "ack 2", "retry 1", "ack 3")
+	state := progress.State{Mark: 4, Unsettled: []progress.Run{{From: 0, To: 1}, {From: 2, To: 3}}}
+	metadata, _ := state.Encode(progress.MaxMetadata)
+	var commit kadm.Offsets
+	commit.Add(kadm.Offset{Topic: work.Topic, LeaderEpoch: -1, Metadata: metadata})
+	testkit.Must(t, kadm.NewClient(d.client).CommitAllOffsets(t.Context(), work.Group, commit))
+
+	// Until the consumer has stopped, a fetch gets only the first record.
+	var hasStopped atomic.Bool
+	d.cluster.ControlKey(kmsg.Fetch.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		d.cluster.KeepControl()
+		for _, topic := range request.(*kmsg.FetchRequest).Topics {
+			if p := &topic.Partitions[0]; !hasStopped.Load() {
+				p.PartitionMaxBytes = 1
+				if p.FetchOffset > 0 {
+					return nil, net.ErrClosed, true
+				}
+			}
+		}
+		return nil, nil, false
+	})
+	c := tp.consume()
+	c.await(1, acked)
+	c.stop()
+	hasStopped.Store(true)
+	tp.expect(tp.work, "retry 1")
+}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testkit.SetDefaultParallelism(64)
+	testkit.SetDefaultParallelism(160) // all tests, because they mostly wait
 	// The AWS SDK must find none of the user's settings, and no service beyond loopback.
 	noService := httptest.NewServer(http.NotFoundHandler())
 	defer noService.Close()
@@ -53,6 +53,8 @@ const (
 	refuseAll refusal = "error"
 	// refuseSome refuses the messages whose bodies contain refusedMark, and stores their neighbours.
 	refuseSome refusal = "partial"
+	// refuseUnconfirmed neither stores nor confirms the messages whose bodies contain refusedMark.
+	refuseUnconfirmed refusal = "unconfirmed"
 	// refuseMissing deletes the queue.
 	refuseMissing refusal = "missing"
 )

@@ -23,7 +23,7 @@ type stream struct {
 	// sequenceByID has the messages whose duplicates the stream drops.
 	sequenceByID map[string]int
 	pulls        []*pull
-	refusesSome  bool
+	refusal      refusal
 }
 
 type storedMessage struct {
@@ -90,12 +90,16 @@ func (s *natsServer) handle(m natsMessage) {
 
 // call answers a request of the API, such as STREAM.INFO.orders.
 func (s *natsServer) call(tokens []string, body []byte) string {
+	if len(tokens) <= 2 { // the account's limits, or a list of streams
+		return `{"limits":{"max_memory":-1,"max_storage":-1,"max_streams":-1,"max_consumers":-1}}`
+	}
 	if tokens[1] == "MSG" {
 		tokens = append([]string{"MSG"}, tokens[2:]...)
 	}
 	operation, request := tokens[0]+"."+tokens[1], parseRequest(body)
-	if len(tokens) == 2 { // a list of streams
-		return "{}"
+	// A plan learns the server's limits from requests that are invalid on purpose.
+	if slices.Contains(request.Subjects, "..") || bytes.Contains(request.Config, []byte("by_start_sequence")) {
+		return jetStreamError(400, 10052, "the configuration is invalid")
 	}
 	if operation == "STREAM.CREATE" {
 		s.streams[tokens[2]] = &stream{name: tokens[2], sequenceByID: map[string]int{}}
@@ -162,7 +166,9 @@ func (st *stream) store(m natsMessage) string {
 	switch {
 	case expectedStream != "" && expectedStream != st.name:
 		return jetStreamError(400, 10060, "expected stream does not match")
-	case st.refusesSome && bytes.Contains(m.data, []byte(refusedMark)):
+	case st.refusal == refuseUnconfirmed && bytes.Contains(m.data, []byte(refusedMark)):
+		return fmt.Sprintf(`{"stream":%q,"seq":0,"duplicate":true}`, st.name)
+	case st.refusal == refuseSome && bytes.Contains(m.data, []byte(refusedMark)):
 		return jetStreamError(503, 10077, "maximum messages exceeded")
 	case id != "" && st.sequenceByID[id] > 0:
 		return fmt.Sprintf(`{"stream":%q,"seq":%d,"duplicate":true}`, st.name, st.sequenceByID[id])

@@ -18,7 +18,7 @@ import (
 var natsBroker = broker{
 	name:     natstopology.Name,
 	variants: []variant{{name: "stream"}},
-	refusals: []refusal{refuseSome, refuseMissing},
+	refusals: []refusal{refuseSome, refuseUnconfirmed, refuseMissing},
 	start:    func(*testing.T) func(*topic) driver { return newNATS },
 }
 
@@ -53,6 +53,10 @@ func (d *natsDriver) config() nats.Config {
 	return nats.Config{
 		Manifest: d.tp.manifest, Consumer: d.tp.config, Publisher: d.tp.publisherConfig, URL: d.server.url,
 	}
+}
+
+func (d *natsDriver) environment() map[string]string {
+	return map[string]string{"REDELIVER_NATS_URL": d.server.url}
 }
 
 func (d *natsDriver) open(handler redeliver.Handler) (runner, error) {
@@ -105,7 +109,7 @@ func (d *natsDriver) refuse(q topology.ManifestQueue, how refusal) {
 	if how == refuseMissing {
 		delete(d.server.streams, q.JetStream.Stream)
 	} else {
-		d.server.streams[q.JetStream.Stream].refusesSome = true
+		d.server.streams[q.JetStream.Stream].refusal = how
 	}
 }
 

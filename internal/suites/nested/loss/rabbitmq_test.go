@@ -1,6 +1,10 @@
 package loss_test
 
 import (
+	"bytes"
+	"io"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -25,7 +29,7 @@ var rabbitMQBroker = broker{
 		inPlace.via("in-place", "publish"), republish.via("republish", "publish"),
 		{name: "ack-each", Topic: redelivertest.Topic{Strategy: "in_place", DeadLetterVia: "reject"}, acksEach: true},
 	},
-	refusals: []refusal{refuseAll, refuseMissing},
+	refusals: []refusal{refuseAll, refuseUnconfirmed, refuseMissing},
 	start:    func(t *testing.T) func(*topic) driver { return newVHost(t).newDriver },
 }
 
@@ -66,6 +70,9 @@ func (v vhost) bodies(t *testing.T, queue string) (bodies []string) {
 		if !ok {
 			return bodies
 		}
+		if d.DeliveryMode != amqp091.Persistent {
+			t.Errorf("message %q of queue %q is transient, so a restart of the broker can lose it", d.Body, queue)
+		}
 		bodies = append(bodies, string(d.Body))
 	}
 }
@@ -74,8 +81,10 @@ type rabbitMQDriver struct {
 	vhost
 	tp      *topic
 	admin   *rmqadmin.Client
-	proxy   *tcpproxy.Proxy
 	objects rmqtopology.Objects
+	// disconnect does not affect publisherProxy.
+	proxy, publisherProxy *tcpproxy.Proxy
+	dropsRefused          atomic.Bool
 }
 
 // newDriver gives the topic a manifest that names the vhost, and creates its queues.
@@ -96,7 +105,9 @@ func (v vhost) newDriver(tp *topic) driver {
 	testkit.Must(tp.t, err)
 	tp.setManifest(m)
 	tp.readsUntilRequeue = 100
-	d := &rabbitMQDriver{v, tp, v.newAdmin(tp.t), tcpproxy.New(tp.t, v.broker.Address(), nil), rmqtopology.ObjectsOf(m)}
+	d := &rabbitMQDriver{vhost: v, tp: tp, admin: v.newAdmin(tp.t), objects: rmqtopology.ObjectsOf(m)}
+	d.proxy = tcpproxy.New(tp.t, v.broker.Address(), d.relay)
+	d.publisherProxy = tcpproxy.New(tp.t, v.broker.Address(), d.relay)
 	for _, q := range d.objects.Queues {
 		testkit.Must(tp.t, d.admin.CreateQueue(tp.t.Context(), v.name, q))
 	}
@@ -120,17 +131,32 @@ func (d *rabbitMQDriver) bind(ch *amqp091.Channel, queue string) {
 	}
 }
 
-func (d *rabbitMQDriver) config() rabbitmq.Config {
-	cfg := d.directConfig()
-	cfg.URL = d.proxy.Rewrite(cfg.URL)
-	return cfg
+// relay forwards a connection. Under refuseUnconfirmed, it ends the connection in place of forwarding a marked body.
+func (d *rabbitMQDriver) relay(client, server net.Conn) {
+	go func() {
+		defer client.Close()
+		_, _ = io.Copy(client, server)
+	}()
+	mark := []byte(" " + refusedMark + " ")
+	var sent []byte // a body can span two reads
+	for buffer := make([]byte, 4096); ; {
+		n, err := client.Read(buffer)
+		if d.dropsRefused.Load() {
+			sent = append(sent, buffer[:n]...)
+		}
+		if err != nil || bytes.Contains(sent, mark) {
+			return
+		}
+		if _, err := server.Write(buffer[:n]); err != nil {
+			return
+		}
+	}
 }
 
-// directConfig is for clients that disconnect does not affect.
-func (d *rabbitMQDriver) directConfig() rabbitmq.Config {
+func (d *rabbitMQDriver) config() rabbitmq.Config {
 	return rabbitmq.Config{
 		Manifest: d.tp.manifest, Consumer: d.tp.config, Publisher: d.tp.publisherConfig,
-		URL: d.broker.AMQPURL(d.name), ConnectionName: d.tp.work.Name,
+		URL: d.proxy.Rewrite(d.broker.AMQPURL(d.name)),
 	}
 }
 
@@ -145,7 +171,9 @@ func (d *rabbitMQDriver) openDead(handler redeliver.DeadHandler) (runner, error)
 }
 
 func (d *rabbitMQDriver) openPublisher() (redeliver.Publisher, error) {
-	return rabbitmq.OpenPublisher(d.tp.t.Context(), d.directConfig())
+	cfg := d.config()
+	cfg.URL = d.publisherProxy.Rewrite(d.broker.AMQPURL(d.name))
+	return rabbitmq.OpenPublisher(d.tp.t.Context(), cfg)
 }
 
 func (d *rabbitMQDriver) replay(o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
@@ -166,8 +194,12 @@ func (d *rabbitMQDriver) deleteQueue(q topology.ManifestQueue) (planErr, applyEr
 
 func (d *rabbitMQDriver) stored(q topology.ManifestQueue) []string { return d.bodies(d.tp.t, q.Name) }
 
-// refuse deletes the queue. For refuseAll, a queue without capacity replaces it, and nacks every message.
+// refuse implements refuseAll with a queue that has no capacity, and so nacks every message.
 func (d *rabbitMQDriver) refuse(q topology.ManifestQueue, how refusal) {
+	if how == refuseUnconfirmed {
+		d.dropsRefused.Store(true)
+		return
+	}
 	ch, err := d.conn.Channel()
 	testkit.Must(d.tp.t, err)
 	defer ch.Close()

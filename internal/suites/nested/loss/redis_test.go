@@ -59,8 +59,8 @@ const luaPrelude = "local function isAllowed() return true end "
 
 var shebang = regexp.MustCompile(`^#!.*`)
 
-// intercept adapts HELLO and scripts to miniredis, and refuses entries. It also sees the commands that scripts call. It reports
-// whether it has answered.
+// intercept adapts HELLO and scripts to miniredis, and refuses entries. It also sees the commands that scripts
+// call. It reports whether it has answered.
 func (d *redisDriver) intercept(peer *server.Peer, command string, args ...string) bool {
 	switch command {
 	case "HELLO":
@@ -103,6 +103,10 @@ func (d *redisDriver) directConfig() redis.Config {
 	cfg := d.config()
 	cfg.URL = "redis://" + d.server.Addr()
 	return cfg
+}
+
+func (d *redisDriver) environment() map[string]string {
+	return map[string]string{"REDELIVER_REDIS_URL": d.directConfig().URL}
 }
 
 func (d *redisDriver) open(handler redeliver.Handler) (runner, error) {

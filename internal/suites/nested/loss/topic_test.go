@@ -38,7 +38,7 @@ type driver interface {
 	// apply. Both are the same on a broker that has only one check.
 	deleteQueue(topology.ManifestQueue) (planErr, applyErr error)
 
-	// stored returns the bodies of a queue's unsettled messages. The queue must have no running consumer.
+	// stored returns the bodies of a queue's unsettled messages. RabbitMQ omits delivered messages.
 	stored(topology.ManifestQueue) []string
 	// refuse makes the broker refuse messages for an empty queue.
 	refuse(topology.ManifestQueue, refusal)
@@ -236,6 +236,9 @@ func (tp *topic) awaitDeadLetters(bodies ...string) {
 		return
 	}
 	testkit.WaitFor(tp.t, func() (bool, string) {
+		if tp.readsUntilRequeue == 0 { // the broker also shows delivered messages, so a loss shows at once
+			tp.expectAtLeast([]topology.ManifestQueue{tp.work, tp.dead}, bodies...)
+		}
 		missing := without(bodies, tp.stored(tp.dead))
 		return len(missing) == 0, fmt.Sprintf("queue %q lacks %q", tp.dead.Name, missing)
 	})

@@ -50,7 +50,8 @@ func refusedReplayKeepsDeadLetters(tp *topic, how refusal) {
 }
 
 func replayMovesOnlyItsSelection(tp *topic) {
-	all, selected := []string{"reject 1", "reject 2", "reject 3", "reject 4", "reject 5"}, []string{"reject 2", "reject 4"}
+	all := []string{"reject 1", "reject 2", "reject 3", "reject 4", "reject 5"}
+	selected := []string{"reject 2", "reject 4"}
 	tp.deadLetter(append(all, "park 1")...)
 	replay := func(want int, o redeliver.ReplayOptions) {
 		tp.t.Helper()
