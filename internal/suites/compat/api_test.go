@@ -20,6 +20,7 @@ import (
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/secrets"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/sqslambda"
 )
@@ -31,7 +32,9 @@ func TestGoAPI(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "apidiff")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", "../../../tools", "-o", program, "./apidiff").CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../../tools", "-o", program, "./apidiff")
+	build.Env = append(os.Environ(), "GOWORK=off")
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building tools/apidiff: %v\n%s", err, out)
 	}
 	eachRelease(t, func(t *testing.T, r release) { r.checkAPI(t, program) })
@@ -52,6 +55,9 @@ func (r release) checkAPI(t *testing.T, program string) {
 	}
 	if r.since(r0bee47da) {
 		args = append(args, library+"/kafka", library+"/sqslambda", library+"/dedupe", library+"/dedupe/redisstore")
+	}
+	if r.since(fdf4b567) {
+		args = append(args, library+"/secrets")
 	}
 	out, err := exec.CommandContext(t.Context(), program, args...).Output()
 	for change := range strings.Lines(string(out)) {

@@ -18,11 +18,12 @@ const (
 	r0bee47da release = "0bee47da"
 	dc70f74c  release = "dc70f74c"
 	r19185e46 release = "19185e46"
-	latest            = r19185e46
+	fdf4b567  release = "fdf4b567"
+	latest            = fdf4b567
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46}
+var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 

@@ -17,6 +17,7 @@
 //	monitoring_test.go the routes and metrics of the exporter and the sidecar, and the library's instruments
 //	manifest_test.go   the manifests of applications, and their policy digests
 //	state_test.go      Terraform states and manifests: the same configuration plans nothing
+//	drift_test.go      the private state of a resource whose drift is ignored
 //
 // The tests know few names of internal packages, so that those can change. Only the main.tf files and definitions.json
 // are written by hand. To add a release, append it to the list named releases, set the constant latest to it, add those

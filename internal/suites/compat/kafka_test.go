@@ -49,6 +49,7 @@ func TestStateOnKafka(t *testing.T) {
 		env, open := []string{"REDELIVER_KAFKA_BROKERS=" + cluster.Address()}, openKafka(cluster.Config().Brokers)
 		r.checkState(t, "kafka", env)
 		r.checkCommands(t, "kafka", env, []string{"--kafka"}, open)
+		r.checkIgnoredDrift(t, "kafka", env)
 		for _, name := range []string{"orders", "mails", "returns", "invoices"} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

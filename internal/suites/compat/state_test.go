@@ -74,6 +74,7 @@ func checkNATS(t *testing.T, r release) {
 	env := []string{"REDELIVER_NATS_URL=" + server.URL()}
 	r.checkState(t, "nats", env)
 	r.checkCommands(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
+	r.checkIgnoredDrift(t, "nats", env)
 }
 
 func TestStateOnRedis(t *testing.T) {
@@ -119,6 +120,7 @@ func TestStateOnSQS(t *testing.T) {
 			prefix := load(t, r.manifest("sqs", "payments")).Topic()
 			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", prefix}, openSQS())
 		}
+		r.checkIgnoredDrift(t, "sqs", env)
 	})
 }
 
