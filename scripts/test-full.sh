@@ -6,6 +6,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# CI has a fixed seed. The gate draws a new one.
+export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$((RANDOM << 15 | RANDOM))}
+
 parts='long seeds-library seeds-rest seeds-apply race rabbitmq-3.10 rabbitmq-4.0 kafka emulators clients tofu interop install soak'
 parts+=' kubernetes'
 sampled='testtier.Size testtier.Sample testtier.Cases testtier.IsFull -testtier.Full'
@@ -18,8 +21,8 @@ tests() { run test-brokers RABBITMQ=4.3 "$@"; }
 internal_except_apply() {
 	git ls-files 'internal/*_test.go' ':!internal/suites/applysearch' | sed 's|^|./|; s|/[^/]*$||' | sort -u | xargs
 }
-# with_newer_clients prints the packages of the brokers whose client is newer in tools/newest.mod than in go.mod.
-with_newer_clients() {
+# with_older_clients prints the packages of the brokers whose client is older in go.mod than in tools/newest.mod.
+with_older_clients() {
 	local pair
 	for pair in rabbitmq=amqp091-go sqs=github.com/aws/ nats=nats-io/ redis=go-redis kafka=franz-go; do
 		[ "$(grep "${pair#*=}" go.mod)" = "$(grep "${pair#*=}" tools/newest.mod)" ] ||
@@ -55,11 +58,11 @@ part() {
 	kafka) run test-kafka ;;
 	emulators)
 		elasticmq=$(scripts/elasticmq.sh) || result=FAILED
-		tests USING='sqstest.Moto sqstest.ElasticMQ' REDELIVER_TEST_ELASTICMQ="$elasticmq" \
-			REDELIVER_TEST_MOTO="$(scripts/moto.sh)"
+		moto=$(scripts/moto.sh) || result=FAILED
+		tests USING='sqstest.Moto sqstest.ElasticMQ' REDELIVER_TEST_ELASTICMQ="$elasticmq" REDELIVER_TEST_MOTO="$moto"
 		;;
 	clients)
-		run test-clients PACKAGES="./internal/consumer/... $(with_newer_clients)"
+		run test-clients PACKAGES="./internal/consumer/... $(with_older_clients)"
 		run test-amqp
 		;;
 	tofu) run test-tofu RABBITMQ=4.0 ;;

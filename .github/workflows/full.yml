@@ -40,19 +40,10 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - name: Prepare the container
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          sh internal/testkit/rmqtest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
-            default-jdk-headless python3-venv debootstrap chromium prometheus maven iproute2 php-cli cmake
+      - uses: ./.github/actions/prepare
+        with:
+          cache: full # one for all parts, to stay within the repository's quota
+          packages: gnupg default-jdk-headless python3-venv php-cli cmake
       - if: matrix.part == 'interop'
         uses: dtolnay/rust-toolchain@stable
-      - if: matrix.part == 'kubernetes'
-        uses: mamba-org/setup-micromamba@v2
-      - uses: hashicorp/setup-terraform@v3
-        with:
-          terraform_wrapper: false
-      - uses: opentofu/setup-opentofu@v1
-        with:
-          tofu_wrapper: false
       - run: make test-full PARTS=${{ matrix.part }} TIME=8m # the soak, on each of four brokers

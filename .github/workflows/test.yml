@@ -11,8 +11,20 @@ permissions:
 
 jobs:
   test:
+    name: ${{ matrix.name }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: lint, parts: lint }
+          - { name: quick, parts: demos quick }
+          # The last job has all packages that the others lack.
+          - { name: provider, parts: brokers, packages: ./internal/provider/... }
+          - { name: suites, parts: brokers, packages: ./internal/suites/... }
+          - { name: library, parts: brokers, packages: ./redeliver/... }
+          - { name: rest, parts: brokers, except: ./internal/provider/... ./internal/suites/... ./redeliver/... }
     container:
       image: golang:1.26-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.
@@ -22,18 +34,13 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # make lint compares with an earlier commit
-      - name: Prepare the container
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          sh internal/testkit/rmqtest/scripts/apt-install.sh unzip gnupg rabbitmq-server redis-server nginx nodejs npm \
-            default-jre-headless maven iproute2
-      - uses: hashicorp/setup-terraform@v3
+      - uses: ./.github/actions/prepare
         with:
-          terraform_wrapper: false
-      - uses: opentofu/setup-opentofu@v1
-        with:
-          tofu_wrapper: false
-      - run: bash .ci/run
+          cache: ${{ matrix.name }}
+      - run: bash .ci/run ${{ matrix.parts }}
+        env:
+          PACKAGES: ${{ matrix.packages }}
+          EXCEPT: ${{ matrix.except }}
 
   # The go directive names the oldest Go that applications may use.
   oldest-go:

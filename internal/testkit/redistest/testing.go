@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
@@ -17,14 +18,14 @@ import (
 )
 
 // New starts a server that ends with the test. It skips the test under -short, or if the Redis or Valkey version in
-// opts.Build cannot be installed.
+// opts.Build cannot be installed and CI is not set.
 func New(t testing.TB, opts Options) *Server {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs a Redis server")
 	}
 	s, err := Start(t.Context(), opts)
-	if errors.Is(err, ErrUnavailable) {
+	if errors.Is(err, ErrUnavailable) && os.Getenv("CI") == "" {
 		t.Skip(err)
 	}
 	testkit.Must(t, err)
