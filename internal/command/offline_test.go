@@ -109,7 +109,7 @@ func TestCommandLine(t *testing.T) {
 	testtier.Slow(t)
 	b := offline(t)
 	b.manifest(b.spec())
-	b.run("version").exits(0).says("redeliver dev (go")
+	b.run("version").exits(0).says("redeliver ", " (go") // Go takes the version from git, if it can
 	b.run().exits(0).says("Usage:", "import-config")
 	b.run("verify").exits(2).says("no manifest was given", "See: redeliver verify --help")
 	b.run("dlq", "look").exits(2).says(`"look"`)

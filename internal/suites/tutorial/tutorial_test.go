@@ -77,6 +77,10 @@ func newReader(t *testing.T) *reader {
 	}
 	bin := filepath.Join(home, "bin")
 	r.env = append(r.env, "HOME="+home, "GOBIN="+bin, "PATH="+bin+":"+os.Getenv("PATH"), "CHECKPOINT_DISABLE=1")
+	// Git refuses a clone that another user owns, as in a container, unless the home directory allows it.
+	if err := os.WriteFile(filepath.Join(home, ".gitconfig"), []byte("[safe]\ndirectory = *\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	// Go's telemetry would write to the home directory while the test removes it.
 	r.run(step{command: "go telemetry off; cd ../../..; mkdir ~/bin; ln -s '" + terraform + "' ~/bin/terraform"})
 	return r
@@ -90,7 +94,8 @@ func (r *reader) share(b *rmqtest.Broker) {
 	r.seen = append(r.seen, vhost, "/")
 	r.typed = []string{
 		"%2F", vhost,
-		"make install", "go install . ./cmd/redeliver && scripts/install.sh 0.0.1 ~/.terraform.d/plugins",
+		"make install", "go install -modfile=tools/newest.mod . ./cmd/redeliver &&" +
+			" scripts/install.sh 0.0.1 ~/.terraform.d/plugins",
 		"make broker", "REDELIVER_RABBITMQ_ENDPOINTS=" + b.ManagementURL() +
 			" REDELIVER_RABBITMQ_USERNAME=" + b.Username() + " REDELIVER_RABBITMQ_PASSWORD=" + b.Password() +
 			" REDELIVER_DEMO_AMQP_URL=" + b.AMQPURL(vhost) + " scripts/broker.sh",
