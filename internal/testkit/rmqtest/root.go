@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,13 +19,15 @@ import (
 //go:embed scripts/build-root.sh
 var buildRootScript string
 
-// debianSuites maps each RabbitMQ series to the Debian release that ships it. An unreleased suite may move to a newer
-// series, which ensureRoot detects.
+// debianSuites maps each RabbitMQ series to the Debian release that ships it.
 var debianSuites = map[string]string{
 	"3.10": "bookworm",
 	"4.0":  "trixie",
 	"4.3":  "forky",
 }
+
+// debianSnapshots has an archived state of each unreleased suite, for when that suite has moved to a newer series.
+var debianSnapshots = map[string]string{"forky": "http://snapshot.debian.org/archive/debian/20261030T090000Z"}
 
 // ensureRoot returns a directory tree, for use as a chroot, with this series of RabbitMQ in it. It is built on first
 // use, by one process at a time, and appears under its name when it is complete.
@@ -83,19 +86,18 @@ func buildRoot(ctx context.Context, suite, series, root string, progress io.Writ
 			return fmt.Errorf("debootstrap is needed: %w", err)
 		}
 	}
-	buildDir := root + ".building"
-	if err := os.RemoveAll(buildDir); err != nil {
+	work := root + ".building"
+	if err := os.RemoveAll(work); err != nil {
 		return fmt.Errorf("removing what an earlier build left: %w", err)
 	}
+	defer os.RemoveAll(work)
 	fmt.Fprintf(progress, "building %s from Debian %s (once; a minute or two)\n", root, suite)
-	argv := []string{"/usr/bin/unshare", "--mount", "/bin/sh", "-c", buildRootScript, "build-root", suite, buildDir}
-	err := runScript(ctx, progress, argv)
-	if err == nil {
-		if got := firstServer(buildDir + debianBin + "/rabbitmq-server").version; !inSeries(got, series) {
-			err = fmt.Errorf("the Debian suite %s has RabbitMQ %q now, not %s: start a Docker engine to test with %s, "+
-				"or change the series in internal/testkit/rmqtest/root.go", suite, got, series, series)
-		}
-	}
+	buildDir, err := chooseTree(series, debianSnapshots[suite], progress, func(mirror string) (string, string, error) {
+		dir := filepath.Join(work, path.Base("mirror/"+mirror))
+		err := runScript(ctx, progress,
+			[]string{"/usr/bin/unshare", "--mount", "/bin/sh", "-c", buildRootScript, "build-root", suite, dir, mirror})
+		return dir, firstServer(dir + debianBin + "/rabbitmq-server").version, err
+	})
 	if err == nil {
 		err = os.WriteFile(filepath.Join(buildDir, stampName), []byte(buildRootScript), 0o644)
 	}
@@ -106,9 +108,32 @@ func buildRoot(ctx context.Context, suite, series, root string, progress io.Writ
 		err = os.Rename(buildDir, root)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("building %s from Debian %s: %w", root, suite, err), os.RemoveAll(buildDir))
+		return fmt.Errorf("building %s from Debian %s: %w", root, suite, err)
 	}
 	return nil
+}
+
+// buildTree builds a tree from a mirror, or from the machine's own if that is "". It returns RabbitMQ's version.
+type buildTree func(mirror string) (dir, version string, err error)
+
+// chooseTree builds a tree with a series. If the machine's mirror lacks the series, it tries the snapshot. If that
+// fails too, as on a machine that reaches only its mirror, it takes the mirror's series.
+func chooseTree(series, snapshot string, progress io.Writer, build buildTree) (string, error) {
+	dir, version, err := build("")
+	if err == nil && inSeries(version, series) || snapshot == "" {
+		return dir, err
+	}
+	fmt.Fprintf(progress, "the mirror gave no RabbitMQ %s; trying %s\n", series, snapshot)
+	archivedDir, archived, snapshotErr := build(snapshot)
+	switch {
+	case snapshotErr == nil && inSeries(archived, series):
+		return archivedDir, nil
+	case err != nil:
+		return "", errors.Join(err, snapshotErr)
+	}
+	fmt.Fprintf(progress, "warning: using RabbitMQ %s in place of %s; start a Docker engine to test with %[2]s\n",
+		version, series)
+	return dir, nil
 }
 
 // lockInterval is the pause between two tries to get a lock that another process holds while it builds.

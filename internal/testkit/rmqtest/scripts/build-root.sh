@@ -1,5 +1,5 @@
 #!/bin/sh
-# build-root.sh SUITE DIR
+# build-root.sh SUITE DIR [MIRROR]
 #
 # Unpacks a minimal Debian of this suite with rabbitmq-server into the empty directory DIR. Needs root and
 # debootstrap. What debootstrap mounts ends with the mount namespace that this script is run in.
@@ -18,6 +18,8 @@ if [ -e /etc/debian_version ]; then
 	mirror=${own:-$mirror}
 fi
 
+mirror=${3:-$mirror}
+
 # A suite that is younger than this debootstrap is set up like sid.
 script=/usr/share/debootstrap/scripts/$suite
 [ -e "$script" ] || script=/usr/share/debootstrap/scripts/sid
@@ -26,6 +28,8 @@ debootstrap --variant=minbase "$suite" "$dir" "$mirror" "$script"
 
 # This machine's proxy, and its leniency toward the dates of a frozen mirror.
 apt-config dump | grep '^Acquire::' | grep -v '^Acquire::IndexTargets' >"$dir/etc/apt/apt.conf.d/90machine" || true
+# An archived suite has expired.
+[ -z "${3-}" ] || echo 'Acquire::Check-Valid-Until "false";' >"$dir/etc/apt/apt.conf.d/91archived"
 
 # A minimal Debian does not know its own name, and Erlang's epmd looks it up.
 echo '127.0.0.1 localhost' >"$dir/etc/hosts"

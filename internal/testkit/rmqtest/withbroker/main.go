@@ -14,6 +14,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -101,7 +102,7 @@ func withBroker(opts rmqtest.Options, argv []string, stderr io.Writer) (code int
 		}
 	}()
 	fmt.Fprintf(stderr, "withbroker: RabbitMQ %s, management at %s\n", b.Version(), b.ManagementURL())
-	return runCommand(argv, environment(b), signals, stderr)
+	return runCommand(argv, environment(b, opts.Version), signals, stderr)
 }
 
 // startUnlessSignalled starts the node and gives up when a signal arrives meanwhile.
@@ -179,13 +180,13 @@ func exitStatus(err error, stderr io.Writer) int {
 }
 
 // environment returns the variables that describe the node to this module's tests, to the provider, and to the demo.
-func environment(b *rmqtest.Broker) []string {
+func environment(b *rmqtest.Broker, series string) []string {
 	amqp := b.AMQPURL("/")
 	management := strings.Replace(b.ManagementURL(), "http://", "http://"+b.Username()+":"+b.Password()+"@", 1)
 	return []string{
 		rmqtest.EnvAMQPURL + "=" + amqp,
 		rmqtest.EnvManagementURL + "=" + management,
-		rmqtest.EnvVersion + "=" + rmqtest.Series(b),
+		rmqtest.EnvVersion + "=" + cmp.Or(series, rmqtest.Series(b)),
 		"REDELIVER_RABBITMQ_ENDPOINTS=" + b.ManagementURL(),
 		"REDELIVER_RABBITMQ_USERNAME=" + b.Username(),
 		"REDELIVER_RABBITMQ_PASSWORD=" + b.Password(),
