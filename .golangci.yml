@@ -55,10 +55,6 @@ linters:
       disable:
         - fieldalignment # order is for readers
         - shadow # err is shadowed everywhere
-    # Only make lint-lines enables it, for new and changed lines.
-    lll:
-      line-length: 120
-      tab-width: 1
     nolintlint:
       require-explanation: true
       require-specific: true

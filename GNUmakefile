@@ -12,9 +12,13 @@ SHELL := bash
 TOOL := go tool -modfile=tools/go.mod
 
 # All targets compile with the same settings, so that they share Go's build cache. Debug information and frequent
-# garbage collection would only slow the compiler down.
-COMPILEFLAGS := -trimpath -gcflags=all=-dwarf=false
+# garbage collection would only slow the compiler down. Inlining the methods of go-redis takes minutes, because every
+# importer compiles them again. Only releases and benchmarks pay for that.
+NOINLINE := -gcflags=github.com/redis/go-redis/v9=-l
+COMPILEFLAGS := -trimpath -gcflags=all=-dwarf=false $(NOINLINE)
 export GOFLAGS := $(COMPILEFLAGS) $(filter-out $(COMPILEFLAGS),$(shell go env GOFLAGS))
+dist image bench: export GOFLAGS := $(filter-out $(NOINLINE),$(GOFLAGS))
+bench-%: export GOFLAGS := $(filter-out $(NOINLINE),$(GOFLAGS))
 export CGO_ENABLED = $(if $(filter -race,$(TESTFLAGS) $(GOFLAGS)),1,0)
 export GOWORK := off
 build install demo test-quick withbroker lint fmt-check vet generate: export GOGC := 400
@@ -23,6 +27,8 @@ build install demo test-quick withbroker lint fmt-check vet generate: export GOG
 VERSION := $(shell scripts/version.sh)
 # go.mod has the oldest versions that applications may use. The programs get the newest.
 NEWEST := -modfile=tools/newest.mod
+# Runs the go command on all modules at once, with those versions. Its pattern for all their packages is "work".
+WORKSPACE = GOWORK=$$(scripts/workspace.sh)
 BUILDFLAGS = $(NEWEST) -ldflags '-w -X main.version=$(VERSION)'
 # The local plugin mirror, which Terraform and OpenTofu search without any configuration.
 PLUGIN_DIR ?= $(if $(filter Windows_NT,$(OS)),$(APPDATA)/terraform.d,$(HOME)/.terraform.d)/plugins
@@ -98,7 +104,7 @@ broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variabl
 
 .PHONY: kafka
 kafka: ## run a private Kafka until Ctrl-C, and print the variables that make tests use it
-	@go build -o bin/withkafka ./internal/testkit/kafkatest/withkafka
+	@go build $(NEWEST) -o bin/withkafka ./internal/testkit/kafkatest/withkafka
 	@bin/withkafka
 
 # What cannot be had is to be known before anything takes long: npm first, then the broker. Then test.sh gets terraform.
@@ -108,7 +114,7 @@ need-npm:
 
 # Selected packages run with their brokers, because most of their tests would otherwise be skipped.
 .PHONY: test
-test: $(if $(PACKAGES),test-brokers,test-quick) ## the quick tests, and the main job on RabbitMQ; needs only what demo needs
+test: $(if $(PACKAGES),test-brokers,test-quick) ## the quick tests, the tests of message loss, and the main job on RabbitMQ; needs only what demo needs
 
 .PHONY: test-quick
 test-quick: withbroker
@@ -122,10 +128,8 @@ test-brokers: need-npm withbroker ## every functional test, on all five brokers;
 	$(WITHBROKER) -- scripts/test.sh -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-unit
-test-unit: MODULE = $(lastword . $(foreach m,$(shell scripts/modules.sh),$(if $(filter $m $m/%,$(PACKAGES)),$m)))
 test-unit: ## the tests that need only Go
-	$(if $(PACKAGES),go test -C $(MODULE),scripts/each-module.sh go test) -short -vet=off -ldflags=-s $(TESTFLAGS) \
-		$(or $(PACKAGES:$(MODULE)%=.%),./...)
+	$(WORKSPACE) go test -short -vet=off -ldflags=-s $(TESTFLAGS) $(or $(PACKAGES),work)
 
 .PHONY: test-full
 test-full: ## what a release needs besides .ci/run: other versions, more seeds, the race detector; PARTS=list names the parts
@@ -180,19 +184,16 @@ test-amqp: need-npm withbroker ## the AMQP decoder and the consumer, with the la
 		echo "=== $$(go list -modfile="$$work/go.mod" -m github.com/rabbitmq/amqp091-go)"; \
 		! cmp -s go.mod "$$work/go.mod" || { echo "make test-brokers tests this version"; continue; }; \
 		GOFLAGS="$$(go env GOFLAGS) -modfile=$$work/go.mod" PACKAGES='./internal/broker/rabbitmq/amqp ./redeliver/rabbitmq' \
-			bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS) || failed="$$failed $$version"; \
+			OLDEST=1 bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS) || failed="$$failed $$version"; \
 	done; \
 	test -z "$$failed" || { echo "make: failed with amqp091-go$$failed" >&2; exit 1; }
 
-# make test-brokers has the oldest versions, from go.mod.
+# make test-brokers has the newest versions.
 CLIENT_PACKAGES := ./redeliver/... ./internal/broker/... ./internal/consumer/...
 .PHONY: test-clients
-test-clients: need-npm withbroker ## the library, with the clients in tools/newest.mod and the latest OpenTelemetry
-	GOFLAGS="$$(go env GOFLAGS) -modfile=$(CURDIR)/tools/newest.mod" PACKAGES='$(or $(PACKAGES),$(CLIENT_PACKAGES))' \
+test-clients: need-npm withbroker ## the library, with the oldest clients and OpenTelemetry that go.mod allows
+	OLDEST=1 PACKAGES='$(or $(PACKAGES),$(CLIENT_PACKAGES)) ./internal/suites/nested/telemetry' \
 		bin/withbroker -- scripts/test.sh -timeout 30m $(TESTFLAGS)
-	work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; cd internal/suites/nested; cp go.mod go.sum "$$work"; \
-	go get -modfile="$$work/go.mod" go.opentelemetry.io/otel/sdk{,/metric}@latest; \
-	$(CURDIR)/bin/withbroker -- go test -modfile="$$work/go.mod" -mod=mod $(TESTFLAGS) ./telemetry
 
 .PHONY: update-newest
 update-newest: ## raise every module that ships to its latest version in tools/newest.mod
@@ -213,13 +214,13 @@ explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, ED
 explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis, kafka) SCENARIOS=30, with CLUSTER=1 on three nodes; SEED, RABBITMQ
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),$(if $(REAL),30,10000)) REDELIVER_SEARCH_SEED=$(SEED) \
 		$(if $(filter rabbitmq,$(REAL)),bin/withbroker $(if $(RABBITMQ),-version $(RABBITMQ)) --) \
-		go test -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test((Concurrent)?Simulation|Search$(if $(CLUSTER),OnACluster))$$' \
+		go test $(NEWEST) -count 1 -timeout 0 -parallel $(if $(REAL),10,2) -run '^Test((Concurrent)?Simulation|Search$(if $(CLUSTER),OnACluster))$$' \
 		$(if $(REAL),./redeliver/$(REAL),./internal/testkit/consumersearch) $(TESTFLAGS)
 
 .PHONY: explore-commands
 explore-commands: withbroker ## run dead-letter commands through new scenarios on each broker: SCENARIOS=100, SEED, RABBITMQ
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),100) REDELIVER_SEARCH_SEED=$(SEED) bin/withbroker -version $(RABBITMQ) -- \
-		go test -count 1 -timeout 0 -parallel 8 -run '^TestSearch' ./internal/suites/commandsearch $(TESTFLAGS)
+		go test $(NEWEST) -count 1 -timeout 0 -parallel 8 -run '^TestSearch' ./internal/suites/commandsearch $(TESTFLAGS)
 
 .PHONY: soak
 soak: withbroker ## deploy, pause and edit under traffic, and look for losses and leaks: TIME=5m on each broker, ON=kafka, RATE=100, RABBITMQ
@@ -302,24 +303,20 @@ fuzz: ## every fuzz target for FUZZTIME each
 LINE_LENGTH_BASE := 2cdc946f70a426665e4b6cce140510f69aac10f2
 .PHONY: lint-lines
 lint-lines: ## check that new and changed Go lines fit in 120 columns
-	@if git cat-file -e $(LINE_LENGTH_BASE) 2>/dev/null; then \
-		scripts/each-module.sh $(TOOL) golangci-lint run --enable-only lll --new-from-rev $(LINE_LENGTH_BASE); \
-	else \
-		echo "make: skipping the line lengths: this checkout lacks the history; run git fetch --unshallow" >&2; \
-	fi
+	@scripts/lint-lines.sh $(LINE_LENGTH_BASE)
 
 .PHONY: lint
 lint: lint-lines ## linters and shell scripts
-	scripts/each-module.sh $(TOOL) golangci-lint run
+	linter=$$($(TOOL) -n golangci-lint); $(WORKSPACE) "$$linter" run $$(scripts/modules.sh | sed 's|$$|/...|')
 	@if command -v shellcheck >/dev/null; then \
-		shellcheck -x .ci/run $$(git ls-files -co --exclude-standard '*.sh' ':!examples'); \
+		shellcheck -x .ci/* $$(git ls-files -co --exclude-standard '*.sh' ':!examples'); \
 	else \
 		echo "make: skipping the shell scripts: shellcheck is not installed" >&2; \
 	fi
 
 .PHONY: vet
 vet: ## go vet, in every module
-	scripts/each-module.sh go vet ./...
+	$(WORKSPACE) go vet work
 
 .PHONY: lint-workflows
 lint-workflows: ## check the GitHub workflows with actionlint
@@ -338,11 +335,11 @@ fmt-check: ## fail when fmt would change something
 # The schema is dumped in process: the CLI's own dump lacks what that CLI does not know.
 .PHONY: generate
 generate: ## go.mod files, generated code, and docs/ from schemas, templates/ and examples/
-	scripts/each-module.sh go mod tidy
+	for module in $$(scripts/modules.sh); do go mod tidy -C "$$module"; done
 	go mod tidy -modfile=tools/newest.mod
-	go generate ./...
+	$(WORKSPACE) go generate ./...
 	mkdir -p bin
-	go run ./internal/gen/schemajson/dumpschema >bin/schema.json
+	go run $(NEWEST) ./internal/gen/schemajson/dumpschema >bin/schema.json
 	$(TOOL) tfplugindocs generate --provider-name redeliver --providers-schema bin/schema.json
 
 .PHONY: generate-check

@@ -18,7 +18,7 @@ if [ ! -x "$dir/nats-server" ]; then
 	mkdir -p "$dir"
 	building=$dir/nats-server.$$
 	trap 'rm -f "$building"' EXIT
-	CGO_ENABLED=0 GOFLAGS='' go build -C tools/nats-server -o "$building" "$package" >&2
+	CGO_ENABLED=0 GOWORK=off GOFLAGS='' go build -C tools/nats-server -o "$building" "$package" >&2
 	mv "$building" "$dir/nats-server"
 fi
 echo "$dir/nats-server"

@@ -44,7 +44,7 @@ if [ ! -x "$dir/tofu" ]; then
 	mkdir -p "$dir"
 	building=$dir/tofu.$$
 	trap 'rm -f "$building"' EXIT
-	CGO_ENABLED=0 GOFLAGS='' go build -C tools/tofu -o "$building" \
+	CGO_ENABLED=0 GOWORK=off GOFLAGS='' go build -C tools/tofu -o "$building" \
 		-ldflags "-s -w -X 'github.com/opentofu/opentofu/version.dev=no'" github.com/opentofu/opentofu/cmd/tofu >&2
 	mv "$building" "$dir/tofu"
 fi

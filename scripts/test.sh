@@ -5,6 +5,8 @@
 # finds or builds. Each of these variables changes one thing:
 #
 #   PACKAGES             selects directories, such as "./redeliver/... ./bench"
+#   EXCEPT               leaves directories out
+#   OLDEST               uses the versions in go.mod, instead of those in tools/newest.mod
 #   USING                selects the tests that use a helper, such as "testtier.Size": see internal/testkit/selecttests
 #   RACE                 turns the race detector on
 #   REDELIVER_TEST_FULL  selects the full tier: see internal/testkit/testtier
@@ -25,6 +27,12 @@ matching() {
 }
 # Each job is a directory and its own flags.
 jobs=$(for pattern in ${PACKAGES:-./...}; do matching "$pattern"; done | sort -u)
+for pattern in ${EXCEPT-}; do
+	jobs=$(grep -vxF -e "$(matching "$pattern")" <<<"$jobs")
+done
+GOWORK=off
+[ -n "${OLDEST-}" ] || GOWORK=$(scripts/workspace.sh)
+export GOWORK
 [ -z "${USING-}" ] || jobs=$(xargs go run ./internal/testkit/selecttests "$USING" <<<"$jobs")
 packages=$(cut -d ' ' -f 1 <<<"$jobs")
 
@@ -51,6 +59,12 @@ fi
 TF_ACC_TERRAFORM_PATH=$(scripts/terraform.sh)
 export TF_ACC=1 TF_ACC_TERRAFORM_PATH CHECKPOINT_DISABLE=1
 unset TF_CLI_CONFIG_FILE
+# Queries and actions take Terraform 1.14. Beside an older one, their tests are skipped, or get conda-forge's in CI.
+if [ -n "${CI-}" ] && [ -z "${REDELIVER_TEST_NEWER_TERRAFORM-}" ] && command -v micromamba >/dev/null; then
+	newer=${XDG_CACHE_HOME:-$HOME/.cache}/redeliver/terraform-1.15.5
+	export REDELIVER_TEST_NEWER_TERRAFORM=$newer/bin/terraform
+	[ -x "$REDELIVER_TEST_NEWER_TERRAFORM" ] || micromamba create -y -q -p "$newer" -c conda-forge terraform=1.15.5
+fi
 # Every terraform ends before collecting garbage pays: that is a fifth of its CPU time.
 export GOGC=${GOGC:-400}
 # Tests build the provider and the command several times. Without symbol tables, each link takes a third less time.
@@ -72,9 +86,9 @@ mkdir -p bin
 results=$PWD/bin/test-brokers.txt
 : >"$results"
 
-# Many packages run the same two programs. They have the newest versions, as in a release; the tests have the oldest.
+# Many packages run the same two programs. They have the newest versions, as in a release.
 if grep -qE 'provider$|/(command|suites)(/|$)' <<<"$packages"; then
-	go build -modfile=tools/newest.mod -o "$work/" . ./cmd/redeliver
+	GOWORK=off go build -modfile=tools/newest.mod -o "$work/" . ./cmd/redeliver
 	export REDELIVER_SEARCH_PROVIDER=${REDELIVER_SEARCH_PROVIDER:-$work/terraform-provider-redeliver}
 	export REDELIVER_SEARCH_COMMAND=${REDELIVER_SEARCH_COMMAND:-$work/redeliver}
 fi
@@ -90,15 +104,25 @@ run() {
 	flags=$(printf '%q ' -vet=off ${RACE:+-race} "${@:2}")
 	xargs -r -P "$1" -L 1 bash -c "'$work/gotest' '$results' -C \"\$@\" $flags ." bash
 }
-# One package that drives Terraform keeps two processors busy. Of those, the suites run first, because they cover the
-# most. The other packages mostly wait for a broker. More at a time would save nothing: a test under traffic uses a
-# processor for as long as it runs.
-busy='^[^ ]*(provider|/compat|/tutorial|/imports|/language|/browser|/applysearch/[a-z]*)( |$)'
+# in_order PATTERN...: prints the jobs in the standard input that match each pattern in turn.
+in_order() {
+	local rest pattern
+	rest=$(cat)
+	for pattern; do
+		grep -E "^[^ ]*($pattern)( |\$)" <<<"$rest" || :
+		rest=$(sed -E "\#^[^ ]*($pattern)( |\$)#d" <<<"$rest")
+	done
+}
+# Tests of time bounds and of clusters fail if Terraform starves them, so the packages that drive it run afterwards. In
+# both phases the longest packages start first, and the short ones fill the gaps at the end.
+heavy='provider|/compat|/tutorial|/imports|/language|/browser|/applysearch/[a-z]*'
 processors=$(getconf _NPROCESSORS_ONLN)
-# A pipeline runs both kinds side by side. A job in the background would ignore Ctrl-C.
-exec 3>&1
-{ sed -En "\#$busy#p" <<<"$jobs" | sort -r | run $(((processors + 1) / 2)) "$@" >&3; } |
-	{ sed -E "\#$busy#d" <<<"$jobs" | run "$processors" "$@"; } || code=$?
+sed -E "\#^[^ ]*($heavy)( |\$)#d" <<<"$jobs" |
+	in_order '/redeliver/(kafka|rabbitmq|redis)' '/command(search|/consume|/kafka)?' \
+		'/redeliver/(nats|sqs)|/migration|/rmqadmin|/fields|/following|/command/(nats|redis)' '/amqp|transfer' '[^ ]' |
+	run $((processors + 1)) "$@" || code=$?
+in_order '/rmqprovider|/applysearch/rabbitmq' '/applysearch/[a-z]*' '/browser|/language|/compat' "$heavy" <<<"$jobs" |
+	run "$processors" "$@" || code=$?
 
 echo "$("$work/gotest" "$results"); bin/test-brokers.txt has each result"
 exit "$code"

@@ -19,6 +19,11 @@ func main() { demo.Main(run) }
 const delays = `["500ms", "1s", "2s"]`
 
 func run(ctx context.Context) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	awaitCompiler := demo.Compile(ctx)
+	defer awaitCompiler()
+	defer cancel()
+
 	demo.Heading("1. Connect to RabbitMQ")
 	b, err := openBroker(ctx)
 	if err != nil {
@@ -33,6 +38,8 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 	demo.Heading("2. " + cli.Name + " apply provisions the topology (examples/quickstart)")
+	fmt.Println("compiling the provider ...")
+	awaitCompiler()
 	ws, err := demo.New(ctx, cli, "quickstart", append(b.env(), "TF_VAR_vhost="+b.vhost, "TF_VAR_delays="+delays)...)
 	if err != nil {
 		return err

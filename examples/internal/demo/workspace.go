@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -34,6 +35,15 @@ func FindCLI(ctx context.Context) (CLI, error) {
 	}
 	path := strings.TrimSpace(string(out))
 	return CLI{Name: filepath.Base(path), Path: path}, nil
+}
+
+// Compile compiles the provider's packages in the background, while a broker starts. [New] then only links them, and
+// reports any error. The returned function waits for the end.
+func Compile(ctx context.Context) (wait func()) {
+	cmd := exec.CommandContext(ctx, "go", "list", "-modfile=tools/newest.mod", "-export", ".")
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	_ = cmd.Start() // Wait then returns at once
+	return sync.OnceFunc(func() { _ = cmd.Wait() })
 }
 
 // Workspace is a copy of an example's configuration with the provider built beside it.

@@ -310,7 +310,7 @@ func listPackages(t *testing.T) []listed {
 	noteSources(t)
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json=ImportPath,Deps", module+"...")
 	var stderr strings.Builder
-	cmd.Stderr = &stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOWORK=off"), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, &stderr)

@@ -1,3 +1,3 @@
 // Package mainjob tests the README's example from its apply to its destroy, with real Terraform on a real RabbitMQ. It
-// is the only test with a broker in "make test".
+// is part of "make test".
 package mainjob

@@ -69,12 +69,13 @@ func (c *CLI) Setenv(variables ...string) {
 func (c *CLI) command(args ...string) (cmd *exec.Cmd, stop func()) {
 	c.t.Helper()
 	cmd = exec.CommandContext(c.t.Context(), c.bin, args...)
-	cmd.Dir, cmd.Env = c.Dir, c.Env
+	// These save processor time: the processes are short, and the plugin's socket is private.
+	cmd.Dir, cmd.Env = c.Dir, append([]string{"GOGC=400", "TF_DISABLE_PLUGIN_TLS=1"}, c.Env...)
 	if c.usesProviderBinary {
 		return cmd, func() {}
 	}
 	reattachVariable, stop := attach(c.t, c.providerEnv)
-	cmd.Env = append(slices.Clone(c.Env), reattachVariable)
+	cmd.Env = append(cmd.Env, reattachVariable)
 	return cmd, stop
 }
 

@@ -3,6 +3,7 @@ package telemetry_test
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"testing"
 
@@ -119,7 +120,7 @@ func (w *world) value(name string) int64 {
 func texts(list []attribute.KeyValue) map[string]string {
 	all := make(map[string]string)
 	for _, a := range list {
-		all[string(a.Key)] = a.Value.Emit()
+		all[string(a.Key)] = fmt.Sprint(a.Value.AsInterface())
 	}
 	return all
 }
