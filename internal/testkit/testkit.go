@@ -21,15 +21,20 @@ func Must(t testing.TB, err error) {
 func WaitFor(t testing.TB, condition func() (ok bool, state string)) {
 	t.Helper()
 	const timeout = 2 * time.Minute
-	deadline := time.Now().Add(timeout)
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	for start := time.Now(); ; {
 		ok, state := condition()
 		if ok {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(start) > timeout {
 			t.Fatalf("after %v: %s", timeout, state)
 		}
-		time.Sleep(pause)
+		time.Sleep(pauseAfter(time.Since(start)))
 	}
+}
+
+// pauseAfter returns the pause before the next poll of a wait that has lasted this long. A poll may start a program or
+// list a broker's objects, so a long wait polls rarely.
+func pauseAfter(waited time.Duration) time.Duration {
+	return min(5*time.Millisecond+waited/5, 500*time.Millisecond)
 }

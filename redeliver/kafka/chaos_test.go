@@ -2,7 +2,6 @@ package kafka_test
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -78,11 +77,7 @@ func TestChaos(t *testing.T) {
 		killLeader := func() {
 			id, err := cluster.Leader(o.t.Context(), o.work, 0)
 			testkit.Must(o.t, err)
-			cluster.Kill(id)
-			testkit.WaitFor(o.t, func() (bool, string) {
-				next, err := cluster.Leader(o.t.Context(), o.work, 0)
-				return err == nil && next != id, fmt.Sprint("the leader is ", next, err)
-			})
+			testkit.Must(o.t, cluster.Kill(id))
 			testkit.Must(o.t, cluster.Restart(o.t.Context(), id))
 		}
 		return []func(){changeLeader, killLeader}

@@ -3,14 +3,8 @@ package kafka_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/consumersearch"
@@ -34,55 +28,6 @@ func newThreeBrokers(t *testing.T) threeBrokers {
 func (c threeBrokers) addresses(l kafkatest.Listener, first int32) []string {
 	all := c.Addresses(l)
 	return slices.Concat(all[first-1:], all[:first-1])
-}
-
-// await waits until another broker than away says that all partitions are ready.
-func (c threeBrokers) await(t *testing.T, away int32, isReady func(*kadm.Client, kadm.PartitionDetail) bool) {
-	t.Helper()
-	testkit.WaitFor(t, func() (bool, string) {
-		client, err := c.Dial(t.Context(), kgo.SeedBrokers(c.addresses(kafkatest.Plaintext, away)[1]))
-		if err != nil {
-			return false, err.Error()
-		}
-		defer client.Close()
-		admin := kadm.NewClient(client)
-		topics, err := admin.ListTopicsWithInternal(t.Context())
-		topics.EachPartition(func(p kadm.PartitionDetail) {
-			if p.Err != nil || !isReady(admin, p) {
-				err = fmt.Errorf("a partition is not ready: %+v", p)
-			}
-		})
-		return err == nil, fmt.Sprint(err)
-	})
-}
-
-// awaitTopic waits until each of some brokers knows a new topic. The controller confirms it before they do.
-func (c threeBrokers) awaitTopic(t *testing.T, name string, addresses []string) {
-	t.Helper()
-	client, _ := c.Admin(t, kgo.SeedBrokers(addresses...))
-	for _, broker := range client.SeedBrokers() {
-		testkit.WaitFor(t, func() (bool, string) {
-			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
-			response, err := request.RequestWith(t.Context(), broker)
-			if err == nil {
-				err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
-			}
-			return err == nil, fmt.Sprint(err)
-		})
-	}
-}
-
-// awaitReturn waits until a broker is in sync, and leads its partitions again.
-func (c threeBrokers) awaitReturn(t *testing.T, id int32) {
-	t.Helper()
-	c.await(t, id, func(admin *kadm.Client, p kadm.PartitionDetail) bool {
-		isInSync := len(p.ISR) == len(p.Replicas)
-		if isInSync && p.Leader != p.Replicas[0] {
-			// The next poll sees whether it worked.
-			_, _ = admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{p.Topic: {p.Partition: {}}})
-		}
-		return isInSync && p.Leader == p.Replicas[0]
-	})
 }
 
 func (o *topic) coordinator() int32 {
@@ -128,16 +73,7 @@ func (c threeBrokers) provisionScenario(t *testing.T, s consumersearch.ClusterSc
 		seeds = []string{balancer.Address()}
 	}
 	consuming := o.defaultConfig(topology.AccessConsumer, seeds...)
-	leave, restore := c.Partition, c.Heal
-	restart := func(id int32) error { return c.Restart(t.Context(), id) }
-	switch s.Fault {
-	case consumersearch.Frozen:
-		leave, restore = c.Freeze, c.Thaw
-	case consumersearch.Killed:
-		leave, restore = func(id int32) error { c.Kill(id); return nil }, restart
-	case consumersearch.Stopped:
-		leave, restore = func(id int32) error { c.Stop(id); return nil }, restart
-	}
+	leave, end := c.Sudden(id).Actions(string(s.Fault))
 	return consumersearch.ClusterTopic{
 		Open: func(ctx context.Context, settings redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 			consuming.Consumer, consuming.Handler = settings, h
@@ -146,13 +82,7 @@ func (c threeBrokers) provisionScenario(t *testing.T, s consumersearch.ClusterSc
 		OpenPublisher: func(ctx context.Context) (redeliver.Publisher, error) {
 			return kafka.OpenPublisher(ctx, o.defaultConfig(topology.AccessPublisher, seeds...))
 		},
-		Other: other,
-		Leave: func() error { return leave(id) },
-		Return: func() error {
-			err := restore(id)
-			c.awaitReturn(t, id)
-			return err
-		},
+		Other: other, Leave: leave, Return: end,
 	}
 }
 
@@ -164,19 +94,8 @@ func TestServiceStartsAtABrokerInTheMinority(t *testing.T) {
 	found := admin.FindGroupCoordinators(t.Context(), spec.Group())[spec.Group()]
 	id := found.NodeID
 	testkit.Must(t, errors.Join(found.Err, c.Partition(id)))
-	c.await(t, id, func(_ *kadm.Client, p kadm.PartitionDetail) bool { return !slices.Contains(p.ISR, id) })
 	addresses := c.addresses(kafkatest.Plaintext, id)
-	_, admin = c.Admin(t, kgo.SeedBrokers(addresses[1]))
-	doc, err := spec.Manifest()
-	testkit.Must(t, err)
-	for _, q := range slices.Concat(kafkatopology.Sources(doc), kafkatopology.FailureQueues(doc)) {
-		testkit.WaitFor(t, func() (bool, string) { // a broker may still forward requests to the old controller
-			_, err := admin.CreateTopic(t.Context(), 3, 3, nil, q.Topic)
-			return err == nil || errors.Is(err, kerr.TopicAlreadyExists), fmt.Sprint(err)
-		})
-		c.awaitTopic(t, q.Topic, addresses[1:])
-	}
-	c.await(t, id, func(*kadm.Client, kadm.PartitionDetail) bool { return true })
+	doc := c.Provision(t, spec)
 	manifest, err := redeliver.ParseManifest(doc.Encode())
 	testkit.Must(t, err)
 

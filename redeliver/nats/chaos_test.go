@@ -64,7 +64,7 @@ func (o *topic) crashLeader(admin *natsapi.Conn, nodes int) func() {
 			}
 			return err == nil, fmt.Sprint(err)
 		})
-		o.server.Kill(leader)
+		testkit.Must(o.t, o.server.Sudden(leader).Kill())
 		testkit.Must(o.t, o.server.Restart(o.t.Context(), leader))
 	}
 }

@@ -94,33 +94,6 @@ func (o replicatedTopic) through(role topology.AccessRole, addresses ...string) 
 	return cfg
 }
 
-func (o replicatedTopic) fault(node int, fault consumersearch.NodeFault) (leave, end func() error) {
-	s := o.server
-	restart := func() error { return s.Restart(o.t.Context(), node) }
-	switch fault {
-	case consumersearch.Partitioned:
-		return func() error { return s.Partition(node) }, func() error { return s.Heal(node) }
-	case consumersearch.Frozen:
-		return func() error { return s.Freeze(node) }, func() error { return s.Thaw(node) }
-	case consumersearch.Killed:
-		return func() error { s.Kill(node); return nil }, restart
-	default:
-		return func() error { s.Stop(node); return nil }, restart
-	}
-}
-
-// awaitRejoin waits until every replica of the stream is current.
-func (o replicatedTopic) awaitRejoin() {
-	admin, _ := o.server.Connect(o.t)
-	testkit.WaitFor(o.t, func() (bool, string) {
-		s, err := admin.Stream(o.t.Context(), "orders")
-		if err = errors.Join(err, s.CheckLeader()); err != nil {
-			return false, err.Error()
-		}
-		return s.Cluster.Replicas[0].Current && s.Cluster.Replicas[1].Current, "a replica lags"
-	})
-}
-
 func TestSearchOnACluster(t *testing.T) {
 	t.Parallel()
 	consumersearch.RunOnCluster(t, consumersearch.Cluster{
@@ -145,7 +118,7 @@ func provisionScenario(t *testing.T, s consumersearch.ClusterScenario) consumers
 	if s.Balancer {
 		addresses = []string{balancer.Address()}
 	}
-	leave, end := o.fault(away, s.Fault)
+	leave, end := o.server.Sudden(away).Actions(string(s.Fault))
 	return consumersearch.ClusterTopic{
 		Open: func(ctx context.Context, settings redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 			cfg := o.through(topology.AccessConsumer, addresses...)
@@ -160,10 +133,7 @@ func provisionScenario(t *testing.T, s consumersearch.ClusterScenario) consumers
 			balancer.Balance(o.addresses(away)...)
 			return leave()
 		},
-		Return: func() error {
-			defer o.awaitRejoin()
-			return end()
-		},
+		Return: end,
 	}
 }
 
@@ -171,9 +141,9 @@ func provisionScenario(t *testing.T, s consumersearch.ClusterScenario) consumers
 func TestServiceStartsWithoutItsFirstServer(t *testing.T) {
 	t.Parallel()
 	o := newReplicatedTopic(t, orders())
-	addresses, balancer := o.addresses(o.leader), tcpproxy.New(t, "", nil)
-	for _, leave := range []func(int) error{o.server.Partition, o.server.Freeze} {
-		testkit.Must(t, leave(o.leader))
+	addresses, balancer, away := o.addresses(o.leader), tcpproxy.New(t, "", nil), o.server.Sudden(o.leader)
+	for _, leave := range []func() error{away.Partition, away.Freeze} {
+		testkit.Must(t, leave())
 		o.start(func() []string { return addresses })
 		o.start(func() []string {
 			balancer.Balance(addresses...)
@@ -250,7 +220,7 @@ func TestOneTopicsTroubleDisconnectsNoOther(t *testing.T) {
 	for _, name := range []string{"orders", "full"} { // an election could outlast the probes on a slow machine
 		o.moveLeaders(name, (away+1)%clusterSize)
 	}
-	testkit.Must(t, o.server.Freeze(away))
+	testkit.Must(t, o.server.Sudden(away).Freeze())
 	failToPublish("offline")
 	conformance.WaitForHealth(t, consumers["offline"], redeliver.HealthDown, "")
 	for _, name := range []string{"orders", "full"} {
@@ -270,7 +240,7 @@ func TestBusyPublisherLeavesAFrozenServer(t *testing.T) {
 	p, err := nats.OpenPublisher(t.Context(), cfg)
 	testkit.Must(t, err)
 	defer p.Close()
-	testkit.Must(t, o.server.Freeze(away))
+	testkit.Must(t, o.server.Sudden(away).Freeze())
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // the promise
 	defer cancel()
 	testkit.Must(t, p.Publish(ctx, slices.Repeat([]redeliver.Outgoing{{Body: make([]byte, 500_000)}}, 24)...))
@@ -284,8 +254,7 @@ func TestAStreamWithoutALeaderIsNotUnroutable(t *testing.T) {
 	p, err := nats.OpenPublisher(t.Context(), cfg)
 	testkit.Must(t, err)
 	defer p.Close()
-	o.server.Kill((o.leader + 1) % clusterSize)
-	o.server.Kill(o.leader)
+	testkit.Must(t, errors.Join(o.server.Sudden((o.leader+1)%clusterSize).Kill(), o.server.Sudden(o.leader).Kill()))
 	testkit.WaitFor(t, func() (bool, string) {
 		err := p.Publish(t.Context(), redeliver.Outgoing{})
 		if errors.Is(err, redeliver.ErrUnroutable) {

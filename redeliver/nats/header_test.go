@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net"
@@ -21,13 +22,13 @@ func TestMalformedHeaderCrashesNoConsumer(t *testing.T) {
 	conn, err := net.Dial("tcp", server.Host)
 	testkit.Must(t, err)
 	defer conn.Close()
+	_, err = bufio.NewReader(conn).ReadString('\n') // the greeting
+	testkit.Must(t, err)
 	const header = "NATS/1.0 5\r\n\r\n"
 	password, _ := server.User.Password()
 	_, err = fmt.Fprintf(conn, "CONNECT {\"headers\":true,\"user\":%q,\"pass\":%q}\r\nHPUB %s %d %d\r\n%s{}\r\n",
 		server.User.Username(), password, o.doc.WorkQueue.JetStream.Subjects[0], len(header), len(header)+2, header)
 	testkit.Must(t, err)
-	// Adding the consumer's user reloads the server, which closes connections that have not logged in yet.
-	testkit.WaitFor(t, func() (bool, string) { return o.left() == 1, "the message is not stored" })
 	c := o.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
 		return redeliver.Ack()
 	})

@@ -66,7 +66,7 @@ func TestSessionOutlastsItsConnection(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(*topic) (repair func()){
 		"restart": func(o *topic) func() {
-			o.stopServer()
+			testkit.Must(o.t, o.server.Stop(0))
 			return func() { testkit.Must(o.t, o.server.Restart(o.t.Context(), 0)) }
 		},
 		"network": func(o *topic) func() { return o.wires.refuse(errBoom) },
@@ -101,7 +101,7 @@ func TestSessionOutlastsARollingRestart(t *testing.T) {
 	o := newTopicOn(t, natstest.New(t, natstest.Options{Nodes: 3}), spec)
 	c, g := o.consumeGated(4)
 	for node := range 3 {
-		o.server.Stop(node)
+		testkit.Must(t, o.server.Sudden(node).Stop())
 		g.finish(t, redeliver.Ack())
 		testkit.Must(t, o.server.Restart(t.Context(), node))
 	}
@@ -151,7 +151,7 @@ func TestNoAckReachesAnotherMessage(t *testing.T) {
 			t.Parallel()
 			o := newTopic(t, orders())
 			restart := func(change func()) {
-				o.stopServer()
+				testkit.Must(o.t, o.server.Stop(0))
 				change()
 				testkit.Must(t, o.server.Restart(t.Context(), 0))
 				_, o.js = o.server.Connect(t)
@@ -189,7 +189,7 @@ func TestHeartbeatsContinueAfterARestart(t *testing.T) {
 	spec.AckWait = 10 * time.Second
 	o := newTopic(t, spec)
 	c, g := o.consumeGated(2)
-	o.stopServer()
+	testkit.Must(o.t, o.server.Stop(0))
 	time.Sleep(spec.AckWait / 3)
 	testkit.Must(t, o.server.Restart(t.Context(), 0))
 	time.Sleep(spec.AckWait)

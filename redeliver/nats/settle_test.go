@@ -198,7 +198,7 @@ func TestRetrySurvivesARestart(t *testing.T) {
 	c = o.consume(redeliver.Config{}, always(redeliver.RetryAfter(3*time.Second, errBoom)))
 	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Retried > 0 })
 	testkit.Must(t, c.Close())
-	o.stopServer()
+	testkit.Must(o.t, o.server.Stop(0))
 	testkit.Must(t, o.server.Restart(t.Context(), 0))
 	c = o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if m.ID != "soon" || m.RetryCount == 0 {

@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -100,22 +97,6 @@ func (o *topic) disconnect() {
 	before := o.last.Stats().SessionsLost
 	defer o.wires.refuse(&natsapi.PermissionError{Subject: ">"})()
 	conformance.WaitForStats(o.t, o.last, func(s redeliver.Stats) bool { return s.SessionsLost > before })
-}
-
-// stopServer stops the only server once its state file counts every delivery. On a slow disk, an older write of that
-// file can overtake the shutdown's.
-func (o *topic) stopServer() {
-	o.t.Helper()
-	const deliveriesAt = 4 // after two bytes of header and two small varints
-	file := filepath.Join(o.server.StoreDir(0), "jetstream/$G/streams/orders/obs/orders-consumer/o.dat")
-	_, o.js = o.server.Connect(o.t)
-	want := o.durable().Delivered.Consumer
-	testkit.WaitFor(o.t, func() (bool, string) {
-		state, err := os.ReadFile(file)
-		isSaved := want == 0 || len(state) > deliveriesAt && uint64(state[deliveriesAt]) >= want
-		return isSaved, fmt.Sprintf("the state is %x: %v", state, err)
-	})
-	o.server.Stop(0)
 }
 
 func (o *topic) publish(id string, body []byte, header natsgo.Header) {

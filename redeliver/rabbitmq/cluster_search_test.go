@@ -2,7 +2,6 @@ package rabbitmq_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -62,16 +61,7 @@ func provisionOn(
 	if !s.Balancer {
 		service.Addresses = nodes.Without(away).Addresses()
 	}
-	leave, back := away.Partition, away.Heal
-	switch restart := func() error { return away.Restart(t.Context()) }; s.Fault {
-	case consumersearch.Partitioned:
-	case consumersearch.Frozen:
-		leave, back = away.Freeze, away.Thaw
-	case consumersearch.Killed:
-		leave, back = away.Kill, restart
-	case consumersearch.Stopped:
-		leave, back = away.Halt, restart
-	}
+	leave, end := away.Sudden().Actions(string(s.Fault))
 	return consumersearch.ClusterTopic{
 		Open: func(ctx context.Context, cfg redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 			c := service
@@ -92,7 +82,7 @@ func provisionOn(
 			}
 			return leave()
 		},
-		Return: func() error { return errors.Join(back(), nodes.AwaitRunning(t.Context(), len(nodes))) },
+		Return: end,
 	}
 }
 
@@ -131,7 +121,7 @@ func TestAServiceStartsBesideACutOffNode(t *testing.T) {
 	away, rest := nodes[0], nodes.Without(nodes[0])
 	old, added := newWorldOn(t, away), newWorldOn(t, rest[0])
 	added.deleteQueue("orders")
-	testkit.Must(t, errors.Join(away.Partition(), rest.AwaitRunning(t.Context(), len(rest))))
+	testkit.Must(t, away.Partition())
 	added.declare()
 	for _, w := range []*world{old, added} {
 		first := tcpproxy.New(t, away.Address(), nil)
@@ -152,5 +142,5 @@ func TestAServiceStartsBesideACutOffNode(t *testing.T) {
 		l.await(redeliver.EventAcked, 1)
 		l.mustStop()
 	}
-	testkit.Must(t, errors.Join(away.Heal(), nodes.AwaitRunning(t.Context(), len(nodes))))
+	testkit.Must(t, away.Sudden().Heal())
 }

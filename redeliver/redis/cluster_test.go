@@ -2,7 +2,6 @@ package redis_test
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"strings"
 	"testing"
@@ -66,15 +65,6 @@ func (o replicatedTopic) through(role topology.AccessRole, addresses ...string) 
 	return cfg
 }
 
-func faultOf(ctx context.Context, m *redistest.Machine, fault consumersearch.NodeFault) (leave, end func() error) {
-	restart := func() error { return m.Restart(ctx) }
-	actions := map[consumersearch.NodeFault][2]func() error{
-		consumersearch.Partitioned: {m.Partition, m.Heal}, consumersearch.Frozen: {m.Freeze, m.Thaw},
-		consumersearch.Killed: {m.Kill, restart}, consumersearch.Stopped: {m.Stop, restart},
-	}[fault]
-	return actions[0], actions[1]
-}
-
 // eachDeployment runs a test with Sentinel, and on a cluster.
 func eachDeployment(t *testing.T, test func(t *testing.T, isCluster bool)) {
 	t.Helper()
@@ -115,7 +105,7 @@ func provisionScenario(t *testing.T, isCluster bool, s consumersearch.ClusterSce
 	if s.Balancer {
 		entries = []string{balancer.Address()}
 	}
-	leave, end := faultOf(t.Context(), o.machines[away], s.Fault)
+	leave, end := o.machines[away].Sudden().Actions(string(s.Fault))
 	return consumersearch.ClusterTopic{
 		Open: func(ctx context.Context, settings redeliver.Config, h redeliver.Handler) (consumersearch.Consumer, error) {
 			cfg := o.through(topology.AccessConsumer, entries...)
@@ -130,7 +120,7 @@ func provisionScenario(t *testing.T, isCluster bool, s consumersearch.ClusterSce
 			balancer.Balance(o.entries(away)...)
 			return leave()
 		},
-		Return: func() error { return errors.Join(end(), o.machines[away].AwaitRejoin(t.Context())) },
+		Return: end,
 	}
 }
 
@@ -145,7 +135,8 @@ func TestServiceStartsWithoutItsFirstMachine(t *testing.T) {
 		other, err := redis.OpenPublisher(t.Context(), cfg)
 		testkit.Must(t, err)
 		defer other.Close()
-		for _, leave := range []func() error{o.machines[0].Partition, o.machines[0].Freeze, o.machines[0].Kill} {
+		away := o.machines[0].Sudden()
+		for _, leave := range []func() error{away.Partition, away.Freeze, away.Kill} {
 			testkit.Must(t, leave())
 			testkit.Must(t, other.Publish(t.Context(), redeliver.Outgoing{ID: "after the failover"}))
 			balancer := tcpproxy.New(t, "", nil)
@@ -206,7 +197,7 @@ func TestDefaultPublisherLeavesACutOffMaster(t *testing.T) {
 		first, second := o.machines[1].Client(), o.machines[2].Client()
 		defer first.Close()
 		defer second.Close()
-		testkit.Must(t, o.machines[0].Partition())
+		testkit.Must(t, o.machines[0].Sudden().Partition())
 		leftAt, confirmed, kept := time.Now(), int64(0), int64(0)
 		for kept == 0 && time.Since(leftAt) < 3*time.Minute {
 			time.Sleep(100 * time.Millisecond)

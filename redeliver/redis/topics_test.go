@@ -71,8 +71,8 @@ func TestIdleTopicsAreCheap(t *testing.T) {
 }
 
 // An idle replica takes over what another one leaves at its shutdown.
+// It is not parallel, because of its time bound.
 func TestIdleReplicaTakesOver(t *testing.T) {
-	t.Parallel()
 	each(t, func(t *testing.T, o *topic) {
 		const delay = 5 * time.Second
 		handler, outcomes := o.gated()

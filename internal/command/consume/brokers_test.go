@@ -246,7 +246,7 @@ func onNATS(t *testing.T, s spec) (o topic) {
 		testkit.Must(t, err)
 		return login(t, user, natsadmin.EnvName), "--nats"
 	}
-	o.kill = func() { server.Kill(0) }
+	o.kill = func() { testkit.Must(t, server.Kill(0)) }
 	return o
 }
 

@@ -286,7 +286,7 @@ func natsTLS(t *testing.T, v volume, s spec) rotation {
 	r.countsTransit = true
 	r.renew, r.revoke = certificates.renew, func() {
 		overwrite(t, first, next)
-		server.Stop(0)
+		testkit.Must(t, server.Stop(0))
 		testkit.Must(t, server.Restart(t.Context(), 0))
 	}
 	return r
@@ -438,7 +438,7 @@ func kafkaTLS(t *testing.T, v volume, s spec) rotation {
 		}, 1)
 		testkit.Must(t, err)
 		testkit.Must(t, responses[0].Err)
-		cluster.Stop(1)
+		testkit.Must(t, cluster.Stop(1))
 		testkit.Must(t, cluster.Restart(t.Context(), 1))
 	}
 	return r

@@ -24,7 +24,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-func TestMain(m *testing.M) { commandtest.Main(m) }
+func TestMain(m *testing.M) {
+	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
+	commandtest.Main(m)
+}
 
 func onEachBroker(t *testing.T, test func(*testing.T, broker)) {
 	t.Helper()

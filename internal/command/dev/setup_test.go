@@ -21,6 +21,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: resolveToLoopback}
 	commandtest.Main(m)
 }

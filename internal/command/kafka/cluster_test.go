@@ -2,7 +2,6 @@ package kafka_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,15 +32,9 @@ func TestExporterFollowsTheMajority(t *testing.T) {
 			early.AwaitBacklog(f.name, 30, 30)
 			coordinator := f.adm.FindGroupCoordinators(t.Context(), f.spec.Group())[f.spec.Group()]
 			f.Must(coordinator.Err)
+			leftAt := time.Now()
 			f.Must(leave(cluster, coordinator.NodeID))
-			leftAt, witness := time.Now(), cluster.Addresses(kafkatest.Plaintext)[coordinator.NodeID%3]
-			testkit.WaitFor(t, func() (bool, string) {
-				client, admin := cluster.Admin(t, kgo.SeedBrokers(witness))
-				defer client.Close()
-				brokers, err := admin.ListBrokers(t.Context())
-				return err == nil && !slices.Contains(brokers.NodeIDs(), coordinator.NodeID), fmt.Sprint(brokers, err)
-			})
-			f.client, f.adm = cluster.Admin(t, kgo.SeedBrokers(witness), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			f.client, f.adm = cluster.Admin(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 			fillAll()
 			f.commit(f.spec.Group(), "@", 5)
 			exporters := []*commandtest.Exporter{early, f.Listen("orders.json")}

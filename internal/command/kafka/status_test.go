@@ -237,7 +237,7 @@ func TestFailedBrokers(t *testing.T) {
 	f.allow(kadm.OpDescribe, kadm.OpDescribeConfigs)
 	f.run("audit --kafka", 1, "kafka-one-replica:@-single", "kafka-min-insync-replicas:@-parked")
 
-	f.cluster.Kill(3)
+	f.Must(f.cluster.Kill(3))
 	f.await(`queue "@-dlq" is below min.insync.replicas in partition 0`)
 	f.run("status --kafka", 1, `queue "@-single-@-reader" is offline in partition`)
 	f.run("audit --kafka", 2, "it is offline in partition")

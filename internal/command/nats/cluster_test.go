@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
@@ -42,17 +41,15 @@ func TestExporterFollowsTheMajority(t *testing.T) {
 				e.AwaitBacklog("orders", 0, 0)
 			}
 			balancer.Balance(addresses...)
-			f.Must(leave(f.server, away))
 			leftAt := time.Now()
+			f.Must(leave(f.server, away))
 			conn, err := nats.Connect(strings.Split(f.server.URL(), ",")[(away+1)%3])
 			f.Must(err)
 			defer conn.Close()
 			f.js, err = jetstream.New(conn)
 			f.Must(err)
-			testkit.WaitFor(t, func() (bool, string) {
-				_, err := f.js.Publish(t.Context(), "orders.created", nil, jetstream.WithMsgID("a"))
-				return err == nil, "the majority takes no message"
-			})
+			_, err = f.js.Publish(t.Context(), "orders.created", nil)
+			f.Must(err)
 			for _, e := range exporters {
 				e.AwaitBacklog("orders", 1, 1)
 				t.Logf("an exporter had the new count after %.1f s", time.Since(leftAt).Seconds())

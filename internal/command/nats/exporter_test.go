@@ -9,7 +9,7 @@ func TestExporterOutlastsItsBroker(t *testing.T) {
 	e.Await("/metrics", `drifted_objects{.*} 0$`)
 	f.Must(f.js.DeleteStream(t.Context(), "orders-parked"))
 	e.Await("/metrics", `drifted_objects{.*} 2$`, `problems{.*} 1$`)
-	f.server.Kill(0)
+	f.Must(f.server.Kill(0))
 	e.Await("/backlog/orders", "^503")
 	late, byName := f.Listen("orders.json"), f.Listen("orders --nats")
 	late.Await("/metrics", `poll_failures_total [1-9]`, `status_up 0$`)

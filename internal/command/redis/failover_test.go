@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 )
@@ -31,15 +30,15 @@ func TestExporterFollowsTheMajority(t *testing.T) {
 			withManifest, discovering := f.Listen("orders.json"), f.Listen("--redis")
 			withManifest.AwaitBacklog("orders", 0, 0)
 			discovering.AwaitBacklog("orders", 0, 0)
-			f.Must(machines[0].Partition())
 			leftAt := time.Now()
-			testkit.WaitFor(t, func() (bool, string) {
-				return slices.ContainsFunc(machines[1:], func(m *redistest.Machine) bool {
-					client := m.Client()
-					defer client.Close()
-					return client.Do(t.Context(), "xadd", "orders", "*", "payload", "a").Err() == nil
-				}), "no replica was promoted"
-			})
+			f.Must(machines[0].Partition())
+			if !slices.ContainsFunc(machines[1:], func(m *redistest.Machine) bool {
+				client := m.Client()
+				defer client.Close()
+				return client.Do(t.Context(), "xadd", "orders", "*", "payload", "a").Err() == nil
+			}) {
+				t.Fatal("no replica was promoted")
+			}
 			withManifest.AwaitBacklog("orders", 1, 1)
 			discovering.AwaitBacklog("orders", 1, 1)
 			t.Logf("the exporters had the new count after %.1f s", time.Since(leftAt).Seconds())

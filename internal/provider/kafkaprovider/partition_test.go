@@ -1,13 +1,8 @@
 package kafkaprovider_test
 
 import (
-	"fmt"
-	"slices"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 )
 
@@ -17,11 +12,7 @@ func TestBootstrapServerInTheMinority(t *testing.T) {
 	w := newWorkspace(t, kafkatest.New(t, kafkatest.Options{Nodes: 3, Partitionable: true}))
 	addresses := w.cluster.Addresses(kafkatest.Plaintext)
 	w.Must(w.cluster.Partition(1))
-	testkit.WaitFor(t, func() (bool, string) {
-		w.client, w.adm = w.cluster.Admin(t, kgo.SeedBrokers(addresses[1]))
-		brokers, err := w.adm.ListBrokers(t.Context())
-		return err == nil && !slices.Contains(brokers.NodeIDs(), 1), fmt.Sprint(brokers, err)
-	})
+	w.client, w.adm = w.cluster.Admin(t)
 	w.Provider = `kafka = { brokers = "` + addresses[0] + `" }`
 	w.with(dlq("partitions = 1", "replication_factor = 3")).Apply()
 	w.Run(true, "plan", "-destroy", "-out=destroy.tfplan").Omits("Warning")

@@ -13,7 +13,7 @@ func TestReplicasWithAServerAway(t *testing.T) {
 	w := newWorkspace(t, natstest.Options{Nodes: 3})
 	w.Provider = `nats = { url = "` + strings.Split(w.server.URL(), ",")[0] + `" }`
 	w.Configure(dlq("replicas = 3")).Apply()
-	w.server.Stop(2)
+	w.Must(w.server.Stop(2))
 	w.Configure(dlq("replicas = 3"), orders("replicas = 5")).PlanFails().Says("only 2 running servers")
 	w.Configure(dlq("replicas = 3"), orders("replicas = 3")).Apply().Says("1 added")
 }

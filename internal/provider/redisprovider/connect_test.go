@@ -112,7 +112,6 @@ func TestSentinel(t *testing.T) {
 	connect(url+"-typo", "sentinel-secret").PlanFails().Says("know no such master")
 	connect("redis://"+replica.Address(), "", topic("b")).PlanFails().Says("is a replica")
 
-	w.server.AwaitReplicas(t)
 	w.server.Kill()
 	failover()
 	// The first sentinel of this list does not answer.

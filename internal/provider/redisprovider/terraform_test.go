@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -22,6 +23,7 @@ func (l *logCounter) Printf(context.Context, string, ...any) { l.Add(1) }
 var clientLog logCounter
 
 func TestMain(m *testing.M) {
+	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
 	redis.SetLogger(&clientLog)
 	tftest.Main(m)
 }

@@ -167,13 +167,12 @@ func TestReplayActionWithANodeAway(t *testing.T) {
 	var endpoints, amqpEndpoints []any
 	for _, node := range nodes {
 		endpoints, amqpEndpoints = append(endpoints, node.ManagementURL()), append(amqpEndpoints, "amqp://"+node.Address())
-		t.Cleanup(func() { _ = node.Kill() }) // without a majority, the vhost cannot be deleted
+		t.Cleanup(func() { _ = node.Sudden().Kill() }) // without a majority, the vhost cannot be deleted
 	}
 	rmqtest.Publish(t, nodes[1], c.b.vhost, "", "orders-dlq", make([]amqp091.Publishing, 6)...)
 	arguments := map[string]any{"manifest": c.Must("output", "-raw", "manifest"), "limit": 3}
 	for i, away := range nodes[:2] {
 		testkit.Must(t, away.Partition())
-		testkit.Must(t, nodes[i+1:].AwaitRunning(t.Context(), 2-i))
 		p := tftest.NewProtocol(t)
 		p.Configure(map[string]any{"rabbitmq": map[string]any{
 			"endpoints": endpoints, "amqp_endpoints": amqpEndpoints, "username": away.Username(), "password": away.Password(),

@@ -74,7 +74,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 
 	away := nodes[0]
 	testkit.Must(t, away.Partition())
-	testkit.Must(t, nodes.Without(away).AwaitRunning(t.Context(), 2))
 	refusal := []string{"node " + away.Name() + " is away", "rabbitmqctl forget_cluster_node " + away.Name()}
 	t.Run("refused", func(t *testing.T) {
 		for name, edit := range refused {

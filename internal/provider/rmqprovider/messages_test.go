@@ -16,11 +16,7 @@ import (
 // hold takes n messages out of a queue and acknowledges none of them.
 func (b *bundle) hold(queue string, n int) *amqp091.Channel {
 	b.t.Helper()
-	channel := rmqtest.Channel(b.t, b.broker, b.vhost)
-	deliveries, err := channel.ConsumeWithContext(b.t.Context(), queue, "", false, false, false, false, nil)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	channel, deliveries := rmqtest.Consume(b.t, b.broker, b.vhost, queue)
 	for range n {
 		<-deliveries
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -178,10 +177,6 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 		}
 	}
 	b.hold("orders3-hold-30s", 0)
-	testkit.WaitFor(t, func() (bool, string) { // the connection's name comes later than the consumer
-		_, queue := rmqtest.Request(t, b.broker, "GET", b.path("queues/%s/orders3-hold-30s"), nil)
-		return strings.Contains(string(queue), `"connection_name"`), string(queue)
-	})
 	tftest.Expect(t, c.Plan("-target=redeliver_rabbitmq_hold_ladder.orders3"), `Warning: Hold queue "orders3-hold-30s" has consumers`, `has 1 consumer: "ctag`, `of connection "`)
 }
 

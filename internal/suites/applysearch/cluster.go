@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
 // ClusterSize is the number of nodes in a cluster.
@@ -35,18 +34,13 @@ type ClusterDriver struct {
 type Cluster interface {
 	Broker
 	// Node returns the node with an index, counted from 0.
-	Node(index int) Node
+	Node(index int) testkit.Node
 	// Avoid makes the test's own clients use only the other nodes.
 	Avoid(ctx context.Context, node int) error
 	// AwaitAbsence waits until the other nodes have noticed that a node is away, and have taken over its queues.
 	AwaitAbsence(ctx context.Context, node int) error
-	// AwaitReturn waits until a node has rejoined. The test's own clients then read through that node.
+	// AwaitReturn waits until the test's own clients read through a node that has rejoined.
 	AwaitReturn(ctx context.Context, node int) error
-}
-
-// Node has the functions that start and end each [Fault].
-type Node struct {
-	Stop, Kill, Restart, Freeze, Thaw, Partition, Heal func() error
 }
 
 // Fault is a way in which a node is away.
@@ -59,19 +53,6 @@ const (
 	Frozen      Fault = "frozen"
 	Partitioned Fault = "partitioned"
 )
-
-func (n Node) actions(f Fault) (begin, end func() error) {
-	switch f {
-	case Stopped:
-		return n.Stop, n.Restart
-	case Killed:
-		return n.Kill, n.Restart
-	case Frozen:
-		return n.Freeze, n.Thaw
-	default:
-		return n.Partition, n.Heal
-	}
-}
 
 // Moment is when a node leaves.
 type Moment string
@@ -138,18 +119,4 @@ func (d Driver) testCluster(t *testing.T) {
 		o.workers = 1
 		d.search(t, o)
 	})
-}
-
-// Await polls until ready returns nil. After three minutes it returns the last error.
-func Await(ctx context.Context, ready func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
-	defer cancel()
-	for {
-		attemptCtx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		err := ready(attemptCtx)
-		cancel()
-		if err == nil || sleep.For(ctx, 250*time.Millisecond) != nil {
-			return err
-		}
-	}
 }

@@ -21,7 +21,7 @@ type absence struct {
 
 // newAbsence prepares the step's outage. Each function of the result acts only once.
 func (s *stepRun) newAbsence(ctx context.Context, cluster Cluster) (a absence) {
-	begin, end := cluster.Node(s.Outage.Node).actions(s.Outage.Fault)
+	begin, end := cluster.Node(s.Outage.Node).Actions(string(s.Outage.Fault))
 	settled := make(chan error, 1)
 	a.leave = sync.OnceFunc(func() {
 		s.ledger.failovers.Add(1)

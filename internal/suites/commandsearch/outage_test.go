@@ -1,7 +1,6 @@
 package commandsearch
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -41,11 +40,10 @@ func TestSearchWithANodeAway(t *testing.T) {
 	limited := newRunIn(t, newRabbitMQOn(t, s, nodes...), s)
 	defer func() { // without a majority, the vhosts cannot be deleted
 		for _, node := range nodes {
-			_ = node.Kill()
+			_ = node.Sudden().Kill()
 		}
 	}()
 	testkit.Must(t, nodes[0].Partition())
-	testkit.Must(t, nodes[1:].AwaitRunning(t.Context(), 2))
 	for _, r := range runs {
 		r.play()
 	}
@@ -64,10 +62,6 @@ func TestSearchWithANodeAway(t *testing.T) {
 	}
 
 	testkit.Must(t, nodes[1].Partition())
-	testkit.WaitFor(t, func() (bool, string) {
-		got := r.command(strings.Fields("verify orders.json"), nil)
-		return got.code != 0, got.text
-	})
 	limited.world.(*rabbitMQ).nodes = nodes[:1] // it is not the leader, so it counts nothing
 	var both sync.WaitGroup
 	both.Go(r.expectEveryCommandToFail)
@@ -231,20 +225,6 @@ func TestNATSWithoutAMajority(t *testing.T) {
 	r := newRunIn(t, w, scenario{})
 	r.store(r.letters("", 12, 0))
 	r.expect("dlq summary orders.json", 0, "12 messages")
-	w.server.Kill(1)
-	w.server.Kill(2)
-	testkit.WaitFor(t, func() (bool, string) {
-		got := r.command(strings.Fields("verify orders.json"), nil)
-		return got.code != 0, got.text
-	})
-	testkit.WaitFor(t, func() (bool, string) { // each stream's leader notices the loss on its own
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		stream, err := w.js.Stream(ctx, w.queue(deadLetters))
-		if err != nil {
-			return strings.Contains(err.Error(), "temporarily unavailable"), err.Error()
-		}
-		return stream.CachedInfo().Cluster.Leader == "", "the dead-letter stream still has a leader"
-	})
+	testkit.Must(t, errors.Join(w.server.Sudden(1).Kill(), w.server.Kill(2)))
 	r.expectEveryCommandToFail()
 }

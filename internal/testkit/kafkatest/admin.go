@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
@@ -14,12 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
-// Dial connects as a super user. The client reads metadata afresh and retries quickly, as tests need it.
+// Dial connects as a super user, through the nodes that are not away. The client reads metadata afresh and retries
+// quickly, as tests need it.
 func (c *Cluster) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	cfg := c.Config()
+	_, cfg.Brokers = c.present()
 	cfg.Options = []kgo.Opt{
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(tries int) time.Duration {
@@ -38,22 +39,11 @@ func (c *Cluster) withAdmin(ctx context.Context, do func(*kgo.Client, *kadm.Clie
 	return do(client, kadm.NewClient(client))
 }
 
-// await polls until ready returns nil. After 90 seconds it returns the last error.
-func await(ctx context.Context, ready func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
-	defer cancel()
-	for {
-		if err := ready(ctx); err == nil || sleep.For(ctx, 20*time.Millisecond) != nil {
-			return err
-		}
-	}
-}
-
 // prepare gives the super user its passwords, and has Kafka create the consumer offsets topic.
 func (c *Cluster) prepare(ctx context.Context) error {
 	return c.withAdmin(ctx, func(client *kgo.Client, adm *kadm.Client) error {
 		return errors.Join(
-			await(ctx, func(ctx context.Context) error { return adm.FindGroupCoordinators(ctx, "any").Error() }),
+			testkit.Await(ctx, func(ctx context.Context) error { return adm.FindGroupCoordinators(ctx, "any").Error() }),
 			setPassword(ctx, adm, SuperUser, kadm.ScramSha256),
 			setPassword(ctx, adm, SuperUser, kadm.ScramSha512),
 			c.awaitMetadata(ctx, client),
@@ -61,23 +51,24 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	})
 }
 
-// awaitMetadata waits until every running node has applied all earlier changes to topics, users and ACLs. Nodes apply
-// changes in order, so it makes one more change, a marker ACL, and waits until each node has it.
+// awaitMetadata waits until every present node has applied all earlier changes to topics, users and ACLs.
 func (c *Cluster) awaitMetadata(ctx context.Context, client *kgo.Client) error {
+	return awaitMarker(ctx, client, client.SeedBrokers()...)
+}
+
+// awaitMarker makes one more change, a marker ACL, and waits until some nodes have it. Nodes apply changes in order.
+func awaitMarker(ctx context.Context, writer kmsg.Requestor, nodes ...*kgo.Broker) error {
 	marker := "marker-" + rand.Text()
-	if err := createACLs(ctx, client, marker, []ACL{GroupACL(marker, kadm.OpDescribe)}); err != nil {
+	if err := createACLs(ctx, writer, marker, []ACL{GroupACL(marker, kadm.OpDescribe)}); err != nil {
 		return err
 	}
-	for _, seed := range client.SeedBrokers() {
-		err := await(ctx, func(ctx context.Context) error {
+	for _, node := range nodes {
+		err := testkit.Await(ctx, func(ctx context.Context) error {
 			response, err := (&kmsg.DescribeACLsRequest{
 				ResourceType: kmsg.ACLResourceTypeGroup, ResourceName: &marker,
 				ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 				Operation:           kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-			}).RequestWith(ctx, seed)
-			if opErr, ok := errors.AsType[*net.OpError](err); ok && opErr.Op == "dial" {
-				return nil // the node is down
-			}
+			}).RequestWith(ctx, node)
 			if err == nil && len(response.Resources) == 0 {
 				err = errors.New("a node lags behind the controller")
 			}
@@ -143,7 +134,7 @@ func (c *Cluster) ChangeLeader(ctx context.Context, topic string, partition int3
 		if len(old.Replicas) < 2 {
 			return fmt.Errorf("topic %s has one replica: start a cluster with three nodes", topic)
 		}
-		return await(ctx, func(ctx context.Context) error {
+		return testkit.Await(ctx, func(ctx context.Context) error {
 			current, err := describePartition(ctx, adm, topic, partition)
 			id = current.Leader
 			if err != nil || id != old.Leader {

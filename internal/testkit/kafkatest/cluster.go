@@ -13,8 +13,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
-	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
@@ -46,6 +44,8 @@ type Options struct {
 	Partitionable bool
 
 	hosts []*testnet.Host
+	// jvmArgs are further arguments for Java.
+	jvmArgs []string
 }
 
 // Listener is a way to connect.
@@ -70,14 +70,6 @@ type Cluster struct {
 	cleanupPipe io.Closer
 }
 
-var installMu sync.Mutex
-
-func install(ctx context.Context, version string) (jars string, err error) {
-	installMu.Lock()
-	defer installMu.Unlock()
-	return testproc.Script(ctx, "kafka.sh", version)
-}
-
 // Start starts a cluster and waits until it can serve a consumer group.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if opts.MutualTLS && opts.TLS == nil {
@@ -87,9 +79,15 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	opts.jvmArgs = []string{"-XX:SharedArchiveFile=" + archiveOf(jars)}
+	return startFrom(ctx, jars, opts)
+}
+
+func startFrom(ctx context.Context, jars string, opts Options) (*Cluster, error) {
 	for attempt := 0; ; attempt++ {
 		c := &Cluster{addresses: map[Listener][]string{}}
-		if err = c.start(ctx, jars, opts); err == nil {
+		err := c.start(ctx, jars, opts)
+		if err == nil {
 			return c, nil
 		}
 		c.Close()
@@ -147,27 +145,6 @@ func (c *Cluster) Nodes() int { return len(c.addresses[Plaintext]) }
 
 // Config returns settings that connect as a super user, without TLS and SASL.
 func (c *Cluster) Config() kafkaapi.Config { return kafkaapi.Config{Brokers: c.Addresses(Plaintext)} }
-
-// Kill ends a node like a crash. The others notice within three seconds.
-func (c *Cluster) Kill(id int32) { c.node(id).stop(os.Kill) }
-
-// Stop shuts a node down cleanly.
-func (c *Cluster) Stop(id int32) { c.node(id).stop(os.Interrupt) }
-
-// Freeze suspends a node. Its connections stay open, and the kernel accepts new ones.
-func (c *Cluster) Freeze(id int32) error { return c.node(id).currentProcess().Signal(syscall.SIGSTOP) }
-
-// Thaw resumes a frozen node.
-func (c *Cluster) Thaw(id int32) error { return c.node(id).currentProcess().Signal(syscall.SIGCONT) }
-
-// Partition cuts a node from its peers, but not from its clients. It needs [Options.Partitionable].
-func (c *Cluster) Partition(id int32) error { return c.node(id).host.Partition() }
-
-// Heal ends a partition.
-func (c *Cluster) Heal(id int32) error { return c.node(id).host.Heal() }
-
-// Restart starts a node that was stopped or killed, with its data and ports. It waits for a majority of the nodes.
-func (c *Cluster) Restart(ctx context.Context, id int32) error { return c.node(id).start(ctx) }
 
 // Log is the output of a node since its last start.
 func (c *Cluster) Log(id int32) string { return c.node(id).currentProcess().Log() }

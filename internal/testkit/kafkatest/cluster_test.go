@@ -71,7 +71,7 @@ func TestRecordsSurviveFaults(t *testing.T) {
 		t.Fatalf("the leader changed from %d to %d: %v", first, second, err)
 	}
 	write()
-	c.Kill(second)
+	testkit.Must(t, c.Kill(second))
 	write()
 	c.User(t) // a node that is down does not stop this
 	testkit.Must(t, c.Restart(ctx, second))

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
@@ -23,6 +24,9 @@ type node struct {
 	jvmArgs []string
 	host    *testnet.Host
 
+	// isAway is true from the start of a fault to its end.
+	isAway atomic.Bool
+
 	mu      sync.Mutex
 	process *testproc.Process
 }
@@ -33,6 +37,7 @@ func javaArgs(jars string, opts Options) []string {
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info",
 		"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
 	}
+	args = append(args, opts.jvmArgs...)
 	if opts.Benchmark {
 		return append(args, "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC")
 	}

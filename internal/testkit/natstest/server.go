@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -36,10 +37,13 @@ type Options struct {
 
 // Server is one server or a cluster.
 type Server struct {
-	opts              Options
-	program, dir      string
-	password          string
-	ports, routePorts []int
+	opts         Options
+	program, dir string
+	password     string
+
+	ports, routePorts, monitorPorts []int
+	// isAway is true for a node from the start of a fault to its end.
+	isAway []atomic.Bool
 
 	mu    sync.Mutex
 	users []string
@@ -68,11 +72,14 @@ func start(ctx context.Context, opts Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	ports, err := testproc.Ports(2 * n)
+	ports, err := testproc.Ports(3 * n)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{opts: opts, program: path, password: "p" + rand.Text(), ports: ports[:n], routePorts: ports[n:], nodes: make([]*testproc.Process, n)}
+	s := &Server{
+		opts: opts, program: path, password: "p" + rand.Text(), nodes: make([]*testproc.Process, n),
+		ports: ports[:n], routePorts: ports[n : 2*n], monitorPorts: ports[2*n:], isAway: make([]atomic.Bool, n),
+	}
 	s.users = []string{fmt.Sprintf("{user: admin, password: %q}", s.password)}
 	if s.dir, err = os.MkdirTemp("", "redeliver-nats-"); err != nil {
 		return nil, err
@@ -111,8 +118,8 @@ func (s *Server) writeConfig() error {
 		routes = append(routes, fmt.Sprintf(`"nats://%s"`, s.address(i, port)))
 	}
 	for i, port := range s.ports {
-		text := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream {\nstore_dir: %q\n%s\n}\n%s\n",
-			NodeName(i), s.address(i, port), s.StoreDir(i), s.opts.JetStream, s.opts.Config)
+		text := fmt.Sprintf("server_name: %s\nlisten: %q\nhttp: %q\njetstream {\nstore_dir: %q\n%s\n}\n%s\n",
+			NodeName(i), s.address(i, port), s.address(i, s.monitorPorts[i]), s.StoreDir(i), s.opts.JetStream, s.opts.Config)
 		if !s.opts.NoUsers {
 			text += fmt.Sprintf("authorization {\ntimeout: 30\nusers: [\n%s\n]\n}\n", strings.Join(s.users, "\n"))
 		}
@@ -191,6 +198,11 @@ func (s *Server) url(userinfo string) string {
 
 // SetUser adds or changes a user with permissions in JSON, and returns its URL. All nodes must be running.
 func (s *Server) SetUser(ctx context.Context, name, permissions string) (string, error) {
+	for node := range s.ports {
+		if err := s.awaitLogins(ctx, node); err != nil {
+			return "", err
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	prefix := fmt.Sprintf("{user: %q, ", name)
@@ -203,32 +215,6 @@ func (s *Server) SetUser(ctx context.Context, name, permissions string) (string,
 		err = errors.Join(err, p.Signal(syscall.SIGHUP), p.AwaitLog(ctx, reloadMessage, earlierReloads+1))
 	}
 	return s.url(name + ":" + s.password + "@"), err
-}
-
-// Kill ends a node like a crash.
-func (s *Server) Kill(node int) { s.node(node).Stop(os.Kill) }
-
-// Stop shuts a node down cleanly.
-func (s *Server) Stop(node int) { s.node(node).Stop(os.Interrupt) }
-
-// Freeze suspends a node. Its connections stay open, and the kernel accepts new ones.
-func (s *Server) Freeze(node int) error { return s.node(node).Signal(syscall.SIGSTOP) }
-
-// Thaw resumes a frozen node.
-func (s *Server) Thaw(node int) error { return s.node(node).Signal(syscall.SIGCONT) }
-
-// Partition cuts a node from its peers, but not from its clients. It needs [Options.Partitionable].
-func (s *Server) Partition(node int) error { return s.opts.hosts[node].Partition() }
-
-// Heal ends a partition.
-func (s *Server) Heal(node int) error { return s.opts.hosts[node].Heal() }
-
-// Restart starts a node that was stopped or killed, with its data and ports. The other nodes must be running.
-func (s *Server) Restart(ctx context.Context, node int) error {
-	if err := s.launch(ctx, node); err != nil {
-		return err
-	}
-	return s.awaitJetStream(ctx, node)
 }
 
 // Close kills all nodes and deletes their data.

@@ -65,7 +65,8 @@ func (s *Server) Connect(t testing.TB) (*natsapi.Conn, jetstream.JetStream) {
 	return conn, js
 }
 
-// Apply creates a topic with its dead-letter and parked queues, as the provider would.
+// Apply creates a topic with its dead-letter and parked queues, as the provider would. It returns when every
+// node has them.
 func (s *Server) Apply(ctx context.Context, spec natstopology.Spec) (topology.Manifest, error) {
 	m, err := spec.Manifest()
 	if err != nil {
@@ -84,7 +85,7 @@ func (s *Server) Apply(ctx context.Context, spec natstopology.Spec) (topology.Ma
 	if err == nil {
 		err = natsadmin.Apply(ctx, conn, spec.Queue())
 	}
-	return m, err
+	return m, s.settleAfter(err)
 }
 
 // Provision is [Server.Apply] for a test.

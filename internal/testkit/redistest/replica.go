@@ -11,8 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
-// NewReplica starts a replica that ends with the test, and waits until it has the data. The replica starts with the
-// master's current ACL users.
+// NewReplica starts a replica that ends with the test, and waits until the master streams its writes to it. The replica
+// starts with the master's current ACL users.
 func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 	t.Helper()
 	opts.master = s
@@ -28,24 +28,25 @@ func (s *Server) NewReplica(t testing.TB, opts Options) *Server {
 	} else {
 		testkit.Must(t, client.Do(ctx, "replicaof", s.host.IP(), s.port).Err())
 	}
-	testkit.Must(t, replica.awaitReplication(ctx, "master_link_status:up"))
+	testkit.Must(t, errors.Join(replica.awaitReplication(ctx, "master_link_status:up"), s.awaitReplicas(ctx)))
 	return replica
 }
 
-// AwaitReplicas waits until the replicas have all earlier writes. After a diskless sync, a master sends nothing for up
-// to a second, although the link is up.
-func (s *Server) AwaitReplicas(t testing.TB) {
-	t.Helper()
+// awaitReplicas waits until the connected replicas have all earlier writes. After a diskless sync, a master sends
+// nothing for up to a second, although the link is up.
+func (s *Server) awaitReplicas(ctx context.Context) error {
 	client := s.Client()
 	defer client.Close()
-	count := strings.Count(client.Info(t.Context(), "replication").Val(), ",state=")
-	testkit.WaitFor(t, func() (bool, string) {
+	return s.currentProcess().Await(ctx, func() error {
+		count := strings.Count(client.Info(ctx, "replication").Val(), ",state=")
 		pipe := client.Pipeline() // WAIT covers the writes before its own connection's last write
-		pipe.Publish(t.Context(), "replicated", "")
-		wait := pipe.Do(t.Context(), "wait", count, 1000)
-		_, _ = pipe.Exec(t.Context()) // wait has the error
-		n, _ := wait.Int()
-		return n >= count, wait.String()
+		pipe.Publish(ctx, "replicated", "")
+		wait := pipe.Do(ctx, "wait", count, 1000)
+		_, _ = pipe.Exec(ctx) // wait has the error
+		if n, err := wait.Int(); n < count || err != nil {
+			return fmt.Errorf("some of %d replicas lag: %s", count, wait)
+		}
+		return nil
 	})
 }
 

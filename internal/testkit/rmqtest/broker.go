@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -102,6 +103,9 @@ type Broker struct {
 	user       string
 	password   string
 	version    string
+	// cluster is nil for a single node. state says whether a fault has taken the node away.
+	cluster Nodes
+	state   atomic.Int32
 
 	mu      sync.Mutex
 	node    *node // nil if the broker was stopped, or another process started it
@@ -239,44 +243,6 @@ func (b *Broker) isStopped() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.stopped
-}
-
-// Kill ends the node with SIGKILL, as a crash would. Its data stays for Restart.
-func (b *Broker) Kill() error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.node == nil {
-		return fmt.Errorf("killing the RabbitMQ node: %w", errNotOwned)
-	}
-	return b.node.kill()
-}
-
-// Halt shuts the node down cleanly: clients are notified (320 CONNECTION_FORCED), and everything is on disk. Its data
-// stays for Restart. It takes some seconds.
-func (b *Broker) Halt() error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.node == nil {
-		return fmt.Errorf("halting the RabbitMQ node: %w", errNotOwned)
-	}
-	return b.node.stop()
-}
-
-// Restart halts the node if it runs, and starts it again on the same ports and data. It returns when the
-// node is ready. The context bounds the start.
-func (b *Broker) Restart(ctx context.Context) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.node == nil {
-		return fmt.Errorf("restarting the RabbitMQ node: %w", errNotOwned)
-	}
-	if err := b.node.stop(); err != nil {
-		return fmt.Errorf("restarting the RabbitMQ node: %w", err)
-	}
-	if err := b.node.boot(ctx); err != nil {
-		return fmt.Errorf("restarting the RabbitMQ node: %w", err)
-	}
-	return nil
 }
 
 // Control runs rabbitmqctl on a running node and returns its output. Use it for tasks that the management API cannot

@@ -12,7 +12,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -64,6 +63,7 @@ func Cluster(t testing.TB, size int, opts Options) Nodes {
 		t.Fatal(err)
 	}
 	for _, b := range nodes {
+		b.cluster = nodes
 		stopAtEnd(t, b)
 	}
 	return nodes
@@ -78,16 +78,6 @@ func (c Nodes) Addresses() []string {
 	return list
 }
 
-// AwaitRunning waits until each of these nodes sees this many running nodes in its cluster.
-func (c Nodes) AwaitRunning(ctx context.Context, count int) error {
-	for _, b := range c {
-		if err := b.awaitMembers(ctx, count); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Without returns the other nodes.
 func (c Nodes) Without(b *Broker) Nodes {
 	return slices.DeleteFunc(slices.Clone(c), func(other *Broker) bool { return other == b })
@@ -95,32 +85,6 @@ func (c Nodes) Without(b *Broker) Nodes {
 
 // Name returns the name of a cluster's node, such as "n1@localhost".
 func (b *Broker) Name() string { return b.node.name }
-
-// Freeze suspends a cluster's node. Its connections stay open, and the kernel accepts new ones.
-func (b *Broker) Freeze() error { return b.node.server.signal(syscall.SIGSTOP) }
-
-// Thaw resumes a frozen node. Before RabbitMQ 4.2 it also restarts the node.
-func (b *Broker) Thaw() error {
-	return b.rejoin(func() error { return b.node.server.signal(syscall.SIGCONT) })
-}
-
-// Partition cuts the node from its peers, but not from its clients. It needs [Options.Partitionable].
-func (b *Broker) Partition() error { return b.node.ports.host.Partition() }
-
-// Heal ends a partition. Before RabbitMQ 4.2 it also restarts the node. [Nodes.AwaitRunning] waits for it to rejoin.
-func (b *Broker) Heal() error { return b.rejoin(b.node.ports.host.Heal) }
-
-// rejoin ends a fault. Mnesia stays split unless the node has paused in time, so an operator has to restart the node.
-func (b *Broker) rejoin(endFault func() error) error {
-	if !usesMnesia(b.version) {
-		return endFault()
-	}
-	return errors.Join(b.Kill(), endFault(), b.Restart(context.Background()))
-}
-
-func usesMnesia(version string) bool {
-	return inSeries(version, "3") || inSeries(version, "4.0") || inSeries(version, "4.1")
-}
 
 // Leader returns the node that leads a queue, or its last leader if the queue is down. It asks the first node that
 // answers, and waits if the leader is not known yet.

@@ -1,6 +1,7 @@
 package rmqtest_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -26,9 +27,9 @@ func TestCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	rest := nodes.Without(leader)
-	testkit.WaitFor(t, func() (bool, string) {
-		return rest.Leader(t, vhost, "orders") != leader, "the dead node still leads the queue"
-	})
+	if rest.Leader(t, vhost, "orders") == leader {
+		t.Error("the dead node still leads the queue")
+	}
 	rmqtest.Publish(t, rest[0], vhost, "", "orders", message("3"))
 	if err := leader.Restart(t.Context()); err != nil {
 		t.Fatal(err)
@@ -48,16 +49,13 @@ func TestPartitionAndFreeze(t *testing.T) {
 	quorum := amqp091.Table{"x-queue-type": "quorum"}
 	_, err := rmqtest.Channel(t, nodes[0], vhost).QueueDeclare("orders", true, false, false, false, quorum)
 	testkit.Must(t, err)
-	for i, fault := range []struct{ begin, end func(*rmqtest.Broker) error }{
-		{(*rmqtest.Broker).Partition, (*rmqtest.Broker).Heal}, {(*rmqtest.Broker).Freeze, (*rmqtest.Broker).Thaw},
-	} {
+	for i, fault := range []string{"partitioned", "frozen"} {
 		leader := nodes.Leader(t, vhost, "orders")
 		rest := nodes.Without(leader)
-		testkit.Must(t, fault.begin(leader))
-		testkit.Must(t, rest.AwaitRunning(t.Context(), 2))
+		begin, end := leader.Sudden().Actions(fault)
+		testkit.Must(t, errors.Join(begin(), nodes.Settle(t.Context())))
 		rmqtest.Publish(t, rest[0], vhost, "", "orders", message(leader.Name()))
-		testkit.Must(t, fault.end(leader))
-		testkit.Must(t, nodes.AwaitRunning(t.Context(), 3))
+		testkit.Must(t, end())
 		rmqtest.WaitDepth(t, leader, vhost, "orders", i+1)
 	}
 }

@@ -1,9 +1,12 @@
 package rmqtest
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -86,6 +89,33 @@ func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp0
 		default:
 		}
 	})
+}
+
+// Consume subscribes to a queue, with manual acks. It returns when the management API shows the consumer with its
+// connection, so the broker needs statistics.
+func Consume(t testing.TB, b *Broker, vhost, queue string) (*amqp091.Channel, <-chan amqp091.Delivery) {
+	t.Helper()
+	ch, tag := Channel(t, b, vhost), uniqueName("consumer")
+	deliveries, err := ch.Consume(queue, tag, false, false, false, false, nil)
+	testkit.Must(t, err)
+	testkit.WaitFor(t, func() (bool, string) {
+		_, body := Request(t, b, http.MethodGet, queuePath(vhost, queue), nil)
+		var shown struct {
+			Consumers []struct {
+				Tag string `json:"consumer_tag"`
+				// Channel is an empty list at first.
+				Channel json.RawMessage `json:"channel_details"`
+			} `json:"consumer_details"`
+		}
+		testkit.Must(t, json.Unmarshal(body, &shown))
+		for _, c := range shown.Consumers {
+			if c.Tag == tag && bytes.Contains(c.Channel, []byte(`"connection_name"`)) {
+				return true, ""
+			}
+		}
+		return false, "the management API does not show the consumer: " + string(body)
+	})
+	return ch, deliveries
 }
 
 // Get takes one message from a queue and acknowledges it. It returns false when the queue is empty.

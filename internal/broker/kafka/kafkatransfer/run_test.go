@@ -257,7 +257,7 @@ func TestCursorOutlivesTheRetentionOfOffsets(t *testing.T) {
 	fixtures = append(fixtures, f)
 	f.must(f.adm.CommitAllOffsets(t.Context(), "ordinary", kadm.Offsets{f.dlq.Topic: {0: {At: 1, LeaderEpoch: -1}}}))
 	t.Logf("%d gaps fit in 300 characters", fillCursor(newFixture(t, c), 400))
-	c.Stop(1)
+	f.must(c.Stop(1))
 	f.must(c.Restart(t.Context(), 1))
 	f.await("an ordinary commit to expire", func() bool {
 		commits, err := f.adm.FetchOffsets(t.Context(), "ordinary")
@@ -283,7 +283,7 @@ func TestLeadersChangeDuringAReplay(t *testing.T) {
 			_, err = f.cluster.ChangeLeader(t.Context(), f.dlq.Topic, 1)
 			f.must(err)
 		case 2 * Window:
-			f.cluster.Kill(coordinator.NodeID)
+			f.must(f.cluster.Sudden(coordinator.NodeID).Kill())
 		}
 		return true
 	}})

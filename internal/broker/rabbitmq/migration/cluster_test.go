@@ -15,22 +15,14 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// nodeFault takes a node away, and brings it back.
-type nodeFault struct {
-	name       string
-	begin, end func(*rmqtest.Broker) error
-}
-
 // TestANodeLeavesDuringARun takes a node away for longer than a run waits. The same run lets messages flow again: it
 // rolls back if the old queue still exists, and otherwise finishes. It deletes no queue meanwhile.
 func TestANodeLeavesDuringARun(t *testing.T) {
 	t.Parallel()
 	nodes := rmqtest.Cluster(t, 3, rmqtest.Options{Partitionable: true})
-	kill := nodeFault{"killed", (*rmqtest.Broker).Kill, func(b *rmqtest.Broker) error { return b.Restart(t.Context()) }}
-	cut := nodeFault{"cut off", (*rmqtest.Broker).Partition, (*rmqtest.Broker).Heal}
-	freeze := nodeFault{"frozen", (*rmqtest.Broker).Freeze, (*rmqtest.Broker).Thaw}
+	const kill, cut, freeze = "killed", "partitioned", "frozen"
 	scenes := []struct {
-		fault nodeFault
+		fault string
 		node  int // the run starts on node 0
 		step  Step
 		// discovers leaves the AMQP endpoints out.
@@ -47,13 +39,14 @@ func TestANodeLeavesDuringARun(t *testing.T) {
 		{cut, 0, StepReturn, true},
 	}
 	for _, s := range scenes[:testtier.Size(1, len(scenes))] {
-		t.Run(fmt.Sprintf("node %d %s, %s, discovery %t", s.node, s.fault.name, s.step, s.discovers), func(t *testing.T) {
+		t.Run(fmt.Sprintf("node %d %s, %s, discovery %t", s.node, s.fault, s.step, s.discovers), func(t *testing.T) {
 			away := nodes[s.node]
 			y := newYard(t, nodes[0], rmqtopology.Quorum)
 			ids := y.fill(300)
 			y.b = nodes[1]
 			o := Options{Client: y.clusterClient(nodes, s.discovers), VHost: y.vhost, Queue: y.after()}
-			leave := sync.OnceFunc(func() { testkit.Must(t, s.fault.begin(away)) })
+			begin, end := away.Sudden().Actions(s.fault)
+			leave := sync.OnceFunc(func() { testkit.Must(t, begin()) })
 			o.Progress = func(p Progress) {
 				t.Logf("%s %+v", time.Now().Format(time.TimeOnly), p)
 				if p.Step == s.step {
@@ -78,8 +71,7 @@ func TestANodeLeavesDuringARun(t *testing.T) {
 			// A publisher on the absent node may still have a message for the temporary queue.
 			rmqtest.Publish(t, y.b, y.vhost, "", "orders-migrating", message("stale"))
 			ids = append(ids, "stale")
-			testkit.Must(t, s.fault.end(away))
-			testkit.Must(t, nodes.AwaitRunning(t.Context(), len(nodes)))
+			testkit.Must(t, end())
 			y.b = away
 			o = Options{Client: y.clusterClient(nodes, false), VHost: y.vhost, Queue: y.after()}
 			o.Queue.Arguments[rmqtopology.ArgMessageTTL] = int64(1800000)

@@ -200,17 +200,11 @@ func inAnyOrder(got []amqp091.Delivery) []amqp091.Delivery {
 // many at most are there twice. It returns how many are.
 func (y *yard) exactly(got []amqp091.Delivery, want []string, doubles int) int {
 	y.t.Helper()
-	seen := map[string]bool{}
-	var ids []string
+	var arrived []string
 	for _, d := range got {
-		if !seen[d.MessageId] {
-			ids = append(ids, d.MessageId)
-		}
-		seen[d.MessageId] = true
+		arrived = append(arrived, d.MessageId)
 	}
-	if doubled := len(got) - len(ids); doubled > doubles {
-		y.t.Errorf("%d messages are there twice, and at most %d may be", doubled, doubles)
-	}
+	ids := testkit.ExpectDelivered(y.t, want, arrived, doubles)
 	if !slices.Equal(ids, want) {
 		at := 0
 		for at < min(len(ids), len(want)) && ids[at] == want[at] {

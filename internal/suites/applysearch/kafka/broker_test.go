@@ -15,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	library "github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
@@ -162,7 +163,7 @@ func report(r *kgo.Record, commit kadm.OffsetResponse, address string, found sea
 
 // ends lists the end offsets of the scenario's Kafka topics.
 func (b *broker) ends(ctx context.Context) (ends kadm.ListedOffsets, err error) {
-	err = search.Await(ctx, func(ctx context.Context) error { // A new leader reports no offsets at first.
+	err = testkit.Await(ctx, func(ctx context.Context) error { // A new leader reports no offsets at first.
 		topics, err := b.topics(ctx)
 		if err == nil {
 			ends, err = b.adm.ListEndOffsets(ctx, topics...)

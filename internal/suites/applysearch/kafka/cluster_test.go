@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 )
 
@@ -65,15 +66,7 @@ type cluster struct {
 
 func brokerID(node int) int32 { return int32(node + 1) }
 
-func (c *cluster) Node(node int) search.Node {
-	k, id := c.cluster, brokerID(node)
-	return search.Node{
-		Stop: func() error { k.Stop(id); return nil }, Kill: func() error { k.Kill(id); return nil },
-		Restart: func() error { return k.Restart(context.Background(), id) },
-		Freeze:  func() error { return k.Freeze(id) }, Thaw: func() error { return k.Thaw(id) },
-		Partition: func() error { return k.Partition(id) }, Heal: func() error { return k.Heal(id) },
-	}
-}
+func (c *cluster) Node(node int) testkit.Node { return c.cluster.Sudden(brokerID(node)) }
 
 func (c *cluster) reconnect(ctx context.Context, options ...kgo.Opt) error {
 	client, err := c.cluster.Dial(ctx, append(slices.Clone(options), kgo.ProducerLinger(0))...)
@@ -101,45 +94,10 @@ func (c *cluster) Avoid(ctx context.Context, node int) error {
 	}))
 }
 
-func (c *cluster) AwaitAbsence(ctx context.Context, node int) error {
+func (c *cluster) AwaitAbsence(ctx context.Context, _ int) error {
 	c.cutClients()
-	return c.awaitPartitions(ctx, func(_ context.Context, _ *kadm.Client, p kadm.PartitionDetail) bool {
-		return !slices.Contains(p.ISR, brokerID(node))
-	})
+	return c.cluster.Settle(ctx)
 }
 
-// AwaitReturn gives the node its partitions back. It asks another node, because the node's own metadata is stale at
-// first, and says that nothing has happened.
-func (c *cluster) AwaitReturn(ctx context.Context, node int) error {
-	if err := c.reconnect(ctx, kgo.SeedBrokers(c.addresses[(node+1)%search.ClusterSize])); err != nil {
-		return err
-	}
-	return c.awaitPartitions(ctx, func(ctx context.Context, adm *kadm.Client, p kadm.PartitionDetail) bool {
-		isInSync := len(p.ISR) == len(p.Replicas)
-		if isInSync && p.Leader != p.Replicas[0] {
-			// The next poll sees whether it worked.
-			_, _ = adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{p.Topic: {p.Partition: {}}})
-		}
-		return isInSync && p.Leader == p.Replicas[0]
-	})
-}
-
-func (c *cluster) awaitPartitions(
-	ctx context.Context, isReady func(context.Context, *kadm.Client, kadm.PartitionDetail) bool,
-) error {
-	client, err := c.cluster.Dial(ctx, c.options...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	adm := kadm.NewClient(client)
-	return search.Await(ctx, func(ctx context.Context) error {
-		topics, err := adm.ListTopicsWithInternal(ctx)
-		topics.EachPartition(func(p kadm.PartitionDetail) {
-			if p.Err != nil || !isReady(ctx, adm, p) {
-				err = fmt.Errorf("a partition is not ready: %+v", p)
-			}
-		})
-		return err
-	})
-}
+// AwaitReturn has nothing to wait for, because the node leads its partitions again.
+func (c *cluster) AwaitReturn(ctx context.Context, _ int) error { return c.reconnect(ctx) }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
 )
 
@@ -78,15 +79,7 @@ func openCluster(t *testing.T, e search.Estate) search.Broker {
 	return c
 }
 
-func (c *cluster) Node(i int) search.Node {
-	s := c.server
-	return search.Node{
-		Stop: func() error { s.Stop(i); return nil }, Kill: func() error { s.Kill(i); return nil },
-		Restart: func() error { return s.Restart(context.Background(), i) },
-		Freeze:  func() error { return s.Freeze(i) }, Thaw: func() error { return s.Thaw(i) },
-		Partition: func() error { return s.Partition(i) }, Heal: func() error { return s.Heal(i) },
-	}
-}
+func (c *cluster) Node(i int) testkit.Node { return c.server.Sudden(i) }
 
 func (c *cluster) use(ctx context.Context, node int) (err error) {
 	c.conn.Close()
@@ -101,11 +94,7 @@ func (c *cluster) use(ctx context.Context, node int) (err error) {
 
 func (c *cluster) Avoid(ctx context.Context, node int) error { return c.use(ctx, node+1) }
 
-func (c *cluster) AwaitAbsence(ctx context.Context, node int) error {
-	return c.awaitGroups(ctx, func(_ context.Context, _ string, group *jetstream.ClusterInfo) bool {
-		return group.Leader != natstest.NodeName(node)
-	})
-}
+func (c *cluster) AwaitAbsence(ctx context.Context, _ int) error { return c.server.Settle(ctx) }
 
 // AwaitReturn makes the node the leader of every stream and consumer, because a follower's state is never read.
 func (c *cluster) AwaitReturn(ctx context.Context, node int) error {
@@ -113,26 +102,17 @@ func (c *cluster) AwaitReturn(ctx context.Context, node int) error {
 		return err
 	}
 	name := natstest.NodeName(node)
-	return c.awaitGroups(ctx, func(ctx context.Context, stepDown string, group *jetstream.ClusterInfo) bool {
-		i := slices.IndexFunc(group.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == name })
-		if i >= 0 && group.Replicas[i].Current {
-			// The next poll sees whether it worked.
-			_, _ = natsapi.Call[struct{}](ctx, c.admin, stepDown, fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name))
-		}
-		return i < 0
-	})
-}
-
-// awaitGroups waits until the Raft group of every stream and consumer has a leader and is ready. The parameter stepDown
-// is the request that replaces the group's leader.
-func (c *cluster) awaitGroups(
-	ctx context.Context, isReady func(ctx context.Context, stepDown string, group *jetstream.ClusterInfo) bool,
-) error {
-	return search.Await(ctx, func(ctx context.Context) error {
+	return testkit.Await(ctx, func(ctx context.Context) error {
 		streams, err := c.admin.Streams(ctx)
 		check := func(stepDown string, group *jetstream.ClusterInfo) {
-			if group == nil || group.Leader == "" || !isReady(ctx, stepDown, group) {
-				err = errors.Join(err, fmt.Errorf("the group of %s is not ready: %+v", stepDown, group))
+			isNode := func(p *jetstream.PeerInfo) bool { return p.Name == name }
+			if group == nil || group.Leader == "" {
+				err = errors.Join(err, fmt.Errorf("the group of %s has no leader", stepDown))
+			} else if i := slices.IndexFunc(group.Replicas, isNode); i >= 0 {
+				err = errors.Join(err, fmt.Errorf("the group of %s is led by %s", stepDown, group.Leader))
+				if group.Replicas[i].Current { // the next poll sees whether it worked
+					_, _ = natsapi.Call[struct{}](ctx, c.admin, stepDown, fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name))
+				}
 			}
 		}
 		for _, s := range streams {

@@ -2,13 +2,12 @@ package rabbitmq_test
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -61,13 +60,7 @@ func drawClusterEstate(t *rapid.T) search.Estate {
 
 type cluster struct{ *broker }
 
-func (c cluster) Node(index int) search.Node {
-	n := c.nodes[index]
-	return search.Node{
-		Stop: n.Halt, Kill: n.Kill, Restart: func() error { return n.Restart(context.Background()) },
-		Freeze: n.Freeze, Thaw: n.Thaw, Partition: n.Partition, Heal: n.Heal,
-	}
-}
+func (c cluster) Node(index int) testkit.Node { return c.nodes[index].Sudden() }
 
 func (c cluster) use(node int) {
 	c.disconnect()
@@ -79,30 +72,13 @@ func (c cluster) Avoid(_ context.Context, node int) error {
 	return nil
 }
 
-func (c cluster) AwaitAbsence(ctx context.Context, node int) error {
+func (c cluster) AwaitAbsence(ctx context.Context, _ int) error {
 	c.isNodeAway.Store(true)
-	return c.awaitQueues(ctx, c.nodes.Without(c.nodes[node]))
+	return c.nodes.Settle(ctx)
 }
 
-func (c cluster) AwaitReturn(ctx context.Context, node int) error {
+func (c cluster) AwaitReturn(_ context.Context, node int) error {
 	c.isNodeAway.Store(false)
 	c.use(node)
-	return c.awaitQueues(ctx, c.nodes)
-}
-
-// awaitQueues waits until exactly these nodes run, and one of them leads each quorum queue.
-func (c cluster) awaitQueues(ctx context.Context, running rmqtest.Nodes) error {
-	if err := running.AwaitRunning(ctx, len(running)); err != nil {
-		return err
-	}
-	return search.Await(ctx, func(ctx context.Context) error {
-		queues, err := c.list(ctx, "queues", c.vhosts[0], "?columns=name,type,leader")
-		for _, q := range queues {
-			isLeader := func(b *rmqtest.Broker) bool { return b.Name() == q.Leader }
-			if q.Type == "quorum" && !isTemporary(q.Name) && !slices.ContainsFunc(running, isLeader) {
-				return fmt.Errorf("queue %q is led by %q", q.Name, q.Leader)
-			}
-		}
-		return err
-	})
+	return nil
 }

@@ -1,0 +1,12 @@
+package kafkatransfer
+
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+)
+
+func TestMain(m *testing.M) {
+	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
+	m.Run()
+}
