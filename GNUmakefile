@@ -16,7 +16,7 @@ TOOL := go tool -modfile=tools/go.mod
 # importer compiles them again. Only releases and benchmarks pay for that.
 NOINLINE := -gcflags=github.com/redis/go-redis/v9=-l
 COMPILEFLAGS := -trimpath -gcflags=all=-dwarf=false $(NOINLINE)
-export GOFLAGS := $(COMPILEFLAGS) $(filter-out $(COMPILEFLAGS),$(shell go env GOFLAGS))
+export GOFLAGS := $(COMPILEFLAGS) $(filter-out $(COMPILEFLAGS) -mod=%,$(shell go env GOFLAGS))
 dist image bench: export GOFLAGS := $(filter-out $(NOINLINE),$(GOFLAGS))
 bench-%: export GOFLAGS := $(filter-out $(NOINLINE),$(GOFLAGS))
 export CGO_ENABLED = $(if $(filter -race,$(TESTFLAGS) $(GOFLAGS)),1,0)
@@ -315,8 +315,8 @@ lint: lint-lines ## linters and shell scripts
 	fi
 
 .PHONY: vet
-vet: ## go vet, in every module
-	$(WORKSPACE) go vet work
+vet: ## go vet, in every module or in PACKAGES
+	$(WORKSPACE) go vet $(or $(PACKAGES),work)
 
 .PHONY: lint-workflows
 lint-workflows: ## check the GitHub workflows with actionlint
@@ -337,7 +337,7 @@ fmt-check: ## fail when fmt would change something
 generate: ## go.mod files, generated code, and docs/ from schemas, templates/ and examples/
 	for module in $$(scripts/modules.sh); do go mod tidy -C "$$module"; done
 	go mod tidy -modfile=tools/newest.mod
-	$(WORKSPACE) go generate ./...
+	go generate ./...
 	mkdir -p bin
 	go run $(NEWEST) ./internal/gen/schemajson/dumpschema >bin/schema.json
 	$(TOOL) tfplugindocs generate --provider-name redeliver --providers-schema bin/schema.json

@@ -113,16 +113,16 @@ in_order() {
 		rest=$(sed -E "\#^[^ ]*($pattern)( |\$)#d" <<<"$rest")
 	done
 }
-# Tests of time bounds and of clusters fail if Terraform starves them, so the packages that drive it run afterwards. In
+# Tests of time bounds and of clusters fail if Terraform starves them, so the packages that drive it run first. In
 # both phases the longest packages start first, and the short ones fill the gaps at the end.
 heavy='provider|/compat|/tutorial|/imports|/language|/browser|/applysearch/[a-z]*'
 processors=$(getconf _NPROCESSORS_ONLN)
+in_order '/rmqprovider|/applysearch/rabbitmq' '/applysearch/[a-z]*' '/browser|/language|/compat' "$heavy" <<<"$jobs" |
+	run "$processors" "$@" || code=$?
 sed -E "\#^[^ ]*($heavy)( |\$)#d" <<<"$jobs" |
 	in_order '/redeliver/(kafka|rabbitmq|redis)' '/command(search|/consume|/kafka)?' \
 		'/redeliver/(nats|sqs)|/migration|/rmqadmin|/fields|/following|/command/(nats|redis)' '/amqp|transfer' '[^ ]' |
 	run $((processors + 1)) "$@" || code=$?
-in_order '/rmqprovider|/applysearch/rabbitmq' '/applysearch/[a-z]*' '/browser|/language|/compat' "$heavy" <<<"$jobs" |
-	run "$processors" "$@" || code=$?
 
 echo "$("$work/gotest" "$results"); bin/test-brokers.txt has each result"
 exit "$code"

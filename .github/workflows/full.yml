@@ -42,7 +42,8 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/prepare
         with:
-          cache: full # one for all parts, to stay within the repository's quota
+          # Most parts use the cache of a job of the workflow Test, to stay within the repository's quota.
+          cache: ${{ contains(fromJSON('["race", "interop", "install"]'), matrix.part) && matrix.part || 'suites' }}
           packages: gnupg default-jdk-headless python3-venv php-cli cmake
       - if: matrix.part == 'interop'
         uses: dtolnay/rust-toolchain@stable

@@ -14,7 +14,9 @@ runs:
   steps:
     - id: week
       shell: bash
-      run: echo "number=$(date -u +%G-%V)" >>"$GITHUB_OUTPUT"
+      run: |
+        echo "number=$(date -u +%G-%V)" >>"$GITHUB_OUTPUT"
+        sh internal/testkit/rmqtest/scripts/apt-install.sh zstd # the cache would otherwise use gzip
     # A cache never changes. A new one each week keeps the compiled packages recent, within the repository's quota.
     - uses: actions/cache@v4
       with:

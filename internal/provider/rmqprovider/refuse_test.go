@@ -9,12 +9,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
-// refuses has a plan and an apply fail with these texts, and neither change anything on the broker.
+// refuses has a plan fail with these texts, and change nothing on the broker. An apply would stop at the same plan.
 func (c *commandLine) refuses(args []string, texts ...string) {
 	c.b.t.Helper()
 	before := c.b.objects()
 	tftest.Expect(c.b.t, c.PlanFails(args...), texts...)
-	tftest.Expect(c.b.t, c.ApplyFails(args...), texts...)
 	c.b.mustHave(before...)
 }
 

@@ -95,7 +95,7 @@ func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp0
 // connection, so the broker needs statistics.
 func Consume(t testing.TB, b *Broker, vhost, queue string) (*amqp091.Channel, <-chan amqp091.Delivery) {
 	t.Helper()
-	ch, tag := Channel(t, b, vhost), uniqueName("consumer")
+	ch, tag := Channel(t, b, vhost), uniqueName("ctag")
 	deliveries, err := ch.Consume(queue, tag, false, false, false, false, nil)
 	testkit.Must(t, err)
 	testkit.WaitFor(t, func() (bool, string) {
