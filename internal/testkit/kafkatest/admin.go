@@ -30,13 +30,21 @@ func (c *Cluster) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error
 	return kafkaapi.Dial(ctx, cfg, opts...)
 }
 
+// withAdmin calls do with a client. While a node is away, it repeats do after an error: if that node was the
+// controller, each other node still forwards a write to it, and gives up after 30 seconds.
 func (c *Cluster) withAdmin(ctx context.Context, do func(*kgo.Client, *kadm.Client) error) error {
-	client, err := c.Dial(ctx)
-	if err != nil {
-		return err
+	attempt := func(context.Context) error {
+		client, err := c.Dial(ctx)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		return do(client, kadm.NewClient(client))
 	}
-	defer client.Close()
-	return do(client, kadm.NewClient(client))
+	if present, _ := c.present(); len(present) < c.Nodes() {
+		return testkit.Await(ctx, attempt)
+	}
+	return attempt(ctx)
 }
 
 // prepare gives the super user its passwords, and has Kafka create the consumer offsets topic.
@@ -51,18 +59,14 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	})
 }
 
-// awaitMetadata waits until every present node has applied all earlier changes to topics, users and ACLs.
+// awaitMetadata waits until every present node has applied all earlier changes to topics, users and ACLs. Nodes apply
+// changes in order, so it makes one more change, a marker ACL, and waits until each node has it.
 func (c *Cluster) awaitMetadata(ctx context.Context, client *kgo.Client) error {
-	return awaitMarker(ctx, client, client.SeedBrokers()...)
-}
-
-// awaitMarker makes one more change, a marker ACL, and waits until some nodes have it. Nodes apply changes in order.
-func awaitMarker(ctx context.Context, writer kmsg.Requestor, nodes ...*kgo.Broker) error {
 	marker := "marker-" + rand.Text()
-	if err := createACLs(ctx, writer, marker, []ACL{GroupACL(marker, kadm.OpDescribe)}); err != nil {
+	if err := createACLs(ctx, client, marker, []ACL{GroupACL(marker, kadm.OpDescribe)}); err != nil {
 		return err
 	}
-	for _, node := range nodes {
+	for _, node := range client.SeedBrokers() {
 		err := testkit.Await(ctx, func(ctx context.Context) error {
 			response, err := (&kmsg.DescribeACLsRequest{
 				ResourceType: kmsg.ACLResourceTypeGroup, ResourceName: &marker,

@@ -74,9 +74,9 @@ func (c *Cluster) present() (ids []int32, addresses []string) {
 	return ids, addresses
 }
 
-// Settle waits until each present node lists exactly the present nodes, as brokers and as replicas in sync, and reaches
-// the controller. If no node is away, each partition gets its preferred leader back. Without a majority, Kafka records
-// nothing, so Settle returns at once.
+// Settle waits until each present node lists exactly the present nodes, as brokers and as replicas in sync. If no node
+// is away, each partition gets its preferred leader back. Without a majority, Kafka records nothing, so Settle returns
+// at once.
 func (c *Cluster) Settle(ctx context.Context) error {
 	ids, addresses := c.present()
 	if 2*len(ids) <= c.Nodes() {
@@ -98,10 +98,6 @@ func (c *Cluster) Settle(ctx context.Context) error {
 }
 
 func (c *Cluster) checkView(ctx context.Context, broker *kgo.Broker, present []int32) error {
-	// A write comes first. A node that has returned has stale metadata, which says that nothing has happened.
-	if err := awaitMarker(ctx, broker, broker); err != nil {
-		return err
-	}
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, broker)
 	if err != nil {
 		return err

@@ -85,7 +85,7 @@ func setPassword(ctx context.Context, adm *kadm.Client, user string, mechanism k
 	return errors.Join(err, responses.Error())
 }
 
-func createACLs(ctx context.Context, client kmsg.Requestor, user string, acls []ACL) error {
+func createACLs(ctx context.Context, client *kgo.Client, user string, acls []ACL) error {
 	request := kmsg.NewPtrCreateACLsRequest()
 	for _, acl := range acls {
 		pattern := kmsg.ACLResourcePatternTypeLiteral

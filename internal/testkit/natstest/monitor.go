@@ -148,18 +148,19 @@ func savedDeliveries(dir string) (count uint64) {
 	return count
 }
 
-// awaitLogins waits until every connection of a node has logged in. A reload closes the others.
+// awaitLogins waits until every client of a node has logged in. A reload closes the others.
 func (s *Server) awaitLogins(ctx context.Context, node int) error {
 	type connections struct {
 		Connections []struct {
+			Kind string `json:"kind"`
 			User string `json:"authorized_user"`
 		} `json:"connections"`
 	}
 	return s.node(node).Await(ctx, func() error {
 		list, err := monitor[connections](ctx, s, node, "/connz?auth=true")
 		for _, c := range list.Connections {
-			if c.User == "" {
-				return errors.New("a connection has not logged in")
+			if c.Kind == "Client" && c.User == "" {
+				return errors.New("a client has not logged in")
 			}
 		}
 		return err
