@@ -12,8 +12,8 @@ SHELL := bash
 TOOL := go tool -modfile=tools/go.mod
 
 # All targets compile with the same settings, so that they share Go's build cache. Debug information and frequent
-# garbage collection would only slow the compiler down. Inlining the methods of go-redis takes minutes, because every
-# importer compiles them again. Only releases and benchmarks pay for that.
+# garbage collection would only slow the compiler down. Inlining more than doubles the compile time of go-redis, on
+# which many packages wait. Only releases and benchmarks pay for that.
 NOINLINE := -gcflags=github.com/redis/go-redis/v9=-l
 COMPILEFLAGS := -trimpath -gcflags=all=-dwarf=false $(NOINLINE)
 export GOFLAGS := $(COMPILEFLAGS) $(filter-out $(COMPILEFLAGS) -mod=%,$(shell go env GOFLAGS))

@@ -117,7 +117,8 @@ in_order() {
 # both phases the longest packages start first, and the short ones fill the gaps at the end.
 heavy='provider|/compat|/tutorial|/imports|/language|/browser|/applysearch/[a-z]*'
 processors=$(getconf _NPROCESSORS_ONLN)
-in_order '/rmqprovider|/applysearch/rabbitmq' '/applysearch/[a-z]*' '/browser|/language|/compat' "$heavy" <<<"$jobs" |
+in_order '/rmqprovider|/applysearch/rabbitmq' '/sqsprovider|/applysearch/[a-z]*' \
+	'/browser|/language|/compat|/kafkaprovider' "$heavy" <<<"$jobs" |
 	run "$processors" "$@" || code=$?
 sed -E "\#^[^ ]*($heavy)( |\$)#d" <<<"$jobs" |
 	in_order '/redeliver/(kafka|rabbitmq|redis)' '/command(search|/consume|/kafka)?' \

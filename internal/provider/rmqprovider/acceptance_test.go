@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 )
 
 func TestMain(m *testing.M) {
@@ -94,7 +95,7 @@ func (b *bundle) run(steps ...resource.TestStep) {
 
 func (b *bundle) runWith(env map[string]string, steps ...resource.TestStep) {
 	b.t.Helper()
-	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: tftest.Factories(env), Steps: steps})
+	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: tfsteps.Factories(env), Steps: steps})
 }
 
 // path fills the vhost into a path below /api: "queues/%s/orders".

@@ -15,7 +15,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -83,13 +83,13 @@ output "consumer" { value = [local.consumer.configure, local.consumer.write, loc
 output "publisher" { value = [local.publisher.configure, local.publisher.write, local.publisher.read] }
 `, park)
 			resource.Test(t, resource.TestCase{
-				ProtoV6ProviderFactories: tftest.Factories(nil),
+				ProtoV6ProviderFactories: tfsteps.Factories(nil),
 				Steps: []resource.TestStep{
 					{Config: config, Check: func(s *terraform.State) error {
 						b.consumeEverything(s.RootModule().Outputs, parkedIn)
 						return nil
 					}},
-					tftest.Unchanged(config),
+					tfsteps.Unchanged(config),
 				},
 				CheckDestroy: func(*terraform.State) error {
 					b.mustHave()

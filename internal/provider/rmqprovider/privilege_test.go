@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 )
 
 // TestTheGuidesPermissionsAreEnough takes the permissions of the provider's user from the guide, and works with them.
@@ -33,6 +33,7 @@ func TestTheGuidesPermissionsAreEnough(t *testing.T) {
     { exchange = redeliver_rabbitmq_exchange.shop.name, routing_key = "order.*" },
     { exchange = "amq.topic", routing_key = "order.*" },
   ]`)
-	b.run(resource.TestStep{Config: config, Check: b.there("queues/%s/orders", "exchanges/%s/shop.events")}, tftest.Unchanged(config))
+	b.run(resource.TestStep{Config: config, Check: b.there("queues/%s/orders", "exchanges/%s/shop.events")},
+		tfsteps.Unchanged(config))
 	b.mustBeGone("queues/%s/orders", "queues/%s/orders-dlq", "exchanges/%s/shop.events")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
@@ -40,7 +41,7 @@ func TestTopicIsProvisionedWithItsLadderAndFailureQueues(t *testing.T) {
 			Check: b.there("queues/%s/orders", "queues/%s/orders-dlq", "queues/%s/orders-parked", "queues/%s/orders-hold-5s",
 				"queues/%s/orders-hold-30s", "queues/%s/orders-hold-120s", "exchanges/%s/orders-retry", "bindings/%s/e/amq.topic/q/orders"),
 		},
-		tftest.Unchanged(config),
+		tfsteps.Unchanged(config),
 		resource.TestStep{ResourceName: topic, ImportState: true, ImportStateVerify: true},
 		resource.TestStep{ResourceName: "redeliver_rabbitmq_hold_ladder.orders", ImportState: true, ImportStateVerify: true},
 	)

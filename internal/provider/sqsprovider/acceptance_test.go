@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -106,7 +107,7 @@ resource "redeliver_sqs_topic" "orders" {
 // runSQS applies steps to a working directory of their own, and destroys everything at the end.
 func (b *sqsBundle) runSQS(steps ...resource.TestStep) {
 	b.t.Helper()
-	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: tftest.Factories(nil), Steps: steps})
+	resource.Test(b.t, resource.TestCase{ProtoV6ProviderFactories: tfsteps.Factories(nil), Steps: steps})
 }
 
 // name is a queue's: suffix goes behind the topic's name.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -106,7 +107,8 @@ resource "redeliver_sqs_topic" "orders" {
 			config := b.config(test.config)
 			b.runSQS(resource.TestStep{Config: config, ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{
 				plancheck.ExpectKnownValue("redeliver_sqs_topic.orders", tfjsonpath.New("manifest"), knownvalue.NotNull()),
-			}}, Check: resource.ComposeAggregateTestCheckFunc(b.shows(test.queues), b.manifest(test.final))}, tftest.Unchanged(config))
+			}}, Check: resource.ComposeAggregateTestCheckFunc(b.shows(test.queues), b.manifest(test.final))},
+				tfsteps.Unchanged(config))
 			for suffix := range test.queues {
 				if b.live(b.name(suffix)) != nil {
 					t.Errorf("queue %q is left", b.name(suffix))

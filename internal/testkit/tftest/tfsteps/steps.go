@@ -1,4 +1,6 @@
-package tftest
+// Package tfsteps has the helpers for terraform-plugin-testing. It is apart from tftest, so that other tests need not
+// compile that library.
+package tfsteps
 
 import (
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
