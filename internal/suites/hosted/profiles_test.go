@@ -28,8 +28,9 @@ type service struct {
 	queueSettings, topicSettings string
 	// verifyCode is the exit code of "redeliver verify".
 	verifyCode int
-	// refusal is what Terraform says if the service is not supported.
-	refusal string
+	// refusal is what Terraform says if the service is not supported. The command says it too if commandRefuses.
+	refusal        string
+	commandRefuses bool
 }
 
 var profiles = map[string]func(*testing.T) service{
@@ -141,7 +142,7 @@ func lavinMQ(t *testing.T) service {
 	})
 	t.Cleanup(proxy.Close)
 	s := rabbitMQ(b, rmqtest.VHost(t, b), proxy.URL)
-	s.refusal = "is LavinMQ, which is not supported"
+	s.refusal, s.commandRefuses = "is LavinMQ, which is not supported", true
 	return s
 }
 

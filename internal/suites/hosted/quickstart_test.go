@@ -3,6 +3,7 @@ package hosted_test
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -47,11 +50,30 @@ func TestQuickstart(t *testing.T) {
 			q.terraform.Setenv(s.env...)
 			if s.refusal != "" {
 				tftest.Expect(t, q.terraform.PlanFails(), "Error", s.refusal)
+				if s.commandRefuses {
+					tftest.Expect(t, q.run(2, "status"), s.refusal)
+				}
 				return
 			}
 			q.follow(s)
 		})
 	}
+}
+
+func TestKafkaWithoutIncrementalAlterConfigsRefusesOnlyAnEdit(t *testing.T) {
+	t.Parallel()
+	versions := maps.Clone(serverlessVersions)
+	delete(versions, kmsg.IncrementalAlterConfigs)
+	s := kafkaWith(t, limits{versions: versions})
+	terraform := tftest.NewCLI(t, fmt.Sprintf(config, s.broker, s.topic, "", `retention = "7d"`))
+	terraform.Setenv(s.env...)
+	tftest.Expect(t, terraform.Apply(), "2 added")
+
+	terraform.Edit(`"7d"`, `"8d"`)
+	tftest.Expect(t, terraform.PlanFails(), "Error", "IncrementalAlterConfigs for an edit")
+
+	terraform.Edit(`"8d"`, `"7d"`)
+	tftest.Expect(t, terraform.Plan(), "No changes")
 }
 
 type quickstart struct {
