@@ -248,6 +248,24 @@ func TestPermissionsOfSeveralTopics(t *testing.T) {
 	b.mustExist(serviceUser)
 }
 
+func TestNoGrantsMakeAReadOnlyUser(t *testing.T) {
+	b := setup(t)
+	c := b.accessLine(`
+resource "redeliver_rabbitmq_user" "service" { name = "payments-service" }
+resource "redeliver_rabbitmq_permissions" "service" {
+  user   = redeliver_rabbitmq_user.service.name
+  grants = []
+}
+`)
+	c.Apply()
+	live := b.access(servicePermissions)
+	mustEqual(t, "patterns", [3]string{live.Configure, live.Write, live.Read}, [3]string{`^$`, `^$`, `^$`})
+	c.Plan("-detailed-exitcode")
+
+	b.request("PUT", servicePermissions, allowAll)
+	tftest.Expect(t, c.Apply(), `".*" -> "^$"`, "0 added, 1 changed")
+}
+
 func TestTwoResourcesCannotCreateOneUser(t *testing.T) {
 	c := setup(t).accessLine(`
 resource "redeliver_rabbitmq_user" "twice" {

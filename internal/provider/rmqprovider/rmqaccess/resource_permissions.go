@@ -90,8 +90,8 @@ func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, 
 				MarkdownDescription: "The user's name. It cannot be the provider's own user. Changing it replaces the permissions.",
 			},
 			"grants": schema.ListNestedAttribute{
-				Required: true, Validators: []validator.List{listvalidator.SizeAtLeast(1), listvalidator.NoNullValues()},
-				MarkdownDescription: "The user's topics and its roles on each.",
+				Required: true, Validators: []validator.List{listvalidator.NoNullValues()},
+				MarkdownDescription: "The user's topics and its roles on each. With `[]`, it can only see the vhost's objects.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 					"manifest": schema.StringAttribute{Required: true, MarkdownDescription: "The topic's `manifest`."},
 					"roles": schema.SetAttribute{
