@@ -62,7 +62,8 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	}
 	g.Rules = strings.TrimSpace(strings.Join(rules, " "))
 	g.Command = "redis-cli ACL SETUSER"
-	g.Notes = append(g.Notes, "A new user also needs the rule on and a password. Run ACL SAVE afterwards, and repeat both on every node.")
+	g.Notes = append(g.Notes, "A new user also needs the rule on and a password. Save it with CONFIG REWRITE, or with "+
+		"ACL SAVE if the server has an aclfile. Do both on every node.")
 	return g, nil
 }
 
