@@ -357,12 +357,22 @@ bin/site-tools/requirements.txt: tools/site/requirements.txt
 	bin/site-tools/bin/pip install --quiet --disable-pip-version-check --no-deps --only-binary :all: -r $<
 	cp $< $@
 
+SITE_MODULES := tools/site/node_modules
+$(SITE_MODULES)/.package-lock.json: tools/site/package-lock.json
+	npm ci --silent --ignore-scripts --prefix tools/site
+
 .PHONY: site
-site: bin/site-tools/requirements.txt ## README.md and docs/ as a site with search, in bin/site; needs Python 3.11
+site: bin/site-tools/requirements.txt $(SITE_MODULES)/.package-lock.json ## README.md and docs/ as a site with search, in bin/site; needs Python 3.11 and npm
 	rm -rf bin/site bin/site-source
 	go run ./internal/gen/site bin/site-source
+	cp -R tools/site/overrides bin/site-source
+	cp -R tools/site/search bin/site-source/pages
+	cd $(SITE_MODULES) && into=../../../bin/site-source/pages/search && \
+		cp minisearch/dist/es/index.js "$$into/minisearch.js" && cp stemmer/index.js "$$into/stemmer.js" && \
+		cat minisearch/LICENSE.txt stemmer/license >"$$into/licenses.txt"
 	bin/site-tools/bin/zensical build --strict --config-file bin/site-source/mkdocs.yml
 	mv bin/site-source/site bin/site
+	node --test tools/site/search_test.js
 	@echo 'To read it on http://localhost:8000, run: python3 -m http.server --bind 127.0.0.1 --directory bin/site'
 
 .PHONY: demo

@@ -10,9 +10,10 @@ validation:
   invalid_links: true
   invalid_link_anchors: true
 theme:
+  custom_dir: overrides
   font: false # the reader's fonts instead of Google's
   icon: { logo: lucide/repeat }
-  features: [content.code.copy, navigation.footer, navigation.path, search.highlight]
+  features: [content.code.copy, navigation.footer, navigation.path]
   palette:
     - { media: "(prefers-color-scheme: light)", scheme: default }
     - { media: "(prefers-color-scheme: dark)", scheme: slate }
