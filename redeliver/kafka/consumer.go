@@ -97,7 +97,7 @@ func (cfg Config) transportConfigFor(m topology.Manifest) (kafkatransport.Config
 		return transportCfg, redeliver.ErrNoManifest
 	}
 	opts, err := transportCfg.Connection.Opts()
-	if optionsErr := kgo.ValidateOpts(opts...); err == nil && optionsErr != nil {
+	if optionsErr := kafkaapi.ValidateOpts(opts...); err == nil && optionsErr != nil {
 		err = fmt.Errorf("Config.Options are invalid: %w", optionsErr)
 	}
 	return transportCfg, cmp.Or(brokers.All.Require(transportCfg.Manifest, kafkatopology.Name), err)

@@ -107,7 +107,7 @@ func (m *member) join(seeds []string, serverSide bool) error {
 	}
 	ctx, disconnect := context.WithCancel(context.Background())
 	m.disconnect = disconnect
-	m.client, err = kgo.NewClient(append(opts,
+	m.client, err = kafkaapi.NewClient(append(opts,
 		kgo.SeedBrokers(seeds...), kgo.WithContext(ctx),
 		kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(m.topics()...), kgo.DisableAutoCommit(),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),

@@ -85,7 +85,7 @@ func (p *producer) client(slot **kgo.Client, more ...kgo.Opt) (*kgo.Client, erro
 	if slot == &p.plainClient {
 		opts = append(opts, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	}
-	if *slot, err = kgo.NewClient(append(opts, more...)...); err != nil {
+	if *slot, err = kafkaapi.NewClient(append(opts, more...)...); err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}
 	go kafkaapi.FollowMajority(*slot, p.cfg.Connection, func(error) {}) // a failed write reports itself

@@ -52,7 +52,7 @@ func Acquire(ctx context.Context, baseClient *kgo.Client, q topology.KafkaQueue)
 	if err != nil {
 		return nil, fmt.Errorf("joining group %q: %w", q.Group, err)
 	}
-	client, err := kgo.NewClient(append(slices.Clone(baseClient.Opts()), pinRequestVersions(offered.ApiKeys...))...)
+	client, err := kafkaapi.NewClient(append(slices.Clone(baseClient.Opts()), pinRequestVersions(offered.ApiKeys...))...)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,11 +47,29 @@ func (cfg Config) newClient(extraOpts []kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.MaxVersions(MaxVersions())}, opts, extraOpts)...)
+	client, err := NewClient(slices.Concat([]kgo.Opt{kgo.MaxVersions(MaxVersions())}, opts, extraOpts)...)
 	if err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}
 	return client, nil
+}
+
+// optionsMu is held while franz-go reads options, because it writes to the codecs of a compression option. Our clients
+// share their options.
+var optionsMu sync.Mutex
+
+// NewClient is [kgo.NewClient] for options that other goroutines may use.
+func NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	optionsMu.Lock()
+	defer optionsMu.Unlock()
+	return kgo.NewClient(opts...)
+}
+
+// ValidateOpts is [kgo.ValidateOpts] for options that other goroutines may use.
+func ValidateOpts(opts ...kgo.Opt) error {
+	optionsMu.Lock()
+	defer optionsMu.Unlock()
+	return kgo.ValidateOpts(opts...)
 }
 
 // MaxVersions limits OffsetFetch to version 9, which identifies topics by name. Later versions return ids. The client

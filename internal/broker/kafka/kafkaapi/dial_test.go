@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -202,4 +203,23 @@ func TestClassification(t *testing.T) {
 	if _, err = adm.DescribeGroups(t.Context(), name); !kafkaapi.IsDenied(err) {
 		t.Errorf("a denied group, in a request to several brokers: %v", err)
 	}
+}
+
+// The race detector fails this test if clients read the shared option at once.
+func TestClientsShareACompressionOption(t *testing.T) {
+	t.Parallel()
+	cfg := kafkatest.Shared(t).Config()
+	cfg.Options = []kgo.Opt{kgo.ProducerBatchCompression(kgo.Lz4Compression())}
+	var clients sync.WaitGroup
+	for range 8 {
+		clients.Go(func() {
+			client, err := kafkaapi.Dial(t.Context(), cfg)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			client.Close()
+		})
+	}
+	clients.Wait()
 }

@@ -37,7 +37,7 @@ type freshness struct {
 
 // options returns opts with a dialer that wraps the one that a client with base and opts would use.
 func (f *freshness) options(base, opts []kgo.Opt) ([]kgo.Opt, error) {
-	client, err := kgo.NewClient(slices.Concat(base, opts)...)
+	client, err := NewClient(slices.Concat(base, opts)...)
 	if err != nil {
 		return nil, fmt.Errorf("the options for Kafka are invalid: %w", err)
 	}

@@ -78,5 +78,5 @@ func (d *tlsDialer) dial(ctx context.Context, network, address string) (net.Conn
 
 // isDialer reports whether an option is kgo.Dialer, the only one that conflicts with kgo.DialTLS.
 func isDialer(opt kgo.Opt) bool {
-	return kgo.ValidateOpts(opt) == nil && kgo.ValidateOpts(opt, kgo.DialTLS()) != nil
+	return ValidateOpts(opt) == nil && ValidateOpts(opt, kgo.DialTLS()) != nil
 }

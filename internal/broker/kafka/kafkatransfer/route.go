@@ -45,7 +45,7 @@ type Route struct {
 }
 
 func newRoute(baseClient *kgo.Client, t Target, maxBytes int, warnings []string) (*Route, error) {
-	producer, err := kgo.NewClient(append(slices.Clone(baseClient.Opts()),
+	producer, err := kafkaapi.NewClient(append(slices.Clone(baseClient.Opts()),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation(),
 		// Let the broker enforce the target's size limit, because it applies after compression. Compress with gzip,
 		// which every client can read.
@@ -110,7 +110,7 @@ func (r *Route) produce(ctx context.Context, copies []*kgo.Record) []error {
 func (r *Route) stopCompressing() bool {
 	if r.isCompressed {
 		opts := append(slices.Clone(r.producer.Opts()), kgo.ProducerBatchCompression(kgo.NoCompression()))
-		if plain, err := kgo.NewClient(opts...); err == nil {
+		if plain, err := kafkaapi.NewClient(opts...); err == nil {
 			r.producer.Close()
 			r.producer, r.isCompressed = plain, false
 		}

@@ -34,9 +34,10 @@ func newClusterClient(ctx context.Context, o *redis.Options, seeds []string) (_ 
 		// A cluster's options have no database, but Valkey 9 has databases in a cluster too.
 		NewClient: func(node *redis.Options) *redis.Client {
 			node.DB = o.DB
-			return v.add(redis.NewClient(node))
+			return redis.NewClient(node)
 		},
 	})
+	client.OnNewNode(v.add) // go-redis sets a node up after NewClient, so a vote must not use it sooner
 	// ForEachMaster looks up the masters and waits for that. The first time finds the nodes, and the second asks them.
 	// The caller's first command reports any error.
 	for range 2 {
@@ -68,11 +69,10 @@ type slotVote struct {
 	hasNewNodes bool
 }
 
-func (v *slotVote) add(node *redis.Client) *redis.Client {
+func (v *slotVote) add(node *redis.Client) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.nodes[node.Options().Addr], v.hasNewNodes = node, true
-	return node
 }
 
 func (v *slotVote) slots(ctx context.Context) ([]redis.ClusterSlot, error) {
