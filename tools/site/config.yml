@@ -20,7 +20,10 @@ theme:
 markdown_extensions:
   - sane_lists
   - tables
-  - pymdownx.highlight
+  - pymdownx.highlight:
+      extend_pygments_lang: # the lexer for HCL takes all from a line's first quote to its last as one string
+        - { name: hcl, lang: ruby }
+        - { name: terraform, lang: ruby }
   - pymdownx.superfences
   - pymdownx.magiclink
   - toc:

@@ -7,7 +7,8 @@ box.value = new URLSearchParams(location.search).get('q') ?? '';
 box.focus();
 status.textContent = 'Loading…';
 
-const textOf = (html) => new DOMParser().parseFromString(html.replace(/<\/t[dh]>/g, ' '), 'text/html').body.textContent;
+const withoutCode = (html) => html.replace(/<pre.*?<\/pre>/gs, ' ');
+const textOf = (html) => new DOMParser().parseFromString(withoutCode(html), 'text/html').body.textContent;
 const element = (name, properties) => Object.assign(document.createElement(name), properties);
 
 function item({ location, path, title, text, terms }) {

@@ -6,7 +6,7 @@ const stopWords = new Set('a an and are can do does for how i in is it my of on 
 const tokenize = (text) => [...text.match(/[a-z\d]+([-_][a-z\d]+)+/gi) ?? [], ...text.match(/[\p{L}\p{N}]+/gu) ?? []];
 const stem = (word) => (stopWords.has(word.toLowerCase()) ? null : stemmer(word));
 // The index also has the whole word, because an unfinished word can be longer than its stem.
-const forms = (word) => (stem(word) ? [...new Set([stem(word), word.toLowerCase()])] : []);
+const forms = (word) => [...new Set([stem(word), word.toLowerCase()])].filter((form) => form && !stopWords.has(form));
 
 // searcher indexes the sections of Zensical's search.json, whose titles and texts are HTML. It returns a function that
 // lists the sections with any word of a query, best first. The last word may be unfinished.
