@@ -84,7 +84,7 @@ func (p page) subsection() string {
 // order sorts a section: its introduction, other guides, resources, and the rest.
 func (p page) order() int {
 	switch {
-	case p.title == p.subcategory, p.title == "Tutorial", p.title == "Installing":
+	case p.title == p.subcategory, slices.Contains([]string{"Installing", "Tutorial", "The Go library"}, p.title):
 		return 0
 	case p.subsection() == "":
 		return 1
