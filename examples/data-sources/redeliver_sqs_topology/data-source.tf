@@ -12,11 +12,13 @@ locals {
   manifest = redeliver_sqs_topic.orders.manifest
 }
 
-check "orders" {
-  data "redeliver_sqs_topology" "orders" {
-    manifest = local.manifest
-  }
+# Inside the check block, a failed read would only warn. But OpenTofu would then report a change in every plan, and
+# -detailed-exitcode would always give 2.
+data "redeliver_sqs_topology" "orders" {
+  manifest = local.manifest
+}
 
+check "orders" {
   assert {
     # Before the first apply, all queues are missing.
     condition = data.redeliver_sqs_topology.orders.in_order || alltrue([
