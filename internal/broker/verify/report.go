@@ -1,7 +1,10 @@
 package verify
 
 import (
+	"slices"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -83,6 +86,20 @@ type Report struct {
 	Notes []string
 	// Warnings describe risks that are not drift. They do not affect [Report.AllPresent].
 	Warnings []string
+	// Hazards are the findings that fail a strict verification. [Report.AddHazards] lists each in Warnings too.
+	Hazards []drift.Hazard
+	// Tolerated describes ordinary settings and objects that the topic does not own, one sentence each.
+	Tolerated []string
+}
+
+// AddHazards adds each new hazard to Hazards and to Warnings.
+func (r *Report) AddHazards(hazards ...drift.Hazard) {
+	for _, h := range hazards {
+		if !slices.Contains(r.Hazards, h) {
+			r.Hazards = append(r.Hazards, h)
+			r.Warnings = append(r.Warnings, h.String())
+		}
+	}
 }
 
 // AllPresent reports whether the report has objects, and all of them are [Present].

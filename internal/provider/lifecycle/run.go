@@ -93,8 +93,7 @@ type Run struct {
 // NewRun returns the shared state for a plan or an apply. The parameter object holds the broker's connection settings
 // from the provider block.
 func NewRun(words Terms, object types.Object, setup tfutil.Setup) *Run {
-	run := tfutil.NewRun(setup.Convention, setup.ConsumerGroup)
-	return &Run{Run: run, Terms: words, ConfigUnknown: !tfutil.FullyKnown(object)}
+	return &Run{Run: setup.NewRun(), Terms: words, ConfigUnknown: !tfutil.FullyKnown(object)}
 }
 
 // ClaimDelete notes that the plan deletes a stream, and refuses that if a topic uses it.

@@ -23,7 +23,7 @@ func Service() tfutil.Service {
 	return tfutil.Service{
 		Name: "rabbitmq", Schema: rmqconfig.Schema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
-			rt := rmqconfig.NewRuntime(tfutil.NewRun(s.Convention, s.ConsumerGroup))
+			rt := rmqconfig.NewRuntime(s.NewRun())
 			return rt, rt.ConfigureRabbitMQ(ctx, object, s.Getenv, s.Version)
 		},
 		Resources: []func() resource.Resource{

@@ -19,7 +19,7 @@ func Service() tfutil.Service {
 		Name: "sqs", Schema: configSchema,
 		Configure: func(ctx context.Context, object types.Object, s tfutil.Setup) (any, diag.Diagnostics) {
 			rt := &runtime{
-				Run:            tfutil.NewRun(s.Convention, s.ConsumerGroup),
+				Run:            s.NewRun(),
 				liveAttributes: map[string]sqstopology.Attributes{}, plannedAttributes: map[string]sqstopology.Attributes{},
 				kmsKeys:          map[string]plannedKey{},
 				deadLetterChecks: map[string][]deadLetterCheck{}, failureQueueNames: map[failureQueueKey]string{},

@@ -20,6 +20,8 @@ import (
 type Run struct {
 	// convention and consumerGroup are the provider's defaults; either may be unknown while planning.
 	convention, consumerGroup types.String
+	// isStrict makes hazards fail a plan.
+	isStrict bool
 
 	Locks KeyedLocks
 

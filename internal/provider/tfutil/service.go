@@ -30,6 +30,15 @@ type Service struct {
 type Setup struct {
 	Version                   string
 	Convention, ConsumerGroup types.String
+	// Strict makes hazards that are not acknowledged fail a plan.
+	Strict bool
 	// Getenv reads the environment variables that provide defaults for the provider's attributes.
 	Getenv func(string) string
+}
+
+// NewRun returns the run of one broker with these settings.
+func (s Setup) NewRun() *Run {
+	run := NewRun(s.Convention, s.ConsumerGroup)
+	run.isStrict = s.Strict
+	return run
 }
