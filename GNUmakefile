@@ -210,6 +210,13 @@ explore: ## apply generated edits with new seeds: BROKER=nats, RABBITMQ=3.10, ED
 	REDELIVER_TEST_BROKER_VERSION=$(RABBITMQ) \
 		scripts/test.sh -count 1 -timeout 0 -v -run '^TestApply$$/$(if $(CLUSTER),^cluster$$/)^search$$' $(TESTFLAGS)
 
+.PHONY: explore-drift
+explore-drift: BROKER = ...
+explore-drift: withbroker emulators ## make every change of the drift search, on all brokers or on BROKER=nats; CHANGES=regexp, RABBITMQ
+	@REDELIVER_TEST_FULL=1 REDELIVER_SEARCH_CHANGES='$(CHANGES)' PACKAGES=./internal/suites/driftsearch/$(BROKER) \
+		$(if $(filter ... rabbitmq,$(BROKER)),bin/withbroker -version $(RABBITMQ) --) \
+		scripts/test.sh -count 1 -timeout 60m -v $(TESTFLAGS)
+
 .PHONY: explore-consumer
 explore-consumer: withbroker emulators ## run consumers through new scenarios: SCENARIOS=10000 simulated, or REAL=rabbitmq (sqs, nats, redis, kafka) SCENARIOS=30, with CLUSTER=1 on three nodes; SEED, RABBITMQ
 	@REDELIVER_SEARCH_SCENARIOS=$(or $(SCENARIOS),$(if $(REAL),30,10000)) REDELIVER_SEARCH_SEED=$(SEED) \

@@ -10,16 +10,17 @@ cd "$(dirname "$0")/.."
 export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$((RANDOM << 15 | RANDOM))}
 
 parts='long seeds-library seeds-rest seeds-apply race rabbitmq-3.10 rabbitmq-4.0 kafka emulators clients tofu interop install soak'
-parts+=' kubernetes'
+parts+=' kubernetes drift'
 sampled='testtier.Size testtier.Sample testtier.Cases testtier.IsFull -testtier.Full'
 on_rabbitmq='rmqtest.Shared rmqtest.Dedicated rmqtest.Cluster'
 
 # run ARG...: runs make. A part continues after a failure.
 run() { make --no-print-directory "$@" || result=FAILED; }
 tests() { run test-brokers RABBITMQ=4.3 "$@"; }
-# internal_except_apply prints the directories of internal, without the apply search.
-internal_except_apply() {
-	git ls-files 'internal/*_test.go' ':!internal/suites/applysearch' | sed 's|^|./|; s|/[^/]*$||' | sort -u | xargs
+# internal_except_searches prints the directories of internal, without the apply search and the drift search.
+internal_except_searches() {
+	git ls-files 'internal/*_test.go' ':!internal/suites/applysearch' ':!internal/suites/driftsearch' |
+		sed 's|^|./|; s|/[^/]*$||' | sort -u | xargs
 }
 # with_older_clients prints the packages of the brokers whose client is older in go.mod than in tools/newest.mod.
 with_older_clients() {
@@ -34,11 +35,15 @@ part() {
 	case $1 in
 	long) tests REDELIVER_TEST_FULL=1 USING=testtier.Full ;;
 	seeds-library) tests REDELIVER_TEST_FULL=1 USING="$sampled" PACKAGES=./redeliver/... ;;
-	seeds-rest) tests REDELIVER_TEST_FULL=1 USING="$sampled" PACKAGES="$(internal_except_apply)" ;;
+	seeds-rest) tests REDELIVER_TEST_FULL=1 USING="$sampled" PACKAGES="$(internal_except_searches)" ;;
 	seeds-apply) # only NATS samples its cases
 		tests REDELIVER_TEST_FULL=1 PACKAGES=./internal/suites/applysearch/... \
 			TESTFLAGS="-run 'TestApply/(search|cluster)'"
 		tests REDELIVER_TEST_FULL=1 PACKAGES=./internal/suites/applysearch/nats TESTFLAGS='-run TestApply/cases'
+		;;
+	drift)
+		run explore-drift RABBITMQ=4.3
+		run explore-drift RABBITMQ=3.10 BROKER=rabbitmq
 		;;
 	race) # the packages whose goroutines share memory
 		tests RACE=1 PACKAGES="./redeliver/... ./internal/consumer/... ./internal/publisher ./internal/follow \
@@ -47,7 +52,7 @@ part() {
 		tests RACE=1 PACKAGES=./internal/provider/... TESTFLAGS="-run 'Lifecycle|EndToEnd|ShareTheirReads|SQSQueues'"
 		;;
 	rabbitmq-3.10)
-		tests RABBITMQ=3.10 USING="$on_rabbitmq" PACKAGES="./redeliver/... $(internal_except_apply)"
+		tests RABBITMQ=3.10 USING="$on_rabbitmq" PACKAGES="./redeliver/... $(internal_except_searches)"
 		tests RABBITMQ=3.10 PACKAGES=./internal/suites/applysearch/rabbitmq
 		tests RABBITMQ=3.10 PACKAGES=./redeliver/rabbitmq REDELIVER_TEST_FULL=1 TESTFLAGS='-run WaitForATakeover'
 		;;
