@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,13 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
-
-// The warnings that acknowledge_warnings suppresses.
-const warningUnmanaged, warningLossy = "kafka-unmanaged-config", "kafka-lossy-config"
-
-const warningSizeLimit = string(kafkatopology.RuleSizeLimit)
 
 // Check implements [lifecycle.Driver].
 func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags, objections *diag.Diagnostics) error {
@@ -61,7 +54,9 @@ func (rt *runtime) check(
 		report.MissingTopic = ""
 	}
 	rt.addReportDiagnostics(c, report, objections)
-	c.audit(ctx, report.Live, diags)
+	if !c.Applying {
+		rt.reportHazards(ctx, client, c, report.Live, diags)
+	}
 	if c.FailureQueue && c.edit.Destroys && !c.Applying {
 		rt.warnIfStillUsed(ctx, client, c, diags)
 	}
@@ -87,7 +82,7 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 		rt.WarnOfMissingStore(report.MissingTopic, diags)
 	} else if report.MissingTopic != "" {
 		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.MissingTopic),
-			"Create the Kafka topic first, correct name, "+
+			c.deletionEffect(report.MissingTopic)+"Create the Kafka topic first, correct name, "+
 				"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
@@ -105,47 +100,5 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 			report.Retired[name]+" Clients with an old manifest still use it, and no record moves by itself. "+
 				"Redeploy them. Then delete the Kafka topic, or apply once with delete_non_empty = true. "+
 				"To use it again, restore the old configuration.")
-	}
-}
-
-// audit warns of live settings that an apply leaves as they are.
-func (c change) audit(ctx context.Context, live map[string]kafkatopology.Topic, diags *diag.Diagnostics) {
-	acknowledged := tfutil.StringsOf(ctx, c.edit.Plan.Common().AcknowledgeWarnings)
-	warnUnlessAcknowledged := func(id, summary string, lines []string) {
-		if len(lines) > 0 && !slices.Contains(acknowledged, id) {
-			lifecycle.Warn(summary, append(lines, fmt.Sprintf("To accept this, add %q to acknowledge_warnings.", id)), diags)
-		}
-	}
-	for _, q := range c.To.Topics {
-		t, exists := live[q.Topic]
-		var lossyConfigs, unmanagedConfigs, unrepairableDiffs []string
-		if q.Existing {
-			for _, d := range kafkatopology.Losses(t.Configs) {
-				lossyConfigs = append(lossyConfigs, fmt.Sprintf("It has %s=%s. %s", d.Key, d.Live, d.Explanation))
-			}
-		}
-		unclean := cmp.Or(q.Configs[kafkatopology.UncleanElection], t.Configs[kafkatopology.UncleanElection])
-		if strings.EqualFold(unclean, "true") {
-			lossyConfigs = append(lossyConfigs,
-				"It has "+kafkatopology.UncleanElection+"=true. A replica that lacks confirmed records "+
-					"can become the leader.")
-		}
-		warnUnlessAcknowledged(warningLossy, fmt.Sprintf("Topic %q can lose messages", q.Topic), lossyConfigs)
-		oldIndex := slices.IndexFunc(c.From.Topics, func(old topology.KafkaQueue) bool { return old.Topic == q.Topic })
-		if !exists || q.Existing || oldIndex < 0 || c.Replace {
-			continue
-		}
-		for _, key := range kafkatopology.Unmanaged(q, t) {
-			if _, wasManaged := c.From.Topics[oldIndex].Configs[key]; !wasManaged {
-				unmanagedConfigs = append(unmanagedConfigs,
-					fmt.Sprintf("It has %s=%s. To manage that, add it to extra_configs.", key, t.Configs[key]))
-			}
-		}
-		warnUnlessAcknowledged(warningUnmanaged, fmt.Sprintf("Topic %q has configs that are set elsewhere", q.Topic),
-			unmanagedConfigs)
-		for _, d := range slices.DeleteFunc(kafkatopology.Diff(q, t), isRepairable) {
-			unrepairableDiffs = append(unrepairableDiffs, d.String())
-		}
-		lifecycle.Warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", q.Topic), unrepairableDiffs, diags)
 	}
 }

@@ -126,16 +126,14 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	}
 	var objections diag.Diagnostics
 	u.Check(&objections)
+	rt.explainDrift(ctx, c, !objections.HasError() && !diags.HasError(), diags)
 	if objections.HasError() && onlyRepairsDrift {
-		// The apply cannot repair this drift, so plan no change and turn the errors into warnings. An error would also
+		// The apply cannot repair this drift, so plan no change and turn the errors into hazards. An error would also
 		// block a destroy, because Terraform makes a normal plan first.
 		m.TopicSettings = live
-		for _, d := range objections.Errors() {
-			diags.AddWarning(d.Summary(), d.Detail())
-		}
+		rt.ReportHazards(refusedRepairs(objections), c.acknowledged(ctx), diags)
 		return
 	}
-	warnOfDrift(ctx, u.State, u.Plan, diags)
 	diags.Append(objections...)
 }
 

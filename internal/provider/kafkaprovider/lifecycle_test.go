@@ -67,7 +67,7 @@ func TestDrift(t *testing.T) {
 	w.with(dlq(), topic(`extra_configs = { "min.cleanable.dirty.ratio" = "0.40", preallocate = "FALSE" }`),
 		manifestOutput).Apply()
 	w.alter("@", "retention.ms", "retention.bytes", "segment.ms=3600000") // the broker's defaults are the wanted values
-	w.PlanIsEmpty().Says("segment.ms=3600000", "kafka-unmanaged-config")
+	w.PlanIsEmpty().Omits("Warning")
 
 	w.alter("@", "retention.ms=60000")
 	w.alter("@-dlq", "cleanup.policy=compact", "retention.bytes=1000000")
@@ -82,7 +82,7 @@ func TestDrift(t *testing.T) {
 	if !slices.Equal(statuses, []verify.Status{verify.Drifted, verify.Missing, verify.Drifted}) {
 		t.Errorf("verify found %+v", report)
 	}
-	w.Apply().Says(`"retention.ms" = "60000" -> "604800000"`, "Kafka deletes records earlier", "the topic is missing",
+	w.Apply().Says(`"retention.ms" = "60000" -> "604800000"`, "unread records after 1m", "replays are lost",
 		"cleanup.policy: want delete, live compact: Compaction keeps", "oldest records of a full partition", "0 destroyed")
 	w.hasConfigs("@", "segment.ms=3600000")
 	w.converged()
@@ -164,7 +164,7 @@ func TestImportRefusesToOwnACompactedTopic(t *testing.T) {
 	w := setup(t)
 	w.create("@", 1, "cleanup.policy=compact")
 	w.with(lone(), importing("topic", "@")).PlanFails().Says("is compacted", "existing=true")
-	w.with(lone(existing), importing("topic", "@?existing=true")).Apply().Says("can lose messages",
+	w.with(lone(existing), importing("topic", "@?existing=true")).Apply().Says("kafka-lossy-config",
 		"cleanup.policy=compact")
 	w.hasConfigs("@", "cleanup.policy=compact")
 }

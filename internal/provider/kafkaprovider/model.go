@@ -126,7 +126,7 @@ func withSharedAttributes(
 			MarkdownDescription: "The Kafka topics that the resource had before an edit. They keep working until you delete " +
 				"them, set `delete_non_empty`, or destroy the resource.",
 		},
-		"acknowledge_warnings": tfutil.WarningsAttribute(warningUnmanaged, warningLossy, warningSizeLimit),
+		"acknowledge_warnings": tfutil.WarningsAttribute(append(kafkatopology.HazardRules(), warningUnmanaged)...),
 	})
 	maps.Copy(attributes, resourceAttributes)
 	return attributes

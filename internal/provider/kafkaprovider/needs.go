@@ -96,16 +96,21 @@ func (rt *runtime) checkDependencies(
 			checkRetention(), destroyHint)
 	}
 	for _, name := range c.dependencies() {
-		problems := func() []string { return configProblems(s, name, configs(name), configs(s.Topic)) }
+		subject := func() kafkatopology.Subject {
+			queue := rt.afterApply(c, name, live)
+			queue.Source.Configs = configs(s.Topic)
+			return queue
+		}
+		problems := func() []string { return configProblems(subject(), s.AllowMessageLoss) }
+
 		if !rt.await(ctx, c, func() bool { return live[name].Name != "" || configs(name) != nil }) {
-			tfutil.AddError(objections, fmt.Sprintf("Topic %q does not exist", name),
-				fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue))
+			objections.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+
+				tfutil.Sentence(fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue)))
 		} else if !rt.await(ctx, c, func() bool { return len(problems()) == 0 }) {
 			diags.AddError(fmt.Sprintf("Topic %q cannot keep the messages of topic %q", name, s.Topic),
 				strings.Join(problems(), "\n")+destroyHint)
-		} else if len(kafkatopology.Losses(configs(name))) > 0 && !s.Queue().AcceptsSizeLimits {
-			diags.AddWarning(fmt.Sprintf("Topic %q has retention.bytes", name), fmt.Sprintf("redeliver verify reports "+
-				"that as drift. To accept the limit, add %q to acknowledge_warnings.", warningSizeLimit))
+		} else {
+			rt.reportDependency(ctx, c, subject(), diags)
 		}
 	}
 	return nil
@@ -113,29 +118,14 @@ func (rt *runtime) checkDependencies(
 
 // configProblems describes each config that makes a hold, replay, dead-letter or parked queue lose or refuse the
 // records that consumers copy to it.
-func configProblems(s kafkatopology.Spec, name string, configs, workConfigs map[string]string) (lines []string) {
-	if d, isTooSmall := kafkatopology.TooSmall(configs, workConfigs); isTooSmall {
-		lines = append(lines, fmt.Sprintf("It accepts %s bytes and the work topic %s, so a large record would be stuck. "+
-			"Set max_message_bytes = %[2]s on its resource.", d.Live, d.Want))
-	}
-	ladder := kafkatopology.Ladder{Identity: s.Identity, Delays: s.Ladder}.Queues()
-	tier := slices.IndexFunc(ladder, func(q topology.KafkaQueue) bool { return q.Topic == name })
-	for _, d := range kafkatopology.Losses(configs) {
-		line := fmt.Sprintf("It has %s=%s. %s Set that config to %s", d.Key, d.Live, d.Explanation, d.Want)
-		if d.Key != kafkatopology.RetentionBytes || tier >= 0 {
-			lines = append(lines, line+".")
-		} else if !s.AllowMessageLoss {
-			lines = append(lines, line+", or set allow_message_loss = true on the topic too.")
+func configProblems(queue kafkatopology.Subject, allowsLoss bool) (lines []string) {
+	for _, r := range kafkatopology.Judge(queue).Risks {
+		switch {
+		case r.IsFault:
+			lines = append(lines, r.String())
+		case r.IsOptionalLimit && !allowsLoss:
+			lines = append(lines, r.String()+" To keep the limit, set allow_message_loss = true on the topic too.")
 		}
-	}
-	switch retention := kafkatopology.RetentionOf(configs); {
-	case retention == 0:
-	case tier >= 0 && s.Ladder[tier] > topology.MaxWaitAge(retention):
-		lines = append(lines, fmt.Sprintf("It deletes records after %s, and a retry waits there for %s. Raise its retention.",
-			topology.FormatDuration(retention), topology.FormatDuration(s.Ladder[tier])))
-	case tier < 0 && !s.AllowMessageLoss:
-		lines = append(lines, fmt.Sprintf("It deletes unread records after %s. Remove its retention, or set "+
-			"allow_message_loss = true on the topic too.", topology.FormatDuration(retention)))
 	}
 	return lines
 }

@@ -61,7 +61,11 @@ type runtime struct {
 	dialMu sync.Mutex
 	client *kgo.Client
 
+	groups kafkaadmin.GroupJudge
+
 	mu sync.Mutex
+	// refreshedTopics has the Kafka topics that this run has refreshed, by name.
+	refreshedTopics map[string]kafkatopology.Topic
 	// configsByTopic has the configs of the Kafka topics that this run plans, by name.
 	configsByTopic map[string]map[string]string
 }
@@ -71,9 +75,10 @@ func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any,
 		Broker: "Kafka", Store: "topic", Uses: "dead_letter_queue or parked_queue, or in hold_queues",
 	}
 	rt := &runtime{
-		Run:            lifecycle.NewRun(wording, object, setup),
-		settings:       kafkaadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
-		configsByTopic: map[string]map[string]string{},
+		Run:             lifecycle.NewRun(wording, object, setup),
+		settings:        kafkaadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
+		configsByTopic:  map[string]map[string]string{},
+		refreshedTopics: map[string]kafkatopology.Topic{},
 	}
 	return lifecycle.Runtime[model, *kgo.Client]{Run: rt.Run, Driver: rt}, nil
 }

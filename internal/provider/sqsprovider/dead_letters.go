@@ -63,14 +63,14 @@ func (p *resourcePlan) claimRedriveTarget(ctx context.Context) {
 	}
 }
 
-// checkFailureQueues checks a topic's dead-letter and parked queues as they are after the apply. It returns the topic
-// with the dead-letter queue's limits, if those are known.
-func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.Spec) sqstopology.Spec {
+// checkFailureQueues checks a topic's dead-letter and parked queues as they are after the apply.
+func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.Spec) {
 	if spec.ParkedQueue != "" {
-		p.findFailureQueue(ctx, "parked_queue", spec.ParkedQueue, failureQueueKey{spec.WorkQueueName(), topology.RoleParked})
+		key := failureQueueKey{spec.WorkQueueName(), topology.RoleParked}
+		p.judgeFailureQueue(ctx, spec, key.role, p.findFailureQueue(ctx, "parked_queue", spec.ParkedQueue, key))
 	}
 	if spec.DeadLetterQueue == "" {
-		return spec
+		return
 	}
 	arn, key := spec.ARN(spec.DeadLetterQueue), failureQueueKey{spec.WorkQueueName(), topology.RoleDeadLetter}
 	live := p.findFailureQueue(ctx, "dead_letter_queue", spec.DeadLetterQueue, key)
@@ -103,10 +103,13 @@ func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.
 		return isDecided
 	})
 	if dlqAttributes == nil {
-		return spec
+		return
 	}
-	tfutil.AddError(&p.resp.Diagnostics, "Invalid topic", check(dlqAttributes))
-	return withDeadLetterQueue(spec, dlqAttributes)
+	if err := check(dlqAttributes); err != nil {
+		tfutil.AddError(&p.resp.Diagnostics, "Invalid topic", err)
+		return
+	}
+	p.judgeFailureQueue(ctx, spec, key.role, live)
 }
 
 // recordPlannedAttributes records a queue's planned attributes, and runs the checks of the topics that were planned
@@ -183,6 +186,11 @@ func (p *resourcePlan) findFailureQueue(
 			fmt.Sprintf("That queue does not exist.%s Take %s from the name "+
 				"of the queue's resource. If another provider creates %q, apply that first (terraform apply -target=ADDRESS).",
 				suggestion, attribute, queue))
+		return nil
+	}
+	if p.state != nil {
+		p.lacksQueue = true
+		p.reportHazards(ctx, sqstopology.MissingQueue(queue, key.role))
 		return nil
 	}
 	diags.AddAttributeWarning(path.Root(attribute), fmt.Sprintf("Queue %q does not exist", queue),

@@ -2,10 +2,13 @@ package sqsprovider
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -116,4 +119,48 @@ func (m *failureQueueModel) setSources(queue sqstopology.FailureQueue) {
 	} else if len(sources) > 0 {
 		m.SourceQueues = tfutil.StringSet(sources)
 	}
+}
+
+// explainDrift warns of queue attributes that were changed outside Terraform. It skips an attribute whose configured
+// value has also changed since the last apply.
+func (p *resourcePlan) explainDrift(ctx context.Context, planned, lastApplied sqstopology.Attributes) {
+	if planned == nil || lastApplied == nil || p.isRename() {
+		return
+	}
+	live := sqstopology.Attributes(tfutil.MapOf(ctx, p.state.Attributes))
+	oldValues, newValues := lastApplied.ManagedOn(live), planned.ManagedOn(live)
+	var lines []string
+	for _, d := range sqstopology.DiffAttributes(planned, live) {
+		if oldValues[d.Key] == newValues[d.Key] {
+			lines = append(lines, "  "+sqstopology.Describe(d))
+		}
+	}
+	if len(lines) == 0 {
+		return
+	}
+
+	outcome := "apply will change them"
+	if p.resp.Diagnostics.HasError() {
+		outcome = "this plan cannot change them"
+	} else if p.lacksQueue {
+		outcome = "apply fails until the topic's missing queue exists"
+	}
+
+	name := p.state.queueName()
+	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"),
+		fmt.Sprintf("Queue %q differs from the configuration", name),
+		"SQS has other attributes than this configuration, and "+outcome+":\n"+strings.Join(lines, "\n"))
+}
+
+// describeDifferences compares a live queue with its configuration.
+func describeDifferences(want, live sqstopology.Attributes) string {
+	differences := sqstopology.DiffAttributes(want, live)
+	if len(differences) == 0 {
+		return "Its attributes match the configuration."
+	}
+	lines := []string{"Its attributes differ from the configuration:"}
+	for _, d := range differences {
+		lines = append(lines, "  "+sqstopology.Describe(d))
+	}
+	return strings.Join(lines, "\n")
 }

@@ -71,6 +71,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				MarkdownDescription: fmt.Sprintf("The names of up to %d queues that may redrive to this one, "+
 					"if topics share it. Conflicts with `source_queue`.", sqstopology.MaxSourceQueues),
 			},
+			"acknowledge_warnings": tfutil.WarningsAttribute(sqstopology.AccessRules()...),
 			"allowed_sources": tfutil.ChoiceAttribute(sqstopology.SourceModes(),
 				"Which queues may redrive to this one: `listed` (the default), `all` in the account and region, `none` "+
 					"(`custom` only), or `unmanaged` to leave `RedriveAllowPolicy` unchanged. `listed` means `source_queues` or "+
@@ -206,7 +207,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		return
 	}
 	isImport := state.Attributes.IsNull()
-	live, loc, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), resp)
+	live, loc, ok := r.rt.read(ctx, &state.queueModel, state.Name.ValueString(), r.role, resp)
 	if !ok {
 		return
 	}

@@ -34,6 +34,8 @@ type resourcePlan struct {
 	isReplacement bool
 	// changesQueues is true if an existing topic gets another work, dead-letter or parked queue.
 	changesQueues bool
+	// lacksQueue is true if an existing topic's dead-letter or parked queue is missing, and not in this plan.
+	lacksQueue bool
 	// oldSpec is the spec of an existing topic, built from its state.
 	oldSpec *sqstopology.Spec
 	// resourceType is for the import block in a diagnostic.
@@ -121,6 +123,7 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 		return
 	}
 	p.checkSenders(ctx, name, attributes)
+	p.reportDenials(ctx, name)
 	if p.loc.client != nil && !p.rt.Applying.Load() {
 		p.checkWrite(ctx, sqsadmin.Queue{
 			Address: p.loc.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
@@ -189,42 +192,6 @@ func (p *resourcePlan) recreates() bool {
 		return p.rt.claims.Has(key, tfutil.Keeps)
 	}
 	return p.state == nil && p.rt.IsInState(key)
-}
-
-// explainDrift warns of queue attributes that were changed outside Terraform. It skips an attribute whose configured
-// value has also changed since the last apply.
-func (p *resourcePlan) explainDrift(ctx context.Context, planned, lastApplied sqstopology.Attributes) {
-	if planned == nil || lastApplied == nil || p.isRename() {
-		return
-	}
-	live := sqstopology.Attributes(tfutil.MapOf(ctx, p.state.Attributes))
-	oldValues, newValues := lastApplied.ManagedOn(live), planned.ManagedOn(live)
-	var lines []string
-	for _, d := range sqstopology.DiffAttributes(planned, live) {
-		if oldValues[d.Key] == newValues[d.Key] {
-			lines = append(lines, "  "+d.String())
-		}
-	}
-	if len(lines) == 0 {
-		return
-	}
-	name := p.state.queueName()
-	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"),
-		fmt.Sprintf("Queue %q differs from the configuration", name),
-		"SQS has other attributes than this configuration, and apply will change them:\n"+strings.Join(lines, "\n"))
-}
-
-// describeDifferences compares a live queue with its configuration.
-func describeDifferences(want, live sqstopology.Attributes) string {
-	differences := sqstopology.DiffAttributes(want, live)
-	if len(differences) == 0 {
-		return "Its attributes match the configuration."
-	}
-	lines := []string{"Its attributes differ from the configuration:"}
-	for _, d := range differences {
-		lines = append(lines, "  "+d.String())
-	}
-	return strings.Join(lines, "\n")
 }
 
 // warnUnchecked warns once that a plan's request failed. A queue that does not exist does not count as a failure.

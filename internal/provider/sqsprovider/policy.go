@@ -92,11 +92,11 @@ func (p *resourcePlan) checkSenders(ctx context.Context, name string, planned sq
 			oldAttributes[sqstopology.AttrPolicy], planned[sqstopology.AttrPolicy] = livePolicy, livePolicy
 		}
 	}
-	for _, f := range sqstopology.AuditSenders(name, planned) {
-		report := p.resp.Diagnostics.AddAttributeError
+	for _, h := range sqstopology.BlockedSenders(name, planned) {
 		if slices.Equal(oldAttributes.BlockedServices(), planned.BlockedServices()) {
-			report = p.resp.Diagnostics.AddAttributeWarning
+			p.reportHazards(ctx, h)
+		} else {
+			p.resp.Diagnostics.AddAttributeError(path.Root("kms_key"), h.Title, h.String())
 		}
-		report(path.Root("kms_key"), fmt.Sprintf("AWS services cannot send to queue %q", name), f.Consequence+" "+f.Fix)
 	}
 }

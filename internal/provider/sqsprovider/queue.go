@@ -198,7 +198,7 @@ func (rt *runtime) deleteQueue(ctx context.Context, loc location, name string, d
 // read refreshes the attributes that all SQS resources share. The result ok is false if the Read is over: the queue
 // could not be read, or it is gone and was removed from the state.
 func (rt *runtime) read(
-	ctx context.Context, m *queueModel, name string, resp *resource.ReadResponse,
+	ctx context.Context, m *queueModel, name string, role topology.Role, resp *resource.ReadResponse,
 ) (live sqsadmin.LiveQueue, loc location, ok bool) {
 	diags, isImport := &resp.Diagnostics, m.Attributes.IsNull()
 	tfutil.NoteImported(ctx, isImport, resp)
@@ -214,6 +214,9 @@ func (rt *runtime) read(
 	rt.NoteInState(queueKey(address.ARN))
 	live, err := loc.client.KnownQueue(ctx, address)
 	if errors.Is(err, sqsadmin.ErrNotFound) {
+		if !isImport {
+			tfutil.WarnOfDeletion(fmt.Sprintf("Queue %q", name), sqstopology.DeletionEffect(role), diags)
+		}
 		resp.State.RemoveResource(ctx)
 		return live, loc, false
 	}

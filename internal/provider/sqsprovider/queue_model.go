@@ -39,6 +39,7 @@ type queueModel struct {
 	TagsAll                   types.Map      `tfsdk:"tags_all"`
 	DeleteNonEmpty            types.Bool     `tfsdk:"delete_non_empty"`
 	AdoptExisting             types.Bool     `tfsdk:"adopt_existing"`
+	AcknowledgeWarnings       types.Set      `tfsdk:"acknowledge_warnings"`
 	ARN                       types.String   `tfsdk:"arn"`
 	URL                       types.String   `tfsdk:"url"`
 	Attributes                types.Map      `tfsdk:"attributes"`
@@ -51,7 +52,7 @@ func emptyQueueModel() queueModel {
 	return queueModel{
 		FIFO: types.BoolValue(false), DeleteNonEmpty: types.BoolValue(false), AdoptExisting: types.BoolValue(false),
 		Tags: types.MapNull(types.StringType), TagsAll: types.MapNull(types.StringType), Attributes: types.MapNull(types.StringType),
-		Retired:  types.SetNull(types.StringType),
+		Retired: types.SetNull(types.StringType), AcknowledgeWarnings: types.SetNull(types.StringType),
 		Timeouts: timeouts.Value{Object: types.ObjectNull(map[string]attr.Type{"create": types.StringType, "update": types.StringType, "delete": types.StringType})},
 	}
 }

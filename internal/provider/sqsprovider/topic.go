@@ -63,7 +63,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 	}
 	if p.isNamingKnown && known && p.hasLocation {
-		spec = p.checkFailureQueues(ctx, spec)
+		p.checkFailureQueues(ctx, spec)
 		if resp.Diagnostics.HasError() {
 			return
 		}
@@ -192,7 +192,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	isImport := state.Attributes.IsNull()
-	live, loc, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), resp)
+	live, loc, ok := r.rt.read(ctx, &state.queueModel, state.workQueue().ValueString(), topology.RoleWork, resp)
 	if !ok {
 		return
 	}
@@ -264,7 +264,7 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 func (r *topicResource) importedState(q importedQueue) *topicModel {
 	m := &topicModel{
 		queueModel: q.model(), Name: types.StringValue(q.Topic), Retry: types.ObjectNull(tfutil.RetryTypes),
-		AllowMessageLoss: types.BoolValue(false), AcknowledgeWarnings: types.SetNull(types.StringType),
+		AllowMessageLoss: types.BoolValue(false),
 	}
 	m.ID = types.StringValue(m.importID())
 	return m

@@ -17,20 +17,19 @@ import (
 
 type topicModel struct {
 	queueModel
-	Name                types.String `tfsdk:"name"`
-	DeadLetterQueue     types.String `tfsdk:"dead_letter_queue"`
-	ParkedQueue         types.String `tfsdk:"parked_queue"`
-	QueueName           types.String `tfsdk:"queue_name"`
-	DeadLetterKMSKey    types.String `tfsdk:"dead_letter_kms_key"`
-	ParkedKMSKey        types.String `tfsdk:"parked_kms_key"`
-	DeadLetterVia       types.String `tfsdk:"dead_letter_via"`
-	Retry               types.Object `tfsdk:"retry"`
-	Park                types.String `tfsdk:"park"`
-	HandlerTimeout      types.String `tfsdk:"handler_timeout"`
-	AllowMessageLoss    types.Bool   `tfsdk:"allow_message_loss"`
-	Paused              types.Bool   `tfsdk:"paused"`
-	AcknowledgeWarnings types.Set    `tfsdk:"acknowledge_warnings"`
-	Manifest            types.String `tfsdk:"manifest"`
+	Name             types.String `tfsdk:"name"`
+	DeadLetterQueue  types.String `tfsdk:"dead_letter_queue"`
+	ParkedQueue      types.String `tfsdk:"parked_queue"`
+	QueueName        types.String `tfsdk:"queue_name"`
+	DeadLetterKMSKey types.String `tfsdk:"dead_letter_kms_key"`
+	ParkedKMSKey     types.String `tfsdk:"parked_kms_key"`
+	DeadLetterVia    types.String `tfsdk:"dead_letter_via"`
+	Retry            types.Object `tfsdk:"retry"`
+	Park             types.String `tfsdk:"park"`
+	HandlerTimeout   types.String `tfsdk:"handler_timeout"`
+	AllowMessageLoss types.Bool   `tfsdk:"allow_message_loss"`
+	Paused           types.Bool   `tfsdk:"paused"`
+	Manifest         types.String `tfsdk:"manifest"`
 }
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {

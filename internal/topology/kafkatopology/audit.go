@@ -2,7 +2,6 @@ package kafkatopology
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -44,7 +43,7 @@ type Use struct {
 	// Source is the work topic whose failed records are republished to this topic, if known. A replay topic, which
 	// receives replayed dead letters, has RoleWork as a work topic does, but also has a Source.
 	Source Topic
-	// Delay is the retry delay of a hold queue, if known.
+	// Delay is how long a record waits there for its retries, if known.
 	Delay time.Duration
 }
 
@@ -58,31 +57,17 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 		"Reassign its partitions to more replicas.")
 	f.Add(t.ReplicationFactor > 1 && t.Configs[MinInSync] == "1", RuleMinInSync, topology.SeverityWarning,
 		subject+" can confirm a record that only one broker has.", "Use three replicas, and set "+MinInSync+" to 2.")
-	f.Add(t.Configs[UncleanElection] == "true", RuleUncleanElection, topology.SeverityWarning,
-		subject+" can elect a leader that lacks confirmed records.", "Set "+UncleanElection+" to false.")
-	if use.Role == "" {
-		return f.List
+
+	for _, r := range Judge(Subject{Topic: t, Use: use}).Risks {
+		severity := topology.SeverityWarning
+		if r.IsFault && r.audit != RuleSizeLimit {
+			severity = topology.SeverityError
+		}
+
+		// The limits of a topic that is not a queue are its owner's decision.
+		isAudited := r.audit == RuleUncleanElection || r.audit != "" && use.Role != ""
+		f.Add(isAudited, r.audit, severity, r.Effect, r.Fix)
 	}
-	storesCopies, retention := use.Role != topology.RoleWork || use.Source.Name != "", RetentionOf(t.Configs)
-	f.Add(Deletes(t.Configs) && Limit(t.Configs[RetentionBytes]) < math.MaxInt64, RuleSizeLimit, topology.SeverityWarning,
-		fmt.Sprintf("%s deletes the oldest records of a partition at %s bytes, even if they are unread.", subject,
-			t.Configs[RetentionBytes]), "Set "+RetentionBytes+" to -1.")
-	f.Add(storesCopies && Compacts(t.Configs), RuleCompacted, topology.SeverityError,
-		subject+" holds failed records, but keeps only the last one of each key and refuses those without a key.",
-		"Set "+CleanupPolicy+" to delete.")
-	f.Add(storesCopies && use.Role != topology.RoleHold && retention > 0, RuleExpires, topology.SeverityWarning,
-		fmt.Sprintf("%s deletes failed records after %s, even if they are unread.", subject,
-			topology.FormatDuration(retention)),
-		"Set "+RetentionMs+" to -1, or alert on its depth well within that time.")
-	f.Add(retention > 0 && use.Delay > topology.MaxWaitAge(retention), RuleShortRetention, topology.SeverityError,
-		fmt.Sprintf("%s deletes records after %s, but a retry waits there for %s.", subject,
-			topology.FormatDuration(retention), topology.FormatDuration(use.Delay)),
-		"Raise "+RetentionMs+" to the delay plus the longest outage of its consumers.")
-	sizeDiff, isTooSmall := TooSmall(t.Configs, use.Source.Configs)
-	f.Add(isTooSmall, RuleMessageSize, topology.SeverityError,
-		fmt.Sprintf("%s refuses copies of large records from %q, because it accepts %s bytes and not %s.", subject,
-			use.Source.Name, sizeDiff.Live, sizeDiff.Want),
-		fmt.Sprintf("Set %s to %s plus %d for headers.", MaxMessageBytes, sizeDiff.Want, HeaderBytes))
 	return f.List
 }
 

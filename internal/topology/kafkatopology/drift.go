@@ -1,7 +1,6 @@
 package kafkatopology
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -21,9 +20,9 @@ const (
 // Diff lists the managed settings in which a Kafka topic differs from its desired configuration. It compares effective
 // values, and skips a config that the broker does not report.
 func Diff(want topology.KafkaQueue, live Topic) (diffs []topology.Difference) {
-	add := func(key, want, live string) {
-		if !sameValue(want, live) {
-			diffs = append(diffs, Difference(key, want, live))
+	add := func(key, want, value string) {
+		if !sameValue(want, value) {
+			diffs = append(diffs, live.Difference(key, want, value))
 		}
 	}
 	if want.Partitions > 0 {
@@ -64,45 +63,10 @@ func Limit(text string) int64 {
 	return n
 }
 
-// consequences explains, for each key, the effect of a live value that differs from the configured value. The field
-// "lower" applies if the live value is lower, and the field "other" applies in all other cases.
-var consequences = map[string]struct{ lower, other string }{
-	KeyPartitions: {
-		"Fewer consumers can share the records, and keys map to other partitions.",
-		"Keys map to other partitions. Kafka cannot remove partitions, so set partitions to the live number.",
-	},
-	KeyReplicationFactor: {
-		"Fewer failed brokers can lose records. Reassign the partitions, or set replication_factor to the live number.",
-		"No record is at risk. If no reassignment is running, set replication_factor to the live number.",
-	},
-	CleanupPolicy: {
-		other: "Compaction keeps only the last record of each key, read or not, and refuses records without one.",
-	},
-	RetentionMs: {
-		"Kafka deletes records earlier, even if they are unread or wait for a retry.",
-		"Kafka keeps records longer.",
-	},
-	RetentionBytes: {other: "Kafka deletes the oldest records of a full partition, even if they are unread."},
-	MaxMessageBytes: {
-		"Kafka refuses large records, so their publishers fail, or their retries and dead letters are stuck.",
-		"Kafka accepts larger records, which may not fit into the topic's other queues.",
-	},
-	"min.insync.replicas": {
-		"Kafka confirms a record that fewer brokers have, so one failure can lose it.",
-		"Kafka refuses writes after fewer broker failures.",
-	},
-	UncleanElection: {other: "If it is true, a replica that lacks confirmed records can become the leader."},
-}
-
-// Difference describes a live value that differs from the configured value.
-func Difference(key, want, live string) topology.Difference {
-	c := consequences[key]
-	if Limit(live) >= Limit(want) {
-		c.lower = ""
-	}
+// Difference describes a value of the topic that differs from the wanted value.
+func (t Topic) Difference(key, want, live string) topology.Difference {
 	return topology.Difference{
-		Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour,
-		Explanation: cmp.Or(c.lower, c.other, "Kafka uses the live value."),
+		Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: t.explain(key, live),
 	}
 }
 
@@ -119,25 +83,20 @@ func Compacts(configs map[string]string) bool {
 	return strings.Contains(configs[CleanupPolicy], "compact")
 }
 
-// Deletes reports whether the retention limits of topic configs apply. They do not under compaction alone.
+// Deletes reports whether the retention limits of topic configs apply. They do not under compaction alone, or under an
+// empty policy.
 func Deletes(configs map[string]string) bool {
-	return !Compacts(configs) || strings.Contains(configs[CleanupPolicy], "delete")
+	policy, isReported := configs[CleanupPolicy]
+	return !isReported || strings.Contains(strings.ToLower(policy), "delete")
 }
 
-// Losses lists the configs by which a Kafka topic deletes unread records, other than by their age.
-func Losses(configs map[string]string) (diffs []topology.Difference) {
-	if Compacts(configs) {
-		diffs = append(diffs, Difference(CleanupPolicy, "delete", configs[CleanupPolicy]))
-	}
-	if Deletes(configs) && Limit(configs[RetentionBytes]) < math.MaxInt64 {
-		diffs = append(diffs, Difference(RetentionBytes, "-1", configs[RetentionBytes]))
-	}
-	return diffs
+func hasSizeLimit(configs map[string]string) bool {
+	return Deletes(configs) && Limit(configs[RetentionBytes]) < math.MaxInt64
 }
 
-// TooSmall reports whether a Kafka topic that receives copies of failed records has a lower max.message.bytes than
+// isTooSmall reports whether a Kafka topic that receives copies of failed records has a lower max.message.bytes than
 // the work topic.
-func TooSmall(targetConfigs, workConfigs map[string]string) (topology.Difference, bool) {
-	want, live := workConfigs[MaxMessageBytes], targetConfigs[MaxMessageBytes]
-	return Difference(MaxMessageBytes, want, live), want != "" && Limit(live) < Limit(want)
+func isTooSmall(targetConfigs, workConfigs map[string]string) bool {
+	want := workConfigs[MaxMessageBytes]
+	return want != "" && Limit(targetConfigs[MaxMessageBytes]) < Limit(want)
 }

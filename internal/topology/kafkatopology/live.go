@@ -25,6 +25,9 @@ type Topic struct {
 	Start, End []int64
 }
 
+// HasRecords reports whether a partition is not empty.
+func (t Topic) HasRecords() bool { return !slices.Equal(t.Start, t.End) }
+
 // Group is the live state of a consumer group.
 type Group struct {
 	Name string

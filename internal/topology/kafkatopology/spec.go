@@ -128,6 +128,26 @@ func (s Spec) Holds() (active, draining []topology.KafkaSource) {
 // Wait is how long a record can wait in the work topic for its retries.
 func (s Spec) Wait() time.Duration { return inPlaceWait(s.retry()) }
 
+// UseOf returns the purpose of one of the topic's Kafka topics. Its Source has only a name.
+func (s Spec) UseOf(name string) Use {
+	work := Topic{Name: s.Topic}
+	switch name {
+	case s.Topic:
+		return Use{Role: topology.RoleWork, Delay: s.Wait()}
+	case s.DeadLetterQueue:
+		return Use{Role: topology.RoleDeadLetter, Source: work}
+	case s.ParkedQueue:
+		return Use{Role: topology.RoleParked, Source: work}
+	}
+
+	for _, hold := range slices.Concat(s.Holds()) {
+		if hold.Topic == name {
+			return Use{Role: topology.RoleHold, Source: work, Delay: time.Duration(hold.Delay)}
+		}
+	}
+	return Use{Role: topology.RoleWork, Source: work, Delay: s.Wait()}
+}
+
 func (s Spec) retry() topology.ManifestRetry {
 	r := s.Retry.InPlaceManifest(MaxDelay)
 	r.Strategy = s.Retry.StrategyOrDefault()
@@ -147,7 +167,7 @@ func (s Spec) Queue() topology.KafkaQueue {
 	// Set AcceptsSizeLimits only if a size limit is in use. If AllowMessageLoss alone set it, the manifests that
 	// earlier releases wrote would change.
 	q.AcceptsSizeLimits = s.AllowMessageLoss &&
-		(s.AcknowledgesSizeLimit || len(Losses(s.ExtraConfigs))+len(Losses(s.ReplayConfigs)) > 0)
+		(s.AcknowledgesSizeLimit || hasSizeLimit(s.ExtraConfigs) || hasSizeLimit(s.ReplayConfigs))
 	return q
 }
 

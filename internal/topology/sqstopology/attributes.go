@@ -107,12 +107,8 @@ func (e FailureQueue) Attributes() (Attributes, error) {
 // SourceQueuesIn returns the queues that a live dead-letter queue's redrive-allow policy names. It returns nil if the
 // policy names no queue, only the topic's work queue, or a queue in another region or account.
 func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
-	var policy struct {
-		Permission string   `json:"redrivePermission"`
-		Sources    []string `json:"sourceQueueArns"`
-	}
-	err := json.Unmarshal([]byte(live[AttrRedriveAllowPolicy]), &policy)
-	if err != nil || e.Role != topology.RoleDeadLetter && !e.Custom() || policy.Permission != "byQueue" {
+	policy := parseAllowPolicy(live[AttrRedriveAllowPolicy])
+	if e.Role != topology.RoleDeadLetter && !e.Custom() || policy.Permission != "byQueue" {
 		return nil
 	}
 	var names []string
@@ -130,15 +126,23 @@ func (e FailureQueue) SourceQueuesIn(live Attributes) []string {
 	return names
 }
 
+// allowPolicy is a redrive-allow policy. The zero value allows every queue.
+type allowPolicy struct {
+	Permission string   `json:"redrivePermission"`
+	Sources    []string `json:"sourceQueueArns"`
+}
+
+func parseAllowPolicy(text string) allowPolicy {
+	var policy allowPolicy
+	if json.Unmarshal([]byte(text), &policy) != nil {
+		return allowPolicy{}
+	}
+	return policy
+}
+
 // Allows reports whether the queue's redrive-allow policy admits the source queue, given by its ARN.
 func (a Attributes) Allows(source string) bool {
-	var policy struct {
-		Permission string   `json:"redrivePermission"`
-		Sources    []string `json:"sourceQueueArns"`
-	}
-	if text := a[AttrRedriveAllowPolicy]; text == "" || json.Unmarshal([]byte(text), &policy) != nil {
-		return true
-	}
+	policy := parseAllowPolicy(a[AttrRedriveAllowPolicy])
 	return policy.Permission != "denyAll" && (policy.Permission != "byQueue" || slices.Contains(policy.Sources, source))
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -174,82 +173,4 @@ func DiffAttributes(want, have Attributes) []topology.Difference {
 		})
 	}
 	return out
-}
-
-// explain says what a difference in an attribute means for messages.
-func explain(name, want, have string) string {
-	texts := effects[name]
-	text := texts.changed
-	switch {
-	case have == "" && texts.missing != "":
-		text = texts.missing
-	case want == "" && texts.added != "":
-		text = texts.added
-	}
-	format := func(value string) string { return value }
-	if texts.isSeconds {
-		format = showSeconds
-	}
-	return strings.NewReplacer("{want}", format(want), "{have}", format(have)).Replace(text)
-}
-
-// effect explains what a difference in one attribute means for messages. The field changed is the default text. The
-// optional field missing is used if the live queue lacks the attribute, and the optional field added if only the live
-// queue has it.
-type effect struct {
-	changed, missing, added string
-	isSeconds               bool
-}
-
-var effects = map[string]effect{
-	AttrVisibilityTimeout: {
-		changed: "a message whose consumer has stopped is received again after {have} instead of {want}", isSeconds: true,
-	},
-	AttrRetention: {
-		changed: "SQS silently deletes a message {have} after it was sent instead of {want}", isSeconds: true,
-	},
-	AttrDelay:          {changed: "new messages are delayed by {have} instead of {want}", isSeconds: true},
-	AttrReceiveWait:    {changed: "a receive that sets no wait time waits {have} instead of {want}", isSeconds: true},
-	AttrMaxMessageSize: {changed: "the maximum message size is {have} bytes instead of {want}"},
-	AttrManagedSSE:     {changed: "encryption with SQS-managed keys is {have} instead of {want}"},
-	AttrKMSKey: {
-		changed: "messages are encrypted with the key {have} instead of {want}: producers and consumers need permission on it",
-		missing: "messages are not encrypted with the key {want}",
-		added:   "messages are encrypted with the key {have}: producers and consumers need permission on it",
-	},
-	AttrKMSReuse: {changed: "a data key is reused for {have} instead of {want}", isSeconds: true},
-	AttrPolicy: {
-		changed: "the access policy grants different permissions than configured",
-		missing: "the access policy is missing: the services and accounts that it allows are denied",
-		added:   "the queue has an access policy that is not configured, which may grant access to others",
-	},
-	AttrRedrivePolicy: {
-		changed: "failed messages follow the redrive policy {have} instead of {want}",
-		missing: "failed messages are received again until their retention ends and then deleted, " +
-			"instead of following the redrive policy {want}",
-		added: "failed messages follow the redrive policy {have}, but none is configured",
-	},
-	AttrRedriveAllowPolicy: {
-		changed: "different queues may use this one as their dead-letter queue: {have} instead of {want}",
-		missing: "any queue of the account may use this one as its dead-letter queue, instead of {want}",
-		added:   "only some queues may use this one as their dead-letter queue: {have}",
-	},
-	AttrFIFO: {
-		changed: "the queue has a different type: ordering and deduplication differ, and its type cannot be changed",
-		missing: "this is a standard queue and not a FIFO queue: messages can arrive in any order or twice; its type cannot be changed",
-		added:   "this is a FIFO queue and not a standard one: a failing message blocks its group; its type cannot be changed",
-	},
-	AttrContentBasedDedup: {changed: "content-based deduplication is {have} instead of {want}: if it is false, " +
-		"SQS rejects messages without a deduplication id"},
-	AttrDeduplicationScope:  {changed: "messages are deduplicated per {have} instead of {want}"},
-	AttrFIFOThroughputLimit: {changed: "the throughput limit is {have} instead of {want}"},
-}
-
-// showSeconds shows a number of seconds as a duration, and anything else as it is.
-func showSeconds(text string) string {
-	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n < 0 {
-		return text
-	}
-	return topology.FormatDuration(time.Duration(n) * time.Second)
 }

@@ -1,9 +1,7 @@
 package sqstopology
 
 import (
-	"encoding/json"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -22,27 +20,15 @@ func (a Attributes) HasManagedKey() bool {
 // BlockedServices lists the AWS services that the access policy allows to send, if the queue has the AWS managed key.
 // That key's policy admits no service, and cannot be changed.
 func (a Attributes) BlockedServices() (services []string) {
-	var policy struct {
-		Statement []struct {
-			Effect    string
-			Action    []string
-			Principal struct{ Service []string }
-			Condition map[string]map[string][]string
-		}
-	}
-	canonical, err := CanonicalPolicy(a[AttrPolicy])
-	if !a.HasManagedKey() || err != nil || json.Unmarshal([]byte(canonical), &policy) != nil {
+	if !a.HasManagedKey() {
 		return nil
 	}
-	allowsSend := func(action string) bool {
-		matches, _ := path.Match(strings.ToLower(action), strings.ToLower(ActionSend))
-		return matches
-	}
-	for _, s := range policy.Statement {
-		if s.Effect != "Allow" || !slices.ContainsFunc(s.Action, allowsSend) {
+
+	for _, s := range statementsOf(a[AttrPolicy]) {
+		if s.Effect != "Allow" || !s.coversAction(ActionSend) {
 			continue
 		}
-		services = append(services, s.Principal.Service...)
+		services = append(services, s.Principal["Service"]...)
 		// Older policies allow any principal, and name the service only in the source's ARN.
 		for operator, keys := range s.Condition {
 			for _, arn := range keys["aws:sourcearn"] {

@@ -233,17 +233,10 @@ func TestSQSWarnings(t *testing.T) {
 		"nothing to lose": {func(s *Spec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},
 		"long waits":      {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "At 20 or more failing messages per second"}},
 		"very long waits": {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "9h"), 0 }, WarnInFlight, []string{"up to 3d18h", "At 0.4 or more failing messages"}},
-		"dead soon": {func(s *Spec) {
-			s.Retry.Delays, s.Retry.Jitter, s.DeadLetterRetention = topologytest.Durations(t, "9h"), 0, 4*topology.Day
-		}, WarnInFlight + " " + WarnShortDeadLife, []string{"stays there for only 6h"}},
-		"dead soon, FIFO": {func(s *Spec) {
-			s.FIFO, s.DeadLetterQueue, s.DeadLetterRetention, s.DeadLetterVia = true, "orders-dlq.fifo", time.Hour, ViaSend
-		}, "", nil},
 		"shove": {
 			func(s *Spec) { s.Convention = topology.Shove }, WarnShoveRedrive, []string{"maxReceiveCount 11"},
 		},
-		"shove's count":    {func(s *Spec) { s.Convention, s.Retry.MaxRetries = topology.Shove, 9 }, "", nil},
-		"dead late enough": {func(s *Spec) { s.DeadLetterRetention = MaxRetention }, "", nil},
+		"shove's count": {func(s *Spec) { s.Convention, s.Retry.MaxRetries = topology.Shove, 9 }, "", nil},
 	} {
 		s := plain(t)
 		tc.change(&s)

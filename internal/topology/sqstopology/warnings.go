@@ -30,12 +30,10 @@ const (
 	WarnShoveRedrive  = "shove_redrive"
 )
 
-// WarningIDs lists the ids of all warnings.
+// WarningIDs lists the ids of all warnings, and the rules of all hazards.
 func WarningIDs() []string {
-	return []string{
-		WarnFewReceives, WarnInFlight, WarnShortDeadLife, WarnFIFORedrive, WarnShortLife, WarnSmallDeadSize,
-		WarnShoveRedrive,
-	}
+	ids := []string{WarnFewReceives, WarnInFlight, WarnFIFORedrive, WarnShortLife, WarnShoveRedrive}
+	return append(ids, HazardRules()...)
 }
 
 // Warnings reports settings that are valid but may be unintended. Call it only if [Spec.Validate] succeeds.
@@ -65,26 +63,10 @@ func (s Spec) Warnings() []Warning {
 				topology.FormatWait(retryTime), MaxInFlight, formatSaturationRate(retryTime)),
 		})
 	}
-	warnOnError := func(id, summary string, err error) {
-		if err != nil {
-			text := err.Error()
-			out = append(out, Warning{id, summary, strings.ToUpper(text[:1]) + text[1:] + "."})
-		}
-	}
-	warnOnError(WarnShortLife, "Retries may outlast the queue's retention", s.validateRetention())
-	warnOnError(WarnSmallDeadSize, "The dead-letter queue accepts smaller messages than the topic",
-		s.validateDeadLetterSize())
-	if err := s.validateDeadLetterRetention(); err != nil {
-		warnOnError(WarnShortDeadLife, "A dead letter may be deleted as it arrives", err)
-	} else if timeLeft, isTooShort := timeToInspect(s.DeadLetterRetention, retryTime, s.FIFO); s.DeadLetterQueue != "" &&
-		s.DeadLetterRetention > 0 && isTooShort {
+	if err := s.validateRetention(); err != nil {
+		text := err.Error()
 		out = append(out, Warning{
-			WarnShortDeadLife, "A dead letter may be deleted soon after it arrives",
-			fmt.Sprintf("The retries of topic %q take up to %s, and its dead-letter queue %q keeps a message for %s "+
-				"from the first send. A message that exhausts its retries stays there for only %s. "+
-				"Raise the dead-letter queue's retention (up to %s).", s.Topic, topology.FormatWait(retryTime),
-				s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention),
-				topology.FormatWait(timeLeft), topology.FormatDuration(MaxRetention)),
+			WarnShortLife, "Retries may outlast the queue's retention", strings.ToUpper(text[:1]) + text[1:] + ".",
 		})
 	}
 	if s.FIFO && s.MaxReceiveCount() > 1 && s.DeadLetterVia != ViaSend {

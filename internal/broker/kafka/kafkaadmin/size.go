@@ -42,12 +42,15 @@ func (q Queues) WithLiveSizeLimit(t topology.KafkaQueue, live kafkatopology.Topi
 }
 
 // planSizeLimits gives each new Kafka topic that receives copies (retries, replays or dead letters) the size limit that
-// the work topic's records need.
+// the work topic's records need. It does the same for a topic whose limit is repaired.
 func (c *checker) planSizeLimits(ctx context.Context) error {
 	const maxLimit = 1<<31 - 1
 	for _, q := range c.To.Topics {
-		switch live, found := c.Live[q.Topic]; {
-		case found || q.Existing:
+		live, found := c.Live[q.Topic]
+		isLowered := c.To.followsWorkLimit(q) && sizeLimit(live.Configs) > 0 && sizeLimit(live.Configs) < sizeLimit(q.Configs)
+
+		switch {
+		case found && !isLowered, q.Existing:
 			q = c.To.WithLiveSizeLimit(q, live)
 		case c.To.followsWorkLimit(q):
 			work, err := ReadSettings(ctx, c.client, c.To.SizedBy)

@@ -2,7 +2,6 @@ package kafkaadmin
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,7 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// KindTopic is the kind of every object on Kafka. A group is not verified, because it exists only while it has members
+// KindTopic is the kind of every object on Kafka. A group is no object, because it exists only while it has members
 // or offsets.
 const KindTopic verify.Kind = "topic"
 
@@ -46,6 +45,10 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 		}
 		v.Objects = append(v.Objects, o)
 	}
+
+	if err := v.judgeGroup(ctx, client); err != nil {
+		return verify.Report{}, err
+	}
 	return v.Report, nil
 }
 
@@ -74,59 +77,64 @@ func unreadFailures(
 type verifier struct {
 	verify.Report
 	manifest topology.Manifest
-	// workConfigs are the live configs of the work topic, which is verified first.
-	workConfigs map[string]string
+	// work is the live work topic, which is verified first.
+	work kafkatopology.Topic
 }
 
-// compare lists the differences from the manifest's settings, and from the settings that the queue's role needs.
+// compare lists the differences from the manifest's settings, and from the settings that the queue's role needs. It
+// adds the queue's hazards and tolerated configs to the report.
 func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []topology.Difference {
+	work := v.manifest.WorkQueue.Kafka
+	subject := kafkatopology.Subject{Topic: live, Use: kafkatopology.Use{Role: q.Role}, Configured: q.Configs}
+	if q.Topic == work.Topic {
+		v.work = live
+	} else {
+		subject.Source = kafkatopology.Topic{Name: work.Topic, Configs: v.work.Configs}
+	}
+	if v.manifest.Discovery == nil {
+		subject.Delay = q.Wait
+	}
+
+	judgment := kafkatopology.Judge(subject)
+	v.Tolerated = append(v.Tolerated, judgment.Tolerated...)
+
 	diffs := kafkatopology.Diff(q.KafkaQueue, live)
-	add := func(d topology.Difference) {
-		if !slices.ContainsFunc(diffs, func(have topology.Difference) bool { return have.Key == d.Key }) {
-			diffs = append(diffs, d)
+	for _, r := range judgment.Risks {
+		isListed := slices.ContainsFunc(diffs, func(d topology.Difference) bool { return d.Key == r.Difference.Key })
+		switch {
+		case isListed:
+		case r.IsFault, r.Rule == string(kafkatopology.RuleSizeLimit) && !work.AcceptsSizeLimits:
+			diffs = append(diffs, r.Difference)
+		default:
+			v.AddHazards(r.Hazard)
 		}
 	}
-	isWork := q.Topic == v.manifest.WorkQueue.Kafka.Topic
-	if isWork {
-		v.workConfigs = live.Configs
-	}
-	for _, d := range kafkatopology.Losses(live.Configs) {
-		isAcceptable := d.Key == kafkatopology.RetentionBytes && q.Role != topology.RoleHold &&
-			v.manifest.WorkQueue.Kafka.AcceptsSizeLimits
-		// Report a config that can lose records as drift. In two cases it may be intended, and causes only a warning:
-		// it is a retention.bytes that the manifest accepts, or it is on a work topic whose configs are unmanaged.
-		if isAcceptable || isWork && len(q.Configs) == 0 {
-			v.warn(q, d)
-		} else {
-			add(d)
-		}
-	}
-	if d, isTooSmall := kafkatopology.TooSmall(live.Configs, v.workConfigs); isTooSmall {
-		add(d)
-	}
-	retention := kafkatopology.RetentionOf(live.Configs)
-	switch {
-	case retention == 0:
-	case q.IsFailureQueue():
-		v.warn(q, kafkatopology.Difference(kafkatopology.RetentionMs, "-1", live.Configs[kafkatopology.RetentionMs]))
-	case q.Wait > topology.MaxWaitAge(retention) && v.manifest.Discovery == nil:
-		add(topology.Difference{
-			Key: kafkatopology.RetentionMs, Want: fmt.Sprint("over ", q.Wait.Milliseconds()),
-			Live: live.Configs[kafkatopology.RetentionMs], Meaning: topology.ChangesBehaviour,
-			Explanation: "Kafka can delete a record while it waits for a retry.",
-		})
-	}
+
 	if len(q.Configs) > 0 {
 		for _, key := range kafkatopology.Unmanaged(q.KafkaQueue, live) {
-			diffs = append(diffs, topology.Difference{
-				Key: key, Live: live.Configs[key], Meaning: topology.NotStated,
-				Explanation: "It is set on the topic, and the manifest does not manage it.",
-			})
+			d := live.Difference(key, "", live.Configs[key])
+			d.Meaning = topology.NotStated
+			diffs = append(diffs, d)
 		}
 	}
 	return diffs
 }
 
-func (v *verifier) warn(q kafkatopology.Part, d topology.Difference) {
-	v.Warnings = append(v.Warnings, fmt.Sprintf("Topic %q has %s=%s. %s", q.Topic, d.Key, d.Live, d.Explanation))
+// judgeGroup adds the hazards of the work topic's group, if the user may read it.
+func (v *verifier) judgeGroup(ctx context.Context, client *kgo.Client) error {
+	if !v.work.HasRecords() || v.manifest.Discovery != nil {
+		return nil
+	}
+
+	name := v.manifest.WorkQueue.Kafka.Group
+	groups, err := ReadGroups(ctx, client, name)
+	if kafkaapi.IsDenied(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	v.AddHazards(kafkatopology.JudgeGroup(v.work, groups[name])...)
+	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
@@ -31,13 +30,7 @@ func Verify(ctx context.Context, read Read, m topology.Manifest) (verify.Report,
 		}
 	}
 	for _, q := range queues {
-		o, err := q.compare(ctx, read, m)
-		// A message's age starts again in a parked or FIFO queue, so a Terraform plan accepts a retention shorter than
-		// the work queue's there. Only warn about it, as for a topic that follows no naming convention (Custom).
-		restartsAge := q.role == topology.RoleParked || q.role == topology.RoleDeadLetter && q.Type == sqstopology.FIFO
-		if m.Convention == topology.Custom || restartsAge {
-			report.Warnings = append(report.Warnings, removeAcceptableDifferences(&o)...)
-		}
+		o, err := q.compare(ctx, read, m, &report)
 		if topology.Breaking(o.Differences) {
 			o.Status = verify.Drifted
 		}
@@ -58,8 +51,11 @@ type sqsQueue struct {
 	role topology.Role
 }
 
-// compare reads the queue and compares it with the manifest.
-func (q sqsQueue) compare(ctx context.Context, read Read, m topology.Manifest) (verify.Object, error) {
+// compare reads the queue and compares it with the manifest. It adds the queue's hazards and tolerated attributes to
+// the report.
+func (q sqsQueue) compare(
+	ctx context.Context, read Read, m topology.Manifest, report *verify.Report,
+) (verify.Object, error) {
 	o := verify.Object{Kind: verify.Queue, Name: q.Name, Role: q.role, Status: verify.Present}
 	live, err := read(ctx, q.ManifestQueue)
 	switch {
@@ -74,68 +70,42 @@ func (q sqsQueue) compare(ctx context.Context, read Read, m topology.Manifest) (
 	o.Messages = &verify.Depth{
 		Queue: q.Name, Total: int64(depth.Total()), Ready: int64(depth.Visible), Unacknowledged: int64(depth.InFlight), Exists: true, Known: true,
 	}
-	if q.role == topology.RoleWork {
-		o.Differences = workDifferences(sqstopology.Attributes(q.Attributes), live.Attributes)
-	} else {
-		o.Differences = q.failureQueueDifferences(live.Attributes, m)
+	o.Differences = q.differences(live.Attributes, m)
+
+	judgment := sqstopology.Judge(sqstopology.Subject{
+		Name: q.Name, ARN: q.ARN, Role: q.role, Live: live.Attributes, Manifest: m,
+	})
+	report.Tolerated = append(report.Tolerated, judgment.Tolerated...)
+	for _, r := range judgment.Risks {
+		if r.Fault != nil {
+			o.Differences = append(o.Differences, *r.Fault)
+		} else {
+			report.AddHazards(r.Hazard)
+		}
 	}
 	return o, nil
 }
 
-// removeAcceptableDifferences removes the differences that a Terraform plan can accept: the work queue's redrive allow
-// policy, and the retention of a dead-letter or parked queue. It returns a warning for a short retention.
-func removeAcceptableDifferences(o *verify.Object) (warnings []string) {
-	o.Differences = slices.DeleteFunc(o.Differences, func(d topology.Difference) bool {
-		if o.Role == topology.RoleWork {
-			return d.Key == sqstopology.AttrRedriveAllowPolicy
+// differences compares the attributes that a manifest states: all of the work queue's except the access policy, and the
+// type of the other queues.
+func (q sqsQueue) differences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
+	if q.role == topology.RoleWork {
+		want := maps.Clone(sqstopology.Attributes(q.Attributes))
+		if m.Convention != topology.Custom {
+			want[sqstopology.AttrRedriveAllowPolicy] = "" // a manifest omits unset attributes
 		}
-		if d.Key != sqstopology.AttrRetention {
-			return false
-		}
-		warnings = append(warnings, fmt.Sprintf("The retention of %s %q is %s seconds and should be %s: %s.", o.Role.Text(), o.Name, d.Live, d.Want, d.Explanation))
-		return true
-	})
-	return warnings
-}
+		return sqstopology.DiffAttributes(want, have)
+	}
 
-// workDifferences compares the work queue's attributes. A manifest has all of them except the access policy.
-func workDifferences(want, have sqstopology.Attributes) []topology.Difference {
-	want = maps.Clone(want)
-	// Expect no redrive allow policy. The key is added here, because a manifest omits unset attributes.
-	want[sqstopology.AttrRedriveAllowPolicy] = ""
-	return sqstopology.DiffAttributes(want, have)
-}
-
-// failureQueueDifferences checks a dead-letter or parked queue, whose attributes are not in the manifest. It checks the
-// type, and the settings that would keep messages out or expire them early.
-func (q sqsQueue) failureQueueDifferences(have sqstopology.Attributes, m topology.Manifest) []topology.Difference {
-	var out []topology.Difference
-	addDifference := func(key, want, live, explanation string) {
-		out = append(out, topology.Difference{
-			Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: explanation,
-		})
+	isFIFO := q.Type == sqstopology.FIFO
+	if isFIFO == have.FIFO() {
+		return nil
 	}
-	if want := q.Type == sqstopology.FIFO; want != have.FIFO() {
-		addDifference(sqstopology.AttrFIFO, strconv.FormatBool(want), strconv.FormatBool(have.FIFO()),
-			"SQS moves messages only between queues of the same type, and a queue's type cannot be changed")
-	}
-	if q.role == topology.RoleDeadLetter && !have.Allows(m.WorkQueue.ARN) {
-		want := topology.CanonicalJSON(map[string]any{"redrivePermission": "byQueue", "sourceQueueArns": []any{m.WorkQueue.ARN}})
-		addDifference(sqstopology.AttrRedriveAllowPolicy, want, have[sqstopology.AttrRedriveAllowPolicy],
-			"the policy excludes the work queue: failed messages stay in the work queue, "+
-				"and are redelivered until their retention period ends")
-	}
-	if workRetention := sqstopology.Attributes(m.WorkQueue.Attributes).Retention(); have.Retention() < workRetention {
-		explanation := fmt.Sprintf("the retention period is only %s, which is shorter than the work queue's",
-			topology.FormatDuration(have.Retention()))
-		if q.role == topology.RoleDeadLetter && q.Type == sqstopology.Standard {
-			explanation = "SQS measures retention from the original send time, " +
-				"so a message that fails late is silently deleted on arrival"
-		}
-		addDifference(sqstopology.AttrRetention, fmt.Sprintf("at least %d", int64(workRetention.Seconds())),
-			strconv.FormatInt(int64(have.Retention().Seconds()), 10), explanation)
-	}
-	return out
+	return []topology.Difference{{
+		Key: sqstopology.AttrFIFO, Want: strconv.FormatBool(isFIFO), Live: strconv.FormatBool(have.FIFO()),
+		Meaning:     topology.ChangesBehaviour,
+		Explanation: "SQS moves messages only between queues of the same type, and a queue's type cannot be changed",
+	}}
 }
 
 // checkRedriveTarget marks the work queue as drifted if its dead-letter queue is missing.

@@ -36,7 +36,7 @@ type Queue struct {
 // CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
 func (q Queue) CheckRetention(live LiveQueue) error {
 	oldRetention, newRetention := live.Attributes.Retention(), q.Attributes.Retention()
-	if q.DeleteNonEmpty || newRetention >= oldRetention || !q.mayHoldOlderMessages(live.Depth(), newRetention) {
+	if q.DeleteNonEmpty || newRetention >= oldRetention || !q.mayHoldOlderMessages(live, newRetention) {
 		return nil
 	}
 	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
@@ -46,9 +46,19 @@ func (q Queue) CheckRetention(live LiveQueue) error {
 
 // mayHoldOlderMessages estimates the age of the oldest message, which SQS does not tell. If at least as many messages
 // are in flight as are visible, the consumers keep up, and no message is older than its retries take.
-func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
-	keepsUp := q.PreviousSpec != nil && depth.Visible <= depth.InFlight
-	return depth.Total() > 0 && (!keepsUp || !q.PreviousSpec.RetriesEndWithin(retention))
+func (q Queue) mayHoldOlderMessages(live LiveQueue, retention time.Duration) bool {
+	depth := live.Depth()
+	if depth.Total() == 0 {
+		return false
+	}
+	if q.PreviousSpec == nil || depth.Visible > depth.InFlight {
+		return true
+	}
+
+	// If the redrive policy was removed, failed messages stay in flight after their last retry.
+	_, _, redrives := live.Attributes.RedriveTarget()
+	lostRedrive := !redrives && q.PreviousSpec.DeadLetterQueue != ""
+	return lostRedrive || !q.PreviousSpec.RetriesEndWithin(retention)
 }
 
 // Create creates a queue and waits until it is visible. The result exists is true if the queue exists, even if the wait

@@ -48,7 +48,7 @@ func TestApply(t *testing.T) {
 			{Name: "the order of messages", Pattern: `break the order`},
 		},
 		// The revert of a killed update leaves a config that no state has recorded.
-		Warnings: []string{"is retired", "kafka-unmanaged-config", "each other's retries"},
+		Warnings: []string{"is retired", "each other's retries"},
 		// Partitions only grow, each convention has its own default, and only an import takes a topic back.
 		IsIrreversible: func(changes []search.Change) bool {
 			return slices.ContainsFunc(changes, func(c search.Change) bool {

@@ -110,7 +110,7 @@ func TestReportedConfigsCauseNoDiff(t *testing.T) {
 		response.Resources = append(response.Resources, resource)
 		return response, nil, true
 	})
-	w.PlanIsEmpty().Says("redpanda.remote.read=false")
+	w.PlanIsEmpty().Omits("Warning")
 	w.Configure(lone(`extra_configs = { "min.insync.replicas" = "1" }`,
 		`acknowledge_warnings = ["kafka-unmanaged-config"]`)).Apply()
 	w.PlanIsEmpty().Omits("Warning")

@@ -28,7 +28,7 @@ func (v *Region) Manifests() []topology.Manifest {
 	// customResources treats every queue with a redrive policy as a work queue. Change that role to dead-letter if the
 	// queue is also a redrive target and is named like a dead-letter queue.
 	for _, name := range names {
-		if target := v.Target(name); roles[target] == topology.RoleWork && deadLetterName.MatchString(target) {
+		if target := v.Target(name); roles[target] == topology.RoleWork && sqstopology.IsDeadLetterName(target) {
 			roles[target] = topology.RoleDeadLetter
 		}
 	}

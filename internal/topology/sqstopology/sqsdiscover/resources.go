@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -81,10 +80,6 @@ func (v *Region) deviatesFromConvention(r Resource) bool {
 	})
 }
 
-// deadLetterName matches the usual names of dead-letter queues. The dead-letter queues of SNS, Lambda and EventBridge
-// can be recognised only by name.
-var deadLetterName = regexp.MustCompile(`(?i)dlq|dead[-_]?letter`)
-
 // customResources describes queues under the custom convention. It skips the names in the set claimed, which are
 // already described, and adds the other names to that set. Each queue is listed after its redrive target. A queue that
 // redrives is a topic, even if it is also a dead-letter queue.
@@ -103,7 +98,7 @@ func (v *Region) customResources(claimed map[string]bool) (groups [][]Resource) 
 		add(v.Target(name))
 		id := v.Where
 		id.Convention, id.FIFO = topology.Custom, live.FIFO()
-		if _, _, redrives := live.RedriveTarget(); !redrives && (targets[name] || deadLetterName.MatchString(name)) {
+		if _, _, redrives := live.RedriveTarget(); !redrives && (targets[name] || sqstopology.IsDeadLetterName(name)) {
 			groups = append(groups, []Resource{v.failureQueue(id, topology.RoleDeadLetter, name)})
 			return
 		}
@@ -149,7 +144,7 @@ func (v *Region) mismatch(name string, compute func() (sqstopology.Attributes, e
 	}
 	var lines []string
 	for _, d := range sqstopology.DiffAttributes(want, v.Queues[name]) {
-		lines = append(lines, d.String())
+		lines = append(lines, sqstopology.Describe(d))
 	}
 	if len(lines) == 0 {
 		return nil

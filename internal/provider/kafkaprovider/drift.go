@@ -75,6 +75,11 @@ func (rt *runtime) Refresh(
 	if err != nil {
 		return nil, err
 	}
+
+	rt.mu.Lock()
+	maps.Copy(rt.refreshedTopics, live)
+	rt.mu.Unlock()
+
 	if desired.spec != nil {
 		rt.NoteInState(readerKey(desired.spec.Topic))
 	}
@@ -112,23 +117,49 @@ func readSettings(ctx context.Context, client *kgo.Client, names ...string) (map
 	return live, err
 }
 
-// warnOfDrift explains the effect of each setting that changed on the cluster and not in the configuration.
-func warnOfDrift(ctx context.Context, state, plan model, diags *diag.Diagnostics) {
-	var ignored diag.Diagnostics
-	applied := desiredSettings(state.desiredState(ctx, &ignored))
-	planned, live := plannedSettings(ctx, plan.desiredState(ctx, &ignored), state), liveSettings(ctx, state)
+// explainDrift gives the effect of each deleted Kafka topic, and of each setting that changed on the cluster and not in
+// the configuration.
+func (rt *runtime) explainDrift(ctx context.Context, c change, willRepair bool, diags *diag.Diagnostics) {
+	applied := desiredSettings(c.edit.State.desiredState(ctx, &diag.Diagnostics{}))
+	planned := plannedSettings(ctx, c.desired, c.edit.State)
+	live := liveSettings(ctx, c.edit.State)
+
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+
 	for _, topic := range slices.Sorted(maps.Keys(applied)) {
+		if live[topic] == nil && planned[topic] != nil {
+			effect := c.deletionEffect(topic) + "If it was not deleted, brokers names another cluster."
+			tfutil.WarnOfDeletion(fmt.Sprintf("Topic %q", topic), effect, diags)
+		}
+
 		var lines []string
 		for _, key := range slices.Sorted(maps.Keys(live[topic])) {
 			if want := planned[topic][key]; want == applied[topic][key] && want != live[topic][key] {
-				lines = append(lines, "  "+kafkatopology.Difference(key, want, live[topic][key]).String())
+				lines = append(lines, "  "+rt.refreshedTopics[topic].Difference(key, want, live[topic][key]).String())
 			}
 		}
-		if live[topic] == nil && planned[topic] != nil {
-			lines = []string{"  the topic is missing: Its records were deleted, or brokers names another cluster."}
+
+		if willRepair {
+			lifecycle.WarnOfDrift(topic, lines, diags)
+		} else {
+			lifecycle.Warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", topic), lines, diags)
 		}
-		lifecycle.WarnOfDrift(topic, lines, diags)
 	}
+}
+
+// deletionEffect returns the first sentences of a diagnostic about a missing Kafka topic. It is "" if the resource did
+// not use that topic before.
+func (c change) deletionEffect(name string) string {
+	wasUsed := slices.ContainsFunc(c.From.Sources, func(s kafkaadmin.Source) bool { return s.Topic == name })
+	if old, isTopic := c.edit.State.(*topicModel); isTopic {
+		wasUsed = wasUsed || name == old.DeadLetterQueue.ValueString() || name == old.ParkedQueue.ValueString()
+	}
+
+	if !wasUsed {
+		return ""
+	}
+	return kafkatopology.DeletionEffect(c.useOf(name)) + " "
 }
 
 // noteDrift adds a difference of one of the resource's Kafka topics to drift, if an attribute can hold the live value.

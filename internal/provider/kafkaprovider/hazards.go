@@ -1,0 +1,164 @@
+package kafkaprovider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
+
+// warningUnmanaged is a released value of acknowledge_warnings. It has no effect, because plans tolerate such configs.
+const warningUnmanaged = "kafka-unmanaged-config"
+
+const warningSizeLimit = string(kafkatopology.RuleSizeLimit)
+
+func (c change) acknowledged(ctx context.Context) []string {
+	return tfutil.StringsOf(ctx, c.edit.Plan.Common().AcknowledgeWarnings)
+}
+
+// useOf returns the purpose of a Kafka topic that the resource owns or depends on.
+func (c change) useOf(name string) kafkatopology.Use {
+	if s := c.desired.spec; s != nil {
+		return s.UseOf(name)
+	}
+	return kafkatopology.Use{Role: c.edit.Plan.Common().Role}
+}
+
+// afterApply returns a Kafka topic as the planned apply leaves it.
+func (rt *runtime) afterApply(c change, name string, live map[string]kafkatopology.Topic) kafkatopology.Subject {
+	s := kafkatopology.Subject{Topic: live[name], Use: c.useOf(name), Configured: rt.plannedConfigs(c, name)}
+	s.Name = name
+	s.Configs = map[string]string{}
+
+	isOwned := slices.Contains(c.To.Owned(), name)
+	if !isOwned || !c.Replace {
+		maps.Copy(s.Configs, live[name].Configs)
+	}
+	for _, old := range c.From.Topics {
+		if isOwned && old.Topic == name {
+			for key := range old.Configs {
+				delete(s.Configs, key)
+			}
+		}
+	}
+
+	maps.Copy(s.Configs, s.Configured)
+	return s
+}
+
+// reportHazards reports the hazards that the apply leaves on the resource's own Kafka topics, and on its group.
+func (rt *runtime) reportHazards(
+	ctx context.Context, client *kgo.Client, c change, live map[string]kafkatopology.Topic, diags *diag.Diagnostics,
+) {
+	var hazards []drift.Hazard
+	for _, q := range c.To.Topics {
+		find := func() []drift.Hazard { return hazardsOf(rt.afterApply(c, q.Topic, live)) }
+		if q.Existing {
+			rt.awaitOwner(ctx, c, q.Topic, find())
+		}
+		hazards = append(hazards, find()...)
+
+		if t, exists := live[q.Topic]; exists && !c.Replace && slices.Contains(c.From.Owned(), q.Topic) {
+			hazards = append(hazards, c.unrepairable(q, t)...)
+		}
+	}
+
+	if c.desired.spec != nil && len(c.To.Sources) > 0 && !c.Replace {
+		if work := c.To.Sources[0]; slices.Contains(c.From.Sources, work) {
+			hazards = append(hazards, rt.groups.Judge(ctx, client, live[work.Topic], work.Group)...)
+		}
+	}
+
+	rt.ReportHazards(hazards, c.acknowledged(ctx), diags)
+}
+
+// hazardsOf returns the risks that only warn. checkDependencies refuses the others.
+func hazardsOf(s kafkatopology.Subject) []drift.Hazard {
+	var hazards []drift.Hazard
+	for _, r := range kafkatopology.Judge(s).Risks {
+		// allow_message_loss accepts the retention of another owner, unless it leaves no time to read a record.
+		isTooBrief := r.Difference.Key == kafkatopology.RetentionMs && s.Configured == nil && s.ExpiresSoon()
+		if !r.IsFault && (!r.IsOptionalLimit || isTooBrief) {
+			hazards = append(hazards, r.Hazard)
+		}
+	}
+	return hazards
+}
+
+// awaitOwner waits for a resource of this plan that manages a Kafka topic with hazards, because it may repair them.
+func (rt *runtime) awaitOwner(ctx context.Context, c change, name string, hazards []drift.Hazard) {
+	isOpen := func(h drift.Hazard) bool { return !h.IsAcknowledged(c.acknowledged(ctx)) }
+	if slices.ContainsFunc(hazards, isOpen) {
+		rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, name) != nil })
+	}
+}
+
+// reportDependency reports the hazards of a Kafka topic that receives a topic's failed records.
+func (rt *runtime) reportDependency(ctx context.Context, c change, s kafkatopology.Subject, diags *diag.Diagnostics) {
+	for _, r := range kafkatopology.Judge(s).Risks {
+		if r.Rule == warningSizeLimit && !c.desired.spec.Queue().AcceptsSizeLimits {
+			r.Cause = "" // the manifest records only the whole rule
+			r.Effect += " redeliver verify reports that as drift."
+			rt.ReportHazards([]drift.Hazard{r.Hazard}, c.acknowledged(ctx), diags)
+		}
+	}
+
+	// A run without a refresh may be an apply, which does not plan the unchanged resource that owns the Kafka topic.
+	if c.Applying || !rt.Refreshed.Load() {
+		return
+	}
+
+	hazards := hazardsOf(s)
+	rt.awaitOwner(ctx, c, s.Name, hazards)
+	if rt.plannedConfigs(c, s.Name) == nil {
+		rt.ReportHazards(hazards, c.acknowledged(ctx), diags)
+	}
+}
+
+// unrepairable reports the partitions and replicas that no apply can restore.
+func (c change) unrepairable(q topology.KafkaQueue, live kafkatopology.Topic) []drift.Hazard {
+	var hazards []drift.Hazard
+	for _, d := range slices.DeleteFunc(kafkatopology.Diff(q, live), isRepairable) {
+		h := drift.Hazard{
+			Rule:   kafkatopology.HazardUnrepaired,
+			Cause:  d.Key + "=" + d.Live,
+			Title:  fmt.Sprintf("Topic %q has %s=%s, which apply cannot repair", q.Topic, d.Key, d.Live),
+			Effect: d.String(),
+		}
+
+		isReplayTopic := c.useOf(q.Topic).Source.Name != ""
+		switch {
+		case d.Key == kafkatopology.KeyReplicationFactor:
+			h.Fix = "Reassign the partitions, or set replication_factor = " + d.Live + "."
+		case isReplayTopic:
+			h.Fix = "Kafka cannot remove partitions. Delete the Kafka topic when it is drained, and apply."
+		default:
+			h.Fix = "Kafka cannot remove partitions, so set partitions = " + d.Live + "."
+		}
+		hazards = append(hazards, h)
+	}
+	return hazards
+}
+
+// refusedRepairs turns the errors that keep an apply from repairing drift into hazards.
+func refusedRepairs(objections diag.Diagnostics) []drift.Hazard {
+	var hazards []drift.Hazard
+	for _, d := range objections.Errors() {
+		hazards = append(hazards, drift.Hazard{
+			Rule:   kafkatopology.HazardUnrepaired,
+			Cause:  strings.NewReplacer(`"`, "", " ", "-").Replace(strings.ToLower(d.Summary())),
+			Title:  d.Summary(),
+			Effect: d.Detail() + " The plan leaves this resource unchanged.",
+		})
+	}
+	return hazards
+}
