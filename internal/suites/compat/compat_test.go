@@ -19,11 +19,12 @@ const (
 	dc70f74c  release = "dc70f74c"
 	r19185e46 release = "19185e46"
 	fdf4b567  release = "fdf4b567"
-	latest            = fdf4b567
+	r95c36910 release = "95c36910"
+	latest            = r95c36910
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567}
+var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 

@@ -66,6 +66,11 @@ func checkOfflineOutput(t *testing.T, r release) {
 			commands = append(commands, []string{"manifest", "show", paused}, []string{"manifest", "digest", paused})
 		}
 	}
+	if r.since(r95c36910) {
+		const cluster = "arn:aws:kafka:us-east-1:000000000000:cluster/shop/0a1b2c3d-0000-0000-0000-000000000000-1"
+		topic := r.manifest("kafka", "payments")
+		commands = append(commands, []string{"permissions", "--role", "consumer", "--msk-cluster", cluster, topic})
+	}
 	r.checkOutput(t, "offline.txt", nil, commands)
 }
 

@@ -46,6 +46,7 @@ func checkRabbitMQ(t *testing.T, r release) {
 	t.Cleanup(func() {
 		rmqtest.Request(t, broker, http.MethodDelete, "/api/vhosts/"+vhost, nil)
 		rmqtest.Request(t, broker, http.MethodDelete, "/api/users/"+vhost, nil)
+		rmqtest.Request(t, broker, http.MethodDelete, "/api/users/"+vhost+"-reader", nil)
 	})
 	env := rabbitMQEnv(broker)
 	r.checkState(t, "rabbitmq", env)
