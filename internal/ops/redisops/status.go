@@ -110,7 +110,7 @@ func (t *topic) readWork(
 	case isFailing:
 		q.ReportOutage(fmt.Sprintf("its last %d messages all failed", ops.ManyMessages))
 	}
-	for _, f := range redisadmin.Audit(s, t.m, topology.RoleWork) {
+	for _, f := range redisadmin.NewLiveQueue(s, t.m, topology.RoleWork).Audit() {
 		// Report the audit's findings as problems, except for two rules that Verify reports.
 		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned {
 			q.Problems = append(q.Problems, f.Consequence+" "+f.Fix)

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // RefuseExisting adds the error for creating an object that already exists. id is the object's import id, and cause is
@@ -23,7 +22,8 @@ func (m *Model) RefuseExisting(typeName, object, cause, id string, diags *diag.D
 
 // RefuseNoStream reports that existing_stream does not exist.
 func RefuseNoStream(stream string, diags *diag.Diagnostics) {
-	diags.AddError(fmt.Sprintf("Stream %q does not exist", stream), "Create the stream first, or correct existing_stream. "+
+	diags.AddError(fmt.Sprintf("Stream %q does not exist", stream), "The topic receives no messages without it. "+
+		"Create the stream first, or correct existing_stream. "+
 		"If this configuration creates it, refer to an attribute that is unknown until then, such as its id. "+
 		"If this blocks a destroy, add -refresh=false.")
 }
@@ -63,16 +63,12 @@ func (w Terms) ReportLosses(
 	}
 }
 
-// WarnOfFindings reports the findings that are not listed in acknowledge_warnings.
-func (m *Model) WarnOfFindings(ctx context.Context, findings []topology.Finding, diags *diag.Diagnostics) {
-	acknowledgedRules := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
-	var lines []string
-	for _, f := range findings {
-		if !slices.Contains(acknowledgedRules, string(f.Rule)) {
-			lines = append(lines, fmt.Sprintf("%s %s To accept this, add %q to acknowledge_warnings.", f.Consequence, f.Fix, f.Rule))
-		}
+// WarnOfChoice warns of a risk that the configuration chooses, unless acknowledge_warnings lists it. That is no drift,
+// so it does not fail a strict plan.
+func (m *Model) WarnOfChoice(ctx context.Context, h drift.Hazard, diags *diag.Diagnostics) {
+	if !h.IsAcknowledged(tfutil.StringsOf(ctx, m.AcknowledgeWarnings)) {
+		diags.AddWarning(h.Title, fmt.Sprintf("%s To accept this, add %q to acknowledge_warnings.", h, h.Rule))
 	}
-	Warn(fmt.Sprintf("Stream %q can lose messages", m.Stream.ValueString()), lines, diags)
 }
 
 // Warn adds a warning with these lines, if there are any.
@@ -87,6 +83,14 @@ func WarnOfDrift(queue string, lines []string, diags *diag.Diagnostics) {
 	if len(lines) > 0 {
 		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", queue),
 			"The server has other settings than this configuration, and apply will repair them:\n"+strings.Join(lines, "\n"))
+	}
+}
+
+// WarnOfBlockedDrift is [WarnOfDrift] for a plan that does not repair all differences.
+func WarnOfBlockedDrift(queue string, lines []string, diags *diag.Diagnostics) {
+	if len(lines) > 0 {
+		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", queue),
+			"The server has other settings than this configuration:\n"+strings.Join(lines, "\n"))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -37,7 +36,7 @@ type change struct {
 
 func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	c := change{
-		ResourceType: e.ResourceType, desired: e.Plan.desiredState(ctx, &diag.Diagnostics{}), model: e.Plan.shared(),
+		ResourceType: e.ResourceType, desired: plannedState(ctx, e, &diag.Diagnostics{}), model: e.Plan.shared(),
 		hasPlan: !e.Destroys, isUnchanged: e.Unchanged, isApplying: e.Applying,
 	}
 	c.AcceptLoss = e.AcceptLoss
@@ -61,6 +60,18 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 
 func (c change) deletesQueue() bool { return c.Replace || !c.hasPlan }
 
+// keepsStream reports whether a change with a known queue updates it within its stream.
+func (c change) keepsStream() bool {
+	return c.From != nil && !c.Replace && c.From.Stream == c.To.Stream
+}
+
+// failureQueues lists a topic's dead-letter and parked queues that have valid names.
+func (c change) failureQueues() []string {
+	return slices.DeleteFunc(slices.Clone(c.desired.failureQueues), func(name string) bool {
+		return natstopology.ValidateName("stream", name) != nil
+	})
+}
+
 // stream is the stream that the change affects first.
 func (c change) stream() string {
 	if c.From != nil {
@@ -81,10 +92,10 @@ func (rt *runtime) check(ctx context.Context, conn *natsapi.Conn, c change, diag
 		}
 		rt.addReportDiagnostics(c, report, diags)
 	}
-	if c.To == nil {
+	if c.To == nil || !c.To.Existing {
 		return nil
 	}
-	return rt.audit(ctx, conn, c, diags)
+	return rt.checkMaxAge(ctx, conn, c, diags)
 }
 
 // drainTimeout is how long an update waits for consumers to finish the messages that the update could lose. Such
@@ -129,45 +140,26 @@ func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags
 	rt.ReportLosses(c.stream(), report.Losses, report.Remedy, c.AcceptLoss, c.hasPlan, diags)
 }
 
-// audit reports settings that can make the queue lose messages.
-func (rt *runtime) audit(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) error {
-	settings, consumer := c.To.StreamSettings, maps.Clone(c.To.ConsumerSettings)
-	if c.To.Existing {
-		stream, err := conn.Stream(ctx, c.To.Stream)
-		if natsapi.IsMissing(err) {
-			return nil // the refresh or the report has reported the missing stream
-		} else if err != nil {
-			return err
-		}
-		settings = stream.Settings()
-		if limit := stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout); limit > 0 {
-			consumer[natstopology.InactiveTimeout] = topology.FormatDuration(time.Duration(limit))
-		}
-		maxAge := natstopology.DurationOf(settings, natstopology.MaxAge)
-		if err := natstopology.CheckMaxAge(c.desired.topic, maxAge, c.desired.retry); err != nil {
-			diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream), tfutil.Sentence(err))
-		}
+// checkMaxAge refuses a stream that is managed elsewhere, if it deletes a message that waits for a retry.
+func (rt *runtime) checkMaxAge(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) error {
+	stream, err := rt.readStream(ctx, conn, c.To.Stream)
+	if natsapi.IsMissing(err) {
+		return nil // another check reports the missing stream
+	} else if err != nil {
+		return err
 	}
-	findings := append(natstopology.AuditStream(c.To.Stream, settings, 1),
-		natstopology.AuditConsumer(c.To.Stream, c.To.Consumer, consumer)...)
-	for _, name := range c.desired.failureQueues {
-		if natstopology.LimitOf(settings, natstopology.Replicas) > 1 {
-			findings = append(findings,
-				natstopology.AuditReplicas(c.To.Stream, settings, name, rt.settingsOf(ctx, conn, name))...)
-		}
+
+	maxAge := natstopology.DurationOf(stream.Settings(), natstopology.MaxAge)
+	if err := natstopology.CheckMaxAge(c.desired.topic, maxAge, c.desired.retry); err != nil {
+		diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream), tfutil.Sentence(err))
 	}
-	// Drop the warning about max_age. It was already shown by the plan that set max_age.
-	if c.isUnchanged && !c.To.Existing {
-		findings = slices.DeleteFunc(findings, func(f topology.Finding) bool { return f.Rule == natstopology.RuleMaxAge })
-	}
-	c.model.WarnOfFindings(ctx, findings, diags)
 	return nil
 }
 
 // checkFailureQueue checks that a dead-letter or parked queue can receive messages: a stream with that name must exist,
 // and one of its subjects must match the name.
-func checkFailureQueue(ctx context.Context, conn *natsapi.Conn, topic, name string) error {
-	stream, err := conn.Stream(ctx, name)
+func (rt *runtime) checkFailureQueue(ctx context.Context, conn *natsapi.Conn, topic, name string) error {
+	stream, err := rt.readStream(ctx, conn, name)
 	if natsapi.IsMissing(err) || err == nil && !natstopology.OverlapsAny(natstopology.ListOf(stream.Settings(), natstopology.Subjects), name) {
 		return fmt.Errorf("topic %q sends failed messages to %q, but no stream has that name and subject; %w", topic, name, lifecycle.ErrNoFailureQueue)
 	}

@@ -3,7 +3,6 @@ package natsprovider
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -54,34 +53,25 @@ func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 	}
 }
 
-// settingsOf returns a stream's planned settings, or else its live settings, or nil if it has neither.
-func (rt *runtime) settingsOf(ctx context.Context, conn *natsapi.Conn, name string) topology.JetStreamSettings {
+// plannedSettingsOf returns the settings that a resource has planned for a stream, or nil.
+func (rt *runtime) plannedSettingsOf(name string) topology.JetStreamSettings {
 	rt.mu.Lock()
-	settings := rt.plannedSettings[name]
-	rt.mu.Unlock()
-	if settings != nil {
-		return settings
-	}
-	if stream, err := conn.Stream(ctx, name); err == nil {
-		return stream.Settings()
-	}
-	return nil
+	defer rt.mu.Unlock()
+	return rt.plannedSettings[name]
 }
 
 // checkFailureQueues reports a topic whose dead-letter or parked queue is missing. It also warns if such a queue is
 // renamed, or is destroyed while its topic is managed outside this Terraform state.
 func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) {
-	validNames := slices.DeleteFunc(slices.Clone(c.desired.failureQueues), func(name string) bool {
-		return natstopology.ValidateName("stream", name) != nil
-	})
 	var missingQueues diag.Diagnostics
-	rt.WarnOfMissingFailureQueues(ctx, validNames, func(name string) error {
-		return checkFailureQueue(ctx, conn, c.desired.topic, name)
-	}, &missingQueues)
+	if !c.isUnchanged { // otherwise a missing queue is a hazard
+		rt.WarnOfMissingFailureQueues(ctx, c.failureQueues(), func(name string) error {
+			return rt.checkFailureQueue(ctx, conn, c.desired.topic, name)
+		}, &missingQueues)
+	}
 	for _, d := range missingQueues {
-		// Turn the warning into an error if the topic is created or changed. During an apply it stays a warning,
-		// because Write waits for the queue to appear.
-		if !c.isUnchanged && !rt.Applying.Load() {
+		// During an apply it stays a warning, because Write waits for the queue to appear.
+		if !rt.Applying.Load() {
 			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
 		}
 		diags.Append(d)

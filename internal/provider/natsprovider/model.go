@@ -44,6 +44,8 @@ type model interface {
 // desiredState is the stream and consumer that a resource's attributes describe.
 type desiredState struct {
 	topology.JetStreamQueue
+	// configured has the stream's settings without the drift that [plannedState] keeps in StreamSettings.
+	configured topology.JetStreamSettings
 	// isKnown is true if the queue depends on no unknown attribute.
 	isKnown bool
 	// topic is the topic that the queue belongs to. Only a topic has failureQueues and retry.
@@ -98,12 +100,7 @@ func withSharedAttributes(
 				"Defaults to `%s`, or to a shorter `max_age` or limit of the server.",
 				topology.FormatDuration(natstopology.DefaultDuplicateWindow)),
 		},
-		"acknowledge_warnings": tfutil.WarningsAttribute(
-			string(natstopology.RuleMemoryStorage), string(natstopology.RuleMaxAge),
-			string(natstopology.RuleDiscardOld),
-			string(natstopology.RuleFewerReplicas), string(natstopology.RuleMaxDeliver),
-			string(natstopology.RuleBackOff),
-			string(natstopology.RuleConsumerExpires)),
+		"acknowledge_warnings": tfutil.WarningsAttribute(natstopology.HazardRules()...),
 		"stream_settings": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "The stream's settings that affect messages, by their names in the JetStream API. " +

@@ -3,7 +3,6 @@ package natsprovider
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -25,7 +24,6 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	for _, attribute := range c.replacementPaths() {
 		rt.Replace(resp, attribute)
 	}
-	c.explainDrift(u.State.desiredState(ctx, &diag.Diagnostics{}), diags)
 	before := tfutil.Deployment{Manifest: u.State.manifest(), SetLive: func(m *topology.Manifest) {
 		m.WorkQueue.JetStream.StreamSettings = c.From.StreamSettings
 	}}
@@ -39,6 +37,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	case rt.MayQueryBroker(true):
 		u.Check(diags)
 	}
+	rt.explainDrift(c, u.State.desiredState(ctx, &diag.Diagnostics{}), diags)
 }
 
 // Compute implements [lifecycle.Driver].
@@ -51,7 +50,7 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	e.Plan.applyDefaults()
 	known = known && !m.Convention.IsUnknown() && (!m.domain.IsUnknown() || m.Role != topology.RoleWork)
 	e.Plan.validateAndSetOutputs(ctx, known, diags)
-	w := e.Plan.desiredState(ctx, diags)
+	w := plannedState(ctx, e, diags)
 	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
 	if w.isKnown {
 		m.StreamSettings, m.ConsumerSettings = tfutil.StringMap(w.StreamSettings), tfutil.StringMap(w.ConsumerSettings)
@@ -89,31 +88,6 @@ func (c change) replacementPaths() (paths path.Paths) {
 	return paths
 }
 
-// explainDrift warns of the effect of each setting that changed on the server and not in the configuration.
-func (c change) explainDrift(lastApplied desiredState, diags *diag.Diagnostics) {
-	if c.To == nil || c.To.Stream != c.From.Stream {
-		return
-	}
-	var lines []string
-	explain := func(noun string, object natstopology.Object, old, want, live topology.JetStreamSettings) {
-		for _, d := range object.Diff(want, live) {
-			if old[d.Key] == want[d.Key] {
-				lines = append(lines, "  "+noun+" "+d.String())
-			}
-		}
-	}
-	if !c.To.Existing && !c.From.Existing {
-		explain("stream", natstopology.Stream, lastApplied.StreamSettings, c.To.StreamSettings, c.From.StreamSettings)
-	}
-	if len(c.From.ConsumerSettings) == 0 {
-		lines = append(lines, fmt.Sprintf("  consumer %q is missing: No message is delivered, and retry counts start again.", c.From.Consumer))
-	} else {
-		explain("consumer", natstopology.Consumer, lastApplied.ConsumerSettings, c.To.ConsumerSettings,
-			c.From.ConsumerSettings)
-	}
-	lifecycle.WarnOfDrift(c.model.Name.ValueString(), lines, diags)
-}
-
 // Check implements [lifecycle.Driver].
 func (rt *runtime) Check(ctx context.Context, conn *natsapi.Conn, e edit, diags, objections *diag.Diagnostics) error {
 	c := rt.changeOf(ctx, e)
@@ -122,6 +96,9 @@ func (rt *runtime) Check(ctx context.Context, conn *natsapi.Conn, e edit, diags,
 			return err
 		}
 		rt.checkFailureQueues(ctx, conn, c, diags)
-		return nil
+		if c.To == nil {
+			return nil
+		}
+		return rt.reportHazards(ctx, conn, c, diags)
 	})
 }

@@ -52,6 +52,7 @@ func configSchema() schema.Attribute {
 // apply) share. The first resource that needs the server connects.
 type runtime struct {
 	*lifecycle.Run
+	seen     seenObjects
 	settings natsadmin.Settings
 	// isDomainUnknown is true if the JetStream domain depends on a resource that is not applied yet.
 	isDomainUnknown bool

@@ -3,7 +3,6 @@ package redisprovider
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -29,6 +28,8 @@ type change struct {
 	refusesUse bool
 	// hasPlan is set unless the resource is destroyed.
 	hasPlan bool
+	// isUnchanged is true if the plan is empty. The refresh has then found the stream and the group.
+	isUnchanged bool
 	// queuesToRetire are the resource's earlier queues that stay on the server after the change. queuesToDelete are the
 	// earlier queues that the change deletes.
 	queuesToRetire, queuesToDelete []topology.RedisQueue
@@ -39,6 +40,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	c := change{ResourceType: e.ResourceType, desired: w, model: m, hasPlan: !e.Destroys, Change: redisadmin.Change{
 		Start: w.start, FailureQueue: m.Role != topology.RoleWork, AcceptLoss: e.AcceptLoss, Applying: e.Applying,
 	}}
+	c.isUnchanged = e.Unchanged
 	if !m.Stream.IsUnknown() && !m.Group.IsUnknown() {
 		c.To = &w.RedisQueue
 	}
@@ -74,10 +76,15 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	if c.To == nil && c.hasPlan && !c.Replace {
 		return nil
 	}
-	report, err := redisadmin.Check(ctx, conn, c.Change)
-	if err != nil {
-		return err
+
+	var report redisadmin.Report
+	if !c.isUnchanged || c.Deletes() {
+		var err error
+		if report, err = redisadmin.Check(ctx, conn, c.Change); err != nil {
+			return err
+		}
 	}
+
 	stream := c.desired.Stream
 	if c.From != nil {
 		stream = c.From.Stream
@@ -162,46 +169,18 @@ func (rt *runtime) remainingGroups(ctx context.Context, c change, stream string,
 func (rt *runtime) checkFailureQueue(
 	ctx context.Context, conn *redisapi.Conn, c change, name string, diags *diag.Diagnostics,
 ) error {
-	key, err := conn.Inspect(ctx, name)
+	key, err := rt.inspect(ctx, conn, name)
 	if err != nil || key.Type == redisapi.TypeStream ||
 		key.Type == redisapi.TypeNone && rt.isPlannedElsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
 		return err
 	}
+
+	advice := lifecycle.ErrNoFailureQueue
+	if key.Type != redisapi.TypeNone {
+		advice = fmt.Errorf("rename or delete the %s that has the key", key.Type)
+	}
 	tfutil.AddError(diags, fmt.Sprintf("Stream %q does not exist", name), fmt.Errorf(
-		"topic %q sends failed messages to %q, but no stream has that key; %w",
-		c.desired.topic.Topic, name, lifecycle.ErrNoFailureQueue))
+		"topic %q sends failed messages to %q, but no stream has that key, so they stay pending in the topic; %w",
+		c.desired.topic.Topic, name, advice))
 	return nil
-}
-
-// The warnings that only a plan gives.
-const (
-	ruleExpiry      topology.AuditRule = "redis-expiry"
-	ruleSharedGroup topology.AuditRule = "redis-shared-group"
-)
-
-// audit reports how the queue can lose messages in ways that an apply does not repair.
-func (c change) audit(ctx context.Context, conn *redisapi.Conn, diags *diag.Diagnostics) error {
-	settings, err := conn.ServerSettings(ctx)
-	var findings []topology.Finding
-	for _, address := range slices.Sorted(maps.Keys(settings)) {
-		findings = append(findings, redistopology.AuditServer(address, settings[address])...)
-	}
-	if err == nil && c.To.Existing {
-		var key redisapi.Key
-		if key, err = conn.Inspect(ctx, c.To.Stream); key.Expiry > 0 {
-			findings = append(findings, topology.Finding{
-				Rule: ruleExpiry, Consequence: "The stream has an expiry, so Redis will delete it with all its messages and groups.", Fix: "Remove the expiry with PERSIST.",
-			})
-		}
-	}
-	if !c.FailureQueue && c.desired.topic.Convention == topology.Shove {
-		findings = append(findings, topology.Finding{
-			Rule: ruleSharedGroup,
-			Fix: "Stop all shove consumers of the group before you start redeliver's. Check that shove's sorted sets " +
-				"TOPIC-hold-*:pending are empty, because only shove delivers those retries.",
-			Consequence: fmt.Sprintf("Consumers that use shove must not share group %q with redeliver's: they claim waiting retries early and do not see their counts.", c.To.Group),
-		})
-	}
-	c.model.WarnOfFindings(ctx, findings, diags)
-	return err
 }

@@ -36,22 +36,27 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	if !changesStream && !rt.MayQueryBroker(true) {
 		return
 	}
-	var drift, objections diag.Diagnostics
-	if !changesStream {
-		lifecycle.WarnOfDrift(c.model.Name.ValueString(),
-			streamSettings(tfutil.MapOf(ctx, oldModel.StreamSettings)).describeDrift(oldQueue), &drift)
-	}
+
+	var objections diag.Diagnostics
 	u.Check(&objections)
+
+	if !changesStream {
+		lines := streamSettings(tfutil.MapOf(ctx, oldModel.StreamSettings)).describeDrift(c.model.Role, oldQueue)
+		if objections.HasError() || diags.HasError() {
+			lifecycle.WarnOfBlockedDrift(c.model.Name.ValueString(), lines, diags)
+		} else {
+			lifecycle.WarnOfDrift(c.model.Name.ValueString(), lines, diags)
+		}
+	}
+
 	if objections.HasError() && u.OnlyRepairs(ctx, "stream_settings", oldModel.StreamSettings) {
-		// The apply cannot repair this drift, so plan no change and turn the errors into warnings. An error would also
+		// The apply cannot repair this drift, so plan no change and turn the errors into hazards. An error would also
 		// block a destroy, because Terraform makes a normal plan first.
 		c.model.StreamSettings = oldModel.StreamSettings
-		for _, d := range objections.Errors() {
-			diags.AddWarning(d.Summary(), d.Detail())
-		}
+		rt.ReportHazards(unusableHazards(objections), tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings), diags)
 		return
 	}
-	diags.Append(append(drift, objections...)...)
+	diags.Append(objections...)
 }
 
 // warnOfLease warns if the lease changes, which is the time after which a crashed consumer's messages are claimed.
@@ -88,7 +93,7 @@ func (rt *runtime) Check(ctx context.Context, conn *redisapi.Conn, e edit, diags
 	c := rt.changeOf(ctx, e)
 	err := rt.check(ctx, conn, c, objections)
 	if err == nil && c.To != nil {
-		err = c.audit(ctx, conn, diags)
+		err = rt.reportHazards(ctx, conn, c, diags)
 	}
 	if err == nil {
 		err = c.warnOfRetired(ctx, conn, diags)

@@ -51,6 +51,10 @@ type runtime struct {
 	*lifecycle.Run
 	settings redisadmin.Settings
 
+	// seenKeys and serverFindings keep what a plan has read.
+	seenKeys       lifecycle.Seen[redisapi.Key]
+	serverFindings lifecycle.Seen[[]topology.Finding]
+
 	dialMu sync.Mutex
 	conn   *redisapi.Conn
 }

@@ -2,7 +2,6 @@ package natstopology
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -87,19 +86,6 @@ func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology
 		subject+" is deleted when it is idle or the server restarts, and loses its position and retry counts.",
 		"Remove inactive_threshold and mem_storage.")
 	return f.List
-}
-
-// FailureStreamDiff lists the settings that prevent a dead-letter or parked queue's stream from storing or
-// confirming messages.
-func FailureStreamDiff(name string, live topology.JetStreamSettings) []topology.Difference {
-	want := maps.Clone(live)
-	if !OverlapsAny(ListOf(live, Subjects), name) {
-		want[Subjects] = name
-	}
-	for _, setting := range []string{NoAck, "sealed", "mirror"} {
-		delete(want, setting)
-	}
-	return Stream.Diff(want, live)
 }
 
 // IsStore reports whether a stream backs a key-value store, an object store or MQTT, and so is not a queue.

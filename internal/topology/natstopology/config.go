@@ -106,6 +106,15 @@ func (c Config) MaxBatch() int { return int(c.Number("max_batch")) }
 // ConsumerLimits are the limits that a stream sets for its consumers, by the names of their settings.
 func (c Config) ConsumerLimits() Config { return decode[Config](c["consumer_limits"]) }
 
+// LimitsPending reports whether a stream allows its consumers a lower max_ack_pending than these settings have.
+func (c Config) LimitsPending(consumer topology.JetStreamSettings) bool {
+	limit := c.ConsumerLimits().Number(MaxAckPending)
+	return limit > 0 && limit < LimitOf(consumer, MaxAckPending)
+}
+
+// IsSourcing reports whether the server created a consumer for another stream's mirror or source.
+func (c Config) IsSourcing() bool { return decode[bool](c["sourcing"]) }
+
 // WithSubjects returns a stream's configuration with other subjects.
 func (c Config) WithSubjects(subjects ...string) Config {
 	out := maps.Clone(c)

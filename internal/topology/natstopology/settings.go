@@ -29,6 +29,13 @@ const (
 	PersistMode      = "persist_mode"
 	NoAck            = "no_ack"
 	DenyDelete       = "deny_delete"
+	DenyPurge        = "deny_purge"
+	Sealed           = "sealed"
+	Mirror           = "mirror"
+	AllowRollup      = "allow_rollup_hdrs"
+	AllowCounter     = "allow_msg_counter"
+	AllowSchedules   = "allow_msg_schedules"
+	DeleteMarkerTTL  = "subject_delete_marker_ttl"
 	SubjectTransform = "subject_transform"
 	AckPolicy        = "ack_policy"
 	AckWait          = "ack_wait"
@@ -79,10 +86,13 @@ const (
 // Stream describes the settings of streams.
 var Stream = Object{
 	Subjects: {
-		kindList, false, "The stream stores only the listed subjects, and the consumer receives all of them.",
+		kindList, false,
+		"The stream stores only the listed subjects, and the consumer receives all of them. Other publishes fail.",
 	},
 	Retention: {
-		kindText, true, "Retention decides whether an acked message is deleted, and whether one without a consumer is kept.",
+		kindText, true,
+		`With "limits", acked messages stay, and a new consumer or a replay repeats them. With "interest", ` +
+			"messages are dropped while there is no consumer.",
 	},
 	Storage: {kindText, true, "A stream in memory loses its messages when the server restarts."},
 	Discard: {
@@ -103,14 +113,21 @@ var Stream = Object{
 	PersistMode: {
 		kindText, true, "With \"async\", the server confirms messages before it writes them, and a crash loses them.",
 	},
-	NoAck:               {kindFlag, false, "The server confirms no message, so every publish times out."},
-	"sealed":            {kindFlag, true, "A sealed stream takes no new messages."},
-	DenyDelete:          {kindFlag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
-	"deny_purge":        {kindFlag, true, "The stream cannot be purged."},
-	"allow_rollup_hdrs": {kindFlag, false, "One message with a rollup header deletes all earlier messages."},
-	AllowMessageTTL:     {kindFlag, true, "A message with a TTL header expires, also while it waits for a retry."},
-	SubjectTransform:    {kindDocument, false, "Messages are stored under other subjects than they were published to."},
-	"mirror":            {kindDocument, true, "A mirror takes no published messages."},
+	NoAck:            {kindFlag, false, "The server confirms no message, so every publish times out."},
+	Sealed:           {kindFlag, true, "A sealed stream takes no new messages."},
+	DenyDelete:       {kindFlag, true, "Single messages cannot be deleted, so a replay cannot remove them."},
+	DenyPurge:        {kindFlag, true, "The stream cannot be purged."},
+	AllowRollup:      {kindFlag, false, "One message with a rollup header deletes all earlier messages."},
+	AllowMessageTTL:  {kindFlag, true, "A message with a TTL header expires, also while it waits for a retry."},
+	SubjectTransform: {kindDocument, false, "Messages are stored under other subjects than they were published to."},
+	Mirror:           {kindDocument, true, "A mirror takes no published messages."},
+	AllowCounter:     {kindFlag, true, "A counter stream refuses ordinary messages."},
+	DeleteMarkerTTL:  {kindDuration, false, "When a subject's last message expires, the server adds an empty message."},
+	AllowSchedules: {
+		kindFlag, true,
+		"The server repeats a message with a schedule header. The stream must also allow rollups, and delete its " +
+			"oldest messages at a limit.",
+	},
 	RenamingTo: {
 		kindNote, false, "A rename was interrupted, and the named stream may have some of the messages.",
 	},
@@ -188,6 +205,7 @@ func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 		case s.kind == kindObserved, name == DeliverPolicy && base != nil:
 		case settings[name] == "":
 			delete(out, name)
+		case s.kind == kindDocument:
 		default:
 			out[name] = s.kind.write(settings[name])
 		}
@@ -209,11 +227,31 @@ func (o Object) Diff(want, live topology.JetStreamSettings) []topology.Differenc
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if want[name] != live[name] {
 			out = append(out, topology.Difference{
-				Key: name, Want: want[name], Live: live[name], Meaning: topology.ChangesBehaviour, Explanation: o[name].consequence,
+				Key: name, Want: want[name], Live: live[name], Meaning: topology.ChangesBehaviour,
+				Explanation: o.explain(name, live),
 			})
 		}
 	}
 	return out
+}
+
+// explain says how the live value of a setting affects messages.
+func (o Object) explain(name string, live topology.JetStreamSettings) string {
+	s := o[name]
+	isStreamLimit := live[Discard] != "" && (name == MaxMessages || name == MaxBytes)
+
+	switch {
+	case live[name] == "" && name != Subjects && name != FilterSubjects:
+		return "The server does not have the setting, so this no longer holds: " + s.consequence
+	case name == Storage && live[name] == StorageFile:
+		return "The stream writes its messages to disk."
+	case isStreamLimit && live[Discard] == DiscardNew:
+		return s.consequence + " It then refuses new messages."
+	case isStreamLimit:
+		return s.consequence + " It then deletes its oldest messages, also unacked ones."
+	default:
+		return s.consequence
+	}
 }
 
 // validate refuses a setting that is unknown or not in canonical form.
@@ -251,7 +289,7 @@ func (k kind) read(raw json.RawMessage) string {
 	return ""
 }
 
-// write encodes a value. It has no case for kindDocument, because no spec sets such a value.
+// write encodes a value. It has no case for kindDocument: no spec sets such a value, and [Object.Write] keeps it.
 func (k kind) write(value string) json.RawMessage {
 	switch k {
 	case kindFlag:
@@ -334,4 +372,4 @@ func FilterOf(consumer topology.JetStreamSettings) []string {
 }
 
 // TakesPublishes reports whether publishers can add messages to a stream with these settings.
-func TakesPublishes(s topology.JetStreamSettings) bool { return s[Subjects] != "" && s["sealed"] == "" }
+func TakesPublishes(s topology.JetStreamSettings) bool { return s[Subjects] != "" && s[Sealed] == "" }

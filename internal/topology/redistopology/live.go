@@ -45,6 +45,8 @@ type Group struct {
 	Trimmed, Abandoned int
 	// Skips is true if the group's position is beyond the ids that new entries get.
 	Skips bool
+	// WasPositioned is true if the group did not reach its position by reading.
+	WasPositioned bool
 	// AckedFirst is true if the group has acked the stream's oldest entry.
 	AckedFirst bool
 }

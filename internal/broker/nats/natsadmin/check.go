@@ -155,7 +155,7 @@ func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 }
 
 func (c *checker) checkOtherConsumers(ctx context.Context) error {
-	others, err := c.otherConsumers(ctx, c.From.Stream, []string{">"})
+	others, err := c.otherConsumers(ctx, c.From.Stream, func(natsapi.Consumer) bool { return true })
 	appendIf(&c.Conflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
 		"Delete them first, or keep the stream with a removed block.", c.From.Stream, topology.QuotedList(others))
 	return err

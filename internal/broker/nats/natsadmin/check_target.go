@@ -52,8 +52,15 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	to := *c.To
 	deliversAll := to.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverAll
 	if messageCount := live.stream.State.Msgs; live.consumer == nil && !c.replacesConsumer {
-		appendIf(&c.Notes, to.Existing && deliversAll && messageCount > 0,
+		keepsAcked := live.hasRetention(natstopology.RetentionLimits)
+		appendIf(&c.Notes, (to.Existing || keepsAcked) && deliversAll && messageCount > 0,
 			"Stream %q holds %s, and new consumer %q receives all that match its subjects.",
+			to.Stream, plural.Messages(messageCount), to.Consumer)
+
+		wasDeleted := c.old.stream != nil && c.old.consumer == nil
+		appendIf(&c.Notes, wasDeleted && !deliversAll && messageCount > 0,
+			"Stream %q holds %s. New consumer %q skips them, also those that the deleted consumer had not acked. "+
+				`To receive them, set deliver_policy = "all" before you apply.`,
 			to.Stream, plural.Messages(messageCount), to.Consumer)
 	}
 	streamSubjects := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects)
@@ -70,7 +77,9 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	appendIf(&c.Conflicts, !deliversAll, "Stream %q is a work queue, whose consumers must start at the first message. "+
 		"Remove deliver_policy.", to.Stream)
 	filter := natstopology.FilterOf(to.ConsumerSettings)
-	others, err := c.otherConsumers(ctx, to.Stream, filter)
+	others, err := c.otherConsumers(ctx, to.Stream, func(other natsapi.Consumer) bool {
+		return !other.Config.IsSourcing() && natstopology.Intersect(other.Filter(), filter)
+	})
 	if len(others) == 0 {
 		others = c.budget.claimFilter(to, filter)
 	}
@@ -106,7 +115,7 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 		})
 		appendIf(&c.Conflicts, len(streams) > 0,
 			"Subject %q of stream %q overlaps the subjects of stream %s. Choose another subject, "+
-				"or bind a topic to that stream with existing_stream.", subject, to.Stream,
+				"remove it from that stream, or bind a topic to that stream with existing_stream.", subject, to.Stream,
 			topology.QuotedList(streams))
 	}
 	return nil
@@ -124,11 +133,13 @@ func (c *checker) placesOnAbsentServers(ctx context.Context, replicas int64) boo
 	})
 }
 
-// otherConsumers names a stream's consumers that receive any of these subjects, except the queue's own.
-func (c *checker) otherConsumers(ctx context.Context, stream string, subjects []string) (names []string, err error) {
+// otherConsumers names a stream's consumers that match, except the queue's own.
+func (c *checker) otherConsumers(
+	ctx context.Context, stream string, matches func(natsapi.Consumer) bool,
+) (names []string, err error) {
 	consumers, err := c.conn.Consumers(ctx, stream)
 	for _, consumer := range consumers {
-		if !c.old.owns(stream, consumer.Name) && natstopology.Intersect(consumer.Filter(), subjects) {
+		if !c.old.owns(stream, consumer.Name) && matches(consumer) {
 			names = append(names, consumer.Name)
 		}
 	}

@@ -24,15 +24,14 @@ func (c Change) Obstacle() string {
 	)
 	from, to := c.From, c.To
 	if from.Stream == to.Stream {
-		for _, d := range natstopology.Stream.Diff(to.StreamSettings, from.StreamSettings) {
-			if natstopology.Stream.IsImmutable(d.Key) && !from.Existing && !to.Existing {
-				return fmt.Sprintf("NATS cannot change %s of stream %q, "+
-					"and publishes fail while a stream is replaced. If the queue's "+
-					"subject may change, give the queue a new name too, which moves its messages. Otherwise: %s", d.Key,
-					from.Stream, recreateAdvice)
-			}
+		reachable := natstopology.Reachable(to.StreamSettings, from.StreamSettings)
+		differences := natstopology.Stream.Diff(to.StreamSettings, reachable)
+		if len(differences) == 0 {
+			return ""
 		}
-		return ""
+		return fmt.Sprintf("NATS cannot change %s of stream %q, and publishes fail while a stream is replaced. If the "+
+			"queue's subject may change, give the queue a new name too, which moves its messages. Otherwise: %s",
+			differences[0].Key, from.Stream, recreateAdvice)
 	}
 	oldSubjects, newSubjects := natstopology.ListOf(from.StreamSettings, natstopology.Subjects), to.Subjects
 	switch {

@@ -21,43 +21,32 @@ const (
 // Verify reads each stream and consumer of a topic. An object that the user may not read is reported as unknown, and
 // causes no error.
 func Verify(ctx context.Context, conn *natsapi.Conn, m topology.Manifest) (verify.Report, error) {
-	r := report{verify.Report{Topic: m.Topic}}
+	r := report{Report: verify.Report{Topic: m.Topic}}
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
-		q := natstopology.QueueOf(m, role)
-		if q == nil {
-			continue
-		}
-		o := verify.Object{Kind: Stream, Name: q.Stream, Role: role}
-		stream, err := conn.Stream(ctx, q.Stream)
-		if err = cmp.Or(err, stream.CheckLeader()); err == nil {
-			o.Messages = &verify.Depth{Queue: q.Stream, Total: int64(stream.State.Msgs), Exists: true, Known: true} //nolint:gosec // no stream has 2^63 messages
-			o.Differences = r.streamDrift(m, role, q, stream)
-			if IsSingleServer(conn) {
-				r.AcceptOneReplica(&o, natstopology.Replicas)
-			}
-		}
-		if err := r.add(o, err); err != nil {
-			return verify.Report{}, err
-		}
-		o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
-		consumer, err := conn.Consumer(ctx, q.Stream, q.Consumer)
-		if pauseText := consumer.DescribePause(); pauseText != "" {
-			r.Warnings = append(r.Warnings, "The "+pauseText+".")
-		}
-		r.Warnings = append(r.Warnings, stream.Config.CapWarnings("Stream "+strconv.Quote(q.Stream))...)
-		r.Warnings = append(r.Warnings, consumer.Config.CapWarnings("Consumer "+strconv.Quote(q.Consumer))...)
-		if err == nil && q.ConsumerSettings != nil {
-			var live topology.JetStreamSettings
-			live, err = conn.ComparableSettings(ctx, stream, consumer, q.ConsumerSettings)
-			o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, live)
-		} else if err == nil {
-			r.warn(natstopology.AuditConsumer(q.Stream, q.Consumer, consumer.Settings()))
-		}
-		if err := r.add(o, err); err != nil {
+		if err := r.addQueue(ctx, conn, m, role); err != nil {
 			return verify.Report{}, err
 		}
 	}
+
+	r.AddHazards(natstopology.CopyHazards(r.queues)...)
+	if len(r.queues) > 0 && r.queues[0].Role == topology.RoleWork {
+		work := r.queues[0]
+		for _, q := range r.queues[1:] {
+			r.AddHazards(natstopology.ReplicaHazards(work.Want.Stream, natstopology.Stream.Read(work.Stream),
+				q.Want.Stream, natstopology.Stream.Read(q.Stream))...)
+		}
+	}
 	return r.Report, nil
+}
+
+// NewLiveQueue prepares a queue for its judgment. The consumer is empty if it is missing.
+func NewLiveQueue(
+	role topology.Role, want topology.JetStreamQueue, stream natsapi.Stream, consumer natsapi.Consumer,
+) natstopology.LiveQueue {
+	return natstopology.LiveQueue{
+		Role: role, Want: want, Stream: stream.Config, Consumer: consumer.Config, IsPaused: consumer.Paused,
+		Messages: stream.State.Msgs, Bytes: stream.State.Bytes, Consumers: stream.State.Consumers,
+	}
 }
 
 // IsSingleServer reports whether JetStream runs on the connected server alone.
@@ -65,7 +54,50 @@ func IsSingleServer(conn *natsapi.Conn) bool {
 	return conn.ConnectedClusterName() == "" && (conn.Domain == "" || conn.Domain == conn.ConnectedDomain())
 }
 
-type report struct{ verify.Report }
+type report struct {
+	verify.Report
+	// queues has the queues whose streams were read.
+	queues []natstopology.LiveQueue
+}
+
+// addQueue adds the stream and the consumer of the queue with this role, if the topic has one.
+func (r *report) addQueue(ctx context.Context, conn *natsapi.Conn, m topology.Manifest, role topology.Role) error {
+	q := natstopology.QueueOf(m, role)
+	if q == nil {
+		return nil
+	}
+
+	stream, err := conn.Stream(ctx, q.Stream)
+	err = cmp.Or(err, stream.CheckLeader())
+	if ignoreMissing(err) != nil && !natsapi.IsDenied(err) {
+		return err
+	}
+	consumer, consumerErr := conn.Consumer(ctx, q.Stream, q.Consumer)
+
+	o := verify.Object{Kind: Stream, Name: q.Stream, Role: role}
+	if err == nil {
+		total := int64(stream.State.Msgs) //nolint:gosec // no stream has 2^63 messages
+		o.Messages = &verify.Depth{Queue: q.Stream, Total: total, Exists: true, Known: true}
+		o.Differences = r.judge(m, NewLiveQueue(role, *q, stream, consumer))
+		if IsSingleServer(conn) {
+			r.AcceptOneReplica(&o, natstopology.Replicas)
+		}
+	}
+	if err := r.add(o, err); err != nil {
+		return err
+	}
+
+	r.Warnings = append(r.Warnings, stream.Config.CapWarnings("Stream "+strconv.Quote(q.Stream))...)
+	r.Warnings = append(r.Warnings, consumer.Config.CapWarnings("Consumer "+strconv.Quote(q.Consumer))...)
+
+	o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
+	if consumerErr == nil && q.ConsumerSettings != nil {
+		var live topology.JetStreamSettings
+		live, consumerErr = conn.ComparableSettings(ctx, stream, consumer, q.ConsumerSettings)
+		o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, live)
+	}
+	return r.add(o, consumerErr)
+}
 
 func (r *report) add(o verify.Object, err error) error {
 	switch _, denied := errors.AsType[*natsapi.PermissionError](err); {
@@ -84,26 +116,18 @@ func (r *report) add(o verify.Object, err error) error {
 	return nil
 }
 
-func (r *report) warn(findings []topology.Finding) {
-	for _, f := range findings {
-		r.Warnings = append(r.Warnings, f.Consequence+" "+f.Fix)
+// judge adds a queue's hazards and notes, and returns its stream's differences. A stream that is managed elsewhere
+// differs only by a max_age that is too short for the retries.
+func (r *report) judge(m topology.Manifest, q natstopology.LiveQueue) []topology.Difference {
+	judgment := natstopology.Judge(q)
+	r.queues = append(r.queues, q)
+	r.AddHazards(judgment.Hazards...)
+	r.Tolerated = append(r.Tolerated, judgment.Tolerated...)
+	if !q.Want.Existing {
+		return judgment.Differences
 	}
-}
 
-// streamDrift compares a stream with its settings in the manifest. If the manifest has none, it reports only a max_age
-// that is too short for the retries, or the settings that keep a dead-letter or parked queue from storing or confirming
-// messages.
-func (r *report) streamDrift(
-	m topology.Manifest, role topology.Role, q *topology.JetStreamQueue, stream natsapi.Stream,
-) []topology.Difference {
-	live := stream.Settings()
-	if q.StreamSettings != nil {
-		return natstopology.Stream.Diff(q.StreamSettings, live)
-	}
-	r.warn(natstopology.AuditStream(q.Stream, live, stream.State.Consumers))
-	if role != topology.RoleWork {
-		return natstopology.FailureStreamDiff(q.Stream, live)
-	}
+	live := natstopology.Stream.Read(q.Stream)
 	if err := natstopology.CheckMaxAge(m.Topic, natstopology.DurationOf(live, natstopology.MaxAge), m.Retry); err != nil {
 		return []topology.Difference{{
 			Key: natstopology.MaxAge, Want: "longer than the retries", Live: live[natstopology.MaxAge], Meaning: topology.ChangesBehaviour, Explanation: err.Error(),

@@ -3,6 +3,7 @@ package redisadmin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
@@ -19,13 +21,43 @@ const sampleSize = 100
 // Read reads a stream with its groups. If the key's type is not [redisapi.TypeStream], the stream has only its name.
 func Read(ctx context.Context, conn *redisapi.Conn, name string) (s redistopology.Stream, keyType string, err error) {
 	key, err := conn.Inspect(ctx, name)
-	s.Name = name
 	if err != nil || key.Type != redisapi.TypeStream {
-		return s, key.Type, err
+		return redistopology.Stream{Name: name}, key.Type, err
 	}
+	s, err = readStream(ctx, conn, key)
+	return s, key.Type, err
+}
+
+// ReadQueue reads the details of an inspected key that the judgment of a queue needs. If the server refuses them, the
+// stream has only its name and expiry.
+func ReadQueue(
+	ctx context.Context, conn *redisapi.Conn, key redisapi.Key, q topology.RedisQueue,
+) (redistopology.Stream, error) {
+	outline := redistopology.Stream{Name: key.Name, Expiry: key.Expiry}
+	group, found := key.Group(q.Group)
+	if !found {
+		return outline, nil
+	}
+
+	// Another group matters only if it keeps this group's consumers from trimming the stream.
+	key.Groups = slices.DeleteFunc(slices.Clone(key.Groups), func(other redis.XInfoGroup) bool {
+		isAhead := other.Pending == 0 && redisapi.CompareIDs(other.LastDeliveredID, group.LastDeliveredID) >= 0
+		return other.Name != q.Group && (q.Existing || isAhead)
+	})
+
+	s, err := readStream(ctx, conn, key)
+	if redis.HasErrorPrefix(err, "") { // any error reply
+		return outline, nil
+	}
+	return s, err
+}
+
+func readStream(ctx context.Context, conn *redisapi.Conn, key redisapi.Key) (redistopology.Stream, error) {
+	name := key.Name
+	s := redistopology.Stream{Name: name}
 	info, err := conn.XInfoStream(ctx, name).Result()
 	if err != nil {
-		return s, key.Type, fmt.Errorf("reading stream %q: %w", name, err)
+		return s, fmt.Errorf("reading stream %q: %w", name, err)
 	}
 	var fields []string
 	for field, value := range info.LastEntry.Values {
@@ -38,15 +70,15 @@ func Read(ctx context.Context, conn *redisapi.Conn, name string) (s redistopolog
 	for _, live := range key.Groups {
 		g, err := readGroup(ctx, conn, key, s.FirstID, live)
 		if err != nil && !redis.HasErrorPrefix(err, "NOGROUP") {
-			return s, key.Type, fmt.Errorf("reading group %q of stream %q: %w", live.Name, name, err)
+			return s, fmt.Errorf("reading group %q of stream %q: %w", live.Name, name, err)
 		} else if err == nil {
 			s.Groups = append(s.Groups, g)
 		}
 	}
 	if err := countMissed(ctx, conn, &s, key.Groups, info); err != nil {
-		return s, key.Type, fmt.Errorf("reading stream %q: %w", name, err)
+		return s, fmt.Errorf("reading stream %q: %w", name, err)
 	}
-	return s, key.Type, nil
+	return s, nil
 }
 
 func readGroup(
@@ -55,6 +87,7 @@ func readGroup(
 	g := redistopology.Group{
 		Name: live.Name, LastDeliveredID: live.LastDeliveredID, Unread: min(live.Lag, key.Length), Skips: key.Skips(live),
 	}
+	g.WasPositioned = live.EntriesRead <= 0 && !g.NeverRead()
 	hasReadFirst := firstID != "" && redisapi.CompareIDs(live.LastDeliveredID, firstID) >= 0
 	// Override the server's lag if the group has read all stored entries or none. The lag can be unknown, and includes
 	// trimmed entries.

@@ -26,6 +26,7 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 	if err != nil {
 		return r, err
 	}
+	r.AddHazards(redistopology.HazardsOf(findings)...)
 	if len(unreadableServers) > 0 {
 		r.Notes = append(r.Notes, "Eviction and persistence were not checked, because the server refuses CONFIG GET and INFO; allow +info.")
 	}
@@ -49,41 +50,24 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 			if _, found := live.Group(q.Group); found {
 				group.Status = verify.Present
 			}
-			live.Expiry = 0 // already reported as drift, so the audit must not report it again
 			if role != topology.RoleWork {
 				stream.Messages = &verify.Depth{Queue: q.Stream, Total: live.Length, Exists: true, Known: true}
 			}
-			findings = append(findings, Audit(live, m, role)...)
+
+			queue := NewLiveQueue(live, m, role)
+			r.AddHazards(queue.Hazards()...)
+			r.Tolerated = append(r.Tolerated, queue.Tolerated()...)
 		}
 		r.Objects = append(r.Objects, stream, group)
-	}
-	for _, f := range findings {
-		r.Warnings = append(r.Warnings, f.Consequence+" "+f.Fix)
 	}
 	return r, nil
 }
 
-// Audit returns the findings that concern one queue of a topic: the findings about its stream, its group, and other
-// groups that keep the stream from being trimmed.
-func Audit(live redistopology.Stream, m topology.Manifest, role topology.Role) []topology.Finding {
-	q, isDiscovered := redistopology.QueueOf(m, role), m.Discovery != nil
-	// trimmingGroup is the group whose consumers trim the stream, or "". They trim only a work stream that is not
-	// managed elsewhere. If the manifest was inferred from the server (isDiscovered), the default group name is taken
-	// as a sign of that.
-	trimmingGroup := ""
-	if role == topology.RoleWork && (!q.Existing || isDiscovered && q.Group == string(topology.Redeliver)) {
-		trimmingGroup = q.Group
+// NewLiveQueue prepares the queue with this role for its judgment.
+func NewLiveQueue(live redistopology.Stream, m topology.Manifest, role topology.Role) redistopology.LiveQueue {
+	return redistopology.LiveQueue{
+		Role: role, Want: *redistopology.QueueOf(m, role), Live: live, IsDiscovered: m.Discovery != nil,
 	}
-	group, _ := live.Group(q.Group)
-	return slices.DeleteFunc(redistopology.AuditStream(live, trimmingGroup), func(f topology.Finding) bool {
-		if f.Object != redistopology.GroupObject(q.Stream, q.Group) {
-			return f.Object != q.Stream && f.Rule != redistopology.RuleForgottenGroup
-		}
-		// Drop the finding about trimmed unread entries if they are expected: a purge deletes unread dead letters, and
-		// a new group on an existing stream never needed the earlier entries.
-		isExpected := role != topology.RoleWork || q.Existing && !isDiscovered && group.NeverRead()
-		return f.Rule == redistopology.RuleUnreadTrimmed && isExpected
-	})
 }
 
 func streamDrift(

@@ -57,7 +57,15 @@ if pending > 0 and not (` + mayMovePending + `) then return 'the user may not ru
 
 if to ~= '' and not taken and not (old and from == to) then
   if from ~= '' or own then start = '0' end
-  redis.call('XGROUP', 'CREATE', key, to, old and old['last-delivered-id'] or start, 'MKSTREAM')
+  local options = {'MKSTREAM'}
+  if own and kind == 'stream' and not old then
+    -- Count the entries that were trimmed earlier as read, so that the group does not seem to have missed them.
+    local info = redis.pcall('XINFO', 'STREAM', key)
+    for i = 1, #info, 2 do
+      if info[i] == 'entries-added' then options = {'ENTRIESREAD', info[i + 1] - length} end
+    end
+  end
+  redis.call('XGROUP', 'CREATE', key, to, old and old['last-delivered-id'] or start, unpack(options))
   if ARGV[9] ~= '' then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[9]) end
 end
 local after = '-'
