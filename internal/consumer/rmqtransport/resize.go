@@ -127,7 +127,8 @@ func (s *session) resize(c *channel, acksPaused chan<- struct{}) {
 		s.endResize()
 		return
 	}
-	next, deliveries, err := s.replaceConsumer(c, prefetch, c.acks.sendMu.Unlock)
+	next, deliveries, err := s.replaceConsumer(c, prefetch)
+	c.acks.sendMu.Unlock()
 	if err != nil {
 		s.endLifetime(err)
 	}
@@ -173,13 +174,12 @@ func (s *session) awaitFullWindow() int {
 	return s.wantedPrefetch()
 }
 
-// replaceConsumer cancels the consumer, calls resumeAcks, and starts the next consumer. It returns no subscription if
-// the session was stopped.
-func (s *session) replaceConsumer(c *channel, prefetch int, resumeAcks func()) (*channel, *amqp.Subscription, error) {
+// replaceConsumer starts the next consumer, and then cancels the present one. In the other order, RabbitMQ would delete
+// an auto-delete queue with its backlog. It returns no subscription if the session was stopped.
+func (s *session) replaceConsumer(c *channel, prefetch int) (*channel, *amqp.Subscription, error) {
 	s.consumerMu.Lock()
 	defer s.consumerMu.Unlock()
 	if s.stopped.Load() {
-		resumeAcks()
 		return nil, nil, nil
 	}
 	// Abandon the session after a timeout, because a queue without a leader never answers.
@@ -188,19 +188,22 @@ func (s *session) replaceConsumer(c *channel, prefetch int, resumeAcks func()) (
 	s.phase = phaseReplacing
 	waitingOnChannel := s.window.Held - (s.earlierCount + s.currentCount - c.acks.unsettled)
 	s.mu.Unlock()
-	err := s.cancel()
-	resumeAcks()
-	if err != nil {
-		return nil, nil, err
-	}
 	if waitingOnChannel >= maxWaitingPerChannel {
 		c = cmp.Or(s.takeSpareChannel(), c)
 	}
 	// Pad the number so that the consumer tags sort by age. On the loss of a channel, a quorum queue requeues the
 	// deliveries of its consumers in the order of their consumer tags.
 	s.replacements++
+	cancelPrevious := s.cancel
 	deliveries, err := s.consume(c, fmt.Sprintf("%s%05d", consumerTag, s.replacements), prefetch)
-	return c, deliveries, err
+	if err != nil {
+		return nil, nil, err
+	}
+
+	if err := cancelPrevious(); err != nil {
+		return nil, nil, err
+	}
+	return c, deliveries, nil
 }
 
 // awaitSuccessor moves Receive to the next consumer, if a resize has ended the present one. It reports whether it did.

@@ -141,7 +141,8 @@ func (s *session) consume(c *channel, tag string, prefetch int) (*amqp.Subscript
 	}
 	tag += s.tagSuffix
 	s.cancel = func() error { return c.ch.Cancel(tag, false) }
-	deliveries, err := c.conn.ConsumeWith(c.ch, s.queue, tag, amqp091.Table{rmqtopology.ArgReleases: s.watchesMigration})
+	args := amqp091.Table{rmqtopology.ArgReleases: s.watchesMigration}
+	deliveries, err := c.conn.ConsumeAfter(s.newest, c.ch, s.queue, tag, args)
 	if err == nil {
 		deliveries.Abandoned, s.newest = s.lifetime.Done(), deliveries
 	}

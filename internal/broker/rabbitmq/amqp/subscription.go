@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rabbitmq/amqp091-go"
 )
@@ -18,6 +19,10 @@ type Subscription struct {
 	tag      string
 	registry *subscriptions
 	probes   int
+
+	// successor is the subscription that replaces this one on its channel. Only put uses hasDelivered.
+	successor    atomic.Pointer[Subscription]
+	hasDelivered bool
 
 	// endSignal is amqp091-go's delivery channel, which gets no deliveries because the socket reader (wire) intercepts
 	// them. It is closed when the consumer is cancelled, after the last delivery was added to inbox, or when ch is
@@ -49,10 +54,23 @@ func (c *Conn) Consume(ch *amqp091.Channel, queue, tag string) (*Subscription, e
 
 // ConsumeWith is [Conn.Consume] with consumer arguments.
 func (c *Conn) ConsumeWith(ch *amqp091.Channel, queue, tag string, args amqp091.Table) (*Subscription, error) {
+	return c.ConsumeAfter(nil, ch, queue, tag, args)
+}
+
+// ConsumeAfter is [Conn.ConsumeWith] for a consumer that replaces previous, which the caller cancels next. If both
+// share a channel, the new subscription gets the deliveries of both from its first delivery on. So all delivery tags of
+// previous are lower than those of its successor.
+func (c *Conn) ConsumeAfter(
+	previous *Subscription, ch *amqp091.Channel, queue, tag string, args amqp091.Table,
+) (*Subscription, error) {
 	s, err := c.wire.subscriptions.add(ch, tag) // register first: deliveries follow consume-ok at once
 	if err != nil {
 		return nil, err
 	}
+	if previous != nil && previous.ch == ch {
+		previous.successor.Store(s)
+	}
+
 	if s.endSignal, err = ch.Consume(queue, tag, false, false, false, false, args); err != nil {
 		s.unregister()
 		return nil, err
@@ -147,6 +165,12 @@ func (s *Subscription) Chan() <-chan *amqp091.Delivery {
 
 // put adds a delivery, and never waits.
 func (s *Subscription) put(d *amqp091.Delivery) {
+	if next := s.successor.Load(); next != nil && next.hasDelivered {
+		next.put(d)
+		return
+	}
+
+	s.hasDelivered = true
 	d.Acknowledger, d.ConsumerTag = s.ch, s.tag
 	s.mu.Lock()
 	s.inbox = append(s.inbox, d)
