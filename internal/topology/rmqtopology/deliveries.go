@@ -26,6 +26,8 @@ type Deliveries struct {
 	Policy   string
 	// Unstated is true if the manifest does not state the queue's type. The queue is then treated as a quorum queue.
 	Unstated bool
+	// AutoDelete is true if the broker is known to delete the queue when its last consumer leaves.
+	AutoDelete bool
 }
 
 // DeliveriesOf returns the settings that the manifest states, without policies.

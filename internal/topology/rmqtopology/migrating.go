@@ -16,6 +16,13 @@ const ArgAlternateExchange = "alternate-exchange"
 // ArgConsumerPriority is the consumer argument that decides which of a queue's consumers is served first.
 const ArgConsumerPriority = "x-priority"
 
+// ArgStreamOffset is the consumer argument that says where to start reading a stream. It is also a header of a stream's
+// deliveries.
+const ArgStreamOffset = "x-stream-offset"
+
+// Stream is a queue type that no convention declares. Reading a stream removes no message.
+const Stream topology.QueueType = "stream"
+
 // RabbitMQ stores unknown arguments and ignores them. These arguments record the progress of a change on the broker.
 // [Migrating] describes the switch exchange and the lock queue.
 const (

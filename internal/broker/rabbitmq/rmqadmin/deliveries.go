@@ -19,7 +19,9 @@ func (v *View) Deliveries(ctx context.Context, vhost string, q topology.Manifest
 		return rmqtopology.DeliveriesOf(q), err
 	}
 	queue := rmqtopology.Queue{Name: q.Name, Type: live.Type, Arguments: live.Arguments}
-	return rmqtopology.Deliveries{VHost: vhost, Queue: queue, Policies: policies, Policy: live.Policy}, nil
+	return rmqtopology.Deliveries{
+		VHost: vhost, Queue: queue, Policies: policies, Policy: live.Policy, AutoDelete: live.AutoDelete,
+	}, nil
 }
 
 // IsMigrating reports whether a queue has an unfinished migration. It does not use the cache.

@@ -20,6 +20,7 @@
 //	capacity.go      stopping at a full target
 //	growth.go        watching a target whose policies are unknown, or whose TTL is short
 //	leader.go        finding a node through which the queue answers
+//	reading.go       reading an auto-delete queue or a stream
 //	source.go        the queue that messages are taken from
 //
 // # What it promises

@@ -92,7 +92,7 @@ func (m *mover) receiveOutstanding() {
 	}
 	timer := time.NewTimer(maxWait)
 	defer timer.Stop()
-	for !s.receivedAll() {
+	for s.reading == Subscribe && !s.receivedAll() {
 		select {
 		case d, ok := <-s.deliveries:
 			if !ok {

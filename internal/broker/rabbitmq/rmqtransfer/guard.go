@@ -58,6 +58,9 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 		return nil
 	}
 	settingsErr := g.readSource(ctx, f)
+	if err := g.chooseReading(m.source); err != nil {
+		return err
+	}
 	if m.opts.DryRun && !m.opts.hasTarget() && g.isQuorumSource() && r.Found <= maxFullScanDepth {
 		m.opts.Limit = 0
 	}

@@ -121,6 +121,9 @@ func (g *guard) confirmEmpty(ctx context.Context, m *mover, f vhostInfo, isMigra
 			m.limitTracker = &deliveryLimitTracker{limit: deliveryCount(d), canCopy: true} // assume the worst
 		}
 		m.keepUnread(d)
+		if g.isHold { // receiveRequeued may read on
+			err = cmp.Or(err, g.chooseReading(s))
+		}
 		return cmp.Or(err, s.wrongCountError())
 	case amqp.ReplyCode(err) != 0: // a stream has no basic.get, and a count needs no read permission
 		return nil

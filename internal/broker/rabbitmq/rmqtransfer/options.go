@@ -34,6 +34,9 @@ type Options struct {
 	Dial   Dial
 	Source string
 
+	// Reading must suit the source. A [Queue] chooses it by itself.
+	Reading Reading
+
 	// Exchange and RoutingKey are the target. With the empty exchange, the routing key is a queue's name.
 	Exchange, RoutingKey string
 

@@ -32,6 +32,9 @@ func (m *mover) scan(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := m.source.poll(); err != nil {
+			return err
+		}
 		deliveries, wait := m.source.deliveries, idleWait
 		if pause := time.Until(m.nextPublishAt); m.inFlight >= m.opts.Prefetch || !hasCapacity {
 			deliveries = nil

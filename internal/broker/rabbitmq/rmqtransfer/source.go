@@ -49,6 +49,10 @@ type source struct {
 	closes  <-chan *amqp091.Error
 	cancels <-chan string
 
+	// With [Poll], a consumer is only imitated, and polled is the sending end of deliveries.
+	reading Reading
+	polled  chan *amqp091.Delivery
+
 	// deliveries belongs to the current consumer. It is nil if there is no consumer.
 	deliveries    <-chan *amqp091.Delivery
 	runID         string
@@ -77,8 +81,10 @@ func openSource(ctx context.Context, o Options) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{queue: o.Source, conn: conn, runID: "transfer-" + rand.Text()}
-	if o.Follow {
+	s := &source{queue: o.Source, conn: conn, reading: o.Reading, runID: "transfer-" + rand.Text()}
+	if o.Reading == FromStart {
+		s.args = amqp091.Table{rmqtopology.ArgStreamOffset: "first"}
+	} else if o.Follow {
 		s.args = amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MaxInt32), rmqtopology.ArgReleases: true}
 	}
 	err = s.withTimeout(func() error {
@@ -162,6 +168,12 @@ func (s *source) consume(prefetch int) error {
 	s.earlierCount, s.earlierLastTag = s.earlierCount+s.receivedCount, s.lastTag
 	s.prefetch, s.receivedCount, s.ackedCount, s.heldCount = prefetch, 0, 0, 0
 	s.isDraining, s.isCancelled = false, false
+	if s.reading == Poll {
+		s.polled = make(chan *amqp091.Delivery, 1)
+		s.deliveries = s.polled
+		return nil
+	}
+
 	err := s.withTimeout(func() error {
 		if err := s.ch.Qos(prefetch, 0, false); err != nil {
 			return err
@@ -216,6 +228,11 @@ func (s *source) receivedAll() bool { return s.receivedCount >= s.prefetch+s.ack
 // cancel cancels the consumer. deliveries is closed after its remaining messages have been received.
 func (s *source) cancel() error {
 	s.isDraining, s.isCancelled = true, true
+	if s.reading == Poll {
+		close(s.polled)
+		return nil
+	}
+
 	if err := s.withTimeout(func() error { return s.ch.Cancel(s.consumerTag(), false) }); err != nil {
 		return fmt.Errorf("cancelling the consumer of queue %q: %w", s.queue, err)
 	}
