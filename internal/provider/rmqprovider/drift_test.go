@@ -211,10 +211,7 @@ func TestExchangeOfAnotherKindIsShown(t *testing.T) {
 	c.Apply()
 	b.request("DELETE", "exchanges/%s/orders-retry", nil)
 	b.request("PUT", "exchanges/%s/orders-retry", map[string]any{"type": "fanout", "durable": true})
-	tftest.Expect(t, c.Plan(), `~ exchanges = [ - "orders-retry (fanout)", + "orders-retry", ]`)
-	tftest.Expect(t, c.ApplyFails(), `exists as orders-retry (fanout), but the topology needs a durable direct exchange`, "Delete it if nothing else uses it")
-	b.request("DELETE", "exchanges/%s/orders-retry", nil)
-	c.Apply()
+	tftest.Expect(t, c.Apply(), `~ exchanges = [ - "orders-retry (fanout)", + "orders-retry", ]`)
 	tftest.Expect(t, c.Plan(), "No changes")
 }
 

@@ -196,6 +196,9 @@ func (r *topicResource) bindFailureQueues(
 	_, routes, _ := failureRoutes(manifest)
 	ownRoutes := rmqplan.IntersectBindings(allRoutes, routes)
 	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)
+	if err := r.Runtime.RepairExchanges(ctx, *c); err != nil {
+		return nil, err
+	}
 	return ownRoutes, r.Runtime.RepairRoutes(ctx, c.VHost, withRoutes(rmqtopology.Objects{}, missingRoutes))
 }
 

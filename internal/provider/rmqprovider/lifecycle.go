@@ -103,6 +103,7 @@ func (l *lifecycle) planResource(
 	p.ExistsAdvice = tfutil.ExistsCause + "\n" + tfutil.AddressChangeAdvice
 	if state != nil {
 		p.StateArguments = state.queueArguments(ctx)
+		p.StateExchanges = tfutil.StringsOf(ctx, state.part().Exchanges)
 	}
 	var mergeErr error
 	p.Objects, mergeErr = withPolicies(ctx, l.Runtime, m, p.Acknowledged, p.Objects, diags)
@@ -195,8 +196,8 @@ func newChange(
 	mayDiscard := acceptsLoss && plan.onChange() == ""
 	c := rmqplan.Change{
 		VHost: m.VHost.ValueString(), Before: before, After: after, LiveArguments: state.queueArguments(ctx),
-		LivePolicies: state.queuePolicies(ctx),
-		Unfinished:   state.changes().Migrating.ValueBool(), KeepsBacklog: keepsBacklog, MayDiscard: mayDiscard,
+		LivePolicies: state.queuePolicies(ctx), LiveExchanges: tfutil.StringsOf(ctx, state.part().Exchanges),
+		Unfinished: state.changes().Migrating.ValueBool(), KeepsBacklog: keepsBacklog, MayDiscard: mayDiscard,
 		Options: rmqplan.Options{
 			Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), MergePolicy: m.MergePolicy.ValueBool(),
 			Discard: acceptsLoss && !keepsBacklog, AllowOverflow: acceptsLoss,

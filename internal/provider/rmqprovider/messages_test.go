@@ -89,9 +89,8 @@ func TestQueueWhoseMessagesWaitToBeDeadLetteredIsNotDestroyed(t *testing.T) {
 	c.Configure(b.provider + pair(replaceIt+"delivery_limit = 60"))
 	c.refuses(nil, `Error: Queue "orders" holds messages`, waiting, "this plan recreates or renames it")
 	c.Configure(b.provider + pair("delivery_limit = 60\nallow_default_exchange_loss = true"))
-	c.refuses(nil, `Queue "orders" holds 1 message`, "its dead-letter route reaches no queue")
-	c.Apply("-target=redeliver_rabbitmq_dead_letter_queue.orders")
-	c.Plan()
+	c.Apply()
+	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 1)
 }
 
 // TestPlanSaysWhatItCouldNotCount: counts that a broker does not have, and a list of them that fails.

@@ -62,8 +62,16 @@ func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s rmqplan
 		route, hasRoute := routes.RouteOf(settings)
 		return hasRoute && !routing.DeadLetters(s.From, route).IsEmpty()
 	}
-	if reachesQueue(routing.Settings(s.Queue(), "")) || !reachesQueue(settings(s.From)) {
+	if reachesQueue(routing.Settings(s.Queue(), "")) {
 		return Wait{}, nil
+	}
+
+	// If the old route is broken too, only retries that are stuck on it need the new route.
+	if !reachesQueue(settings(s.From)) {
+		depth, err := j.client.LatestDepth(ctx, j.vhost, s.From)
+		if err != nil || depth.Waiting() == 0 || s.Options.Discard {
+			return Wait{}, err
+		}
 	}
 	return Wait{Blocked: true, Reason: "its new dead-letter route reaches no queue, so retries would be lost"}, nil
 }

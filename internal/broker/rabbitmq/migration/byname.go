@@ -56,8 +56,12 @@ func (d *drain) checkByName() error {
 	if n == 0 || !d.guardsByName() {
 		return nil
 	}
+	return lateByNameError(d.queue, n)
+}
+
+func lateByNameError(queue string, n int64) error {
 	return &ByNameError{
-		Queue: d.queue, Senders: fmt.Sprintf("%d arrived after its bindings were diverted", n),
+		Queue: queue, Senders: fmt.Sprintf("%d arrived after its bindings were diverted", n),
 		Fix: "Publish through an exchange, or stop those publishers during the apply",
 	}
 }

@@ -80,7 +80,15 @@ func Check(ctx context.Context, o Options, live rmqadmin.LiveQueue) error {
 	}
 	// Repeat a failed check against the broker, because the cached view may be stale.
 	m.reader = liveReader{o.Client}
-	return check(ctx, live)
+	return withAutoDeleteAdvice(check(ctx, live), live)
+}
+
+// withAutoDeleteAdvice completes a refusal that advises to stop a queue's consumers.
+func withAutoDeleteAdvice(err error, live rmqadmin.LiveQueue) error {
+	if !live.AutoDelete || !NeedsIdle(err) {
+		return err
+	}
+	return fmt.Errorf("%w. Queue %q is auto-delete, so let it drain before its last consumer stops", err, live.Name)
 }
 
 // CheckPermissions returns an error unless the user may declare the migration's objects and move the queue's bindings.
@@ -137,7 +145,8 @@ func (m *run) checkStart(ctx context.Context, live rmqadmin.LiveQueue) error {
 // check returns a [refusal] if the migration could lose, reorder or misroute messages.
 func (m *run) check(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if live.Exclusive {
-		return refusef("queue %q is exclusive: it is deleted when its connection closes", live.Name)
+		return refusef("queue %q is exclusive: it is deleted when its connection closes, and no other client can read "+
+			"it. Let the client that declared it take its messages, stop that client, and apply again", live.Name)
 	}
 	if m.Discard {
 		return nil
@@ -149,6 +158,9 @@ func (m *run) check(ctx context.Context, live rmqadmin.LiveQueue) error {
 		return err
 	}
 	if err := m.checkIdle(ctx, live); err != nil {
+		return err
+	}
+	if err := m.checkReadable(ctx, live); err != nil {
 		return err
 	}
 	return m.checkSources(ctx)
@@ -175,12 +187,28 @@ func (m *run) checkIdle(ctx context.Context, live rmqadmin.LiveQueue) error {
 		usage, reason, fix)}}
 }
 
+// checkReadable refuses a queue that would deliver no message to the migration.
+func (m *run) checkReadable(ctx context.Context, live rmqadmin.LiveQueue) error {
+	if live.Type == rmqtopology.Stream && m.broker == nil && !m.ReadOnly {
+		return refusef("queue %q is a stream, and %w", live.Name, ErrNoAMQP)
+	}
+	if live.Arguments[rmqtopology.ArgSingleActiveConsumer] != true {
+		return nil
+	}
+
+	usage, err := m.describeUsage(ctx, live.Name, false)
+	if usage == "" || err != nil {
+		return err
+	}
+	return refusal{busyError{fmt.Errorf("%s, and only its single active consumer can read it. Stop its consumers", usage)}}
+}
+
 // idleRequirement returns why a queue must be idle, or "". The result fix describes an alternative to draining the
 // queue, for the end of the error message.
 func (m *run) idleRequirement(ctx context.Context, live rmqadmin.LiveQueue) (reason, fix string, err error) {
 	singleActiveArg := rmqtopology.ArgSingleActiveConsumer
 	switch {
-	case m.Ordered, live.Arguments[singleActiveArg] == true, m.Queue.Arguments[singleActiveArg] == true:
+	case m.Ordered, m.Queue.Arguments[singleActiveArg] == true:
 		return "a migration would break its message order", "", nil
 	// Without AMQP no message can be moved. A renamed hold queue is exempt, because its messages leave by expiring.
 	case m.broker == nil && !m.ReadOnly && (m.From == "" || m.Queue.Role != topology.RoleHold):

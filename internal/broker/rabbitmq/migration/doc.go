@@ -14,6 +14,11 @@
 //	byname.go            noticing publishers that use the queue's name
 //	demand.go            whether the messages fit under policies
 //	pin.go               keeping hold queues from expiring into a missing queue
+//	autodelete.go        reading a queue that its last consumer deletes
+//	stream.go            copying a stream
+//	stuck.go             finding dead letters that wait for a route
+//	catch.go             giving them a route
+//	exchange.go          recreating an exchange under the queues that dead-letter to it
 //	capacity.go          length limits
 //	disk.go              disk space
 //	connections.go       the vhost's connection limit
@@ -69,7 +74,8 @@
 //
 // A message that is published through an exchange is neither lost nor duplicated, wherever a run is killed. A kill or a
 // lost connection can duplicate up to [rmqtransfer.DefaultPrefetch] messages that were being moved. A client that
-// rebinds the queue during a run causes duplicates until the run sees the binding.
+// rebinds the queue during a run causes duplicates until the run sees the binding. A stream is copied, so an
+// interruption duplicates all that was copied.
 //
 // Messages keep their order if there are no publishers or consumers. A message published while the switch changes can
 // overtake the last moved ones. After a rollback, moved messages return behind the others.

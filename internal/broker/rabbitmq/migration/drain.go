@@ -46,11 +46,17 @@ type drain struct {
 	// hasUnacked is true if the queue's last reported depth included unacked messages.
 	hasUnacked atomic.Bool
 	stall      stallDetector
+	// nextReleaseAt is when waiting dead letters count as stuck. It is zero while none wait.
+	nextReleaseAt time.Time
 }
 
 // drainAndDelete moves a queue's remaining messages, waits for unacked ones, and deletes the queue.
 func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() error) error {
 	d := &drain{run: m, queue: queue, detach: detach}
+	if m.isOldStream(queue) && !m.Discard {
+		return d.copyAndDeleteStream(ctx)
+	}
+
 	err := d.retryUntilDeleted(ctx)
 	if d.stopForwarding != nil {
 		d.stopForwarding(err == nil)
@@ -177,24 +183,34 @@ func (d *drain) reportWaiting(depth rmqadmin.Depth) {
 	d.reportProgress(Progress{Left: int(depth.Total), Waiting: d.backlogText})
 }
 
-// startForwarding moves the old queue's messages as soon as they are ready, and asks consumers to requeue messages that
-// wait for a retry. Otherwise a consumer that keeps a message unacked between retries would get its message back until
-// its last retry.
-func (d *drain) startForwarding(ctx context.Context) {
-	if d.stopForwarding != nil || !d.hasClients() {
-		return
-	}
-	ctx, cancel := context.WithCancel(ctx)
+// followOptions returns the options of a move that lasts until its context ends, and counts in d.forwardedCount.
+func (d *drain) followOptions() rmqtransfer.Options {
 	o := d.transferOptions(d.queue)
-	o.Follow, o.Prefetch = true, forwardPrefetch
+	o.Follow = true
+
 	edit := o.Edit
 	o.Edit = func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
 		d.forwardedCount.Add(1)
 		edit(original, publishing)
 	}
+
 	if d.queue != d.Queue.Name && d.mustWaitForCapacity(d.capacity) {
-		o.Target, o.Capacity = d.Queue.Name, d.capacity.Messages
+		o.Target = d.Queue.Name
+		o.Capacity = d.capacity.Messages
 	}
+	return o
+}
+
+// startForwarding moves the old queue's messages as soon as they are ready, and asks consumers to requeue messages that
+// wait for a retry. Otherwise a consumer that keeps a message unacked between retries would get its message back until
+// its last retry.
+func (d *drain) startForwarding(ctx context.Context) {
+	if d.stopForwarding != nil || !d.hasClients() || !d.maySubscribe(d.queue) {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	o := d.followOptions()
+	o.Prefetch = forwardPrefetch
 	var report transfer.Report
 	var wg sync.WaitGroup
 	wg.Go(func() { d.signalRequeue(ctx) })

@@ -58,6 +58,11 @@ type Options struct {
 	// ReadOnly makes [Check] skip the checks that depend on the user's access, because another user applies the change.
 	ReadOnly bool
 
+	// RouteIsPlanned tells [Check] that the plan's earlier steps complete the queue's dead-letter route.
+	RouteIsPlanned bool
+	// LockCatchQueue, if set, keeps concurrent runs from using the same catch queue at once.
+	LockCatchQueue func(queue string) (unlock func())
+
 	// Policies, if set, writes the queue's own policy once the new queue exists, and before messages return.
 	Policies *ownpolicy.Writer
 	// Progress, if set, is called a few times a second. The run waits for it.
@@ -102,6 +107,10 @@ type Report struct {
 	Unconfirmed int
 	// ByName counts the messages that arrived by name just before the delete. Later ones may be lost.
 	ByName int
+	// Released counts the stuck dead letters that were sent on. CatchQueues names the catch queues that stay, because
+	// they have other messages.
+	Released    int
+	CatchQueues []string
 	// HasLeftover is true if the temporary queue is empty and unbound, but stays because one of its members is away.
 	HasLeftover bool
 	// HasAMQP10 is true if a moved message is known to come from AMQP 1.0.
@@ -150,6 +159,11 @@ type run struct {
 	hasLock bool
 	// hasCreatedQueue is true if this run declared the new queue.
 	hasCreatedQueue bool
+	// The field old is the queue that is being emptied. hasKeeper is true if the run keeps it from deleting itself.
+	old       rmqadmin.LiveQueue
+	hasKeeper bool
+	// catchQueue names the catch queue that this run has declared, if any.
+	catchQueue string
 	// capacity has the length limits of Queue.
 	capacity rmqtopology.Capacity
 	// lateBindings are the bindings that another client added just before the old queue was deleted.
@@ -169,6 +183,9 @@ type run struct {
 func newRun(o Options, r reader) *run {
 	if o.Discard {
 		o.AllowOverflow, o.AllowDefaultExchangeLoss = true, true
+	}
+	if o.LockCatchQueue == nil {
+		o.LockCatchQueue = func(string) func() { return func() {} }
 	}
 	m := &run{Options: o, names: o.Queue.Migrating(), reader: r, unpin: func() {}}
 	if o.From != "" {
@@ -224,7 +241,7 @@ func (m *run) finishOtherRun(ctx context.Context) error {
 	o := Options{
 		Client: m.Client, VHost: m.VHost, Queue: rmqtopology.Queue{Name: m.oldName()}, ResumeOnly: true,
 		SwitchFirst:   m.SwitchFirst,
-		AllowOverflow: m.AllowOverflow, Progress: m.Progress,
+		AllowOverflow: m.AllowOverflow, Progress: m.Progress, LockCatchQueue: m.LockCatchQueue,
 	}
 	if s.successor != "" {
 		o.From, o.Queue.Name, o.KeepOld = m.oldName(), s.successor, true

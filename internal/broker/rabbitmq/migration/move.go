@@ -55,7 +55,7 @@ func (m *run) moveMost(ctx context.Context, queue string, watch watchFunc) error
 
 // move moves the messages that are ready in a queue, as the target's capacity allows.
 func (m *run) move(ctx context.Context, queue string, watch watchFunc) (transfer.Report, error) {
-	if m.broker == nil || m.Discard && queue == m.oldName() {
+	if m.broker == nil || m.Discard && queue == m.oldName() || m.isOldStream(queue) {
 		return transfer.Report{}, nil
 	}
 	r, isFull, err := m.moveBatch(ctx, queue, watch)
@@ -79,6 +79,9 @@ func (m *run) moveBatch(
 ) (_ transfer.Report, isFull bool, err error) {
 	for tries := 1; ; tries++ {
 		o := m.transferOptions(queue)
+		if queue == m.oldName() && m.old.AutoDelete {
+			o.Reading = rmqtransfer.Poll
+		}
 		freeSlots, err := m.awaitMessageCapacity(ctx, queue)
 		if err == nil {
 			o.Bytes, err = m.awaitByteCapacity(ctx, queue)
@@ -160,18 +163,28 @@ func (m *run) addToReport(r transfer.Report) {
 }
 
 // preserveMetadata makes a republished message match its original, including its dead-letter history and its TTL. CC
-// headers route it nowhere else, because the branch is a fanout. The delivery count is dropped, because only the broker
-// can set it. The user id becomes a header, because a publisher can set only its own id.
+// headers route it nowhere else, because the branch is a fanout.
 func (m *run) preserveMetadata(original *amqp091.Delivery, publishing *amqp091.Publishing) {
-	headers := amqp091.Table{}
-	maps.Copy(headers, original.Headers)
-	delete(headers, topology.HeaderDeliveryCount)
-	delete(headers, topology.HeaderAcquiredCount)
-	if original.UserId != "" {
-		headers[topology.HeaderOriginalUserID] = original.UserId
+	headers := movedHeaders(original)
+	if m.old.Type == rmqtopology.Stream {
+		delete(headers, rmqtopology.ArgStreamOffset)
 	}
 	if _, ok := (topology.Headers{}).RecordedRoute(headers); !ok && m.Queue.Role == topology.RoleWork {
 		topology.Route{Exchange: original.Exchange, RoutingKey: original.RoutingKey}.Record(headers)
 	}
 	publishing.Headers, publishing.Expiration = headers, original.Expiration
+}
+
+// movedHeaders returns the headers of a message's copy. The delivery count is dropped, because only the broker can set
+// it. The user id becomes a header, because a publisher can set only its own id.
+func movedHeaders(original *amqp091.Delivery) amqp091.Table {
+	headers := amqp091.Table{}
+	maps.Copy(headers, original.Headers)
+	delete(headers, topology.HeaderDeliveryCount)
+	delete(headers, topology.HeaderAcquiredCount)
+
+	if original.UserId != "" {
+		headers[topology.HeaderOriginalUserID] = original.UserId
+	}
+	return headers
 }

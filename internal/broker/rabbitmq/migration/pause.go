@@ -118,6 +118,9 @@ func (d *drain) checkWait(ctx context.Context) error {
 	if depth.Unacknowledged > 0 {
 		d.reportWaiting(depth)
 	}
+	if err := d.releaseStuck(ctx, depth); err != nil {
+		return err
+	}
 	requeuedCount := d.forwardedCount.Load()
 	isStalled := d.stall.observe(depth.Total, requeuedCount, time.Now()) >= d.stallTimeout
 	// Keep waiting if the queue is empty, or in a rename, in which new messages already reach the new queue and its
@@ -140,7 +143,7 @@ func (d *drain) checkWait(ctx context.Context) error {
 		return nil
 	}
 	live, err := d.Client.Queue(ctx, d.VHost, d.queue)
-	delayedByBroker := depth.Total > depth.Ready+depth.Unacknowledged
+	delayedByBroker := depth.Waiting() > 0
 	if err == nil && (delayedByBroker || d.hasSignalEnded.Load() || !AllConsumersRequeue(live)) {
 		err = &stalledError{depth, divertedCount}
 	}
@@ -152,6 +155,11 @@ func (d *drain) checkWait(ctx context.Context) error {
 func AllConsumersRequeue(live rmqadmin.LiveQueue) bool {
 	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.RequeuesForMigration }
 	return live.ConsumerDetails != nil && !slices.ContainsFunc(live.ConsumerDetails, keepsMessages)
+}
+
+// idleConsumerArguments are for a consumer that gets a message only if no other consumer can take it.
+func idleConsumerArguments() amqp091.Table {
+	return amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MinInt32), rmqtopology.ArgReleases: true}
 }
 
 // signalRequeue asks a queue's consumers to requeue their waiting messages, until ctx ends. The signal is a consumer
@@ -166,7 +174,7 @@ func (d *drain) signalRequeue(ctx context.Context) {
 	closeConn := sync.OnceFunc(func() { _ = conn.Close(context.WithoutCancel(ctx)) })
 	defer closeConn()
 	context.AfterFunc(ctx, closeConn)
-	args := amqp091.Table{rmqtopology.ArgConsumerPriority: int32(math.MinInt32), rmqtopology.ArgReleases: true}
+	args := idleConsumerArguments()
 	for step := 0; err == nil && sleep.For(ctx, rmqtopology.PulseStep) == nil; step++ {
 		if !d.hasUnacked.Load() {
 			continue

@@ -20,10 +20,26 @@ import (
 func (m *run) pinSources(ctx context.Context) error {
 	m.unpin()
 	sources, err := m.Client.DeadLetteringByName(ctx, m.VHost, m.Queue.Name)
-	sources = slices.DeleteFunc(sources, func(s rmqadmin.NameSource) bool { return !s.Expires })
-	if err != nil || len(sources) == 0 || m.broker == nil {
+	if err != nil {
 		return err
 	}
+	return m.pinAll(ctx, sources)
+}
+
+// maxPinned is the largest prefetch, and so the most messages that can be pinned in a queue.
+const maxPinned = math.MaxUint16
+
+// canPin is false for an auto-delete queue, which the end of the subscription would delete.
+func (m *run) canPin(s rmqadmin.NameSource) bool {
+	return m.broker != nil && s.Expires && !s.AutoDelete
+}
+
+func (m *run) pinAll(ctx context.Context, sources []rmqadmin.NameSource) error {
+	sources = slices.DeleteFunc(sources, func(s rmqadmin.NameSource) bool { return !m.canPin(s) })
+	if len(sources) == 0 {
+		return nil
+	}
+
 	conn, err := m.broker.Dial(ctx, " (migration of "+m.Queue.Name+", hold queues)")
 	if err != nil {
 		return err
@@ -51,7 +67,7 @@ func (m *run) pinSources(ctx context.Context) error {
 func pin(conn *amqp.Conn, queue string) (release func()) {
 	ch, err := conn.Channel()
 	if err == nil {
-		err = ch.Qos(math.MaxUint16, 0, false)
+		err = ch.Qos(maxPinned, 0, false)
 	}
 	var deliveries *amqp.Subscription
 	if err == nil {

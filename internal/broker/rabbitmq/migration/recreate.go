@@ -82,7 +82,7 @@ func (m *run) recreate(ctx context.Context) error {
 // it. Nothing was routed to it yet. The queue being migrated is never deleted this way: it can get messages by name,
 // and if it has no leader it may be recovering.
 func (m *run) dropHalfDeclared(ctx context.Context, s *state) error {
-	if !s.hasTemp || s.isMovingBack() || s.branchToTemp || s.queue == nil || differs(m.oldQueue(s.oldArgs), *s.queue) {
+	if !s.hasTemp || s.isMovingBack() || s.branchToTemp || s.queue == nil || !m.hasOldArguments(*s.queue, s.oldArgs) {
 		return nil
 	}
 	deleted, err := m.Client.DeleteHalfDeclared(ctx, m.VHost, m.names.TempQueue.Name)
@@ -240,6 +240,12 @@ func (m *run) replace(ctx context.Context, s state) (cause, err error) {
 // moveOut routes new messages to the temporary queue, empties the queue and deletes it. It uses at most half of the
 // remaining time, which leaves the rest for a rollback.
 func (m *run) moveOut(ctx context.Context, s state) error {
+	endReading, err := m.beginReading(ctx)
+	if err != nil {
+		return err
+	}
+	defer endReading()
+
 	temp := m.names.TempQueue
 	if err := m.declareBranch(ctx); err != nil {
 		return err
@@ -300,6 +306,10 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 
 // prepareReturn makes sure that the queue exists and has its policy.
 func (m *run) prepareReturn(ctx context.Context, s state) error {
+	if err := m.deleteReleasePolicy(ctx); err != nil {
+		return err
+	}
+
 	q := m.targetQueue(s.oldArgs)
 	if s.queue != nil {
 		q = m.oldQueue(argumentsOf(*s.queue))
@@ -348,13 +358,18 @@ func (m *run) rollbackError(ctx context.Context, oldArgs topology.Arguments, cau
 		// The queue has the new arguments after all: the delete succeeded, and only its response was lost.
 		return nil
 	}
-	undone.Other = differs(m.oldQueue(oldArgs), live)
+	undone.Other = !m.hasOldArguments(live, oldArgs)
 	return undone
 }
 
 // isWanted reports whether the live queue can stay.
 func (m *run) isWanted(live rmqadmin.LiveQueue) bool {
 	return m.ResumeOnly || !differs(m.Queue, live, m.Ignore...)
+}
+
+// hasOldArguments ignores the queue's properties, which the switch does not record.
+func (m *run) hasOldArguments(live rmqadmin.LiveQueue, oldArgs topology.Arguments) bool {
+	return !differs(m.oldQueue(oldArgs), live, rmqtopology.KeyAutoDelete, rmqtopology.KeyDurable)
 }
 
 func differs(want rmqtopology.Queue, live rmqadmin.LiveQueue, ignore ...string) bool {

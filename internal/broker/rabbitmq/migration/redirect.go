@@ -68,6 +68,12 @@ func (m *run) nothingToRedirect(ctx context.Context, s state) (bool, error) {
 
 // forward switches the routes to the successor, and moves the messages.
 func (m *run) forward(ctx context.Context) error {
+	endReading, err := m.beginReading(ctx)
+	if err != nil {
+		return err
+	}
+	defer endReading()
+
 	if err := m.declareBranch(ctx); err != nil {
 		return err
 	}
@@ -87,13 +93,13 @@ func (m *run) forward(ctx context.Context) error {
 		_, err := m.move(ctx, m.From, nil)
 		return err
 	}
-	err := m.drainAndDelete(ctx, m.From, func() error {
+	err = m.drainAndDelete(ctx, m.From, func() error {
 		if err := m.detach(ctx, m.From); err != nil {
 			return err
 		}
 		return m.drainReturning(ctx, false)
 	})
-	return errors.Join(err, m.restoreLateBindings(ctx))
+	return errors.Join(err, m.restoreLateBindings(ctx), m.deleteReleasePolicy(ctx))
 }
 
 // deleteReturningQueues deletes the hold queues (Options.Returning) that dead-letter to the old queue and so

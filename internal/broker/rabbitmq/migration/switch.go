@@ -181,6 +181,9 @@ func (m *run) restoreTo(ctx context.Context, queue string) error {
 			return err
 		}
 	}
+	if err := m.emptyCatchQueues(ctx, queue); err != nil {
+		return err
+	}
 	if err := m.Client.DeleteExchange(ctx, m.VHost, m.names.Branch); err != nil {
 		return err
 	}

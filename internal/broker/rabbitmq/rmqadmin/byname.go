@@ -16,6 +16,16 @@ type NameSource struct {
 	AtLeastOnce bool
 	// Expires is true if it has a message TTL.
 	Expires bool
+	// AutoDelete is true if it is deleted when its last consumer leaves.
+	AutoDelete bool
+}
+
+// AsSource describes how a queue dead-letters under a vhost's policies.
+func (q LiveQueue) AsSource(policies []rmqtopology.Policy) NameSource {
+	_, expires := effectiveSettings(q, policies)[rmqtopology.ArgMessageTTL]
+	return NameSource{
+		Queue: q.Name, AtLeastOnce: deadLettersAtLeastOnce(q, policies), Expires: expires, AutoDelete: q.AutoDelete,
+	}
 }
 
 // DeadLetteringByName returns the queues that dead-letter to a queue by its name, sorted. RabbitMQ does not report
@@ -53,8 +63,7 @@ func deadLetteringByName(ctx context.Context, src reader, vhost, queue string) (
 			}
 		}
 		if reachesQueue {
-			_, expires := effectiveSettings(q, policies)[rmqtopology.ArgMessageTTL]
-			out = append(out, NameSource{Queue: q.Name, AtLeastOnce: deadLettersAtLeastOnce(q, policies), Expires: expires})
+			out = append(out, q.AsSource(policies))
 		}
 	}
 	slices.SortFunc(out, func(a, b NameSource) int { return strings.Compare(a.Queue, b.Queue) })

@@ -20,6 +20,9 @@ type Depth struct {
 	Known bool
 }
 
+// Waiting counts the messages that wait to be dead-lettered or redelivered. No client can read them.
+func (d Depth) Waiting() int64 { return max(0, d.Total-d.Ready-d.Unacknowledged) }
+
 // count is a queue's [Depth], with the facts that say how far it can be trusted. Each function that returns one says
 // what it asks the broker.
 type count struct {

@@ -55,7 +55,7 @@ func (v *View) Backlog(ctx context.Context, vhost string, queues []string) ([]De
 		mayDrain := false
 		for _, n := range list.of(queues...) {
 			d, name := n.Depth, n.Queue
-			hasStuckDeadLetters := d.Total > d.Ready+d.Unacknowledged && !v.DelaysRetries(ctx, vhost, name)
+			hasStuckDeadLetters := d.Waiting() > 0 && !v.DelaysRetries(ctx, vhost, name)
 			amqpCount, hasAMQPCount := amqpCounts[name]
 			if hasAMQPCount {
 				d.Total -= d.Ready

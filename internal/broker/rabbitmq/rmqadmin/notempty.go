@@ -41,7 +41,7 @@ func (d Depth) String() string {
 	}
 	text := fmt.Sprintf("%s holds %d %s (%d ready, %d unacknowledged", describeQueue(d.Queue), d.Total,
 		plural.Of(int(d.Total), "message", "messages"), d.Ready, d.Unacknowledged)
-	if waitingCount := d.Total - d.Ready - d.Unacknowledged; waitingCount > 0 {
+	if waitingCount := d.Waiting(); waitingCount > 0 {
 		text += fmt.Sprintf(", %d waiting to be dead-lettered or redelivered", waitingCount)
 	}
 	return text + ")"

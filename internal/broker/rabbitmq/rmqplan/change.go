@@ -3,6 +3,7 @@ package rmqplan
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -20,7 +21,9 @@ type Change struct {
 	LiveArguments map[string]map[string]string
 	// LivePolicies holds their own policies, as the plan saw them.
 	LivePolicies map[string]map[string]string
-	Options      Options
+	// LiveExchanges has the state's exchanges, in the form that [CheckExchange] takes.
+	LiveExchanges []string
+	Options       Options
 	// Unfinished is true if an earlier change was interrupted.
 	Unfinished bool
 	// KeepsBacklog is true if a queue may be recreated or renamed while it has a backlog, which is then moved.
@@ -123,6 +126,17 @@ func (c Change) InheritedBindings() []rmqtopology.Binding {
 // RemovedBindings returns the bindings that the resource no longer has.
 func (c Change) RemovedBindings() []rmqtopology.Binding {
 	return SubtractBindings(c.InheritedBindings(), c.After.Bindings)
+}
+
+// DriftedExchanges returns the exchanges that the resource keeps, and for which the state notes a difference.
+func (c Change) DriftedExchanges() []rmqtopology.Exchange {
+	return slices.DeleteFunc(slices.Clone(c.After.Exchanges), func(e rmqtopology.Exchange) bool {
+		return !hasDrifted(e, c.LiveExchanges)
+	})
+}
+
+func hasDrifted(e rmqtopology.Exchange, stateExchanges []string) bool {
+	return slices.ContainsFunc(stateExchanges, func(live string) bool { return strings.HasPrefix(live, e.Name+" (") })
 }
 
 // OldExchanges returns the convention's exchanges that the resource no longer needs.

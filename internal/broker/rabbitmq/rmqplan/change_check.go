@@ -48,6 +48,9 @@ func (c Change) Explain(s Step, consumers Consumers) Findings {
 	switch {
 	case s.Options.Discard:
 		messagesNote = "delete_non_empty is true, so its stored messages are deleted."
+	case c.KeepsBacklog && ParseStateArguments(s.From, c.LiveArguments[s.From]).Type == rmqtopology.Stream:
+		messagesNote = "All messages of the stream are copied, including those that consumers have read. An " +
+			"interrupted apply duplicates them."
 	case s.Role == topology.RoleHold:
 		messagesNote = "Its stored messages are moved, and wait the new queue's full delay."
 	case !c.KeepsBacklog:

@@ -2,6 +2,8 @@ package rmqplan
 
 import (
 	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // In this file, users has a line for each user of the exchange, and is "" if there is none.
@@ -17,6 +19,24 @@ func DescribeRecreateRefusal(vhost, name, users string) string {
 func CheckExchangeRecreate(vhost, name, users, advice string) Findings {
 	return newRefusal(fmt.Sprintf("Exchange %q cannot be changed while it is used", name),
 		DescribeRecreateRefusal(vhost, name, users)+"."+advice).when(users != "")
+}
+
+// CheckExchangeRepair announces that apply recreates a convention's exchange, or refuses that because of an obstacle.
+// The parameter live is the exchange as the state stores it.
+func CheckExchangeRepair(vhost string, e rmqtopology.Exchange, live string, obstacle error) Finding {
+	problem := fmt.Sprintf("In vhost %q the exchange is %s, but the topology needs a durable %s exchange.",
+		vhost, live, e.Type)
+	if obstacle != nil {
+		return newRefusal(fmt.Sprintf("Exchange %q cannot be changed while it is used", e.Name),
+			problem+" To accept the loss instead, delete the exchange by hand. Apply then creates it with the bindings "+
+				"of this configuration.").because(obstacle)
+	}
+
+	return newWarning(fmt.Sprintf("Exchange %q will be recreated", e.Name),
+		problem+" Apply recreates it with all its bindings, and stored messages stay. For a moment it routes nothing: "+
+			"the Go library and the sidecar publish again, but other clients must use confirms and the mandatory flag. "+
+			"A message that RabbitMQ dead-letters in that moment arrives up to three minutes late.",
+	).once("recreated exchange " + vhost + "/" + e.Name)
 }
 
 // CheckExchangeRename refuses a rename that has an obstacle, unless the plan runs as a user that may only read.

@@ -75,7 +75,7 @@ type Needs struct {
 	// Routes is true if [Resource.CheckCycles] may find something.
 	Routes bool
 	Trial  *Trial
-	// Exchanges are needed only for new queues. For existing queues, a wrong exchange is drift.
+	// Exchanges are those that the state lacks. A wrong exchange in the state is drift, which apply repairs.
 	Exchanges     []rmqtopology.Exchange
 	HoldConsumers []string
 	// ManagedPolicies names the policies whose effects are intended if a resource manages them.
@@ -91,8 +91,10 @@ func (r Resource) Needs(f Facts) Needs {
 		Trial: r.trial(), Routes: len(r.cycleStarts(f)) > 0, QueueLimit: len(created)+temporary > 0,
 		DeadLetterType: r.libraryDeadLetterQueue(), VHost: len(f.Policies.Value) > 0 || r.untypedQueue() != "",
 	}
-	if !r.IsReplacementCreate && slices.ContainsFunc(r.Objects.Queues, r.isNew) {
-		n.Exchanges = r.Objects.Exchanges
+	if !r.IsReplacementCreate {
+		n.Exchanges = slices.DeleteFunc(slices.Clone(r.Objects.Exchanges), func(e rmqtopology.Exchange) bool {
+			return slices.Contains(r.StateExchanges, e.Name) || hasDrifted(e, r.StateExchanges)
+		})
 	}
 	for _, q := range r.Objects.Queues {
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] != nil || q.Arguments[rmqtopology.ArgQuorumTargetSize] != nil {

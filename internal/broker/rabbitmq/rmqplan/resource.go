@@ -29,6 +29,8 @@ type Resource struct {
 	// Merge is the value of merge_policy: the policy that the provider creates for each queue also gets the keys of
 	// another policy that matches the queue.
 	Merge bool
+	// StateExchanges has the state's exchanges, in the form that [CheckExchange] takes.
+	StateExchanges []string
 	// ImportBlock is the code that imports the resource. ExistsAdvice says why its queues may exist already.
 	ImportBlock, ExistsAdvice string
 }
@@ -124,7 +126,7 @@ func (r Resource) checkExisting(f Facts) Findings {
 	}
 }
 
-// checkExchanges refuses new queues whose exchanges exist with another type or other properties.
+// checkExchanges refuses to start using an exchange that exists with another type or other properties.
 func (r Resource) checkExchanges(f Facts) (found Findings) {
 	for _, e := range r.Objects.Exchanges {
 		if live, exists := f.Exchanges[e.Name]; exists {

@@ -38,6 +38,8 @@ type StepFacts struct {
 	// PublishedByName counts the vhost's recent publishes through the default exchange.
 	PublishedByName  int64
 	HasAMQP10Clients bool
+	// WrongRoute describes the route on which dead letters are stuck, if the migration frees them.
+	WrongRoute string
 }
 
 // Check refuses a step that apply would refuse, and warns of the messages that it may lose or change.
@@ -47,6 +49,12 @@ func (s Step) Check(vhost string, f StepFacts) (found Findings) {
 		return Findings{Unchecked(f.Err)}
 	case f.Err != nil:
 		return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be migrated", s.From), f.Advice).because(f.Err)}
+	}
+	if f.WrongRoute != "" {
+		found = append(found, newWarning(fmt.Sprintf("Queue %q has dead letters without a route", s.From),
+			fmt.Sprintf("In vhost %q it dead-letters to %s, which reaches no queue. Apply catches those messages in a "+
+				"temporary queue, and sends them along the configured route. That takes some seconds, or up to three "+
+				"minutes if the provider's user lacks the tag \"policymaker\".", vhost, f.WrongRoute)))
 	}
 	if n := f.PublishedByName; n > 0 && s.GuardsByName() {
 		found = append(found, newWarning(fmt.Sprintf("Queue %q may get messages through the default exchange", s.From),

@@ -96,7 +96,7 @@ func (rt *Runtime) whyImmovable(ctx context.Context, c rmqplan.Change, s rmqplan
 	}
 	backlog, _ := view.Backlog(ctx, c.VHost, []string{s.From})
 	for _, d := range backlog {
-		if d.Total > d.Ready+d.Unacknowledged && !view.DelaysRetries(ctx, c.VHost, s.From) {
+		if d.Waiting() > 0 && !view.DelaysRetries(ctx, c.VHost, s.From) && !migration.ChangesRoute(ctx, o) {
 			return errors.New(d.String()) // no client can read a dead letter that waits for its target
 		}
 	}

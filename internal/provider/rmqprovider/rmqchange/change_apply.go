@@ -31,6 +31,9 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 	if err != nil {
 		return err
 	}
+	if err := rt.RepairExchanges(ctx, c); err != nil {
+		return err
+	}
 	lock := rt.RoutesLock(c.VHost)
 	lock.RLock()
 	defer lock.RUnlock()

@@ -47,6 +47,7 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 	case err != nil && len(steps) > 0:
 		rt.WarnUnchecked(diags, err)
 	case err == nil:
+		rt.planExchangeRepairs(ctx, *c, diags)
 		rt.checkSteps(ctx, j, *c, steps, diags)
 		AddFindings(diags, c.CheckRevertedMoves(allSteps(j))...)
 		rt.WarnOfNeededBindings(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.IsConventionBinding), diags)
@@ -98,13 +99,14 @@ func (rt *Runtime) gatherStepFacts(
 	f.ReadOnly = rt.PlansReadOnly(ctx, vhost, s.From, diags)
 	o := migrationOf(ctx, client, vhost, s)
 	o.PlannedSources, o.ReadOnly = rt.RoutingOf(vhost).plannedSources(s.From), f.ReadOnly
-	if err := checkStep(ctx, o, s); err != nil {
+	if err := rt.checkPlannedStep(ctx, o, s); err != nil {
 		f.Err, f.IsRefusal = withOverrideHint(err), migration.IsRefusal(err)
 		if migration.NeedsIdle(err) {
 			f.Advice = policyAdvice(ctx, client.View(), vhost, s, queues)
 		}
 		return f
 	}
+	f.WrongRoute = migration.WrongRoute(ctx, o)
 	if s.GuardsByName() {
 		f.PublishedByName, _ = client.PublishedByName(ctx, vhost) // apply watches the queue for such messages anyway
 	}
@@ -131,6 +133,23 @@ func (rt *Runtime) refuseStrandedMessages(
 		}
 	}
 	AddFindings(diags, rmqplan.CheckStranded(vhost, s, facts, allSteps(j))...)
+}
+
+// checkPlannedStep is [checkStep] with the dead-letter route that the resources planned so far will restore.
+func (rt *Runtime) checkPlannedStep(ctx context.Context, o migration.Options, s rmqplan.Step) error {
+	err := checkStep(ctx, o, s)
+	if !errors.Is(err, migration.ErrNoRoute) {
+		return err
+	}
+
+	rt.FollowRoutes(ctx, o.VHost, &diag.Diagnostics{}, func(m *routes.Map, settings routes.SettingsOf) {
+		route, _ := routes.RouteOf(settings(s.To))
+		o.RouteIsPlanned = !m.DeadLetters(s.To, route).IsEmpty()
+	})
+	if !o.RouteIsPlanned {
+		return err
+	}
+	return checkStep(ctx, o, s)
 }
 
 // checkStep returns the reason why a step would be refused.

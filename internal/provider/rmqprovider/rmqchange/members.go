@@ -11,6 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -51,6 +52,7 @@ func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmi
 func (rt *Runtime) runMigration(
 	ctx context.Context, o migration.Options, options rmqplan.Options,
 ) (migration.Report, error) {
+	o.LockCatchQueue = func(queue string) func() { return rt.Locks.Lock(tfutil.ObjectKey("catch queue", o.VHost, queue)) }
 	report, err := migration.Run(ctx, o)
 	return report, errors.Join(err, rt.recordLeftover(ctx, o, options, report))
 }

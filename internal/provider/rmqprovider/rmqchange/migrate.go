@@ -97,7 +97,8 @@ func (rt *Runtime) move(
 }
 
 func warnOfMigration(vhost, queue string, report migration.Report, diags *diag.Diagnostics) {
-	if report.Resumed || report.HasAMQP10 || report.MovedOut+report.MovedBack+report.Unconfirmed+report.ByName > 0 {
+	messageCount := report.MovedOut + report.MovedBack + report.Unconfirmed + report.ByName + report.Released
+	if report.Resumed || report.HasAMQP10 || messageCount > 0 || len(report.CatchQueues) > 0 {
 		diags.AddWarning(fmt.Sprintf("Queue %q was migrated", queue), describeReport(vhost, queue, report)+".")
 	}
 }
@@ -108,6 +109,13 @@ func describeReport(vhost, queue string, report migration.Report) string {
 		plural.Of(report.MovedOut, "message was", "messages were"), queue)
 	if report.MovedBack > 0 {
 		text += fmt.Sprintf(" and %d back into it", report.MovedBack)
+	}
+	if report.Released > 0 {
+		text += fmt.Sprintf(". %d stuck dead %s sent on", report.Released,
+			plural.Of(report.Released, "letter was", "letters were"))
+	}
+	for _, name := range report.CatchQueues {
+		text += fmt.Sprintf(". The temporary queue %q stays until all queues that dead-letter to it are repaired", name)
 	}
 	if report.Resumed {
 		text += ". This run resumed an earlier attempt, so messages that were in flight then may be duplicated"
