@@ -3,6 +3,7 @@ package rmqprovider_test
 import (
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -67,6 +68,10 @@ func TestRepairsKeepMessages(t *testing.T) {
 		"stream": {change: func(d *driftedTopic) {
 			d.remake(d.dead, topology.Arguments{"x-queue-type": "stream"})
 			d.fill(1000, d.dead)
+		}},
+		"deleted": {change: func(d *driftedTopic) {
+			d.request("DELETE", "queues/%s/"+d.work, nil)
+			d.fill(5, d.held, d.dead)
 		}},
 		"workkey": wrongWorkRoute(topology.Arguments{"x-dead-letter-routing-key": "wrong"}),
 		"holdkey": wrongHoldRoute(topology.Arguments{"x-dead-letter-routing-key": "wrong"}),
@@ -161,4 +166,25 @@ func TestRepairOfShardsWaitsOnlyForTraffic(t *testing.T) {
 	b.mustHave(objects...)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-seq-0", 5)
 	tftest.Expect(t, c.Plan(), "No changes")
+}
+
+func TestExclusiveQueueIsRepairedOnceItsClientIsGone(t *testing.T) {
+	testtier.Full(t)
+	b := setup(t)
+	c := b.commandLine(b.provider + pair(""))
+	c.Apply()
+
+	b.request("DELETE", "queues/%s/orders", nil)
+	conn := rmqtest.Dial(t, b.broker, b.vhost)
+	channel, err := conn.Channel()
+	testkit.Must(t, err)
+	_, err = channel.QueueDeclare("orders", true, false, true, false, nil)
+	testkit.Must(t, err)
+
+	out := c.PlanFails()
+	tftest.Expect(t, out, "is exclusive", `Queue "orders" differs from its configuration`)
+	tftest.ExpectNot(t, out, "messages are moved")
+
+	testkit.Must(t, conn.Close())
+	c.Apply()
 }

@@ -78,6 +78,16 @@ func (c Change) Explain(s Step, consumers Consumers) Findings {
 	).at("arguments")}
 }
 
+// ExplainRefused replaces [Change.Explain] in a plan that fails. It promises no repair.
+func (c Change) ExplainRefused(s Step) Findings {
+	q := s.Queue()
+	return newWarning(fmt.Sprintf("Queue %q differs from its configuration", q.Name),
+		fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nThe error says what keeps apply from recreating "+
+			"the queue in vhost %q. To keep the queue with its live value, add the argument to ignore_arguments.",
+			describeQueue(q, c.Differences(q)), c.VHost),
+	).at("arguments").when(s.Kind == Update && len(c.LiveArguments[s.From]) > 0)
+}
+
 // BacklogDeleted says why a change deletes a queue's messages instead of moving them.
 func BacklogDeleted(queue string, cause error) Finding {
 	return newWarning(fmt.Sprintf("The messages of queue %q cannot be moved", queue), fmt.Sprintf("delete_non_empty is "+

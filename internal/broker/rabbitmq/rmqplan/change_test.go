@@ -74,6 +74,7 @@ func TestChangeWarnings(t *testing.T) {
 		{c.Explain(update, OtherConsumers), `Warning[arguments]: Queue "5" will be recreated|20 seconds|older releases`},
 		{c.Explain(hold, NoConsumers), `Warning: Queue "5" moves to "30"|wait the new queue's full delay`},
 		{c.Explain(discard, NoConsumers), `Warning[arguments]: Queue "5" will be recreated|messages are deleted`},
+		{migrating.ExplainRefused(update), `Warning[arguments]: Queue "5" differs from its configuration|ignore_arguments`},
 		{migrating.Explain(update, NoConsumers), `Warning[arguments]: Queue "5" will be recreated|messages are moved`},
 		{c.Explain(Step{Kind: Update, From: "30", To: "30"}, NoConsumers), ""},
 	} {

@@ -42,6 +42,8 @@ type OwnedQueue struct {
 	VHost, Name string
 	// InState is true if any resource has the queue in its state, and Adoptable if the new resource could adopt it.
 	InState, Adoptable bool
+	// IsGone is true if the queue was deleted outside Terraform, so that creating it replaces nothing.
+	IsGone bool
 }
 
 // Loss returns the queues that the plan deletes.
@@ -52,7 +54,7 @@ func (r Removal) Loss() Loss {
 		l.Action = ActionDestroy
 	case len(r.Before) == 0: // -replace and a tainted resource are planned like a create
 		deleted = slices.DeleteFunc(slices.Clone(r.After), func(q OwnedQueue) bool {
-			return !r.IsReplacementCreate && !q.InState
+			return q.IsGone || !r.IsReplacementCreate && !q.InState
 		})
 	case !r.Replaced:
 		return Loss{}

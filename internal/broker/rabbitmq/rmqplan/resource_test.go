@@ -238,6 +238,7 @@ func TestAnUnchangedResourceNeedsOnlyItsRoutes(t *testing.T) {
 		t.Errorf("a new queue needs %+v", n)
 	}
 	inState(&r, &f)
+	r.StateExchanges = ExchangeNames(r.Objects.Exchanges)
 	if got, want := fmt.Sprint(r.Needs(f)), fmt.Sprint(Needs{Routes: true, NodeNames: true}); got != want {
 		t.Errorf("an unchanged queue with one replica needs %s, want %s", got, want)
 	}

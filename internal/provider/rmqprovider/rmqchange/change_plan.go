@@ -37,7 +37,6 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 	}
 	steps := slices.Concat(c.UpdateSteps(), c.MoveSteps(allSteps(j)))
 	for _, s := range steps {
-		AddFindings(diags, c.Explain(s, rt.consumersOf(ctx, c.VHost, s))...)
 		rt.Claims.RemovesOrRecreatesAny.Store(true)
 		rt.Claims.Add(tfutil.ObjectKey("queue", c.VHost, s.To), Recreates)
 	}
@@ -51,6 +50,14 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 		rt.checkSteps(ctx, j, *c, steps, diags)
 		AddFindings(diags, c.CheckRevertedMoves(allSteps(j))...)
 		rt.WarnOfNeededBindings(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.IsConventionBinding), diags)
+	}
+
+	for _, s := range steps {
+		if diags.HasError() && c.KeepsBacklog {
+			AddFindings(diags, c.ExplainRefused(s)...)
+		} else {
+			AddFindings(diags, c.Explain(s, rt.consumersOf(ctx, c.VHost, s))...)
+		}
 	}
 	return len(steps) > 0
 }

@@ -33,6 +33,7 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 		for _, o := range objects {
 			queues = append(queues, rmqplan.OwnedQueue{
 				VHost: o.VHost, Name: o.Name, InState: rt.IsInState(o.Key()), Adoptable: rt.Claims.Has(o.Key(), adoptable),
+				IsGone: len(p.Before) == 0 && rt.wasDeletedByHand(ctx, o),
 			})
 		}
 		return queues
@@ -46,6 +47,17 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 		l.Queues, l.Accepted = append(l.Queues, p.AlsoEmpty...), p.DeleteNonEmpty
 		rt.RefuseLoss(ctx, diags, l)
 	}
+}
+
+// wasDeletedByHand reports whether the state had a queue that the broker is known not to have.
+func (rt *Runtime) wasDeletedByHand(ctx context.Context, queue Object) bool {
+	view, err := rt.ViewForChecks()
+	if err != nil || !rt.IsInState(queue.Key()) {
+		return false
+	}
+
+	_, found, err := view.FindQueue(ctx, queue.VHost, queue.Name)
+	return err == nil && !found
 }
 
 // RefuseLoss refuses to delete queues that hold messages.

@@ -56,7 +56,7 @@ func TestApply(t *testing.T) {
 			},
 			{Name: "a backlog under replace", Pattern: `holds.*on_argument_change`},
 			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
-			{Name: "the order of messages", Pattern: `message order|lose their order`},
+			{Name: "the order of messages", Pattern: `message order|lose their order|single active consumer`},
 			{Name: "an exchange in use", Pattern: `cannot change an exchange`, Fix: func(at search.Target) []search.Change {
 				return []search.Change{change(at.Address, "name", `"successor"`)}
 			}},

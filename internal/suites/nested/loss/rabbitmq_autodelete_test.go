@@ -1,6 +1,7 @@
 package loss_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -8,6 +9,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -22,6 +25,7 @@ func TestRabbitMQAutoDeleteQueueKeepsItsBacklog(t *testing.T) {
 		"migration":       autoDeleteMigration,
 		"consumer-leaves": autoDeleteConsumerLeavesMigration,
 		"window-grows":    autoDeleteWindowGrows,
+		"inspect":         autoDeleteInspection,
 		"replay": func(tp *topic, d *rabbitMQDriver) {
 			d.makeAutoDelete(tp.dead.Name)
 			replayMovesOnlyItsSelection(tp)
@@ -67,6 +71,21 @@ func autoDeleteConsumerLeavesMigration(tp *topic, d *rabbitMQDriver) {
 		}
 	})
 	tp.expect(tp.work, backlog...)
+}
+
+// Unlike the library, the commands read the queue's settings from the management API.
+func autoDeleteInspection(tp *topic, d *rabbitMQDriver) {
+	d.makeAutoDelete(tp.dead.Name)
+	tp.deadLetter("reject 1", "reject 2", "reject 3")
+
+	b, err := migration.Broker(d.admin, d.name)
+	testkit.Must(tp.t, err)
+	management := func(context.Context) (rmqtransfer.Management, error) { return d.admin.View(), nil }
+	q := rmqtransfer.Open(rmqtransfer.Config{Dial: b.Dial, Management: management}, tp.contract, tp.dead)
+
+	_, err = q.Run(tp.t.Context(), transfer.Target{}, rmqtransfer.Selection{DryRun: true})
+	testkit.Must(tp.t, err)
+	tp.expect(tp.dead, "reject 1", "reject 2", "reject 3")
 }
 
 // A consumer replaces its subscription to change its prefetch.
