@@ -146,7 +146,8 @@ var riskRules = []riskRule{
 	},
 	{
 		name: HazardRefusing, isForeignOnly: true,
-		keys: []string{segmentBytes, internalSegmentBytes}, condition: "is below `" + MaxMessageBytes + "`",
+		keys:      []string{segmentBytes, internalSegmentBytes, maxDecompressedBytes},
+		condition: "is below `" + MaxMessageBytes + "`",
 		applies: func(s Subject, value string) bool {
 			return s.Configs[MaxMessageBytes] != "" && Limit(value) < Limit(s.Configs[MaxMessageBytes])-batchOverhead
 		},

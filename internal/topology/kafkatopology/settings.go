@@ -15,6 +15,7 @@ const (
 	timestampAfter  = "message.timestamp.after.max.ms"
 	// timestampDifference sets both limits before Kafka 4.0.
 	timestampDifference  = "message.timestamp.difference.max.ms"
+	maxDecompressedBytes = "max.decompressed.message.bytes"
 	segmentBytes         = "segment.bytes"
 	internalSegmentBytes = "internal.segment.bytes"
 )
@@ -61,6 +62,10 @@ var settings = []setting{
 	{
 		keys:   []string{segmentBytes, internalSegmentBytes},
 		effect: "Kafka refuses a batch that is larger than a segment.",
+	},
+	{
+		keys:   []string{maxDecompressedBytes},
+		effect: "Kafka refuses a compressed record that is larger than that when it is unpacked.",
 	},
 	{
 		keys:   []string{MinInSync},
