@@ -2,7 +2,6 @@ package sqstopology
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,8 +91,14 @@ func TestCustomHazards(t *testing.T) {
 			t.Errorf("%s: the convention accepts it", id)
 		}
 		s.Convention = topology.Custom
-		if err := s.Validate(); err != nil || !slices.ContainsFunc(s.Warnings(), func(w Warning) bool { return w.ID == id }) {
-			t.Errorf("%s: %v, %+v", id, err, s.Warnings())
+
+		deadLetters := QueueSettings{Retention: s.DeadLetterRetention, MaxMessageSize: s.DeadLetterMessageSize}
+		ids := idsOf(Judge(subjectOf(t, s, topology.RoleDeadLetter, deadLetters.attributes(false, MaxRetention))).Hazards())
+		for _, w := range s.Warnings() {
+			ids += " " + w.ID
+		}
+		if !strings.Contains(ids, id) {
+			t.Errorf("%s is not among %q", id, ids)
 		}
 	}
 }

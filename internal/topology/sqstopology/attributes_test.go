@@ -124,9 +124,21 @@ func TestDiffSQSAttributes(t *testing.T) {
 			AttrPolicy:             `{"Statement":[{"Resource":["*"],"Action":["SQS:SendMessage"],"Principal":{"AWS":["arn:aws:iam::123456789012:root"]},"Effect":"Allow"}],"Version":"2012-10-17"}`,
 			AttrRedriveAllowPolicy: `{"redrivePermission":"allowAll"}`, AttrKMSReuse: "600",
 		}, "", Attributes{}, ""},
-		"number":    {want, Attributes{AttrVisibilityTimeout: "31"}, AttrVisibilityTimeout, Attributes{AttrVisibilityTimeout: "30"}, "after 31s instead of 30s"},
-		"default":   {want, Attributes{AttrRetention: ""}, "", Attributes{}, ""},
-		"no number": {want, Attributes{AttrRetention: "x"}, AttrRetention, Attributes{AttrRetention: "345600"}, "x after it was sent instead of 4d"},
+		"number": {
+			want,
+			Attributes{AttrVisibilityTimeout: "31"},
+			AttrVisibilityTimeout,
+			Attributes{AttrVisibilityTimeout: "30"},
+			"after 31s instead of 30s",
+		},
+		"default": {want, Attributes{AttrRetention: ""}, "", Attributes{}, ""},
+		"no number": {
+			want,
+			Attributes{AttrRetention: "x"},
+			AttrRetention,
+			Attributes{AttrRetention: "345600"},
+			"x after it was sent instead of 4d",
+		},
 		"count": {
 			want,
 			Attributes{AttrRedrivePolicy: strings.Replace(want[AttrRedrivePolicy], "11", "10", 1)},
@@ -134,8 +146,20 @@ func TestDiffSQSAttributes(t *testing.T) {
 			Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]},
 			"after 10 receives instead of 11",
 		},
-		"redrive gone":  {want, Attributes{AttrRedrivePolicy: ""}, AttrRedrivePolicy, Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]}, "until their retention ends"},
-		"redrive, text": {want, Attributes{AttrRedrivePolicy: "{"}, AttrRedrivePolicy, Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]}, "instead of"},
+		"redrive gone": {
+			want,
+			Attributes{AttrRedrivePolicy: ""},
+			AttrRedrivePolicy,
+			Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]},
+			"until their retention ends",
+		},
+		"redrive, text": {
+			want,
+			Attributes{AttrRedrivePolicy: "{"},
+			AttrRedrivePolicy,
+			Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]},
+			"instead of",
+		},
 		"allow": {
 			want,
 			Attributes{AttrRedriveAllowPolicy: `{"redrivePermission":"denyAll"}`},
@@ -171,12 +195,48 @@ func TestDiffSQSAttributes(t *testing.T) {
 			Attributes{AttrManagedSSE: "true", AttrKMSKey: ""},
 			"not encrypted",
 		},
-		"no key":      {kms, Attributes{AttrKMSKey: "", AttrManagedSSE: "true", AttrKMSReuse: ""}, AttrKMSKey + " " + AttrManagedSSE, Attributes{AttrManagedSSE: "false", AttrKMSKey: "k", AttrKMSReuse: "300"}, "not encrypted with the key k"},
-		"another key": {kms, Attributes{AttrKMSKey: "other"}, AttrKMSKey, Attributes{AttrManagedSSE: "false", AttrKMSKey: "k", AttrKMSReuse: "300"}, "key other instead of k"},
-		"reuse":       {kms, Attributes{AttrKMSReuse: "600"}, AttrKMSReuse, Attributes{AttrManagedSSE: "false", AttrKMSKey: "k", AttrKMSReuse: "300"}, "10m instead of 5m"},
-		"not FIFO":    {fifo, Attributes{AttrFIFO: "", AttrContentBasedDedup: "", AttrDeduplicationScope: "", AttrFIFOThroughputLimit: ""}, AttrFIFO, Attributes{}, "this is a standard queue"},
-		"FIFO":        {want, Attributes{AttrFIFO: "true", AttrDeduplicationScope: "messageGroup"}, AttrFIFO, Attributes{}, "this is a FIFO queue"},
-		"scope":       {fifo, Attributes{AttrDeduplicationScope: "messageGroup"}, AttrDeduplicationScope, Attributes{AttrDeduplicationScope: "queue"}, "per messageGroup instead of queue"},
+		"no key": {
+			kms,
+			Attributes{AttrKMSKey: "", AttrManagedSSE: "true", AttrKMSReuse: ""},
+			AttrKMSKey + " " + AttrManagedSSE,
+			Attributes{AttrManagedSSE: "false", AttrKMSKey: "k", AttrKMSReuse: "300"},
+			"not encrypted with the key k",
+		},
+		"another key": {
+			kms,
+			Attributes{AttrKMSKey: "other"},
+			AttrKMSKey,
+			Attributes{AttrManagedSSE: "false", AttrKMSKey: "k", AttrKMSReuse: "300"},
+			"key other instead of k",
+		},
+		"reuse": {
+			kms,
+			Attributes{AttrKMSReuse: "600"},
+			AttrKMSReuse,
+			Attributes{AttrManagedSSE: "false", AttrKMSKey: "k", AttrKMSReuse: "300"},
+			"10m instead of 5m",
+		},
+		"not FIFO": {
+			fifo,
+			Attributes{AttrFIFO: "", AttrContentBasedDedup: "", AttrDeduplicationScope: "", AttrFIFOThroughputLimit: ""},
+			AttrFIFO,
+			Attributes{},
+			"this is a standard queue",
+		},
+		"FIFO": {
+			want,
+			Attributes{AttrFIFO: "true", AttrDeduplicationScope: "messageGroup"},
+			AttrFIFO,
+			Attributes{},
+			"this is a FIFO queue",
+		},
+		"scope": {
+			fifo,
+			Attributes{AttrDeduplicationScope: "messageGroup"},
+			AttrDeduplicationScope,
+			Attributes{AttrDeduplicationScope: "queue"},
+			"per messageGroup instead of queue",
+		},
 		"two": {
 			want,
 			Attributes{AttrDelay: "5", AttrMaxMessageSize: "2048"},
@@ -246,7 +306,7 @@ func TestSQSManaged(t *testing.T) {
 		}
 	}
 	for name := range defaults {
-		if effects[name].changed == "" {
+		if effects[name].summary == "" {
 			t.Errorf("%s has no explanation", name)
 		}
 	}

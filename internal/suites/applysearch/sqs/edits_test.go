@@ -125,6 +125,7 @@ func generators() map[string]search.Generator {
 		all[resourceType+".topic"] = search.Generator{Weight: 3, Draw: func(t *rapid.T, at search.Target) []search.Change {
 			return at.SetOther(t, ownName(at.Address, "x"), ownName(at.Address, "y"))
 		}}
+		all[resourceType+".acknowledge_warnings"] = search.OneOf("", `["policy-denies"]`)
 		// repairs sets the names of the sources.
 		listed := func(at search.Target) bool {
 			return resourceType == deadLetterQueue || at.Get("convention") == `"custom"`
