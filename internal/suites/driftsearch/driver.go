@@ -79,6 +79,8 @@ type Change[B Broker] struct {
 	Verify Verdict
 	// Refusal is a phrase of the error with which the plan must refuse the repair. It needs Follow.
 	Refusal string
+	// Remains is true for a managed change that leaves a hazard after its repair.
+	Remains bool
 
 	// Prepare runs before the first apply, for example to create the objects that it imports.
 	Prepare Step[B]

@@ -157,6 +157,10 @@ func (r *round[B]) judgeAgain() {
 		case remains && says(c.plan.warnings, c.Effect) && !says(s.warnings, c.Effect):
 			r.violate(c, "D3", "the apply removed or hid the hazard:\n%s", s)
 		case remains:
+		case c.Remains && s.warnings == "":
+			r.violate(c, "D1", "the plan is silent about the remaining hazard")
+		case c.Remains:
+			r.counts[changesRepaired]++
 		case s.warnings != "":
 			r.failRepair(c, "the plan still warns", s)
 		case reports[i].verdict != Passes:

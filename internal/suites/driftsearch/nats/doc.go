@@ -1,0 +1,2 @@
+// Package nats runs the drift search on NATS JetStream.
+package nats

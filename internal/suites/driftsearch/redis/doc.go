@@ -1,0 +1,2 @@
+// Package redis runs the drift search on Redis Streams.
+package redis
