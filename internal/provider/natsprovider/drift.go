@@ -155,6 +155,7 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 		return
 	}
 	stream := rt.seen.streams.Get(c.From.Stream)
+	retention := stream.Settings()[natstopology.Retention]
 	isBlocked := diags.HasError()
 
 	var lines []string
@@ -164,6 +165,9 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 				isBlocked = true
 			}
 			if old[d.Key] == want[d.Key] {
+				if d.Key == natstopology.FilterSubjects && retention != natstopology.RetentionWorkQueue {
+					d.Explanation += " The repaired consumer does not go back to the messages that it has passed."
+				}
 				lines = append(lines, "  "+noun+" "+d.String())
 			}
 		}
@@ -172,7 +176,7 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 		explain("stream", natstopology.Stream, lastApplied.StreamSettings, c.To.StreamSettings, c.From.StreamSettings)
 	}
 	if len(c.From.ConsumerSettings) == 0 {
-		effect := natstopology.DeletedConsumerEffect(stream.Settings()[natstopology.Retention])
+		effect := natstopology.DeletedConsumerEffect(retention)
 		lines = append(lines, fmt.Sprintf("  consumer %q is missing: %s", c.From.Consumer, effect))
 	} else {
 		explain("consumer", natstopology.Consumer, lastApplied.ConsumerSettings, c.To.ConsumerSettings,

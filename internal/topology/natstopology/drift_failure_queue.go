@@ -92,6 +92,9 @@ func (j *judge) compareWithResource() {
 	for _, name := range slices.Concat(configurable, auditedSettings) {
 		want.StreamSettings[name] = j.live[name]
 	}
+	if j.live[MaxMessages] != "" || j.live[MaxBytes] != "" {
+		want.StreamSettings[Discard] = j.live[Discard] // the audit reports it with the limit
+	}
 	for _, name := range append([]string{DeliverPolicy}, auditedSettings...) {
 		want.ConsumerSettings[name] = consumer[name]
 	}

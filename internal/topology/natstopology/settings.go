@@ -107,7 +107,9 @@ var Stream = Object{
 	MaxBytes:       {kindLimit, false, "The stream is full when it holds this many bytes."},
 	MaxMessageSize: {kindLimit, false, "The stream refuses larger messages, headers included."},
 	MaxPerSubject: {
-		kindLimit, false, "The server deletes the oldest messages of a subject beyond this number, also unacked ones.",
+		kindLimit, false,
+		"The server deletes the oldest messages of a subject beyond this number, also unacked ones. With " +
+			"discard_new_per_subject, it refuses new ones instead.",
 	},
 	DuplicateWindow: {kindDuration, false, "A message that is published again after this time is stored twice."},
 	PersistMode: {

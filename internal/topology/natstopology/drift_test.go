@@ -1,0 +1,112 @@
+package natstopology_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
+)
+
+// liveQueue returns a queue whose stream has these JSON members on top of the provider's settings.
+func liveQueue(t *testing.T, role topology.Role, want topology.JetStreamQueue, members string) natstopology.LiveQueue {
+	t.Helper()
+	created := natstopology.FailureQueue{Name: want.Stream}.Queue()
+	q := natstopology.LiveQueue{
+		Role: role, Want: want, Consumers: 1,
+		Stream:   natstopology.Stream.Write(nil, created.StreamSettings),
+		Consumer: natstopology.Consumer.Write(nil, created.ConsumerSettings),
+	}
+	if err := json.Unmarshal([]byte("{"+members+"}"), &q.Stream); err != nil {
+		t.Fatal(err)
+	}
+	return q
+}
+
+func expectHazards(t *testing.T, name string, hazards []drift.Hazard, want string) {
+	t.Helper()
+	var ids, titles []string
+	for _, h := range hazards {
+		if slices.Contains(titles, h.Title) || strings.Contains(h.Title, "%!") {
+			t.Errorf("%s: the title %q is repeated or malformed", name, h.Title)
+		}
+		if !slices.Contains(natstopology.HazardRules(), h.Rule) {
+			t.Errorf("%s: DriftRules lacks %s", name, h.Rule)
+		}
+		ids = append(ids, h.ID())
+		titles = append(titles, h.Title)
+	}
+
+	if got := strings.Join(ids, " "); got != want {
+		t.Errorf("%s: got %q, want %q", name, got, want)
+	}
+}
+
+func TestJudgeOwnStream(t *testing.T) {
+	t.Parallel()
+	want := natstopology.Spec{Names: topology.Names{Topic: "a"}}.Queue()
+	for members, ids := range map[string]string{
+		``:                                     "",
+		`"max_msgs":5`:                         "",
+		`"deny_purge":true,"deny_delete":true`: "",
+		`"sealed":true,"storage":"memory"`:     "nats-permanent-setting:sealed nats-no-persistence",
+		`"consumer_limits":{"max_ack_pending":5}`:      "nats-limit:max_ack_pending=5",
+		`"consumer_limits":{"max_ack_pending":100000}`: "",
+	} {
+		expectHazards(t, members, natstopology.Judge(liveQueue(t, topology.RoleWork, want, members)).Hazards, ids)
+	}
+}
+
+func TestJudgeExistingStream(t *testing.T) {
+	t.Parallel()
+	want := natstopology.Spec{ExistingStream: "log", Subjects: []string{"a.b"}}.Queue()
+	const lost = "nats-subject-not-stored:a.b"
+	for members, ids := range map[string]string{
+		`"subjects":["a.*"]`:           "",
+		`"subjects":["c"]`:             lost,
+		`"sources":[{"name":"other"}]`: "",
+		`"mirror":{"name":"other"}`:    "",
+
+		`"subjects":["c.*"],"subject_transform":{"src":"c.*","dest":"a.{{wildcard(1)}}"}`: "",
+		`"subjects":["a.*"],"subject_transform":{"src":"a.c","dest":"c"}`:                 "",
+		`"subjects":["a.*"],"subject_transform":{"src":"a.*","dest":"c.$1"}`:              lost,
+	} {
+		expectHazards(t, members, natstopology.Judge(liveQueue(t, topology.RoleWork, want, members)).Hazards, ids)
+	}
+}
+
+func TestJudgeFailureQueue(t *testing.T) {
+	t.Parallel()
+	for members, ids := range map[string]string{
+		``:                               "",
+		`"num_replicas":3`:               "",
+		`"max_bytes":1073741824`:         "",
+		`"max_msgs":200000`:              "",
+		`"max_msgs":100000`:              "nats-limit:max_msgs=100000",
+		`"max_bytes":9,"max_msg_size":8`: "nats-limit:max_msg_size=8 nats-limit:max_bytes=9",
+		`"max_age":3600000000000`:        "nats-max-age:max_age=1h",
+		`"max_msgs":5,"discard":"old"`:   "nats-discard-old:max_msgs=5",
+		`"deny_purge":true`:              "nats-permanent-setting:deny_purge",
+	} {
+		q := liveQueue(t, topology.RoleDeadLetter, *natstopology.Target("a-dlq").JetStream, members)
+		q.Messages = 95_000
+		expectHazards(t, members, natstopology.Judge(q).Hazards, ids)
+	}
+}
+
+func TestCopyHazards(t *testing.T) {
+	t.Parallel()
+	work := liveQueue(t, topology.RoleWork, natstopology.Spec{Names: topology.Names{Topic: "a"}}.Queue(), "")
+	for members, ids := range map[string]string{
+		`"sources":[{"name":"a"}]`:                                "nats-copies:a/a-dlq",
+		`"sources":[{"name":"a","external":{"api":"$JS.x.API"}}]`: "",
+		`"republish":{"src":"a-dlq","dest":"a"}`:                  "nats-copies:a-dlq/a",
+		`"republish":{"src":"*","dest":"{{wildcard(1)}}.audit"}`:  "",
+	} {
+		dead := liveQueue(t, topology.RoleDeadLetter, *natstopology.Target("a-dlq").JetStream, members)
+		expectHazards(t, members, natstopology.CopyHazards([]natstopology.LiveQueue{work, dead}), ids)
+	}
+}
