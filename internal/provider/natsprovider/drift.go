@@ -91,6 +91,7 @@ func driftOf(ctx context.Context, state model) tfutil.Drift {
 		natstopology.MaxMessages:     {"max_messages": limit(natstopology.MaxMessages)},
 		natstopology.MaxBytes:        {"max_bytes": limit(natstopology.MaxBytes)},
 		natstopology.MaxMessageSize:  {"max_message_size": limit(natstopology.MaxMessageSize)},
+		natstopology.Storage:         {"storage": live.Storage},
 		natstopology.MaxAge:          {"max_age": live.MaxAge},
 		natstopology.DuplicateWindow: {"duplicate_window": live.DuplicateWindow},
 	}
@@ -107,7 +108,7 @@ func driftOf(ctx context.Context, state model) tfutil.Drift {
 		}
 	}
 	values := tfutil.Drift{}
-	for _, d := range natstopology.Stream.Diff(natstopology.Reachable(applied.StreamSettings, stream), stream) {
+	for _, d := range natstopology.Stream.Diff(natstopology.Planned(applied.StreamSettings, stream), stream) {
 		maps.Copy(values, ofStream[d.Key])
 	}
 	for _, d := range natstopology.Consumer.Diff(applied.ConsumerSettings, consumer) {
@@ -139,7 +140,7 @@ func plannedState(ctx context.Context, e edit, diags *diag.Diagnostics) desiredS
 
 	// An edit is no drift. It stays in the plan, which refuses it if NATS cannot make it.
 	applied := e.State.desiredState(ctx, &diag.Diagnostics{})
-	want.StreamSettings = maps.Clone(natstopology.Reachable(want.configured, live.StreamSettings))
+	want.StreamSettings = natstopology.Planned(want.configured, live.StreamSettings)
 	for _, d := range natstopology.Stream.Diff(want.configured, applied.StreamSettings) {
 		if d.Want != "" {
 			want.StreamSettings[d.Key] = d.Want
@@ -165,6 +166,9 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 				isBlocked = true
 			}
 			if old[d.Key] == want[d.Key] {
+				if d.Key == natstopology.Storage {
+					d.Explanation += fmt.Sprintf(" To keep the stream, set storage = %q.", d.Live)
+				}
 				if d.Key == natstopology.FilterSubjects && retention != natstopology.RetentionWorkQueue {
 					d.Explanation += " The repaired consumer does not go back to the messages that it has passed."
 				}

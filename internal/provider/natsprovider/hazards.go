@@ -31,7 +31,8 @@ func (rt *runtime) reportHazards(ctx context.Context, conn *natsapi.Conn, c chan
 		case c.isUnchanged: // otherwise the check of the change has reported the missing stream
 			missing := natstopology.MissingStreamHazard(c.model.Role, c.To.Stream)
 			if rt.isManaged(ctx, c.To.Stream) {
-				diags.AddWarning(missing.Title, missing.Effect+" This plan creates the stream. Apply again for the consumer.")
+				const advice = " This plan creates the stream. Apply again for the consumer."
+				diags.AddWarning(missing.Title, missing.Effect+advice)
 			} else {
 				hazards = append(hazards, missing)
 			}

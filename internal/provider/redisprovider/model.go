@@ -58,7 +58,8 @@ func withSharedAttributes(
 	ctx context.Context, resourceAttributes map[string]schema.Attribute,
 ) map[string]schema.Attribute {
 	attributes := lifecycle.Attributes(ctx, redistopology.Conventions())
-	attributes["acknowledge_warnings"] = tfutil.WarningsAttribute(append(redistopology.HazardRules(), ruleSharedGroup)...)
+	attributes["acknowledge_warnings"] = tfutil.WarningsAttribute(
+		append(redistopology.HazardRules(), ruleSharedGroup)...)
 	attributes["stream_settings"] = schema.MapAttribute{
 		Computed: true, ElementType: types.StringType,
 		MarkdownDescription: "The key's `type`, whether the `group` is present and, unless the stream is managed elsewhere, whether it has an `expiry`. " +

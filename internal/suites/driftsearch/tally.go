@@ -32,7 +32,8 @@ func (t tally) String() string {
 	var b strings.Builder
 	for _, o := range []outcome{
 		changesMade,
-		outcome(drift.KindManaged), outcome(drift.KindHazard), outcome(drift.KindTolerated), outcome(drift.KindUnchecked),
+		outcome(drift.KindManaged), outcome(drift.KindHazard), outcome(drift.KindTolerated),
+		outcome(drift.KindUnchecked),
 		silentInPlan, silentInVerify, effectsProved, changesRepaired, repairsRefused, repairsFailed,
 		messagesCounted, messagesLost, stepsFailed,
 		violationsOf("D1"), violationsOf("D2"), violationsOf("D3"), violationsOf("D4"),

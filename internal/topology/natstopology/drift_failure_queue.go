@@ -71,8 +71,8 @@ func (j *judge) judgeFailureLimit(name string, generous, used uint64) {
 	j.add(drift.Hazard{
 		Rule: string(RuleLimit), Cause: name + "=" + j.live[name],
 		Title: fmt.Sprintf("%s has the setting %s", j.stream, name),
-		Effect: fmt.Sprintf("%s has %s = %d. %s A failed message that it refuses stays in its topic, and is redelivered.",
-			j.stream, name, limit, Stream[name].consequence),
+		Effect: fmt.Sprintf("%s has %s = %d. %s A failed message that it refuses stays in its topic, and is "+
+			"redelivered.", j.stream, name, limit, Stream[name].consequence),
 		Fix: "If the queue's configuration does not have this limit, apply it. Otherwise consider a higher limit.",
 	})
 }

@@ -56,9 +56,9 @@ func settingRules() (rules []drift.Rule) {
 			rules = append(rules,
 				newRule(drift.KindTolerated, change+" on a topic", "Publishes, retries and acks work as before."),
 				newHazardRule(RulePermanent, change+" on a dead-letter or parked queue", s.consequence))
-		case name == Storage || name == PersistMode:
+		case name == PersistMode:
 			rules = append(rules, newHazardRule(RuleMemoryStorage, change, s.consequence))
-		case s.isImmutable:
+		case s.isImmutable && name != Storage:
 			rules = append(rules, newHazardRule(RulePermanent, change, s.consequence))
 		default:
 			rules = append(rules, newRule(drift.KindManaged, change, s.consequence))
@@ -88,6 +88,7 @@ func hazardRules() []drift.Rule {
 		newHazardRule(RuleFewerReplicas, "A consumer, or a dead-letter or parked queue, has fewer replicas",
 			"It stops in an outage that the topic's stream survives."),
 
+		newHazardRule(RuleMemoryStorage, foreign+"`storage`", Stream[Storage].consequence),
 		newHazardRule(RuleMaxAge, foreign+"`max_age`", Stream[MaxAge].consequence),
 		newHazardRule(RuleDiscardOld, foreign+"a limit with `discard`", Stream[Discard].consequence),
 		newHazardRule(RuleSetting, foreign+"`"+strings.Join(blockingSettings, "`, `")+"`", "Publishes fail."),

@@ -52,7 +52,7 @@ func TestJudgeOwnStream(t *testing.T) {
 		``:                                     "",
 		`"max_msgs":5`:                         "",
 		`"deny_purge":true,"deny_delete":true`: "",
-		`"sealed":true,"storage":"memory"`:     "nats-permanent-setting:sealed nats-no-persistence",
+		`"sealed":true,"persist_mode":"async"`: "nats-no-persistence nats-permanent-setting:sealed",
 		`"consumer_limits":{"max_ack_pending":5}`:      "nats-limit:max_ack_pending=5",
 		`"consumer_limits":{"max_ack_pending":100000}`: "",
 	} {

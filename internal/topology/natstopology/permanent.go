@@ -39,6 +39,16 @@ func Reachable(want, live topology.JetStreamSettings) topology.JetStreamSettings
 	return withoutUnset(out)
 }
 
+// Planned is [Reachable] with the configured storage. A configuration can adopt or ignore another storage, so that
+// stays a difference.
+func Planned(want, live topology.JetStreamSettings) topology.JetStreamSettings {
+	out := maps.Clone(Reachable(want, live))
+	if want[Storage] != "" {
+		out[Storage] = want[Storage]
+	}
+	return out
+}
+
 // isHarmless reports whether a stream's setting affects no message of a queue with this role. Only the commands for
 // dead-letter and parked queues delete or purge messages.
 func isHarmless(role topology.Role, name string) bool {
@@ -48,7 +58,7 @@ func isHarmless(role topology.Role, name string) bool {
 // PermanentHazards reports the harmful differences of a queue's own stream that no update removes.
 func PermanentHazards(role topology.Role, stream string, want, live topology.JetStreamSettings) []drift.Hazard {
 	var hazards []drift.Hazard
-	for _, d := range Stream.Diff(want, live) {
+	for _, d := range Stream.Diff(want, Planned(want, live)) {
 		if !Stream.IsImmutable(d.Key) || isHarmless(role, d.Key) {
 			continue
 		}
@@ -56,7 +66,7 @@ func PermanentHazards(role topology.Role, stream string, want, live topology.Jet
 		h := settingHazard(RulePermanent, fmt.Sprintf("Stream %q", stream), d)
 		h.Fix = "NATS cannot change that back. To recreate the stream, stop its publishers, consume or export its " +
 			"messages, and apply once with delete_non_empty = true."
-		if d.Key == PersistMode || d.Live == StorageMemory {
+		if d.Key == PersistMode {
 			h.Rule = string(RuleMemoryStorage)
 			h.Cause = ""
 		}

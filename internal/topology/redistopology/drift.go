@@ -22,7 +22,8 @@ const (
 
 // DeletedStreamEffect says what the deletion of a queue's stream does to messages.
 func DeletedStreamEffect(role topology.Role) string {
-	const loss = "Its messages were deleted, evicted or lost in a restart, or the URL names another server or database. "
+	const loss = "Its messages were deleted, evicted or lost in a restart, " +
+		"or the URL names another server or database. "
 	if role == topology.RoleWork {
 		return loss + "Until it exists again with its group, no message is delivered."
 	}
@@ -41,10 +42,11 @@ type LiveQueue struct {
 // Audit returns the findings about the queue's stream, its group, and other groups that keep the stream from being
 // trimmed.
 func (q LiveQueue) Audit() []topology.Finding {
-	// Consumers trim only a work stream that is not managed elsewhere. For a discovered queue, the default group name is
-	// taken as a sign of that.
+	// Consumers trim only a work stream that is not managed elsewhere. For a discovered queue, the default group name
+	// is taken as a sign of that.
 	trimmingGroup := ""
-	if q.Role == topology.RoleWork && (!q.Want.Existing || q.IsDiscovered && q.Want.Group == string(topology.Redeliver)) {
+	ownsStream := !q.Want.Existing || q.IsDiscovered && q.Want.Group == string(topology.Redeliver)
+	if q.Role == topology.RoleWork && ownsStream {
 		trimmingGroup = q.Want.Group
 	}
 

@@ -25,7 +25,9 @@ func DriftRules() []drift.Rule {
 
 	for _, name := range slices.Sorted(maps.Keys(hazardKinds)) {
 		k := hazardKinds[name]
-		rules = append(rules, drift.Rule{Kind: drift.KindHazard, Name: string(name), Change: k.change, Effect: k.effect})
+		rules = append(rules, drift.Rule{
+			Kind: drift.KindHazard, Name: string(name), Change: k.change, Effect: k.effect,
+		})
 	}
 
 	return append(rules,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/nats-io/nats.go"
 
@@ -132,10 +133,12 @@ func streamChanges() []change {
 			change{Refusal: "Drain the queue first", Follow: steps(drains(work, 8), holds(work, 0))}),
 		with(ofStream.hazard(`"consumer_limits":{"inactive_threshold":`+hour+`}`, "when it is idle"),
 			change{Follow: updateStream(work, `"consumer_limits":{}`)}),
-		with(ofStream.managed(`"consumer_limits":{"max_ack_pending":2}`, "of its consumers to 2", delivers(work, 2, keep)),
+		with(ofStream.managed(`"consumer_limits":{"max_ack_pending":2}`, "of its consumers to 2",
+			delivers(work, 2, keep)),
 			change{
-				Make:   updateConsumer(work, `"max_ack_pending":2`),
-				Follow: steps(updateStream(work, `"consumer_limits":{}`), updateConsumer(work, `"max_ack_pending":100000`)),
+				Make: updateConsumer(work, `"max_ack_pending":2`),
+				Follow: steps(updateStream(work, `"consumer_limits":{}`),
+					updateConsumer(work, `"max_ack_pending":100000`)),
 			}),
 
 		ofStream.harmless(`"description":"theirs","metadata":{"team":"a"}`),
@@ -156,9 +159,9 @@ func permanentChanges() []change {
 		ofStream.hazard(`"sealed":true`, "takes no new messages", publishFails(work)),
 		ofStream.hazard(`"allow_msg_ttl":true`, "TTL header expires", expiring, holds(work, backlog)),
 		ofStream.hazard(`"allow_msg_schedules":true,"discard":"old"`, "schedule header"),
-		newStream.hazard(`"storage":"memory"`, "when the server restarts"),
 		newStream.hazard(`"persist_mode":"async"`, "a crash loses them"),
-		newStream.hazard(`"retention":"limits"`, "acked messages stay", publish(work, 2), drains(work, 2), holds(work, 2)),
+		newStream.hazard(`"retention":"limits"`, "acked messages stay", publish(work, 2), drains(work, 2),
+			holds(work, 2)),
 		newStream.hazard(`"retention":"interest"`, "dropped while there is no consumer",
 			updateConsumer(work, "", deleteConsumer(work), publish(work, 2)), holds(work, 0)),
 		newStream.hazard(`"allow_msg_counter":true,"retention":"limits","discard":"old"`, "refuses ordinary messages",
@@ -191,9 +194,27 @@ func permanentChanges() []change {
 	}
 	replaceable := change{Name: "replaceable", Resources: resources("delete_non_empty = true")}
 
+	deadLetters := with(inMemory(dlq, "dead_letter_queue"), warning)
+	ignoredStorage := with(newStream.managed(`"storage":"memory"`, "in memory"), ignoring)
+	ignoredStorage.Remains = true
+	all = append(all, ignoredStorage, inMemory(work, "topic"), deadLetters)
+
 	marker := ofStream.managed(`"subject_delete_marker_ttl":`+hour, "adds an empty message")
 	marker.Remains = true // it turns allow_msg_ttl on
 	return append(all, marker, with(ofStream.tolerated(`"deny_purge":true`, "deny_purge"), replaceable))
+}
+
+// inMemory recreates a stream in memory, and follows the advice to adopt that in its resource.
+func inMemory(stream, resource string) change {
+	c := newStream.set(stream, `"storage":"memory"`, drift.KindManaged, `set storage = "memory"`, publish(stream, 1))
+	c.VerifyEffect = "in memory"
+	c.Refusal = "cannot change storage"
+	c.Remains = true
+	c.Follow = func(_ *testing.T, _ *broker, topic *topic) {
+		label := fmt.Sprintf("%s\" %q {\n", resource, topic.Name)
+		topic.Resources = strings.Replace(topic.Resources, label, label+"storage = \"memory\"\n", 1)
+	}
+	return c
 }
 
 const push = `"deliver_subject":"push.NAME","max_waiting":0`
@@ -210,7 +231,8 @@ func consumerChanges() []change {
 		ofConsumer.managed(`"max_bytes":10`, "refuses pull requests"),
 		ofConsumer.managed(`"inactive_threshold":`+hour, "deletes the idle consumer"),
 		newConsumer.managed(`"priority_groups":["a"],"priority_policy":"overflow"`, "no priority group", nothing),
-		newConsumer.managed(`"priority_groups":["a"],"priority_policy":"pinned_client","priority_timeout":`+hour, "pinned"),
+		newConsumer.managed(`"priority_groups":["a"],"priority_policy":"pinned_client","priority_timeout":`+hour,
+			"pinned"),
 		newConsumer.managed(`"replay_policy":"original"`, "as fast as it was published"),
 		newConsumer.managed(`"mem_storage":true`, "A restart loses the consumer"),
 		newConsumer.managed(push, "cannot be pulled from", nothing),

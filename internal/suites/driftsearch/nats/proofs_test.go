@@ -83,7 +83,8 @@ func delivers(stream string, n int, handle handler) step {
 				wait = time.Second
 			}
 
-			testkit.Must(t, b.conn.PublishRequest(subject, inbox.Subject, fmt.Appendf(nil, `{"batch":1,"expires":%d}`, wait)))
+			testkit.Must(t,
+				b.conn.PublishRequest(subject, inbox.Subject, fmt.Appendf(nil, `{"batch":1,"expires":%d}`, wait)))
 			msg, err := inbox.NextMsg(2 * wait)
 			isDelivery := err == nil && msg.Reply != ""
 			if isDelivery != (i < n) {

@@ -142,7 +142,8 @@ func under(name, resources, commands string, changes ...change) (out []change) {
 func foreignStreamChanges() []change {
 	failing := func(effect, verifyEffect, fix string) change {
 		return change{
-			Kind: drift.KindHazard, Effect: effect, Verify: driftsearch.Fails, VerifyEffect: verifyEffect, Follow: do(fix),
+			Kind: drift.KindHazard, Effect: effect, Verify: driftsearch.Fails, VerifyEffect: verifyEffect,
+			Follow: do(fix),
 		}
 	}
 
@@ -157,7 +158,8 @@ func foreignStreamChanges() []change {
 			by(ackTwo+"XTRIM NAME MAXLEN 1", hazard("missed messages (at least 2)", holds(work, 1))),
 			by(readTwo+"XTRIM NAME MINID 3", hazard("lost pending messages", delivers(work, "0", 0))),
 		),
-		under("unmanaged", topicResource(`dead_letter_queue = "{NAME}-dlq"`), "XGROUP CREATE "+dlq+" redeliver 0 MKSTREAM",
+		under("unmanaged", topicResource(`dead_letter_queue = "{NAME}-dlq"`),
+			"XGROUP CREATE "+dlq+" redeliver 0 MKSTREAM",
 			by("EXPIRE "+dlq+" 86400", failing("with all its messages", "", "PERSIST "+dlq)),
 			by("RENAME "+dlq+" NAME-old", failing("stay pending", "missing", "RENAME NAME-old "+dlq)),
 		),

@@ -25,7 +25,8 @@ func TestDrift(t *testing.T) {
 	driftsearch.Run(t, driftsearch.Driver[*broker]{
 		Name: "Redis", Open: open, Resources: resources(""), Sample: 15,
 		Settings: serverSettings(t), Exempt: exemptions(),
-		Changes: slices.Concat(keyChanges(work), keyChanges(dlq), entryChanges(), groupChanges(), foreignStreamChanges(),
+		Changes: slices.Concat(keyChanges(work), keyChanges(dlq), entryChanges(), groupChanges(),
+			foreignStreamChanges(),
 			importedChanges(), serverChanges()),
 	})
 }
@@ -56,12 +57,12 @@ func serverSettings(t *testing.T) []string {
 func exemptions() map[string]string {
 	exempt := map[string]string{}
 	for reason, names := range map[string]string{
-		"it deletes or replaces keys, as DEL and COPY do": "flushall swapdb migrate restore restore-asking trimslots sflush",
-		"Redis 8 adds it as a form of XDEL or XCLAIM":     "xdelex xackdel xnack",
-		"Redis 8 adds it for idempotent XADDs":            "xcfgset xidmprecord stream-idmp-duration stream-idmp-maxsize",
-		"it cannot change while the server runs":          "appendfilename appenddirname",
-		"it only tunes another setting":                   "maxmemory-samples maxmemory-eviction-tenacity",
-		"clients see an error, and lose nothing":          "maxmemory-clients min-replicas-to-write min-replicas-max-lag",
+		"it acts like DEL or COPY":               "flushall swapdb migrate restore restore-asking trimslots sflush",
+		"it acts like XDEL or XCLAIM":            "xdelex xackdel xnack",
+		"Redis 8 adds it for idempotent XADDs":   "xcfgset xidmprecord stream-idmp-duration stream-idmp-maxsize",
+		"it cannot change while the server runs": "appendfilename appenddirname",
+		"it only tunes another setting":          "maxmemory-samples maxmemory-eviction-tenacity",
+		"clients see an error, and lose nothing": "maxmemory-clients min-replicas-to-write min-replicas-max-lag",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			exempt[name] = reason
