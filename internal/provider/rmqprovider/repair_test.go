@@ -182,7 +182,7 @@ func TestExclusiveQueueIsRepairedOnceItsClientIsGone(t *testing.T) {
 	testkit.Must(t, err)
 
 	out := c.PlanFails()
-	tftest.Expect(t, out, "is exclusive", `Queue "orders" differs from its configuration`)
+	tftest.Expect(t, out, `Queue "orders" differs from its configuration`, "is exclusive")
 	tftest.ExpectNot(t, out, "messages are moved")
 
 	testkit.Must(t, conn.Close())

@@ -233,3 +233,17 @@ func TestConsumerTags(t *testing.T) {
 	declare(t, b, vhost, "two", nil)
 	subscribeOn(t, conn, "two")
 }
+
+func TestSuccessorGetsTheLaterDeliveriesOfBoth(t *testing.T) {
+	t.Parallel()
+	var previous, next Subscription
+	previous.successor.Store(&next)
+
+	previous.put(&amqp091.Delivery{DeliveryTag: 1})
+	next.put(&amqp091.Delivery{DeliveryTag: 2})
+	previous.put(&amqp091.Delivery{DeliveryTag: 3})
+
+	if len(previous.inbox) != 1 || len(next.inbox) != 2 {
+		t.Errorf("the subscriptions have %d and %d deliveries, want 1 and 2", len(previous.inbox), len(next.inbox))
+	}
+}

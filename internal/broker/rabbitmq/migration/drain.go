@@ -66,6 +66,8 @@ func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() er
 	}
 	if err == nil {
 		m.reportProgress(Progress{}) // a quick step may not have reported yet
+	} else if ctx.Err() != nil && d.catchQueue != "" && !d.nextReleaseAt.IsZero() {
+		err = fmt.Errorf("%s, and RabbitMQ routes those only every three minutes: %w", d.backlogText, ctx.Err())
 	} else if ctx.Err() != nil && d.backlogText != "" {
 		err = fmt.Errorf("%s, and its consumers must settle their unacknowledged messages: %w", d.backlogText, ctx.Err())
 	}

@@ -34,7 +34,8 @@ func CheckExchangeRepair(vhost string, e rmqtopology.Exchange, live string, obst
 
 	return newWarning(fmt.Sprintf("Exchange %q will be recreated", e.Name),
 		problem+" Apply recreates it with all its bindings, and stored messages stay. For a moment it routes nothing: "+
-			"the Go library and the sidecar publish again, but other clients must use confirms and the mandatory flag. "+
+			"the Go library and the sidecar then keep their retries in the consumer, and may duplicate those in flight. "+
+			"Other clients must use confirms and the mandatory flag. "+
 			"A message that RabbitMQ dead-letters in that moment arrives up to three minutes late.",
 	).once("recreated exchange " + vhost + "/" + e.Name)
 }
