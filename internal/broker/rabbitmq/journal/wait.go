@@ -66,10 +66,14 @@ func (j *Journal) checkRoute(ctx context.Context, view *rmqadmin.View, s rmqplan
 		return Wait{}, nil
 	}
 
-	// If the old route is broken too, only retries that are stuck on it need the new route.
+	// If the old route is broken too, only a recreation waits, and only for retries that are stuck on it.
 	if !reachesQueue(settings(s.From)) {
+		if s.Kind != rmqplan.Update || s.Options.Discard {
+			return Wait{}, nil
+		}
+
 		depth, err := j.client.LatestDepth(ctx, j.vhost, s.From)
-		if err != nil || depth.Waiting() == 0 || s.Options.Discard {
+		if err != nil || depth.Waiting() == 0 {
 			return Wait{}, err
 		}
 	}

@@ -85,7 +85,7 @@ func (m *run) checkStuck(ctx context.Context) error {
 		return nil
 	}
 	view := m.Client.View()
-	if depth, err := m.Client.LatestDepth(ctx, m.VHost, m.oldName()); err != nil || depth.Waiting() == 0 {
+	if depths, err := view.Depths(ctx, m.VHost, []string{m.oldName()}); err != nil || depths[0].Waiting() == 0 {
 		return nil //nolint:nilerr // other checks report a failed count
 	}
 
