@@ -83,7 +83,8 @@ func TestDrift(t *testing.T) {
 		t.Errorf("verify found %+v", report)
 	}
 	w.Apply().Says(`"retention.ms" = "60000" -> "604800000"`, "unread records after 1m", "replays are lost",
-		"cleanup.policy: want delete, live compact: Compaction keeps", "oldest records of a full partition", "0 destroyed")
+		"cleanup.policy: want delete, live compact: Compaction keeps", "0 destroyed",
+		"deletes no record because of a partition's size") // compaction alone ignores the limit
 	w.hasConfigs("@", "segment.ms=3600000")
 	w.converged()
 }
