@@ -36,7 +36,8 @@ type Queue struct {
 // CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
 func (q Queue) CheckRetention(live LiveQueue) error {
 	oldRetention, newRetention := live.Attributes.Retention(), q.Attributes.Retention()
-	if q.DeleteNonEmpty || newRetention >= oldRetention || !q.mayHoldOlderMessages(live, newRetention) {
+	isAtRisk := q.mayHoldOlderMessages(live.Depth(), newRetention) || q.mayHoldFailedMessages(live)
+	if q.DeleteNonEmpty || newRetention >= oldRetention || !isAtRisk {
 		return nil
 	}
 	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
@@ -46,19 +47,17 @@ func (q Queue) CheckRetention(live LiveQueue) error {
 
 // mayHoldOlderMessages estimates the age of the oldest message, which SQS does not tell. If at least as many messages
 // are in flight as are visible, the consumers keep up, and no message is older than its retries take.
-func (q Queue) mayHoldOlderMessages(live LiveQueue, retention time.Duration) bool {
-	depth := live.Depth()
-	if depth.Total() == 0 {
-		return false
-	}
-	if q.PreviousSpec == nil || depth.Visible > depth.InFlight {
-		return true
-	}
+func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
+	keepsUp := q.PreviousSpec != nil && depth.Visible <= depth.InFlight
+	return depth.Total() > 0 && (!keepsUp || !q.PreviousSpec.RetriesEndWithin(retention))
+}
 
-	// If the redrive policy was removed, failed messages stay in flight after their last retry.
+// mayHoldFailedMessages reports whether the redrive policy was removed from a queue with messages. Failed messages then
+// stay in flight after their last retry, and can have any age.
+func (q Queue) mayHoldFailedMessages(live LiveQueue) bool {
 	_, _, redrives := live.Attributes.RedriveTarget()
-	lostRedrive := !redrives && q.PreviousSpec.DeadLetterQueue != ""
-	return lostRedrive || !q.PreviousSpec.RetriesEndWithin(retention)
+	shouldRedrive := q.PreviousSpec != nil && q.PreviousSpec.DeadLetterQueue != ""
+	return shouldRedrive && !redrives && live.Depth().Total() > 0
 }
 
 // Create creates a queue and waits until it is visible. The result exists is true if the queue exists, even if the wait
