@@ -139,7 +139,7 @@ func (a *app) devUp(ctx context.Context, manifests []topology.Manifest, paths []
 		return err
 	}
 	if !a.json() {
-		if err = a.printReports(manifests, reports, false); err != nil {
+		if err = a.printReports(manifests, reports, reportOptions{}); err != nil {
 			a.logf("Existing objects are never changed. Delete those that differ, or start with an empty broker.")
 		}
 		return err

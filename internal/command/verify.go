@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,10 +13,12 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 func (a *app) verifyCommand() *cobra.Command {
-	var showAll bool
+	var showAll, isStrict bool
+	var acknowledged []string
 	cmd := &cobra.Command{
 		Use: "verify MANIFEST...", Short: "Check the broker for drift from the manifests",
 		Long: `Verify compares the queues, exchanges and bindings in each manifest with the broker. It changes
@@ -40,14 +43,16 @@ or parked topics that lose or refuse records. It needs the ACLs of the role oper
 
 An object that the user cannot read is reported as unknown, with the reason, and never as missing.
 
-Verify warns about a dead-letter or parked queue that drops messages at its delivery limit. If NATS
-or Kafka has only one node, a single replica is also a warning. Warnings do not change the exit
-code.
+Verify warns about hazards: settings and objects that the manifest does not state, and that delete,
+duplicate or stop messages. An example is a dead-letter queue with a TTL. Other settings of that
+kind are notes. If NATS or Kafka has only one node, a single replica is a warning but no hazard.
 
-The exit code is 0 if every object was checked and matches, and 1 if not. Use it in CI or to gate a
-deployment.`,
+The exit code is 0 if every object was checked and matches, and 1 if not. With --strict, it is also
+1 if there is a hazard. A manifest does not have acknowledge_warnings, so pass the same names with
+--acknowledge.`,
 		Example: `  terraform output -raw orders_manifest | redeliver verify -
-  redeliver verify --output json manifests/*.json`,
+  redeliver verify --output json manifests/*.json
+  redeliver verify --strict --acknowledge policy:host-limits manifests/*.json`,
 		Args: manifestArgs(1, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			manifests, err := a.manifests(cmd.Context(), args)
@@ -58,10 +63,16 @@ deployment.`,
 			if err != nil {
 				return err
 			}
-			return a.printReports(manifests, reports, showAll)
+
+			for i := range reports {
+				reports[i].Acknowledge(acknowledged)
+			}
+			return a.printReports(manifests, reports, reportOptions{showAll: showAll, isStrict: isStrict})
 		},
 	}
 	cmd.Flags().BoolVar(&showAll, "all", false, "also list objects that match")
+	cmd.Flags().BoolVar(&isStrict, "strict", false, "also exit with 1 for a hazard")
+	cmd.Flags().StringArrayVar(&acknowledged, "acknowledge", nil, "accept the hazards with this `name`; repeatable")
 	return a.addConnectionFlags(cmd)
 }
 
@@ -79,11 +90,18 @@ func (a *app) verify(ctx context.Context, manifests []topology.Manifest) ([]veri
 	return reports, nil
 }
 
-func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, showAll bool) error {
+// reportOptions are the flags of verify that change its output.
+type reportOptions struct{ showAll, isStrict bool }
+
+func (o reportOptions) passes(r verify.Report) bool {
+	return r.AllPresent() && (!o.isStrict || len(r.Hazards) == 0)
+}
+
+func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, options reportOptions) error {
 	allMatch := true
 	views := make([]ops.VerifyView, len(reports))
 	for i, r := range reports {
-		allMatch = allMatch && r.AllPresent()
+		allMatch = allMatch && options.passes(r)
 		views[i] = ops.NewVerifyView(r)
 	}
 	if a.json() {
@@ -94,7 +112,7 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 		if i > 0 {
 			a.printf("\n")
 		}
-		a.printReport(brokers.All.Location(manifests[i]), r, showAll)
+		a.printReport(brokers.All.Location(manifests[i]), r, options)
 		notes = append(notes, r.Notes...)
 	}
 	a.printf("%s", a.notes(notes))
@@ -107,13 +125,13 @@ var statusStyles = map[verify.Status]style{
 
 // printReport prints the objects that do not match the manifest, and the effect of each difference. With showAll, it
 // also lists the matching objects.
-func (a *app) printReport(location string, r verify.Report, showAll bool) {
+func (a *app) printReport(location string, r verify.Report, options reportOptions) {
 	counts := map[verify.Status]int{}
 	t := table{indent: "  "}
 	var rowDetails []string // the text to print below each table row
 	for _, o := range r.Objects {
 		counts[o.Status]++
-		if o.Status == verify.Present && !showAll {
+		if o.Status == verify.Present && !options.showAll {
 			continue
 		}
 		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: sanitize(o.Name)},
@@ -121,7 +139,7 @@ func (a *app) printReport(location string, r verify.Report, showAll bool) {
 		rowDetails = append(rowDetails, formatDifferences(o))
 	}
 	verdict := cell{"OK", green}
-	if !r.AllPresent() {
+	if !options.passes(r) {
 		verdict = cell{"failed verification", red}
 	}
 	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, sanitize(r.Topic)), sanitize(location),
@@ -138,9 +156,26 @@ func (a *app) printReport(location string, r verify.Report, showAll bool) {
 	for _, text := range r.Warnings {
 		a.printf("  %s %s\n", a.styled(yellow, "warning:"), sanitize(text))
 	}
+	if options.isStrict && len(r.Hazards) > 0 {
+		a.printf("  To accept these hazards, add %s\n", sanitize(acknowledgeFlags(r.Hazards)))
+	}
+	for _, text := range r.Tolerated {
+		a.printf("  %s %s\n", a.styled(dim, "note:"), sanitize(text))
+	}
 	for _, text := range r.Unseen {
 		a.printf("  %s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
+}
+
+// acknowledgeFlags returns the flags that accept these hazards, for a shell.
+func acknowledgeFlags(hazards []drift.Hazard) string {
+	var flags []string
+	for _, h := range hazards {
+		flags = append(flags, "--acknowledge "+ops.ShellQuote(h.ID()))
+	}
+
+	slices.Sort(flags)
+	return strings.Join(slices.Compact(flags), " ")
 }
 
 // formatStatusCounts formats the number of objects with each status, such as "3 present, 1 missing".

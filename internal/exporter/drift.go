@@ -9,10 +9,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+// driftCount counts a topic's missing or drifted objects, and its hazards.
+type driftCount struct{ objects, hazards int64 }
+
 // checkDrift verifies the topics that have a configured manifest. A topic that was only discovered on the broker has
 // nothing to be compared with.
 func (e *Exporter) checkDrift(ctx context.Context) {
-	previousCounts, counts := e.driftCounts(), map[string]*int64{}
+	previousCounts, counts := e.driftCounts(), map[string]*driftCount{}
 	for _, t := range e.lastSnapshot.Load().topics {
 		if t.manifest.Discovery != nil {
 			continue
@@ -30,7 +33,7 @@ func (e *Exporter) checkDrift(ctx context.Context) {
 	e.drift.Store(&counts)
 }
 
-func (e *Exporter) driftCounts() map[string]*int64 {
+func (e *Exporter) driftCounts() map[string]*driftCount {
 	if counts := e.drift.Load(); counts != nil {
 		return *counts
 	}
@@ -39,7 +42,7 @@ func (e *Exporter) driftCounts() map[string]*int64 {
 
 // countDrift counts the missing and drifted objects. If it finds none but could not check every object, it returns an
 // error instead of 0.
-func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*int64, error) {
+func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*driftCount, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	liveTopic, err := e.Brokers.Open(ctx, m)
@@ -59,5 +62,5 @@ func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*int64,
 	if n == 0 && !report.AllPresent() {
 		return nil, errors.New(strings.Join(report.Unseen, "; "))
 	}
-	return &n, nil
+	return &driftCount{objects: n, hazards: int64(len(report.Hazards))}, nil
 }

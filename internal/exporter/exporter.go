@@ -43,7 +43,7 @@ type Exporter struct {
 	failures     atomic.Int64
 	// The drift map counts each topic's broker objects that are missing or differ from its manifest. Its keys are the
 	// topics' Prometheus labels. The number is nil if its check failed.
-	drift atomic.Pointer[map[string]*int64]
+	drift atomic.Pointer[map[string]*driftCount]
 }
 
 // Run polls until the context ends. It returns an error only if the first poll fails permanently, which means a

@@ -32,7 +32,7 @@ var queueGauges = []gauge[ops.Queue]{
 	}},
 }
 
-func topicGauges(drift map[string]*int64) []gauge[topic] {
+func topicGauges(drift map[string]*driftCount) []gauge[topic] {
 	return []gauge[topic]{
 		{"redeliver_topic_backlog", "Messages that need a worker now; at least 1 if any is unsettled.", func(t topic) *int64 {
 			if b, err := t.status.Backlog(); err == nil {
@@ -59,7 +59,16 @@ func topicGauges(drift map[string]*int64) []gauge[topic] {
 			return nil
 		}},
 		{"redeliver_topic_drifted_objects", "Objects that are missing or differ from the manifest.", func(t topic) *int64 {
-			return drift[t.labels]
+			if count := drift[t.labels]; count != nil {
+				return &count.objects
+			}
+			return nil
+		}},
+		{"redeliver_topic_hazards", "Settings and routes that delete, duplicate or stop messages.", func(t topic) *int64 {
+			if count := drift[t.labels]; count != nil {
+				return &count.hazards
+			}
+			return nil
 		}},
 	}
 }
@@ -94,7 +103,7 @@ func (e *Exporter) writeMetrics(w io.Writer) {
 	}
 }
 
-func (s *snapshot) writeTopics(w io.Writer, drift map[string]*int64) {
+func (s *snapshot) writeTopics(w io.Writer, drift map[string]*driftCount) {
 	for _, g := range queueGauges {
 		promtext.Family(w, g.name, "gauge", g.help)
 		for _, t := range s.topics {

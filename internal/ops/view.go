@@ -124,6 +124,17 @@ type VerifyView struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// ExtraBindings are the bindings that the manifest lacks. They are absent if there are none.
 	ExtraBindings []bindingView `json:"extra_bindings,omitempty"`
+	// Hazards fail a strict verification, and Tolerated has the notes on ordinary settings. Both are absent if empty.
+	Hazards   []hazardView `json:"hazards,omitempty"`
+	Tolerated []string     `json:"tolerated,omitempty"`
+}
+
+type hazardView struct {
+	ID     string `json:"id"`
+	Rule   string `json:"rule"`
+	Title  string `json:"title"`
+	Effect string `json:"effect"`
+	Fix    string `json:"fix,omitempty"`
 }
 
 type bindingView struct {
@@ -169,6 +180,10 @@ func NewVerifyView(r verify.Report) VerifyView {
 		Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...),
 	}
 	view.Warnings = r.Warnings
+	view.Tolerated = r.Tolerated
+	for _, h := range r.Hazards {
+		view.Hazards = append(view.Hazards, hazardView{h.ID(), h.Rule, h.Title, h.Effect, h.Fix})
+	}
 	for _, b := range r.ExtraBindings {
 		view.ExtraBindings = append(view.ExtraBindings, bindingView(b))
 	}

@@ -75,6 +75,11 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 					"`rabbitkit` or `queuey`. The last four match the libraries of those names, so you can import their topology without renaming a queue.",
 				Validators: tfutil.OneOf(topology.ConventionsAndCustom()),
 			},
+			"strict": schema.BoolAttribute{
+				Optional: true,
+				MarkdownDescription: "Fail a plan on a [hazard](guides/drift.md) that `acknowledge_warnings` does not " +
+					"list, instead of warning. It does not block a destroy. Defaults to `" + strictVariable + "`, or `false`.",
+			},
 			"consumer_group": schema.StringAttribute{
 				Optional: true,
 				MarkdownDescription: "The default consumer group for resources. It applies only under the `shove` " +
@@ -91,6 +96,11 @@ func (p *redeliverProvider) Configure(ctx context.Context, req provider.Configur
 	setup := tfutil.Setup{Version: p.version, Getenv: p.getenv}
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("convention"), &setup.Convention)...)
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("consumer_group"), &setup.ConsumerGroup)...)
+
+	var strict types.Bool
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("strict"), &strict)...)
+	setup.Strict = p.isStrict(ctx, strict, &resp.Diagnostics)
+
 	var runtimes []any
 	for _, service := range services() {
 		var attribute types.Object

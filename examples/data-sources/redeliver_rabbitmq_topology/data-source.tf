@@ -24,9 +24,17 @@ check "orders" {
     condition = data.redeliver_rabbitmq_topology.orders.in_order || alltrue([
       for o in data.redeliver_rabbitmq_topology.orders.objects : o.status == "missing" if o.kind == "queue"
     ])
-    error_message = join("\n", [
-      for o in data.redeliver_rabbitmq_topology.orders.objects :
-      "${o.kind} ${o.name} is ${o.status}: ${join("; ", [for d in o.differences : "${d.key}: ${d.explanation}"])}" if o.status != "present"
-    ])
+    error_message = join("\n", flatten([
+      for o in data.redeliver_rabbitmq_topology.orders.objects : [
+        "${o.kind} ${o.name} is ${o.status}:",
+        [for d in o.differences : "  ${d.key}: ${d.explanation}"],
+        [for policy in o.overridden_by : "  ${policy.explanation}"],
+      ] if o.status != "present"
+    ]))
+  }
+
+  assert {
+    condition     = length(data.redeliver_rabbitmq_topology.orders.warnings) == 0
+    error_message = join("\n", data.redeliver_rabbitmq_topology.orders.warnings)
   }
 }

@@ -35,6 +35,8 @@ const (
 
 // Keys of differences that are not a queue's arguments or properties.
 const (
+	// KeyExists: the object is missing. The difference has the effect of that.
+	KeyExists = "exists"
 	// KeyConsumers: a client consumes a hold queue, in which retries should wait for their delay.
 	KeyConsumers = "consumers"
 	// KeyWaiting: messages wait to be dead-lettered to a target that does not exist.
@@ -70,6 +72,13 @@ type Object struct {
 	Consumers *int
 	// Messages is how many messages a queue holds; nil if that is not known.
 	Messages *Depth
+}
+
+// ExplainMissing adds the effect on messages to an object that is [Missing].
+func (o *Object) ExplainMissing(effect string) {
+	o.Differences = append(o.Differences, topology.Difference{
+		Key: KeyExists, Want: "true", Live: "false", Meaning: topology.ChangesBehaviour, Explanation: effect,
+	})
 }
 
 // Report is the result of comparing a manifest with a broker.

@@ -72,6 +72,7 @@ func (w *configWriter) writeCustomQueues(names []string) {
 		if len(q.Ignore) > 0 {
 			body.SetAttributeValue("ignore_arguments", cty.TupleVal([]cty.Value{importconfig.Text(q.Ignore[0])}))
 		}
+		w.writeAcknowledged(body, q)
 		w.writeArguments(body, "extra_arguments", q.Arguments)
 		w.writeBindings(body, q.Bindings)
 		var bindings []hclwrite.Tokens
@@ -82,6 +83,19 @@ func (w *configWriter) writeCustomQueues(names []string) {
 	}
 	for _, b := range bindingResources {
 		w.writeBinding(b)
+	}
+}
+
+// writeAcknowledged accepts the hazards that a queue already has, each with its value and a note.
+func (w *configWriter) writeAcknowledged(body *hclwrite.Body, q adopt.Queue) {
+	var ids []cty.Value
+	for _, h := range q.Hazards {
+		ids = append(ids, importconfig.Text(h.ID()))
+		w.Notes = append(w.Notes, h.Effect+" The configuration accepts this in acknowledge_warnings")
+	}
+
+	if len(ids) > 0 {
+		body.SetAttributeValue("acknowledge_warnings", cty.TupleVal(ids))
 	}
 }
 

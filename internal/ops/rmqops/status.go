@@ -10,7 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
@@ -18,12 +20,7 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 	if err != nil {
 		return verify.Report{}, err
 	}
-	view := client.View()
-	report, err := rmqverify.Manifest(ctx, view, t.m)
-	if err == nil {
-		report.ExtraBindings, err = rmqverify.ExtraBindings(ctx, view, t.m, report)
-	}
-	return report, err
+	return rmqverify.Manifest(ctx, client.View(), t.m)
 }
 
 func (t *topic) Status(ctx context.Context) (ops.Status, error) {
@@ -77,7 +74,7 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 
 func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m topology.Manifest) (ops.Status, error) {
 	version, _ := view.Version(ctx) // cached by Broker.Admin
-	notes := rmqverify.TransientExchanges(ctx, client, version, m)
+	hazards := rmqverify.TransientExchanges(ctx, client, version, m)
 	queues := ops.QueuesOf(m)
 	histories := make([]rmqadmin.History, len(queues))
 	for i := range queues {
@@ -110,7 +107,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 		q.Messages, q.Ready, q.Unacked, q.Consumers = stats.Messages, stats.Ready, stats.Unacknowledged, stats.Consumers
 		q.In, q.Out, q.Acked, q.Oldest = stats.In, stats.Out, stats.Acked, stats.Oldest
 		histories[i] = stats.History
-		notes = append(notes, rmqverify.OneReplica(ctx, view, m.VHost,
+		hazards = append(hazards, rmqverify.OneReplica(ctx, view, m.VHost,
 			rmqtopology.Queue{Name: q.Name, Type: rmqtopology.Quorum}, stats.Members)...)
 		if stats.NoCapacity && q.Role == topology.RoleWork {
 			q.Reportf("has a length limit of 0, so it drops or rejects every message that no consumer takes at once: " +
@@ -136,7 +133,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 		q.Due = countDue(m, *q)
 	}
 	reportFlow(queues, histories)
-	s := ops.NewStatus(m, queues, notes...)
+	s := ops.NewStatus(m, queues, each.Map(hazards, drift.Hazard.String)...)
 	s.DueIncludesRunning, s.ConsumerUnit = retriesWaitOnBroker(m), "subscription"
 	return s, nil
 }

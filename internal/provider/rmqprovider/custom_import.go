@@ -8,15 +8,18 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // importCustomQueue reads a queue that is being imported with convention = "custom", which implies no names or
 // arguments. It fills in the attributes that all queue resources share.
 func importCustomQueue(
-	ctx context.Context, rt *Runtime, part *partModel, role topology.Role, name string,
+	ctx context.Context, rt *Runtime, state queueModel, role topology.Role, name string,
 ) (*adopt.VHost, adopt.Queue, error) {
+	part := state.part()
 	vhost, err := rt.AdoptionSnapshot(ctx, part.VHost.ValueString())
 	if err != nil {
 		return nil, adopt.Queue{}, err
@@ -35,12 +38,17 @@ func importCustomQueue(
 	if q.ViaPolicy {
 		part.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 	}
+	if len(q.Hazards) > 0 {
+		state.changes().AcknowledgeWarnings = tfutil.StringSet(each.Map(q.Hazards, drift.Hazard.ID))
+	}
 	return vhost, q, nil
 }
 
 // importCustom fills in a dead-letter, parked or hold queue that is being imported.
-func (m *sideQueueModel) importCustom(ctx context.Context, rt *Runtime, part *partModel, role topology.Role) (adopt.Queue, error) {
-	_, q, err := importCustomQueue(ctx, rt, part, role, m.Name.ValueString())
+func (m *sideQueueModel) importCustom(
+	ctx context.Context, rt *Runtime, state queueModel, role topology.Role,
+) (adopt.Queue, error) {
+	_, q, err := importCustomQueue(ctx, rt, state, role, m.Name.ValueString())
 	m.Bindings = bindingSet(q.Bindings)
 	if q.Type == rmqtopology.Quorum {
 		m.QueueType = types.StringValue(string(q.Type))
@@ -50,7 +58,7 @@ func (m *sideQueueModel) importCustom(ctx context.Context, rt *Runtime, part *pa
 
 // importCustom fills in a topic that is being imported.
 func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
-	vhost, _, err := importCustomQueue(ctx, rt, &m.partModel, topology.RoleWork, m.Name.ValueString())
+	vhost, _, err := importCustomQueue(ctx, rt, m, topology.RoleWork, m.Name.ValueString())
 	if err != nil {
 		return err
 	}

@@ -67,6 +67,7 @@ func messagesOf(d *rmqadmin.Depth) types.Object {
 // overrideType describes a policy's effect on one argument.
 var overrideType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"key": types.StringType, "argument": types.StringType, "effective": types.StringType, "policy": types.StringType, "operator": types.BoolType,
+	"explanation": types.StringType,
 }}
 
 func overridesAttribute(text string) schema.Attribute {
@@ -79,6 +80,9 @@ func overridesAttribute(text string) schema.Attribute {
 			"effective": schema.StringAttribute{Computed: true, MarkdownDescription: "The effective value as canonical JSON."},
 			"policy":    schema.StringAttribute{Computed: true, MarkdownDescription: "The name of the policy that sets the value."},
 			"operator":  schema.BoolAttribute{Computed: true, MarkdownDescription: "Whether it is an operator policy."},
+			"explanation": schema.StringAttribute{
+				Computed: true, MarkdownDescription: "The policy, its setting and the effect on messages, in one sentence.",
+			},
 		}},
 	}
 }
@@ -89,6 +93,7 @@ func overridesOf(effects []rmqtopology.Effect) types.List {
 		elements[i] = types.ObjectValueMust(overrideType.AttrTypes, map[string]attr.Value{
 			"key": types.StringValue(e.Key), "argument": tfutil.OptionalText(e.Argument), "effective": types.StringValue(e.Effective),
 			"policy": types.StringValue(e.Policy.Name), "operator": types.BoolValue(e.Policy.Operator),
+			"explanation": types.StringValue(e.String()),
 		})
 	}
 	return types.ListValueMust(overrideType, elements)

@@ -219,9 +219,11 @@ func (r *topicResource) unbindFailureQueues(
 
 // markLostRoutes appends an entry to exchanges for each of the topic's shared routes (ownRoutes) that is missing on the
 // broker. The plan then shows the route as drift of the exchanges attribute.
-func markLostRoutes(
-	ctx context.Context, admin rmqchange.BrokerReader, vhost string, ownRoutes []rmqtopology.Binding, exchanges []string,
+func (m *topicModel) markLostRoutes(
+	ctx context.Context, admin rmqchange.BrokerReader, ownRoutes []rmqtopology.Binding, exchanges []string,
+	diags *diag.Diagnostics,
 ) ([]string, error) {
+	vhost := m.VHost.ValueString()
 	for _, b := range ownRoutes {
 		found, err := rmqchange.FindBinding(ctx, admin, vhost, b)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
@@ -229,6 +231,7 @@ func markLostRoutes(
 		}
 		if !found {
 			exchanges = append(exchanges, fmt.Sprintf("%s (not bound to %s)", b.Source, b.Destination))
+			m.warnOfDeletedSharedRoute(b, diags)
 		}
 	}
 	return exchanges, nil

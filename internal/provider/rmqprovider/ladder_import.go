@@ -76,7 +76,7 @@ func (r *holdLadderResource) importCustomLadder(
 	if err != nil || len(live) == 0 {
 		return false, err
 	}
-	q, err := m.importCustom(ctx, r.Runtime, &m.partModel, topology.RoleHold)
+	q, err := m.importCustom(ctx, r.Runtime, m, topology.RoleHold)
 	if err == nil && q.Delay == 0 {
 		err = fmt.Errorf("queue %q has no message TTL, so it is not a hold queue; import it as a dead-letter queue or a topic", q.Name)
 	}

@@ -110,7 +110,9 @@ func (l *lifecycle) planResource(
 	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
 		l.planQueues(ctx, plan, state, p.Objects.Queues, mergeErr, diags)
 	}
-	rmqchange.AddFindings(diags, p.CheckDrops()...)
+	l.Runtime.ReportChecked(ctx, diags, func() rmqplan.Findings {
+		return p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))
+	})
 	return p.Objects, ok
 }
 
@@ -317,6 +319,9 @@ func (l *lifecycle) readQueues(
 	if isUnfinished && !isImport {
 		diags.Append(resp.State.SetAttribute(ctx, path.Root("migrating"), true)...)
 		return false
+	}
+	if !isImport {
+		l.warnOfDeletedQueues(state, liveArgs, diags)
 	}
 	policies, err := m.readPolicies(ctx, view, names)
 	if len(liveArgs) == 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -180,6 +181,10 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 	isUnfinished := r.isUnfinished(ctx, admin, state.VHost.ValueString(), b, found)
 	isImport := state.Migrating.Equal(types.BoolValue(false))
 	if !found && (!isUnfinished || isImport) {
+		if !isImport {
+			effect := rmqtopology.Objects{}.MissingBindingEffect(topology.Custom, b)
+			warnOfDeleted("Binding", b.Describe(), state.VHost.ValueString(), effect, &resp.Diagnostics)
+		}
 		resp.State.RemoveResource(ctx)
 		return
 	}

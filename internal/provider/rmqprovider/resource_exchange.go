@@ -19,6 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 const exchangeTypeName = tfutil.TypeName + "_rabbitmq_exchange"
@@ -231,6 +232,10 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	}
 	live, err := admin.Exchange(ctx, state.VHost.ValueString(), state.Name.ValueString())
 	if errors.Is(err, rmqadmin.ErrNotFound) {
+		if isImport := state.Arguments.IsNull(); !isImport {
+			effect := rmqtopology.MissingExchangeEffect(topology.Custom)
+			warnOfDeleted("Exchange", state.Name.ValueString(), state.VHost.ValueString(), effect, &resp.Diagnostics)
+		}
 		resp.State.RemoveResource(ctx)
 		return
 	}

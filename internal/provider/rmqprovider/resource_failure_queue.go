@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
 // failureQueueResource is a dead-letter or parked queue. The two differ only in their role.
@@ -85,6 +86,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 				"The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. Defaults to the "+
 					"convention's default."),
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningMessagesDropped, rmqplan.WarningPolicy,
+				judge.RuleOneReplica,
 				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,
 				rmqplan.WarningDeliveryLimit),
 			"arguments": argumentsAttribute("the queue"),
@@ -158,7 +160,7 @@ func (r *failureQueueResource) importAttributes(
 	ctx context.Context, admin rmqchange.BrokerReader, state *failureQueueModel, liveArgs byQueue,
 ) error {
 	if state.isCustom() {
-		_, err := state.importCustom(ctx, r.Runtime, &state.partModel, r.role)
+		_, err := state.importCustom(ctx, r.Runtime, state, r.role)
 		return err
 	}
 	settings, mergedSettings, err := state.importSettingsVia(ctx, admin, liveArgs)

@@ -22,6 +22,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
 const ladderTypeName = tfutil.TypeName + "_rabbitmq_hold_ladder"
@@ -79,6 +80,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 				MarkdownDescription: "The hold queues. Pass them to the topic's `hold_queues`.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
+				judge.RuleHoldConsumers, judge.RuleNoDelay, judge.RuleOneReplica,
 				rmqplan.WarningRoute, rmqplan.WarningLibraryArguments),
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true,

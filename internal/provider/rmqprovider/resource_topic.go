@@ -167,6 +167,9 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
+	if !isImport {
+		state.warnOfDeletedRoutes(objects, liveRoutes{exchanges, liveBindings, state.queueArguments(ctx)}, &resp.Diagnostics)
+	}
 	if state.Manifest.IsNull() {
 		// An imported topic may lack settings that only its configuration has, such as its delays. The plan then computes the
 		// rest.
@@ -179,7 +182,8 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	exchanges, err = markLostRoutes(ctx, admin, vhost, storedBindings(ctx, req.Private, sharedRoutesKey), exchanges)
+	sharedRoutes := storedBindings(ctx, req.Private, sharedRoutesKey)
+	exchanges, err = state.markLostRoutes(ctx, admin, sharedRoutes, exchanges, &resp.Diagnostics)
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
 		return

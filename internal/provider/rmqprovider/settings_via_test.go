@@ -174,7 +174,7 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 	c.Configure(config("merge_policy = true"))
 	out := c.Apply()
 	tftest.Expect(t, out, "Warning: A merged policy contradicts the configuration", `queue "orders": policy "everything" sets overflow to "drop-head", and the queue's own policy keeps "reject-publish"`)
-	tftest.Expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", "x-max-length", `"orders-dlq"`)
+	tftest.Expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", `"orders-dlq"`, "x-max-length")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"max-length":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000,"max-length":5000,"overflow":"drop-head"}`)
 	tftest.Expect(t, c.Plan(), "No changes")

@@ -133,6 +133,10 @@ func (l *sideLifecycle) readRoutes(
 	}
 	exchanges, bindings, err := rmqchange.ReadRoutes(ctx, view, state.part().VHost.ValueString(), objects)
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the "+l.noun, err)
+	if err == nil && resp.Private != nil && !tfutil.IsImporting(ctx, resp.Private) {
+		live := liveRoutes{exchanges, bindings, state.queueArguments(ctx)}
+		state.part().warnOfDeletedRoutes(objects, live, &resp.Diagnostics)
+	}
 	if err == nil {
 		state.part().Exchanges, state.side().Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)
 		tfutil.SaveRefresh(ctx, state, l.drift(ctx, state), resp)

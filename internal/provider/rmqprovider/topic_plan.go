@@ -123,10 +123,15 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 		return
 	}
 	plan.warnOfRiskySettings(ctx, spec, diags)
-	objects, ok = r.planResource(ctx, plan, orNil(p.state), rmqplan.Resource{
+
+	planned := rmqplan.Resource{
 		Objects: objects, Spec: &spec, Exists: exists, IsReplacementCreate: p.isSecondPlan,
-		Extra: spec.Extra[topology.RoleWork],
-	}, diags)
+		Extra: spec.Extra[topology.RoleWork], ExclusiveBindings: plan.ExclusiveBindings.ValueBool(),
+	}
+	if p.state != nil {
+		planned.StateBindings = p.state.bindings()
+	}
+	objects, ok = r.planResource(ctx, plan, orNil(p.state), planned, diags)
 	if !ok {
 		return
 	}

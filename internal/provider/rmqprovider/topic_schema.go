@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
 func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -159,6 +160,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "With `exclusive_bindings`, the bindings that the next apply removes.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningForeignFailureQueue,
+				judge.RuleDuplicates, judge.RuleOneReplica, judge.RuleTransient,
 				rmqplan.WarningUnusedParkedQueue, rmqplan.WarningUnusedHoldQueues, rmqplan.WarningClassicInPlace,
 				rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
 				rmqplan.WarningCycle, rmqplan.WarningRoute, rmqplan.WarningLibraryArguments,

@@ -23,10 +23,33 @@ func (rt *Run) ReportHazards(hazards []drift.Hazard, acknowledged []string, diag
 
 // HazardDiagnostic returns the diagnostic for a hazard that is not acknowledged.
 func (rt *Run) HazardDiagnostic(title, detail string) diag.Diagnostic {
-	if !rt.isStrict || rt.Applying.Load() {
-		return diag.NewWarningDiagnostic(title, detail)
+	return rt.RemovableHazardDiagnostic(title, detail, func() bool { return false })
+}
+
+// RemovableHazardDiagnostic is [Run.HazardDiagnostic] for a hazard whose cause another resource of this plan may
+// remove. Only a strict run calls isRemoved, which may wait for the other resources. The result is nil if it is removed.
+//
+// Only the first hazard with a title fails a strict plan. Terraform does not fold errors, and it needs free workers to
+// plan the other resources.
+func (rt *Run) RemovableHazardDiagnostic(title, detail string, isRemoved func() bool) diag.Diagnostic {
+	warning := diag.NewWarningDiagnostic(title, detail)
+	if !rt.isStrict {
+		return warning
 	}
-	return diag.NewErrorDiagnostic(title, detail+"\nThis is an error because the provider is strict.")
+	if _, isReported := rt.hazardTitles.LoadOrStore(title, true); isReported {
+		return warning
+	}
+
+	switch {
+	case isRemoved():
+		rt.hazardTitles.Delete(title)
+		return nil
+	case rt.Applying.Load():
+		return warning
+	default:
+		return diag.NewErrorDiagnostic(title, detail+"\nThis is an error because the provider is strict. If this run "+
+			"removes the cause, run it without strict and REDELIVER_STRICT.")
+	}
 }
 
 // WarnOfDeletion reports in a Read that an object in the state no longer exists. The plan shows only an ordinary

@@ -22,6 +22,8 @@ type Run struct {
 	convention, consumerGroup types.String
 	// isStrict makes hazards fail a plan.
 	isStrict bool
+	// hazardTitles has the titles of the hazards that a strict run has reported.
+	hazardTitles sync.Map
 
 	Locks KeyedLocks
 

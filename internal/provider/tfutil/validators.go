@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -91,4 +93,15 @@ func BindingSource() []validator.String {
 func OneOf[T ~string](values []T) []validator.String {
 	names := each.Map(values, func(v T) string { return string(v) })
 	return []validator.String{stringvalidator.OneOf(names...)}
+}
+
+// warningName accepts the given rules, alone or followed by a colon and a cause.
+func warningName(rules []string) validator.String {
+	description := "one of " + topology.QuotedList(rules)
+	return textValidator{description, "Invalid Attribute Value Match", func(name string) error {
+		if rule, _, _ := strings.Cut(name, ":"); !slices.Contains(rules, rule) {
+			return fmt.Errorf("this resource has no warning %q; the value must be %s", rule, description)
+		}
+		return nil
+	}}
 }

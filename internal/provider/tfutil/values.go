@@ -118,8 +118,9 @@ func Durations(ctx context.Context, list types.List) (delays []time.Duration, kn
 func WarningsAttribute(ids ...string) schema.Attribute {
 	return schema.SetAttribute{
 		Optional: true, ElementType: types.StringType,
-		Validators:          []validator.Set{setvalidator.ValueStringsAre(OneOf(ids)...)},
-		MarkdownDescription: "The warnings to suppress in plans: `" + strings.Join(ids, "`, `") + "`.",
+		Validators: []validator.Set{setvalidator.ValueStringsAre(warningName(ids))},
+		MarkdownDescription: "The warnings to suppress in plans: `" + strings.Join(ids, "`, `") + "`. " +
+			"The warning of a [hazard](../guides/drift.md) may give a longer name, which accepts only that cause.",
 	}
 }
 

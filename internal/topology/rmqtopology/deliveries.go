@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strconv"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // safeDeliveryLimit is a delivery limit that peeks and replays do not exhaust.
@@ -92,6 +92,30 @@ func (d Deliveries) Warning(version string) string {
 		q.Role.Text(), q.Name, limit, version, d.advice(version))
 }
 
+// RuleDeliveryLimit is the rule of [Deliveries.Hazards].
+const RuleDeliveryLimit = "delivery_limit"
+
+// Hazards returns the [Deliveries.Warning] as a hazard, if there is one.
+func (d Deliveries) Hazards(version string) []drift.Hazard {
+	text := d.Warning(version)
+	if text == "" {
+		return nil
+	}
+
+	cause := "RabbitMQ's default"
+	if d.Queue.Settings()[ArgDeliveryLimit] != nil {
+		cause = fmt.Sprintf("queue %q", d.Queue.Name)
+	}
+	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
+		if e.Key == ArgDeliveryLimit {
+			cause = e.Policy.String()
+		}
+	}
+
+	title := "The queue drops messages at its delivery limit: " + cause
+	return []drift.Hazard{{Rule: RuleDeliveryLimit, Title: title, Effect: text}}
+}
+
 // advice says how to raise a low limit. The lowest of the argument, the policy and the operator policy applies.
 // Only one policy applies to a queue, so a new policy must outrank the current policy and repeat its settings.
 func (d Deliveries) advice(version string) string {
@@ -127,10 +151,4 @@ func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'",
 // isFailureQueue reports whether the queue is a dead-letter or parked queue.
 func (q Queue) isFailureQueue() bool {
 	return q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
-}
-
-// isHighLimit reports whether a delivery limit, in canonical JSON, is too high to be reached.
-func isHighLimit(limit string) bool {
-	n, err := strconv.ParseInt(limit, 10, 64)
-	return err == nil && n >= safeDeliveryLimit
 }

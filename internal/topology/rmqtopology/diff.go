@@ -24,12 +24,39 @@ type LiveQueue struct {
 	Type                           topology.QueueType
 	Durable, AutoDelete, Exclusive bool
 	Arguments                      topology.Arguments
+	// Surroundings make the explanations of differences exact. They do not decide what differs.
+	Surroundings Surroundings
+}
+
+// Surroundings are the broker's version and the vhost's policies. The zero value means that both are unknown.
+type Surroundings struct {
+	Version  string
+	Policies []Policy
+}
+
+func (live LiveQueue) situation() situation {
+	q := Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}
+	return situation{
+		kind:       live.Type,
+		version:    live.Surroundings.Version,
+		settings:   q.EffectiveSettings(live.Surroundings.Policies, "").Clone(),
+		isComplete: live.Surroundings.Version != "",
+	}
 }
 
 // DiffArguments compares arguments by AMQP value and returns the differences, sorted by key. Integers are compared
 // by value and not by width; the string "5000" is not the number 5000; x-queue-type "classic" and its absence are
 // equal in effect. For a queue, prefer [DiffQueue], which also considers the queue type.
 func DiffArguments(want, live topology.Arguments) []topology.Difference {
+	diffs := compareArguments(want, live)
+	for i, d := range diffs {
+		diffs[i].Explanation = situation{settings: live}.explain(d)
+	}
+	return diffs
+}
+
+// compareArguments returns the differences without their explanations.
+func compareArguments(want, live topology.Arguments) []topology.Difference {
 	var out []topology.Difference
 	for _, key := range unionOfKeys(want, live) {
 		wantValue, inWant := want[key]
@@ -44,13 +71,12 @@ func DiffArguments(want, live topology.Arguments) []topology.Difference {
 		if d.Want == d.Live {
 			continue
 		}
-		switch e, known := explanations[key]; {
+		switch e := knownSettings[key].effect; {
 		case key == ArgQueueType && typeOf(d.Want) == typeOf(d.Live), e.isHarmless && !inWant:
 			d.Meaning = topology.EqualInEffect
-		case !known && !inWant:
+		case !e.isKnown() && !inWant:
 			d.Meaning = topology.UnknownArgument
 		}
-		d.Explanation = explain(d)
 		out = append(out, d)
 	}
 	return out
@@ -59,11 +85,11 @@ func DiffArguments(want, live topology.Arguments) []topology.Difference {
 // DiffQueue compares a live queue with the computed queue, and returns the differences, sorted by key. A difference
 // in an argument that a queue of this type ignores is equal in effect.
 func DiffQueue(want Queue, live LiveQueue) []topology.Difference {
-	diffs := DiffArguments(want.Arguments, live.Arguments)
+	diffs := compareArguments(want.Arguments, live.Arguments)
 	diffs = diffType(diffs, want, live)
 	if want.Type == Classic && !slices.ContainsFunc(diffs, func(d topology.Difference) bool { return d.Key == ArgQueueType && d.Meaning != topology.EqualInEffect }) {
 		for i, d := range diffs {
-			if reason := ignoredByClassic[d.Key]; reason != "" {
+			if reason := knownSettings[d.Key].ignoredByClassic; reason != "" {
 				diffs[i].Meaning, diffs[i].Explanation = topology.EqualInEffect, reason
 			}
 		}
@@ -78,10 +104,16 @@ func DiffQueue(want Queue, live LiveQueue) []topology.Difference {
 	} {
 		if p.want != p.live {
 			d := topology.Difference{Key: p.key, Want: strconv.FormatBool(p.want), Live: strconv.FormatBool(p.live), Meaning: topology.ChangesBehaviour}
-			d.Explanation = explain(d)
 			diffs = append(diffs, d)
 		}
 	}
+
+	for i, d := range diffs {
+		if d.Explanation == "" {
+			diffs[i].Explanation = live.situation().explain(d)
+		}
+	}
+
 	sort.SliceStable(diffs, func(i, j int) bool { return diffs[i].Key < diffs[j].Key })
 	return diffs
 }
@@ -106,7 +138,6 @@ func diffType(diffs []topology.Difference, want Queue, live LiveQueue) []topolog
 		d.Meaning = topology.ChangesBehaviour
 		d.Want, d.Live = topology.CanonicalJSON(string(want.Type)), topology.CanonicalJSON(string(live.Type))
 	}
-	d.Explanation = explain(*d)
 	return diffs
 }
 

@@ -184,14 +184,14 @@ func TestBreaking(t *testing.T) {
 func TestEveryEffectExplains(t *testing.T) {
 	t.Parallel()
 	seen := map[string]string{}
-	for key := range explanations {
+	for key := range knownSettings {
 		for _, d := range []topology.Difference{
 			{Key: key, Want: "1000", Live: "2000"}, {Key: key, Want: "1000"}, {Key: key, Live: "2000"},
 		} {
 			if (key == KeyDurable || key == KeyAutoDelete || key == KeyExclusive) && (d.Want == "" || d.Live == "") {
 				continue // properties are never absent
 			}
-			text := explain(d)
+			text := situation{}.explain(d)
 			if text == "" || strings.ContainsAny(text, "{}%") || strings.HasSuffix(text, ".") {
 				t.Errorf("%s: explanation %q", d.Key, text)
 			}
@@ -207,14 +207,14 @@ func TestEveryEffectExplains(t *testing.T) {
 		ArgQueueType, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey, ArgDeadLetterStrategy, ArgOverflow, ArgDeliveryLimit, ArgMaxPriority,
 		ArgConsumerTimeout, ArgMaxLength, ArgMaxLengthBytes, ArgExpires, ArgSingleActiveConsumer, ArgDelayedRetryType, ArgDelayedRetryMin, ArgDelayedRetryMax,
 	} {
-		if _, ok := explanations[key]; !ok {
+		if !knownSettings[key].effect.isKnown() {
 			t.Errorf("%s explains nothing", key)
 		}
 	}
 }
 
 func show(key, value string) string {
-	if f := explanations[key].format; f != nil {
+	if f := knownSettings[key].effect.format; f != nil {
 		return f(value)
 	}
 	return value

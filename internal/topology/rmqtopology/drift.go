@@ -16,6 +16,16 @@ import (
 func (q Queue) Drift(
 	c topology.Convention, live LiveQueue, policies []Policy, livePolicy string,
 ) (differences []topology.Difference, overriddenBy []Effect) {
+	differences, expected := q.Compare(c, live, policies, livePolicy)
+	overriddenBy = expected.Contradictions(expected.Effects(policies, livePolicy))
+	return differences, slices.DeleteFunc(overriddenBy, q.IsOwnAddition)
+}
+
+// Compare returns the differences of [Queue.Drift], and the queue as its resource presumably configures it: with the
+// live values of the settings that the manifest does not state.
+func (q Queue) Compare(
+	c topology.Convention, live LiveQueue, policies []Policy, livePolicy string,
+) (differences []topology.Difference, expectedQueue Queue) {
 	if q.Type == "" {
 		q.Type = live.Type
 	}
@@ -31,7 +41,7 @@ func (q Queue) Drift(
 		maps.Copy(effectiveQueue.Arguments, policyArgs)
 	}
 	differences = DiffQueue(q, effectiveQueue)
-	expectedQueue := q
+	expectedQueue = q
 	expectedQueue.Arguments = q.Arguments.Clone()
 	for i, d := range differences {
 		if topology.Breaking(differences[i:i+1]) && q.isUnstated(c, d, live) {
@@ -50,11 +60,12 @@ func (q Queue) Drift(
 			}
 		}
 	}
-	overriddenBy = slices.DeleteFunc(expectedQueue.Contradictions(expectedQueue.Effects(policies, livePolicy)),
-		func(e Effect) bool {
-			return e.Policy.Name == OwnPolicyName(q.Name) && e.Argument == ""
-		})
-	return differences, overriddenBy
+	return differences, expectedQueue
+}
+
+// IsOwnAddition reports whether an effect is a setting of the queue's own policy that q does not state.
+func (q Queue) IsOwnAddition(e Effect) bool {
+	return e.Policy.Name == OwnPolicyName(q.Name) && e.Argument == ""
 }
 
 // isUnstated reports whether a difference concerns an argument that the manifest does not state. A manifest describes

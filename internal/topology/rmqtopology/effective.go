@@ -5,7 +5,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -30,15 +29,18 @@ type Policy struct {
 	ownerQueue string
 	// assumesMatch is true if a pattern that cannot be evaluated counts as a match.
 	assumesMatch bool
-	// isBeforeV4 is true on RabbitMQ 3, which applies some settings differently.
-	isBeforeV4 bool
+	// version is the version of the policy's broker, or "".
+	version string
 }
 
 // On returns the policy as this version of RabbitMQ applies it. An unknown version counts as 4.0 or later.
 func (p Policy) On(version string) Policy {
-	p.isBeforeV4 = strings.HasPrefix(version, "3.")
+	p.version = version
 	return p
 }
+
+// isBeforeV4 is true on RabbitMQ 3, which applies some settings differently.
+func (p Policy) isBeforeV4() bool { return strings.HasPrefix(p.version, "3.") }
 
 // Matcher finds a pattern in names.
 type Matcher interface {
@@ -83,34 +85,15 @@ func (p Policy) String() string {
 	return fmt.Sprintf("%s %q%s", kind, p.Name, caveat)
 }
 
-// unsupportedSettings lists the settings that each queue type does not support. If a policy has any of them,
-// RabbitMQ ignores the whole policy for queues of that type. [Policy.supports] handles the differences between
-// versions. Measured on 3.10, 4.0 and 4.3.
-var unsupportedSettings = map[topology.QueueType][]string{
-	Classic: {
-		ArgDeliveryLimit, ArgDeadLetterStrategy, "x-max-age", "x-initial-cluster-size", "x-stream-max-segment-size-bytes",
-		"x-target-group-size",
-	},
-	Quorum: {
-		"x-queue-mode", "x-queue-master-locator", "x-ha-mode", "x-max-age", "x-initial-cluster-size",
-		"x-stream-max-segment-size-bytes",
-	},
-	"stream": {
-		ArgExpires, ArgMessageTTL, ArgDeadLetterExchange, ArgDeadLetterKey, ArgDeadLetterStrategy, ArgMaxLength,
-		ArgOverflow, ArgDeliveryLimit, "x-max-in-memory-length", "x-max-in-memory-bytes", "x-queue-mode",
-		"x-queue-master-locator", "x-ha-mode", "x-target-group-size",
-	},
-}
-
 // supports reports whether the policy can have a setting and still apply to a queue of this type.
 func (p Policy) supports(kind topology.QueueType, key string) bool {
 	switch {
 	case kind == Classic && (key == "x-max-in-memory-length" || key == "x-max-in-memory-bytes"):
-		return p.isBeforeV4
+		return p.isBeforeV4()
 	case kind == Classic && key == ArgLeaderLocator:
-		return !p.isBeforeV4
+		return !p.isBeforeV4()
 	}
-	return !slices.Contains(unsupportedSettings[kind], key)
+	return !slices.Contains(knownSettings[key].voidsPolicyOn, kind)
 }
 
 // matches reports whether the policy can apply to the queue. known is false if its pattern cannot be evaluated.
@@ -178,42 +161,15 @@ func (q Queue) Policies(policies []Policy, livePolicy string) []Policy {
 	return out
 }
 
-// precedence says which value applies if both a queue argument and a policy set it.
-type precedence int
-
-const (
-	lowerApplies    precedence = iota // the lower of two numbers
-	argumentApplies                   // the argument
-	policyApplies                     // the policy
-)
-
-// precedences has the policy settings that affect message handling. Measured on 3.10, 4.0 and 4.3.
-// [Policy.precedenceOf] handles the differences between queue types and versions.
-var precedences = map[string]precedence{
-	ArgMessageTTL:         lowerApplies,
-	ArgMaxLength:          lowerApplies,
-	ArgMaxLengthBytes:     lowerApplies,
-	ArgDeliveryLimit:      lowerApplies,
-	ArgExpires:            lowerApplies,
-	ArgConsumerTimeout:    lowerApplies,
-	ArgDeadLetterExchange: argumentApplies,
-	ArgDeadLetterKey:      argumentApplies,
-	ArgDeadLetterStrategy: argumentApplies,
-	ArgOverflow:           policyApplies,
-	ArgDelayedRetryType:   policyApplies,
-	ArgDelayedRetryMin:    lowerApplies,
-	ArgDelayedRetryMax:    lowerApplies,
-}
-
-func (p Policy) precedenceOf(key string, kind topology.QueueType) (rule precedence, known bool) {
+// precedenceOf returns a setting's precedence for a queue type, on the policy's broker.
+func (p Policy) precedenceOf(key string, kind topology.QueueType) precedence {
 	switch {
 	case key == ArgOverflow && kind == Classic:
-		return argumentApplies, true
-	case key == ArgExpires && kind == Quorum && p.isBeforeV4:
-		return policyApplies, true
+		return argumentApplies
+	case key == ArgExpires && kind == Quorum && p.isBeforeV4():
+		return policyApplies
 	}
-	rule, known = precedences[key]
-	return rule, known
+	return knownSettings[key].precedence
 }
 
 // Effect describes how policies change one argument of a queue.
@@ -225,16 +181,19 @@ type Effect struct {
 	Argument, Effective string
 	// Policy is the policy that sets Effective.
 	Policy Policy
+
+	// explanation is set by [Queue.JudgeEffects], which knows the queue's other settings.
+	explanation string
 }
 
 // Effects returns the settings of q that a vhost's policies change, sorted by key. livePolicy names the policy that
 // the broker reports for the queue, or is "".
 func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
-	type setting struct {
+	type policyValue struct {
 		value  any
 		policy Policy
 	}
-	policySettings := map[string]setting{}
+	policySettings := map[string]policyValue{}
 	if q.Policy != nil { // once it is created, the queue's own policy replaces all but operator policies
 		policies = append(slices.DeleteFunc(slices.Clone(policies), func(p Policy) bool { return !p.Operator }), *q.Policy)
 		livePolicy = ""
@@ -244,20 +203,20 @@ func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 		for key, value := range p.Definition {
 			key = "x-" + key
 			// Of a policy and an operator policy, the lower limit applies, but the higher minimum.
-			if previous, isSet := policySettings[key]; isSet && precedences[key] == lowerApplies &&
+			if previous, isSet := policySettings[key]; isSet && knownSettings[key].precedence == lowerApplies &&
 				p.isLower(value, previous.value) == (key == ArgDelayedRetryMin) {
 				continue
 			}
-			policySettings[key] = setting{value, p}
+			policySettings[key] = policyValue{value, p}
 		}
 	}
 	var out []Effect
 	for _, key := range slices.Sorted(maps.Keys(policySettings)) {
 		s := policySettings[key]
-		rule, known := s.policy.precedenceOf(key, q.Type)
+		rule := s.policy.precedenceOf(key, q.Type)
 		argument, hasArgument := q.Arguments[key]
 		switch {
-		case !known, q.Type == Classic && ignoredByClassic[key] != "":
+		case rule == policyIsIrrelevant, q.Type == Classic && knownSettings[key].ignoredByClassic != "":
 			continue
 		case hasArgument && (rule == argumentApplies || rule == lowerApplies && !s.policy.isLower(s.value, argument)):
 			continue
@@ -275,8 +234,11 @@ func (q Queue) Effects(policies []Policy, livePolicy string) []Effect {
 
 // EffectiveSettings returns [Queue.Settings] with the [Queue.Effects] of policies. Callers must not change the result.
 func (q Queue) EffectiveSettings(policies []Policy, livePolicy string) topology.Arguments {
+	return q.settingsWith(q.Effects(policies, livePolicy))
+}
+
+func (q Queue) settingsWith(effects []Effect) topology.Arguments {
 	settings := q.Settings()
-	effects := q.Effects(policies, livePolicy)
 	if len(effects) > 0 {
 		settings = settings.Clone()
 	}
@@ -298,51 +260,10 @@ func isLower(a, b any) bool {
 // isLower is the function isLower on the policy's broker. RabbitMQ 3 has no negative number that means unlimited.
 func (p Policy) isLower(a, b any) bool {
 	x, isNumber := a.(int64)
-	if y, isNumberToo := b.(int64); isNumber && isNumberToo && p.isBeforeV4 {
+	if y, isNumberToo := b.(int64); isNumber && isNumberToo && p.isBeforeV4() {
 		return x < y
 	}
 	return isLower(a, b)
-}
-
-// Contradictions returns the effects that make the queue handle messages differently than its arguments specify. A
-// consumer timeout is checked separately, by [Spec.CheckConsumerTimeout].
-func (q Queue) Contradictions(effects []Effect) []Effect {
-	var out []Effect
-	for _, e := range effects {
-		switch {
-		case e.Key == ArgConsumerTimeout, q.Custom && e.Argument == "":
-		case e.Argument == "" && q.isSafetyLimit(e, effects):
-		case e.Key == ArgOverflow && e.Argument == "":
-			// Dropping is already the default, and a full queue that rejects new messages loses nothing.
-		case e.Key == ArgDeadLetterStrategy && e.Argument == "":
-		case e.Key == ArgDeliveryLimit && e.Argument == "" && q.isFailureQueue() && isHighLimit(e.Effective):
-			// This is the fix that [Deliveries.Warning] recommends.
-		case e.Key == ArgDeadLetterKey && q.Settings()[ArgDeadLetterExchange] == nil &&
-			!hasEffect(effects, ArgDeadLetterExchange):
-			// A key without an exchange routes nothing.
-		default:
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// generousLimits are the lowest limits that a queue does not reach while its consumers keep up.
-var generousLimits = map[string]int64{ArgMaxLength: 1000, ArgMaxLengthBytes: 1 << 20, ArgMessageTTL: 10 * 60_000}
-
-// isSafetyLimit reports whether an effect is a generous limit, at which the queue rejects or dead-letters messages.
-// Hosts and platform teams set such limits for all queues.
-func (q Queue) isSafetyLimit(e Effect, effects []Effect) bool {
-	limit, _ := strconv.ParseInt(e.Effective, 10, 64)
-	if threshold, isLimit := generousLimits[e.Key]; !isLimit || limit < threshold {
-		return false
-	}
-	settings := q.Settings().Canonical()
-	for _, other := range effects {
-		settings[other.Key] = other.Effective
-	}
-	return q.Role == topology.RoleWork && settings[ArgDeadLetterExchange] != "" ||
-		e.Key != ArgMessageTTL && rejectsWhenFull(q.Type, strings.Trim(settings[ArgOverflow], `"`))
 }
 
 // PossibleEffects returns the effects on a queue that does not exist yet. They include the effects of every policy
@@ -356,16 +277,6 @@ func (q Queue) PossibleEffects(policies []Policy) []Effect {
 		}
 	}
 	return out
-}
-
-func hasEffect(effects []Effect, key string) bool {
-	return slices.ContainsFunc(effects, func(e Effect) bool { return e.Key == key })
-}
-
-// String writes the effect on one line, for diagnostics.
-func (e Effect) String() string {
-	d := topology.Difference{Key: e.Key, Want: e.Argument, Live: e.Effective, Meaning: topology.ChangesBehaviour}
-	return fmt.Sprintf("%s sets %s: the queue's argument is %s, but %s applies: %s", e.Policy, strings.TrimPrefix(e.Key, "x-"), topology.OrAbsent(e.Argument), e.Effective, explain(d))
 }
 
 // CheckConsumerTimeout refuses waits in the consumer that do not fit under the consumer timeout that a policy sets.

@@ -43,7 +43,7 @@ func (q Queue) WithOldArguments(names []string, old LiveQueue, version string) Q
 
 // isRefused reports whether a broker of this version is known to refuse the queue for an argument.
 func (q Queue) isRefused(key string, value any, version string) bool {
-	return slices.ContainsFunc(supportRules[key], func(rule supportRule) bool {
+	return slices.ContainsFunc(knownSettings[key].support, func(rule supportRule) bool {
 		return rule.consequence == brokerRefuses && (rule.appliesTo == nil || rule.appliesTo(value)) &&
 			rule.unmetRequirement(q.Type, version) != ""
 	})

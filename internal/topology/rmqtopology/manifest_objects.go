@@ -68,3 +68,18 @@ func specOf(m topology.Manifest) Spec {
 	}
 	return s
 }
+
+// RetrySpec reconstructs the parts of a manifest's spec that decide how its retries wait.
+func RetrySpec(m topology.Manifest) Spec {
+	s := specOf(m)
+	s.Retry = topology.RetryPolicy{
+		Strategy:   m.Retry.Strategy,
+		MaxRetries: m.Retry.MaxRetries,
+		HoldFrom:   time.Duration(m.Retry.HoldFrom),
+		Jitter:     m.Retry.Jitter,
+	}
+	for _, delay := range m.Retry.Delays {
+		s.Retry.Delays = append(s.Retry.Delays, time.Duration(delay))
+	}
+	return s
+}

@@ -54,8 +54,8 @@ func OwnPolicyName(queue string) string { return ownPolicyPrefix + queue }
 // every version that supports an argument also accepts it in a policy (measured on 3.10, 4.0 and 4.3). A version
 // refuses a policy with a setting that it lacks: consumer-timeout on 3.10, and delayed-retry-* before 4.3.
 func policyCanSet(key string, kind topology.QueueType) bool {
-	_, known := precedences[key]
-	return known && !slices.Contains(unsupportedSettings[kind], key)
+	row := knownSettings[key]
+	return row.precedence != policyIsIrrelevant && !slices.Contains(row.voidsPolicyOn, kind)
 }
 
 // ViaPolicy returns the objects with [Queue.ViaPolicy] applied to every queue.
@@ -174,11 +174,12 @@ func (q Queue) Merge(others []Policy) (merged Queue, conflicts []topology.Differ
 			other, others[1], q.Name, other.Priority)
 	}
 	ownPolicy := *q.Policy
-	ownPolicy.Definition, ownPolicy.isBeforeV4 = other.Definition.Clone(), other.isBeforeV4
+	ownPolicy.Definition = other.Definition.Clone()
+	ownPolicy.version = other.version
 	maps.Copy(ownPolicy.Definition, q.Policy.Definition)
 	ownPolicy.Priority = max(ownPolicy.Priority, other.Priority+1)
 	for _, d := range DiffArguments(q.Policy.MergeWithArguments(nil), other.MergeWithArguments(nil)) {
-		isStricter := generousLimits[d.Key] > 0 &&
+		isStricter := knownSettings[d.Key].generousFrom > 0 &&
 			isLower(ownPolicy.Definition[PolicyKey(d.Key)], other.Definition[PolicyKey(d.Key)])
 		if d.Want != "" && d.Live != "" && !isStricter {
 			d.Key = strings.TrimPrefix(d.Key, "x-")
@@ -223,6 +224,14 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 	if want != nil {
 		wanted = want.Canonical()
 	}
+
+	// A queue's own policy has all settings that a policy can set.
+	livePolicy, _ := ParsePolicy(live)
+	s := situation{settings: livePolicy.MergeWithArguments(nil), isComplete: want != nil}
+	if want != nil {
+		s.version = want.version
+	}
+
 	var out []topology.Difference
 	for _, key := range unionOfKeys(wanted, live) {
 		d := topology.Difference{Key: key, Want: wanted[key], Live: live[key], Meaning: topology.ChangesBehaviour}
@@ -238,7 +247,7 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 			}
 			d.Explanation = propertyMeaning[key]
 		default:
-			d.Explanation = explain(topology.Difference{Key: "x-" + key, Want: d.Want, Live: d.Live, Meaning: d.Meaning})
+			d.Explanation = s.explain(topology.Difference{Key: "x-" + key, Want: d.Want, Live: d.Live})
 		}
 		out = append(out, d)
 	}

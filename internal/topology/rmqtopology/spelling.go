@@ -9,9 +9,8 @@ import (
 )
 
 // queueArguments lists the queue arguments that RabbitMQ knows without plugins.
-var queueArguments = slices.Concat(slices.Sorted(maps.Keys(supportRules)), []string{
-	ArgQueueType, ArgMessageTTL, ArgExpires, ArgMaxLength, ArgMaxLengthBytes, ArgDeadLetterExchange, ArgDeadLetterKey,
-	ArgSingleActiveConsumer, ArgLeaderLocator, "x-initial-cluster-size", "x-stream-max-segment-size-bytes",
+var queueArguments = slices.DeleteFunc(slices.Sorted(maps.Keys(knownSettings)), func(key string) bool {
+	return knownSettings[key].place != inArguments
 })
 
 // IsArgument reports whether RabbitMQ knows a queue argument.

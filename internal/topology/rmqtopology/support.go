@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // supportRule says which queue types and RabbitMQ versions support an argument.
@@ -30,46 +31,6 @@ const (
 	brokerIgnores = "the broker ignores it"
 )
 
-// supportRules has the rules for arguments that only some versions or queue types support. They were measured on
-// 3.10.8, 4.0.5 and 4.3.6, from management API responses and message behaviour.
-var supportRules = map[string][]supportRule{
-	ArgDelayedRetryType: delayedRetry,
-	ArgDelayedRetryMin:  delayedRetry,
-	ArgDelayedRetryMax:  delayedRetry,
-	ArgDeliveryLimit: {
-		{types: []topology.QueueType{Quorum}, consequence: brokerRefuses},
-		{
-			since: "4.0", appliesTo: isNegative,
-			consequence: "the broker dead-letters or drops a message after a single delivery",
-		},
-	},
-	ArgConsumerTimeout: {
-		{since: "3.12", consequence: brokerIgnores},
-		{typesSince: map[string][]topology.QueueType{"4.3": {Quorum}}, consequence: brokerRefuses},
-	},
-	// Quorum queues refuse x-max-priority on every version, 4.3.6 included. From 4.0 on, they have priorities
-	// without it.
-	ArgMaxPriority:           {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
-	ArgDeadLetterStrategy:    {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
-	"x-queue-mode":           {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
-	"x-queue-version":        {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
-	"x-queue-master-locator": {{types: []topology.QueueType{Classic}, consequence: brokerRefuses}},
-	"x-max-in-memory-length": {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
-	"x-max-in-memory-bytes":  {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
-	ArgQuorumGroupSize:       {{types: []topology.QueueType{Quorum}, consequence: brokerRefuses}},
-	ArgQuorumTargetSize:      {{types: []topology.QueueType{Quorum}, since: "3.13", consequence: brokerIgnores}},
-	"x-max-age":              {{types: []topology.QueueType{"stream"}, consequence: brokerRefuses}},
-	ArgOverflow: {{
-		types: []topology.QueueType{Classic}, consequence: "the broker ignores it and drops the oldest messages",
-		appliesTo: func(value any) bool { return value == "reject-publish-dlx" },
-	}},
-}
-
-var delayedRetry = []supportRule{
-	{since: BrokerDelayedSince, consequence: brokerIgnores},
-	{types: []topology.QueueType{Quorum}, consequence: brokerRefuses},
-}
-
 func isNegative(value any) bool {
 	n, ok := value.(int64)
 	return ok && n < 0
@@ -80,7 +41,7 @@ func (q Queue) CheckArguments(version string) error {
 	var errs error
 	settings := q.Settings()
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		for _, rule := range supportRules[key] {
+		for _, rule := range knownSettings[key].support {
 			if rule.appliesTo != nil && !rule.appliesTo(settings[key]) {
 				continue
 			}
@@ -116,17 +77,8 @@ func (r supportRule) unmetRequirement(kind topology.QueueType, version string) s
 	return ""
 }
 
-// ArgLeaderLocator is where the leader of a queue is placed when it is created.
-const ArgLeaderLocator = "x-queue-leader-locator"
-
-// ArgQuorumGroupSize is how many replicas a quorum queue starts with. ArgQuorumTargetSize is how many replicas the
-// broker grows it to, if the broker is configured to do so.
-const (
-	ArgQuorumGroupSize  = "x-quorum-initial-group-size"
-	ArgQuorumTargetSize = "x-quorum-target-group-size"
-	// policyTargetSize is the policy key for ArgQuorumTargetSize.
-	policyTargetSize = "target-group-size"
-)
+// policyTargetSize is the policy key for [ArgQuorumTargetSize].
+const policyTargetSize = "target-group-size"
 
 // CheckReplicas refuses a quorum queue with more replicas than the cluster has nodes, because the broker would silently
 // create fewer. nodes is 0 if it is unknown.
@@ -140,15 +92,18 @@ func (q Queue) CheckReplicas(nodes int) error {
 	return nil
 }
 
-// CheckReplicasOf is [Queue.CheckReplicas] for the replicas that policies request. The parameter livePolicy names the
+// ReplicaHazards is [Queue.CheckReplicas] for the replicas that policies request. The parameter livePolicy names the
 // policy that the broker reports as applied to the queue, or is "".
-func (q Queue) CheckReplicasOf(policies []Policy, livePolicy string, nodes int) error {
+func (q Queue) ReplicaHazards(policies []Policy, livePolicy string, nodes int) (hazards []drift.Hazard) {
 	for _, p := range q.Policies(policies, livePolicy) {
 		if replicas, ok := p.Definition[policyTargetSize].(int64); ok && q.Type == Quorum && exceedsNodes(replicas, nodes) {
-			return fmt.Errorf("%s sets %s to %d: %s", p, policyTargetSize, replicas, describeNodeShortage(nodes))
+			h := Effect{Key: policyTargetSize, Effective: topology.CanonicalJSON(replicas), Policy: p}.Hazard(q.Name)
+			h.Effect = fmt.Sprintf("On queue %q: %s sets %s to %d: %s.",
+				q.Name, p, policyTargetSize, replicas, describeNodeShortage(nodes))
+			hazards = append(hazards, h)
 		}
 	}
-	return nil
+	return hazards
 }
 
 func exceedsNodes(replicas int64, nodes int) bool { return nodes > 0 && replicas > int64(nodes) }

@@ -29,8 +29,8 @@ func TestLiveArgumentRules(t *testing.T) {
 		ArgMessageTTL: {int64(1000)}, ArgMaxLength: {int64(10)}, ArgMaxLengthBytes: {int64(10)}, ArgSingleActiveConsumer: {true},
 		ArgDeadLetterExchange: {"dlx"}, ArgExpires: {int64(1_000_000)},
 	}
-	for key := range supportRules {
-		if len(values[key]) == 0 {
+	for key, row := range knownSettings {
+		if len(row.support) > 0 && len(values[key]) == 0 {
 			t.Errorf("no value of %s to try", key)
 		}
 	}

@@ -62,18 +62,18 @@ func TestMoreReplicasThanNodes(t *testing.T) {
 			if err := q.CheckReplicas(nodes); (err != nil) != refused {
 				t.Errorf("%s with %d nodes: %v", key, nodes, err)
 			}
-			if err := q.CheckReplicasOf(policy, "", nodes); (err != nil) != refused {
+			if err := q.ReplicaHazards(policy, "", nodes); (err != nil) != refused {
 				t.Errorf("a policy with %d nodes: %v", nodes, err)
 			}
 		}
 		if err := q.CheckReplicas(1); !strings.Contains(err.Error(), key+` = 5 of queue "orders": the cluster has 1 node,`) {
 			t.Errorf("got %v", err)
 		}
-		if err := q.CheckReplicasOf(policy, "", 3); !strings.Contains(err.Error(), `policy "more" sets target-group-size to 5: the cluster has 3 nodes,`) {
+		if err := q.ReplicaHazards(policy, "", 3); !strings.Contains(err[0].Effect, `policy "more" sets target-group-size to 5: the cluster has 3 nodes,`) {
 			t.Errorf("got %v", err)
 		}
 		q.Type = Classic // which has no replicas
-		if q.CheckReplicas(1) != nil || q.CheckReplicasOf(policy, "", 1) != nil {
+		if q.CheckReplicas(1) != nil || q.ReplicaHazards(policy, "", 1) != nil {
 			t.Error("a classic queue is refused")
 		}
 	}

@@ -156,7 +156,7 @@ func (s Spec) extraArguments(role topology.Role) (topology.Arguments, error) {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
-		if rule, ok := extraValues[key]; ok && !rule.isValid(args[key]) {
+		if rule := knownSettings[key].value; rule.isValid != nil && !rule.isValid(args[key]) {
 			return nil, fmt.Errorf("extra_arguments %q = %s: it must be %s, or the broker would refuse the queue",
 				key, topology.CanonicalJSON(args[key]), rule.text)
 		}
@@ -167,46 +167,6 @@ func (s Spec) extraArguments(role topology.Role) (topology.Arguments, error) {
 // maxTimeoutMillis is the longest consumer timeout in milliseconds that a [time.Duration] holds. RabbitMQ itself has
 // no limit.
 const maxTimeoutMillis = math.MaxInt64 / int64(time.Millisecond)
-
-// extraValue describes the valid values of an extra argument.
-type extraValue struct {
-	text    string
-	isValid func(value any) bool
-}
-
-// extraValues has the extra arguments whose values RabbitMQ checks, in every version from 3.10 on.
-var extraValues = map[string]extraValue{
-	ArgMaxLength:                  wholeNumber(0, math.MaxInt64),
-	ArgMaxLengthBytes:             wholeNumber(0, math.MaxInt64),
-	"x-max-in-memory-length":      wholeNumber(0, math.MaxInt64),
-	"x-max-in-memory-bytes":       wholeNumber(0, math.MaxInt64),
-	"x-quorum-initial-group-size": wholeNumber(1, math.MaxInt64),
-	ArgMessageTTL:                 wholeNumber(0, topology.MaxDelay.Milliseconds()),
-	ArgSingleActiveConsumer: {"true or false", func(value any) bool {
-		_, ok := value.(bool)
-		return ok
-	}},
-	ArgOverflow:              oneOfTexts("drop-head", "reject-publish", "reject-publish-dlx"),
-	"x-queue-leader-locator": oneOfTexts("client-local", "balanced", "random", "least-leaders"),
-}
-
-func wholeNumber(minValue, maxValue int64) extraValue {
-	text := fmt.Sprintf("a whole number from %d", minValue)
-	if maxValue < math.MaxInt64 {
-		text += fmt.Sprintf(" to %d", maxValue)
-	}
-	return extraValue{text, func(value any) bool {
-		n, ok := value.(int64)
-		return ok && n >= minValue && n <= maxValue
-	}}
-}
-
-func oneOfTexts(texts ...string) extraValue {
-	return extraValue{"one of " + topology.QuotedList(texts), func(value any) bool {
-		text, ok := value.(string)
-		return ok && slices.Contains(texts, text)
-	}}
-}
 
 // normaliseForDeclare normalises arguments for a declaration. It refuses nulls, as the management API does
 // (null_not_allowed).

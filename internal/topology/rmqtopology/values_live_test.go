@@ -25,8 +25,8 @@ func TestLiveValuesOfExtraArguments(t *testing.T) {
 		ArgQuorumGroupSize: {int64(-1), int64(0), int64(1), "1"}, ArgSingleActiveConsumer: {true, false, "true", int64(1)},
 		ArgOverflow: texts, ArgLeaderLocator: texts,
 	}
-	for key := range extraValues {
-		if len(tried[key]) == 0 {
+	for key, row := range knownSettings {
+		if row.value.isValid != nil && len(tried[key]) == 0 {
 			t.Errorf("no value of %s to try", key)
 		}
 	}

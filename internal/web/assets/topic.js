@@ -46,14 +46,15 @@ function check(title, { value, at, error }, draw) {
 function drift(t) {
   if (t.discovered) return panel('Drift', '', needsManifest('Checking for drift'));
   return check('Drift', t.drift, (report) => [
-    report.in_order && h('p', h('span.dot.good', `The broker matches the manifest: ${count(report.objects.length, 'object')} checked`)),
+    report.in_order && h('p', h('span.dot', { class: report.hazards ? 'warn' : 'good' }, `The broker matches the manifest: ${count(report.objects.length, 'object')} checked`)),
     h('ul.findings', report.objects.filter((o) => o.status !== 'present').map((o) => h('li',
       h('div', h('span.badge', { class: o.status === 'unknown' ? 'warn' : 'bad' }, o.status), ` ${o.kind} `, name(o.name)),
       o.differences.map((d) => [
         h('p', h('code', d.key), ' is ', h('code', d.live || 'not set'), ', expected ', h('code', d.want || 'not set')),
         h('p.muted', sentence(d.explanation))]),
       o.overridden_by.map((effect) => h('p.muted', sentence(effect.explanation)))))),
-    notes([...(report.warnings ?? []), ...report.unseen, ...report.notes]),
+    h('ul.findings', (report.warnings ?? []).map((text) => h('li', h('div', h('span.badge.warn', 'warning')), h('p', text)))),
+    notes([...(report.tolerated ?? []), ...report.unseen, ...report.notes]),
   ]);
 }
 

@@ -24,6 +24,8 @@ type Change struct {
 	// LiveExchanges has the state's exchanges, in the form that [CheckExchange] takes.
 	LiveExchanges []string
 	Options       Options
+	// Surroundings make the explanations of differences exact. They are optional.
+	Surroundings rmqtopology.Surroundings
 	// Unfinished is true if an earlier change was interrupted.
 	Unfinished bool
 	// KeepsBacklog is true if a queue may be recreated or renamed while it has a backlog, which is then moved.
@@ -48,7 +50,13 @@ func (c Change) MissingQueues() []rmqtopology.Queue {
 
 // Differences returns the arguments for which a queue must be recreated.
 func (c Change) Differences(q rmqtopology.Queue) []topology.Difference {
-	return QueueDifferences(q, c.LiveArguments[q.Name], c.Options.Ignore)
+	if c.LiveArguments[q.Name] == nil {
+		return nil
+	}
+
+	live := ParseStateArguments(q.Name, c.LiveArguments[q.Name])
+	live.Surroundings = c.Surroundings
+	return breakingDifferences(rmqtopology.DiffQueue(q, live), c.Options.Ignore)
 }
 
 // UpdateSteps returns a step for each queue that must be recreated.

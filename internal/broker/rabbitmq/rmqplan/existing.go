@@ -65,9 +65,10 @@ func CheckUsedExchange(vhost, name, users string, isBlocked bool) Finding {
 // mistake, such as the wrong convention.
 func CheckRecreateOnImport(vhost, queue string, wasImported, adopt bool) Findings {
 	return newRefusal(fmt.Sprintf("Queue %q is imported and would be replaced", queue), fmt.Sprintf("Queue %q in vhost "+
-		"%q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. Change the "+
-		"configuration to match: set the queue's convention in the resource and the import id (such as "+
-		"?convention=shove), extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. To "+
+		"%q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. To keep a "+
+		`queue as it is, end the import id with ?convention=custom, and set convention = "custom" or generate the `+
+		"configuration again. The command redeliver import-config writes both, and recognises other conventions. For a "+
+		"single argument, use extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. To "+
 		`change its arguments and keep its messages, set on_argument_change = "migrate".`, queue, vhost),
 	).at("arguments").when(wasImported && !adopt)
 }

@@ -36,6 +36,10 @@ type Facts struct {
 	Exchanges map[string]string
 	// HoldConsumers describes the consumers of each hold queue.
 	HoldConsumers map[string][]string
+	// IsUnbound reports whether another resource removes a binding, as far as the run is planned.
+	IsUnbound func(rmqtopology.Binding) bool
+	// TransientSources names the exchanges of [Needs.Sources] that are not durable.
+	TransientSources []string
 	// ManagedPolicies names the policies that a resource of this run manages.
 	ManagedPolicies []string
 	DeadLetterType  topology.QueueType
@@ -72,12 +76,14 @@ type Trial struct {
 // Needs lists the costly [Facts] that a resource's checks need.
 type Needs struct {
 	VHost, NodeNames, QueueLimit bool
-	// Routes is true if [Resource.CheckCycles] may find something.
+	// Routes is true if [Resource.CheckRoutes] may find something.
 	Routes bool
 	Trial  *Trial
 	// Exchanges are those that the state lacks. A wrong exchange in the state is drift, which apply repairs.
 	Exchanges     []rmqtopology.Exchange
 	HoldConsumers []string
+	// Sources names the exchanges that a topic stays bound to.
+	Sources []string
 	// ManagedPolicies names the policies whose effects are intended if a resource manages them.
 	ManagedPolicies []string
 	// DeadLetterType names the queue whose type is needed.
@@ -88,13 +94,16 @@ type Needs struct {
 func (r Resource) Needs(f Facts) Needs {
 	created, temporary := r.queueDemand()
 	n := Needs{
-		Trial: r.trial(), Routes: len(r.cycleStarts(f)) > 0, QueueLimit: len(created)+temporary > 0,
+		Trial: r.trial(), Routes: r.needsRoutes(f), QueueLimit: len(created)+temporary > 0,
 		DeadLetterType: r.libraryDeadLetterQueue(), VHost: len(f.Policies.Value) > 0 || r.untypedQueue() != "",
 	}
 	if !r.IsReplacementCreate {
 		n.Exchanges = slices.DeleteFunc(slices.Clone(r.Objects.Exchanges), func(e rmqtopology.Exchange) bool {
 			return slices.Contains(r.StateExchanges, e.Name) || hasDrifted(e, r.StateExchanges)
 		})
+	}
+	for _, b := range IntersectBindings(r.Objects.Bindings, r.StateBindings) {
+		n.Sources = append(n.Sources, b.Source)
 	}
 	for _, q := range r.Objects.Queues {
 		if q.Arguments[rmqtopology.ArgQuorumGroupSize] != nil || q.Arguments[rmqtopology.ArgQuorumTargetSize] != nil {
@@ -107,8 +116,9 @@ func (r Resource) Needs(f Facts) Needs {
 		if len(live.Members) == 1 && r.keptQueue(q, live).HasOneReplica(live.Members) {
 			n.NodeNames = true
 		}
-		for _, e := range q.Contradictions(q.Effects(f.Policies.Value, live.Policy)) {
-			if r.mayBeIntended(e) && !r.acknowledges(WarningPolicy) {
+		harmful, _ := r.judged(q, f).PolicyEffects()
+		for _, e := range harmful {
+			if r.mayBeIntended(e) && !e.Hazard(q.Name).IsAcknowledged(r.Acknowledged) {
 				n.ManagedPolicies = append(n.ManagedPolicies, e.Policy.Name)
 			}
 		}

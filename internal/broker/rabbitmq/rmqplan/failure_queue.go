@@ -4,31 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
 // WarningMessagesDropped accepts that a dead-letter or parked queue drops messages at a length limit or a TTL.
-const WarningMessagesDropped = "messages_dropped"
-
-// CheckDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.
-func (r Resource) CheckDrops() Findings {
-	q := r.Objects.Queues[0]
-	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || r.acknowledges(WarningMessagesDropped) {
-		return nil
-	}
-	lossySettings := rmqtopology.LossyArguments(r.Convention, q.Settings())
-	if len(lossySettings) == 0 {
-		return nil
-	}
-	return Findings{newWarning("Dead-lettered or parked messages can be dropped", fmt.Sprintf("Because of %s, the "+
-		"broker can silently and permanently drop messages from the %s %q. Remove the setting, or give the queue an %s "+
-		"that routes to an archive. To accept the loss, set acknowledge_warnings = [%q].",
-		strings.Join(lossySettings, " and "), q.Role.Text(), q.Name, rmqtopology.ArgDeadLetterExchange,
-		WarningMessagesDropped)).at("extra_arguments")}
-}
+const WarningMessagesDropped = judge.RuleMessagesDropped
 
 // MissingFailureQueue is the error for a topic whose dead-letter or parked queue does not exist.
 func MissingFailureQueue(vhost, queue string) error {

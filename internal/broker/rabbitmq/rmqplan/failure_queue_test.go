@@ -17,8 +17,8 @@ func TestDrops(t *testing.T) {
 		args               args
 		acknowledged, want string
 	}{
-		{dead, args{"x-max-length": 1, "x-message-ttl": 1}, "", drops + "|x-max-length and x-message-ttl|dead-letter queue"},
-		{topology.RoleParked, args{"x-max-length-bytes": 1}, "", drops + "|of x-max-length-bytes,|parked queue"},
+		{dead, args{"x-max-length": 1, "x-message-ttl": 1}, "", drops + "|dead-letter queue|x-max-length = 1|x-message-ttl = 1"},
+		{topology.RoleParked, args{"x-max-length-bytes": 1}, "", drops + "|parked queue|x-max-length-bytes = 1"},
 		{dead, args{"x-max-length": 1}, WarningMessagesDropped, ""},
 		{dead, args{"x-max-length": 1, "x-overflow": "reject-publish"}, "", ""},
 		{dead, args{"x-message-ttl": 1, "x-dead-letter-exchange": "archive"}, "", ""},
@@ -27,7 +27,7 @@ func TestDrops(t *testing.T) {
 	} {
 		r := Resource{Acknowledged: []string{test.acknowledged}}
 		r.Objects.Queues = []rmqtopology.Queue{{Role: test.role, Arguments: test.args}}
-		expect(t, fmt.Sprint(test), r.CheckDrops(), test.want)
+		expect(t, fmt.Sprint(test), r.CheckDrops(rmqtopology.Surroundings{}), test.want)
 	}
 }
 

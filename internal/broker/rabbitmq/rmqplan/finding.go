@@ -2,11 +2,16 @@ package rmqplan
 
 import (
 	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
 // Finding is a reason to refuse a plan, or a warning.
 type Finding struct {
 	Refuses bool
+	// IsHazard marks a warning that fails a strict plan.
+	IsHazard bool
 	// Attribute names the attribute to point at, or is "".
 	Attribute string
 	Summary   string
@@ -41,6 +46,11 @@ func (f Finding) because(cause error) Finding {
 	return f
 }
 
+func (f Finding) asHazard() Finding {
+	f.IsHazard = true
+	return f
+}
+
 func (f Finding) once(key string) Finding {
 	f.Key = key
 	return f
@@ -66,17 +76,17 @@ func RefuseExisting(isPlan bool, summary, detail string) Finding {
 // The values of acknowledge_warnings that the checks know.
 const (
 	// WarningPolicy accepts that a policy changes the queue's settings.
-	WarningPolicy = "policy"
+	WarningPolicy = rmqtopology.RulePolicy
 	// WarningDefaultType confirms that no application declares the classic queue without its type.
 	WarningDefaultType = "default_queue_type"
 	// WarningCycle accepts that dead letters return to their queue.
-	WarningCycle = "dead_letter_cycle"
+	WarningCycle = judge.RuleCycle
 	// WarningDeliveryLimit accepts that the queue drops messages at its delivery limit.
-	WarningDeliveryLimit = "delivery_limit"
+	WarningDeliveryLimit = rmqtopology.RuleDeliveryLimit
 	// WarningLibraryArguments confirms that applications declare the queue as it is configured, or declare nothing.
 	WarningLibraryArguments = "library_arguments"
 	// WarningMissingHoldQueues confirms that no application needs one hold queue per retry.
 	WarningMissingHoldQueues = "missing_hold_queues"
 	// WarningRoute accepts a dead-letter route that the provider cannot verify but the user knows to work.
-	WarningRoute = "dead_letter_route"
+	WarningRoute = judge.RuleRoute
 )

@@ -3,7 +3,6 @@ package rmqplan
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -97,22 +96,4 @@ func (r Resource) keptQueue(q rmqtopology.Queue, live LiveQueue) rmqtopology.Que
 	}
 	parsed := ParseStateArguments(q.Name, live.Arguments)
 	return rmqtopology.Queue{Name: q.Name, Type: parsed.Type, Arguments: parsed.Arguments}
-}
-
-// checkOneReplica warns of quorum queues that have one replica in a cluster.
-func (r Resource) checkOneReplica(f Facts) Findings {
-	if len(f.NodeNames) < 2 {
-		return nil
-	}
-	var texts []string
-	for _, q := range r.Objects.Queues {
-		live := f.Queues.Value[q.Name]
-		if risk, found := r.keptQueue(q, live).OneReplicaRisk(r.VHost, live.Members, f.NodeNames); found {
-			texts = append(texts, risk.String())
-		}
-	}
-	if len(texts) == 0 {
-		return nil
-	}
-	return Findings{newWarning("A quorum queue has one replica", strings.Join(texts, "\n"))}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
@@ -60,72 +59,13 @@ func (r Resource) checkPolicyConflicts(f Facts) Findings {
 			return Findings{newRefusal("Another policy matches the queue", "").because(err).at("settings_via")}
 		}
 		if others := q.OtherPolicies(f.Policies.Value, livePolicy); len(others) > 0 && !r.acknowledges(WarningPolicy) {
-			return Findings{newWarning("Another policy is overridden",
+			return Findings{newWarning("Another policy is overridden: "+others[0].String(),
 				fmt.Sprintf("The queue's own policy already exists and takes precedence. If this is intended, set "+
 					"acknowledge_warnings = [%q].", WarningPolicy)).
 				because(policyConflictError(q, others[0], r.VHost)).at("settings_via")}
 		}
 	}
 	return nil
-}
-
-// mayBeIntended reports whether an effect needs no warning if this configuration manages its policy. That is not so if
-// it overrides an argument that the provider computes, because retries depend on these arguments.
-func (r Resource) mayBeIntended(e rmqtopology.Effect) bool {
-	_, isExtra := r.Extra[e.Key]
-	return !e.Policy.Operator && (e.Argument == "" || isExtra)
-}
-
-// checkPolicies reports policies that contradict the queues' arguments.
-func (r Resource) checkPolicies(f Facts) Findings {
-	policies := f.Policies.Value
-	if len(policies) == 0 || !f.Queues.Known || !f.VHost.Known {
-		return nil
-	}
-	var texts []string
-	for _, q := range r.Objects.Queues {
-		live := f.Queues.Value[q.Name]
-		if err := q.CheckReplicasOf(policies, live.Policy, max(f.VHost.Value.Nodes, len(live.Members))); err != nil {
-			texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, err))
-		}
-		effects := q.Effects(policies, live.Policy)
-		if r.Spec != nil && q.Role == topology.RoleWork {
-			if err := r.Spec.CheckConsumerTimeout(effects); err != nil {
-				return Findings{newRefusal("A policy shortens the consumer timeout", "").because(err).at("retry")}
-			}
-		}
-		for _, e := range q.Contradictions(effects) {
-			if !r.mayBeIntended(e) || !slices.Contains(f.ManagedPolicies, e.Policy.Name) {
-				texts = append(texts, fmt.Sprintf("  queue %q: %s", q.Name, e))
-			}
-		}
-	}
-	if len(texts) == 0 || r.acknowledges(WarningPolicy) {
-		return nil
-	}
-	return Findings{newWarning("A policy contradicts the configuration",
-		fmt.Sprintf("In vhost %q the effective settings differ from the configuration:\n%s\nExclude these queues from "+
-			"the policy, or set its values no lower than the configuration. If this is intended, or the policy is "+
-			"your host's, set acknowledge_warnings = [%q].", r.VHost, strings.Join(texts, "\n"), WarningPolicy))}
-}
-
-// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (r Resource) checkDeliveryLimit(f Facts) Findings {
-	q := r.Objects.Queues[0]
-	if q.Role == topology.RoleWork || q.Role == topology.RoleHold || r.acknowledges(WarningDeliveryLimit) ||
-		!f.Version.Known || !f.Policies.Known || !f.Queues.Known {
-		return nil
-	}
-	live, found := f.Queues.Value[q.Name]
-	if found {
-		q = q.WithOldArguments(r.Ignore, ParseStateArguments(q.Name, live.Arguments), f.Version.Value)
-	}
-	text := rmqtopology.Deliveries{Queue: q, Policies: f.Policies.Value, Policy: live.Policy}.Warning(f.Version.Value)
-	if text == "" {
-		return nil
-	}
-	return Findings{newWarning("The queue drops messages at its delivery limit",
-		fmt.Sprintf("%s To accept the loss, set acknowledge_warnings = [%q].", text, WarningDeliveryLimit))}
 }
 
 // IsBlocking reports whether a risk refuses the change of a policy.

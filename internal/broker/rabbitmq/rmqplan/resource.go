@@ -8,7 +8,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // Resource is the planned form of one queue resource, for comparison with the live broker.
@@ -26,6 +25,10 @@ type Resource struct {
 	Extra                topology.Arguments
 	StateArguments       map[string]map[string]string
 	Ignore, Acknowledged []string
+	// StateBindings are the bindings that a topic owns before the apply.
+	StateBindings []rmqtopology.Binding
+	// ExclusiveBindings is the value of a topic's exclusive_bindings.
+	ExclusiveBindings bool
 	// Merge is the value of merge_policy: the policy that the provider creates for each queue also gets the keys of
 	// another policy that matches the queue.
 	Merge bool
@@ -41,7 +44,7 @@ func (r Resource) Check(f Facts) Findings {
 	return slices.Concat(
 		r.checkReplicas(f), r.checkTrial(f), r.checkExisting(f), r.checkExchanges(f), r.checkPolicyConflicts(f),
 		r.checkPolicies(f), r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.checkDeliveryLimit(f),
-		r.checkQueueLimit(f), r.checkOneReplica(f),
+		r.checkQueueLimit(f), r.checkDurability(f),
 	)
 }
 
@@ -146,18 +149,4 @@ func CheckExchange(vhost string, e rmqtopology.Exchange, live string) error {
 	}
 	return fmt.Errorf("exchange %q in vhost %q exists as %s, but the topology needs a durable %s exchange. RabbitMQ "+
 		"cannot change an exchange. Delete it if nothing else uses it, or rename the topic", e.Name, vhost, live, e.Type)
-}
-
-// checkConsumers warns of consumers on hold queues.
-func (r Resource) checkConsumers(f Facts) (found Findings) {
-	for _, q := range r.Objects.Queues {
-		if consumers := f.HoldConsumers[q.Name]; len(consumers) > 0 {
-			found = append(found, newWarning(fmt.Sprintf("Hold queue %q has consumers", q.Name),
-				fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, "+
-					"and acknowledged ones never return to the work queue. Consume from the work queue instead.", r.VHost, q.Name,
-					len(consumers), plural.Of(len(consumers), "consumer", "consumers"), strings.Join(consumers, ", "),
-					topology.FormatDuration(q.Delay))))
-		}
-	}
-	return found
 }

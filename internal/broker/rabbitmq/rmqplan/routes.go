@@ -3,7 +3,6 @@ package rmqplan
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -52,7 +51,7 @@ func CheckRoute(
 	case !slices.Contains(acknowledged, WarningRoute):
 		detail := fmt.Sprintf("In vhost %q they may not all reach queue %q: queue %q %s, and %s. If they do, set "+
 			"acknowledge_warnings = [%q].", vhost, target, q.Name, routeText, destinations.Unknown, WarningRoute)
-		found = Findings{newWarning(subject+" may be lost", detail).at("ignore_arguments")}
+		found = Findings{newWarning(subject+" may be lost", detail).at("ignore_arguments").asHazard()}
 	}
 	return found, false
 }
@@ -79,46 +78,8 @@ func CheckBreaks(spec rmqtopology.Spec, breaks []routes.Break, acknowledged []st
 					"allow_message_loss = true.", problem, rmqtopology.ViaPublish)))
 		case !slices.Contains(acknowledged, WarningRoute):
 			found = append(found, newWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
-				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute)))
+				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute)).asHazard())
 		}
-	}
-	return found
-}
-
-// cycleStarts returns the queues whose dead letters may return to them. The check of a work queue also finds the cycles
-// of its hold queues.
-func (r Resource) cycleStarts(f Facts) []rmqtopology.Queue {
-	if !f.Policies.Known || r.acknowledges(WarningCycle) {
-		return nil
-	}
-	policyDeadLetters := slices.ContainsFunc(f.Policies.Value, func(p rmqtopology.Policy) bool {
-		return p.MergeWithArguments(nil)[rmqtopology.ArgDeadLetterExchange] != nil
-	})
-	return slices.DeleteFunc(slices.Clone(r.Objects.Queues), func(q rmqtopology.Queue) bool {
-		return q.Role == topology.RoleHold || !policyDeadLetters && q.Settings()[rmqtopology.ArgDeadLetterExchange] == nil
-	})
-}
-
-// CheckCycles warns if dead letters can return to their queue.
-func (r Resource) CheckCycles(f Facts, m *routes.Map, settings routes.SettingsOf) (found Findings) {
-	for _, q := range r.cycleStarts(f) {
-		// The dead_letter_loop strategy forms a cycle on purpose, which is safe while only consumers send messages
-		// into it. Report that cycle only if the broker can also dead-letter without a rejection.
-		if r.Spec != nil && r.Spec.Retry.Strategy == topology.DeadLetterLoop &&
-			!rmqtopology.DeadLettersWithoutReject(q.Type, settings(q.Name)) {
-			continue
-		}
-		cycle := m.Cycle(settings, q.Name)
-		if len(cycle) == 0 {
-			continue
-		}
-		warning := newWarning("Dead-lettering forms a cycle",
-			fmt.Sprintf("In vhost %q dead letters of queue %q can return to it: %s -> %[2]s. "+
-				"RabbitMQ silently drops a message that completes the cycle without a rejection, and a rejected message can "+
-				"loop forever. Change or remove the dead-letter route of one of these queues. If the cycle is intended, set "+
-				"acknowledge_warnings = [%[4]q].", r.VHost, q.Name, strings.Join(cycle, " -> "), WarningCycle))
-		warning.Key = fmt.Sprintf("cycle %q %q", r.VHost, slices.Sorted(slices.Values(cycle)))
-		found = append(found, warning)
 	}
 	return found
 }

@@ -75,7 +75,7 @@ func TestCycles(t *testing.T) {
 		queues := []rmqtopology.Queue{deadLettering("q", "", "dlq"), deadLettering("dlq", "", test.key)}
 		r := Resource{Objects: rmqtopology.Objects{Queues: queues[:1]}, Acknowledged: []string{test.acknowledged}}
 		m, settings := routesOf(queues...)
-		expect(t, test.key, r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings), test.want)
+		expect(t, test.key, r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings), test.want)
 	}
 }
 
@@ -90,6 +90,7 @@ func TestRoutesOfRetries(t *testing.T) {
 	}
 	loop := func(ttl bool) Findings {
 		q := deadLettering("q", "", "h")
+		q.Role = topology.RoleWork
 		q.Type = rmqtopology.Classic
 		if ttl {
 			q.Arguments["x-message-ttl"] = int64(1000)
@@ -97,14 +98,14 @@ func TestRoutesOfRetries(t *testing.T) {
 		spec := rmqtopology.Spec{Retry: topology.RetryPolicy{Strategy: topology.DeadLetterLoop}}
 		r := Resource{Objects: rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}, Spec: &spec}
 		m, settings := routesOf(q, deadLettering("h", "", "q"))
-		return r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
+		return r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
 	}
 	byPolicy := func(key string) Findings {
 		q := rmqtopology.Queue{Name: "p"}
 		policies := []rmqtopology.Policy{{Name: "all", Pattern: "^p", Definition: topology.Arguments{key: ""}}}
 		r := Resource{Objects: rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}}
 		m, settings := routesOf(deadLettering("p", "", "p"))
-		return r.CheckCycles(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
+		return r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
 	}
 	rules{
 		`Warning: Dead-lettering forms a cycle|p -> p`: {byPolicy("dead-letter-exchange"), byPolicy("overflow")},

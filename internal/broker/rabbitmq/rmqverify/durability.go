@@ -7,7 +7,9 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
@@ -16,30 +18,27 @@ import (
 // OneReplica describes a live quorum queue that has only one of these members, although the cluster has more nodes.
 func OneReplica(
 	ctx context.Context, view *rmqadmin.View, vhost string, live rmqtopology.Queue, members []string,
-) (warnings []string) {
+) []drift.Hazard {
 	if !live.HasOneReplica(members) {
 		return nil
 	}
 	nodes, _ := view.Nodes(ctx, vhost)
-	if risk, found := live.OneReplicaRisk(vhost, members, nodes); found {
-		warnings = append(warnings, risk.String())
-	}
-	return warnings
+	return judge.OneReplica(vhost, live, members, nodes)
 }
 
 // TransientExchanges describes the exchanges of a topic's bindings that a restart of this RabbitMQ version can delete.
 func TransientExchanges(
 	ctx context.Context, reader rmqadmin.ExchangeReader, version string, m topology.Manifest,
-) (warnings []string) {
+) (hazards []drift.Hazard) {
 	names := each.Map(m.Bindings, func(b topology.ManifestBinding) string { return b.Exchange })
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		risk, applies := rmqtopology.TransientExchangeRisk(version, name)
-		if !applies || strings.HasPrefix(name, "amq.") {
+		ifTransient := judge.TransientExchange(version, name)
+		if len(ifTransient) == 0 || strings.HasPrefix(name, "amq.") {
 			continue
 		}
 		if live, err := reader.Exchange(ctx, m.VHost, name); err == nil && !live.Durable {
-			warnings = append(warnings, risk.String())
+			hazards = append(hazards, ifTransient...)
 		}
 	}
-	return warnings
+	return hazards
 }

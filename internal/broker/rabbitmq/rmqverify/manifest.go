@@ -20,6 +20,7 @@ import (
 // error.
 func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (verify.Report, error) {
 	v := verification{ctx: ctx, view: view, vhost: m.VHost, convention: m.Convention, report: verify.Report{VHost: m.VHost, Topic: m.Topic}}
+	v.retries = rmqtopology.RetrySpec(m)
 	objects := rmqtopology.ObjectsOf(m)
 	for _, e := range objects.Exchanges {
 		if err := v.checkExchange(e); err != nil {
@@ -34,12 +35,13 @@ func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (ve
 			return verify.Report{}, err
 		}
 	}
-	if err := v.checkRoutes(m); err != nil {
+	if err := v.judgeRoutes(m, objects); err != nil {
 		return verify.Report{}, err
 	}
 	v.checkStuckDeadLetters(objects)
+	v.explainMissing(objects)
 	version, _ := view.Version(ctx) // checkQueues has reported an error
-	v.report.Warnings = append(v.report.Warnings, TransientExchanges(ctx, view, version, m)...)
+	v.report.AddHazards(TransientExchanges(ctx, view, version, m)...)
 	return v.report, nil
 }
 
@@ -50,7 +52,10 @@ type verification struct {
 	vhost string
 	// convention is the naming convention that the manifest uses.
 	convention topology.Convention
-	report     verify.Report
+	retries    rmqtopology.Spec
+	// hasUnusualRoutes is true if a dead-letter or parked queue has a dead-letter exchange.
+	hasUnusualRoutes bool
+	report           verify.Report
 }
 
 // recordDenial records a denied read in Report.Unseen, once for each kind of object, with the first reason. It returns
@@ -114,6 +119,11 @@ func (v *verification) checkQueues(want []rmqtopology.Queue) error {
 	if _, err := v.recordDenial("policies and their overrides", err); err != nil {
 		return err
 	}
+	around := rmqtopology.Surroundings{Policies: policies}
+	if err == nil {
+		around.Version, _ = v.view.Version(v.ctx) // checkDeliveryLimit reports an error
+	}
+
 	names := each.Map(want, func(q rmqtopology.Queue) string { return q.Name })
 	depths, err := v.view.Depths(v.ctx, v.vhost, names)
 	if _, err := v.recordDenial("message counts", err); err != nil {
@@ -124,7 +134,7 @@ func (v *verification) checkQueues(want []rmqtopology.Queue) error {
 		if i < len(depths) && depths[i].Exists && depths[i].Known {
 			o.Messages = (*verify.Depth)(&depths[i])
 		}
-		if err := v.checkQueue(&o, q, policies); err != nil {
+		if err := v.checkQueue(&o, q, around); err != nil {
 			return err
 		}
 		if err := v.checkMigration(&o); err != nil {
@@ -135,7 +145,7 @@ func (v *verification) checkQueues(want []rmqtopology.Queue) error {
 	return nil
 }
 
-func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, policies []rmqtopology.Policy) error {
+func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, around rmqtopology.Surroundings) error {
 	live, err := v.view.Queue(v.ctx, v.vhost, want.Name)
 	if errors.Is(err, rmqadmin.ErrNotFound) {
 		o.Status, o.Messages = verify.Missing, nil
@@ -159,9 +169,10 @@ func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, poli
 	if n := len(consumers); !isDenied {
 		o.Consumers = &n
 	}
-	o.Differences, o.OverriddenBy = want.Drift(v.convention, rmqtopology.LiveQueue{
+	v.judgeQueue(o, want, rmqtopology.LiveQueue{
 		Name: live.Name, Type: live.Type, Durable: live.Durable, AutoDelete: live.AutoDelete, Exclusive: live.Exclusive, Arguments: live.Arguments,
-	}, policies, live.Policy)
+		Surroundings: around,
+	}, live.Policy)
 	if o.Role == topology.RoleHold && len(consumers) > 0 {
 		o.Differences = append(o.Differences, topology.Difference{
 			Key: verify.KeyConsumers, Want: "0", Live: strconv.Itoa(len(consumers)), Meaning: topology.ChangesBehaviour,
@@ -172,8 +183,8 @@ func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, poli
 		o.Status = verify.Drifted
 	}
 	liveQueue := rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}
-	v.report.Warnings = append(v.report.Warnings, OneReplica(v.ctx, v.view, v.vhost, liveQueue, live.Members)...)
-	return v.checkDeliveryLimit(rmqtopology.Deliveries{Queue: liveQueue, Policies: policies, Policy: live.Policy})
+	v.report.AddHazards(OneReplica(v.ctx, v.view, v.vhost, liveQueue, live.Members)...)
+	return v.checkDeliveryLimit(rmqtopology.Deliveries{Queue: liveQueue, Policies: around.Policies, Policy: live.Policy})
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
@@ -185,9 +196,7 @@ func (v *verification) checkDeliveryLimit(d rmqtopology.Deliveries) error {
 	if isDenied, err := v.recordDenial("the broker's version", err); isDenied || err != nil {
 		return err
 	}
-	if text := d.Warning(version); text != "" {
-		v.report.Warnings = append(v.report.Warnings, text)
-	}
+	v.report.AddHazards(d.Hazards(version)...)
 	return nil
 }
 

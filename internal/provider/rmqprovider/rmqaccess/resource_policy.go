@@ -169,6 +169,7 @@ func (r *policyResource) Read(ctx context.Context, req resource.ReadRequest, res
 		return
 	}
 	live := findPolicy(policies, state.Name.ValueString())
+	r.warnOfDrift(ctx, view, &state, live, &resp.Diagnostics)
 	if live == nil {
 		resp.State.RemoveResource(ctx)
 		return

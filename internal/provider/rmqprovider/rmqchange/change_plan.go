@@ -27,6 +27,7 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 	if rt.Applying.Load() {
 		return false
 	}
+	c.Surroundings = rt.Surroundings(ctx, c.VHost)
 	AddFindings(diags, c.CheckInterrupted()...)
 	j, err := rt.Journal(ctx, c.VHost)
 	if err == nil {

@@ -60,7 +60,7 @@ func (c *Claims) DestroysQueue(vhost, name string) bool {
 // risks when it changes. Only the first call for a policy waits for the plans of other resources.
 func (c *Claims) managesPolicy(ctx context.Context, vhost, name string) bool {
 	key := tfutil.ObjectKey("policy", vhost, name)
-	isManaged := func() bool { return c.Has(key, Keeps) }
+	isManaged := func() bool { return c.Has(key, Keeps|Destroys) }
 	return c.awaitedPolicies.get(key, func() bool { return c.Await(ctx, isManaged) }) || isManaged()
 }
 

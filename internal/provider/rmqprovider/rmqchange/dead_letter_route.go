@@ -28,7 +28,7 @@ func (rt *Runtime) CheckRoutes(
 			found, arrives = rmqplan.CheckRoute(vhost, deadLetterQueue, q, acknowledged, m, settings)
 		})
 		if !arrives {
-			AddFindings(diags, found...)
+			rt.ReportChecked(ctx, diags, func() rmqplan.Findings { return found })
 			return // the other queues of the resource have the same route
 		}
 	}
@@ -51,7 +51,10 @@ func (rt *Runtime) CheckCustomRoutes(
 		return
 	}
 	rt.RoutingOf(spec.VHost).Plan(vhostWithPlannedQueue(work, plannedArgs))
-	rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
-		AddFindings(diags, rmqplan.CheckBreaks(spec, m.Breaks(manifest, settings), acknowledged)...)
+	rt.ReportChecked(ctx, diags, func() (found rmqplan.Findings) {
+		rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+			found = rmqplan.CheckBreaks(spec, m.Breaks(manifest, settings), acknowledged)
+		})
+		return found
 	})
 }

@@ -53,10 +53,46 @@ func (rt *Runtime) gatherFacts(
 	g.readExchanges(ctx, needs.Exchanges)
 	g.readConsumers(ctx, needs.HoldConsumers)
 	g.Refreshed = rt.Refreshed.Load()
-	g.ManagedPolicies = slices.DeleteFunc(slices.Clone(needs.ManagedPolicies), func(name string) bool {
-		return !rt.Claims.managesPolicy(ctx, p.VHost, name)
-	})
+	g.readSources(ctx, needs.Sources)
 	return g.Facts, needs
+}
+
+// updatePolicies brings the facts up to date with the policy resources that Terraform has planned meanwhile.
+func (rt *Runtime) updatePolicies(
+	ctx context.Context, view *rmqadmin.View, vhost string, needs rmqplan.Needs, f *rmqplan.Facts,
+) {
+	f.ManagedPolicies = slices.DeleteFunc(slices.Clone(needs.ManagedPolicies), func(name string) bool {
+		return !rt.Claims.managesPolicy(ctx, vhost, name)
+	})
+
+	policies, err := rt.PlannedPolicies(ctx, view, vhost)
+	if err != nil {
+		return // gatherFacts has reported it
+	}
+	f.Policies.Value = policies
+
+	// The broker still reports a policy whose new pattern may miss the queue.
+	for name, q := range f.Queues.Value {
+		if rt.RoutingOf(vhost).changesPolicy(q.Policy) {
+			q.Policy = ""
+			f.Queues.Value[name] = q
+		}
+	}
+}
+
+// readSources finds the transient exchanges that no resource of this run manages.
+func (g *gathering) readSources(ctx context.Context, names []string) {
+	for _, name := range names {
+		_, matters := rmqtopology.TransientExchangeRisk(g.Version.Value, name)
+		if !matters || g.rt.Claims.Has(tfutil.ObjectKey("exchange", g.resource.VHost, name), Provides) {
+			continue
+		}
+
+		// Ignore an error, because the refresh has just read a binding of this exchange.
+		if live, err := g.view.Exchange(ctx, g.resource.VHost, name); err == nil && !live.Durable {
+			g.TransientSources = append(g.TransientSources, name)
+		}
+	}
 }
 
 // ok reports whether a read succeeded, and warns if not.

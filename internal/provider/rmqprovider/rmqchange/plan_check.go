@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
@@ -43,12 +44,19 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 		return true
 	}
 	facts, needs := rt.gatherFacts(ctx, client, p, diags)
-	AddFindings(diags, p.Check(facts)...)
-	if needs.Routes {
-		rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
-			rt.Report(diags, p.CheckCycles(facts, m, settings)...)
-		})
+	facts.IsUnbound = func(b rmqtopology.Binding) bool {
+		return rt.Claims.Has(tfutil.ObjectKey("binding", p.VHost, BindingID(p.VHost, b)), Destroys|RenamesFrom)
 	}
+	rt.ReportChecked(ctx, diags, func() rmqplan.Findings {
+		rt.updatePolicies(ctx, client.View(), p.VHost, needs, &facts)
+		found := p.Check(facts)
+		if needs.Routes {
+			rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
+				found = append(found, p.CheckRoutes(facts, m, settings)...)
+			})
+		}
+		return found
+	})
 	return !diags.HasError()
 }
 

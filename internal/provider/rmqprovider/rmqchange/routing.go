@@ -2,6 +2,7 @@ package rmqchange
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -143,6 +144,13 @@ func (r *Routing) PlanPolicy(c impact.Change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Policies, r.index = append(r.Policies, c), nil
+}
+
+// changesPolicy reports whether the run has planned a change of this policy.
+func (r *Routing) changesPolicy(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.Policies, func(c impact.Change) bool { return c.Old == name })
 }
 
 // applyPlannedPolicies returns the policies after the changes planned so far. The caller holds the lock.

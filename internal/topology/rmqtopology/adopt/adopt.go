@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -105,6 +106,8 @@ type Queue struct {
 	Ignore []string
 	// ViaPolicy is true if the queue has a policy that the provider wrote. Arguments include its settings.
 	ViaPolicy bool
+	// Hazards are those of operator policies, which no resource can manage. An import acknowledges them.
+	Hazards []drift.Hazard
 }
 
 // Queue describes a queue in a role. Bindings with arguments are left out: they are resources of their own.
@@ -130,6 +133,14 @@ func (v *VHost) Queue(role topology.Role, name string) Queue {
 		}
 	}
 	slices.SortFunc(q.Bindings, func(a, b rmqtopology.Binding) int { return strings.Compare(a.Key(), b.Key()) })
+
+	custom := rmqtopology.Queue{Role: role, Name: name, Type: live.Type, Arguments: live.Arguments, Custom: true}
+	harmful, _ := custom.JudgeEffects(custom.Effects(v.routes.Policies(name), live.Policy))
+	for _, e := range harmful {
+		if e.Policy.Operator && e.Argument == "" {
+			q.Hazards = append(q.Hazards, e.Hazard(name))
+		}
+	}
 	return q
 }
 

@@ -1,0 +1,209 @@
+package rmqplan
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// The checks of this file pass a planned resource to package judge, and turn its hazards into findings.
+
+// hazardFindings returns one finding for each title among the hazards that are not acknowledged.
+func (r Resource) hazardFindings(hazards []drift.Hazard) (found Findings) {
+	var titles []string
+	byTitle := map[string][]drift.Hazard{}
+	for _, h := range hazards {
+		if !h.IsAcknowledged(r.Acknowledged) {
+			titles = appendNew(titles, h.Title)
+			byTitle[h.Title] = append(byTitle[h.Title], h)
+		}
+	}
+
+	for _, title := range titles {
+		var effects, fixes, ids []string
+		for _, h := range byTitle[title] {
+			effects = appendNew(effects, h.Effect)
+			fixes = appendNew(fixes, h.Fix)
+			ids = appendNew(ids, strconv.Quote(h.ID()))
+		}
+
+		accept := fmt.Sprintf("To accept this, set acknowledge_warnings = [%s].", strings.Join(ids, ", "))
+		detail := strings.Join(slices.Concat(effects, fixes, []string{accept}), "\n")
+		found = append(found, newWarning(title, detail).asHazard())
+	}
+	return found
+}
+
+// appendNew appends a text unless it is empty or already in the list.
+func appendNew(list []string, text string) []string {
+	if text == "" || slices.Contains(list, text) {
+		return list
+	}
+	return append(list, text)
+}
+
+func (r Resource) judged(q rmqtopology.Queue, f Facts) judge.Queue {
+	return judge.Queue{
+		Queue:      q,
+		Convention: r.Convention,
+		Spec:       r.Spec,
+		Around:     rmqtopology.Surroundings{Version: f.Version.Value, Policies: f.Policies.Value},
+		LivePolicy: f.Queues.Value[q.Name].Policy,
+	}
+}
+
+// kept returns a queue with the live values of its ignored arguments.
+func (r Resource) kept(q rmqtopology.Queue, f Facts) rmqtopology.Queue {
+	live, found := f.Queues.Value[q.Name]
+	if !found {
+		return q
+	}
+	return q.WithOldArguments(r.Ignore, ParseStateArguments(q.Name, live.Arguments), f.Version.Value)
+}
+
+// mayBeIntended reports whether an effect needs no warning if this configuration manages its policy. That is not so if
+// it overrides an argument that the provider computes, because retries depend on these arguments.
+func (r Resource) mayBeIntended(e rmqtopology.Effect) bool {
+	_, isExtra := r.Extra[e.Key]
+	return !e.Policy.Operator && (e.Argument == "" || isExtra)
+}
+
+// checkPolicies reports the policies that harm the resource's queues.
+func (r Resource) checkPolicies(f Facts) Findings {
+	if !f.Policies.Known || !f.Queues.Known {
+		return nil
+	}
+
+	var hazards []drift.Hazard
+	for _, q := range r.Objects.Queues {
+		judged := r.judged(q, f)
+		if r.Spec != nil {
+			if err := r.Spec.CheckConsumerTimeout(q.Effects(f.Policies.Value, judged.LivePolicy)); err != nil {
+				return Findings{newRefusal("A policy shortens the consumer timeout", "").because(err).at("retry")}
+			}
+		}
+
+		harmful, _ := judged.PolicyEffects()
+		for _, e := range harmful {
+			if !r.mayBeIntended(e) || !slices.Contains(f.ManagedPolicies, e.Policy.Name) {
+				hazards = append(hazards, e.Hazard(q.Name))
+			}
+		}
+
+		if f.VHost.Known {
+			nodes := max(f.VHost.Value.Nodes, len(f.Queues.Value[q.Name].Members))
+			hazards = append(hazards, q.ReplicaHazards(f.Policies.Value, judged.LivePolicy, nodes)...)
+		}
+		if q.Role == topology.RoleHold && r.kept(q, f).Settings()[rmqtopology.ArgMessageTTL] == nil {
+			hazards = append(hazards, judged.DelayByPolicy()...)
+		}
+	}
+	return r.hazardFindings(hazards)
+}
+
+// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
+func (r Resource) checkDeliveryLimit(f Facts) Findings {
+	if !f.Version.Known || !f.Policies.Known || !f.Queues.Known {
+		return nil
+	}
+
+	q := r.kept(r.Objects.Queues[0], f)
+	deliveries := rmqtopology.Deliveries{Queue: q, Policies: f.Policies.Value, Policy: f.Queues.Value[q.Name].Policy}
+	return r.hazardFindings(deliveries.Hazards(f.Version.Value))
+}
+
+// CheckDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.
+func (r Resource) CheckDrops(around rmqtopology.Surroundings) Findings {
+	q := judge.Queue{Queue: r.Objects.Queues[0], Convention: r.Convention, Around: around}
+
+	found := r.hazardFindings(q.Drops())
+	for i := range found {
+		found[i] = found[i].at("extra_arguments")
+	}
+	return found
+}
+
+// checkConsumers warns of consumers on hold queues.
+func (r Resource) checkConsumers(f Facts) Findings {
+	var hazards []drift.Hazard
+	for _, q := range r.Objects.Queues {
+		hazards = append(hazards, r.judged(q, f).Consumers(r.VHost, f.HoldConsumers[q.Name])...)
+	}
+	return r.hazardFindings(hazards)
+}
+
+// checkDurability warns of quorum queues that have one replica in a cluster, and of transient exchanges.
+func (r Resource) checkDurability(f Facts) Findings {
+	var hazards []drift.Hazard
+	for _, q := range r.Objects.Queues {
+		if live := f.Queues.Value[q.Name]; len(f.NodeNames) > 1 {
+			hazards = append(hazards, judge.OneReplica(r.VHost, r.keptQueue(q, live), live.Members, f.NodeNames)...)
+		}
+	}
+	for _, name := range f.TransientSources {
+		hazards = append(hazards, judge.TransientExchange(f.Version.Value, name)...)
+	}
+	return r.hazardFindings(hazards)
+}
+
+// needsRoutes reports whether [Resource.CheckRoutes] may find something.
+func (r Resource) needsRoutes(f Facts) bool {
+	q := r.Objects.Queues[0]
+	if !f.Policies.Known || q.Role == topology.RoleHold {
+		return false
+	}
+
+	policyDeadLetters := slices.ContainsFunc(f.Policies.Value, func(p rmqtopology.Policy) bool {
+		return p.Definition[rmqtopology.PolicyKey(rmqtopology.ArgDeadLetterExchange)] != nil
+	})
+	return r.Spec != nil && r.Exists || policyDeadLetters || q.Settings()[rmqtopology.ArgDeadLetterExchange] != nil
+}
+
+// CheckRoutes warns of routes that loop, lose or copy the resource's messages. A topic judges the bindings of all its
+// queues, because Terraform plans it last.
+func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf) (found Findings) {
+	if !r.needsRoutes(f) {
+		return nil
+	}
+
+	t := judge.Topic{VHost: r.VHost, Objects: r.Objects, Routes: m, Settings: settings}
+	if r.Spec != nil {
+		t.Strategy = r.Spec.Retry.Strategy
+	}
+	for _, cycle := range r.hazardFindings(t.Cycles()) {
+		found = append(found, cycle.once(r.VHost+cycle.Summary))
+	}
+
+	// The same plan may create the routes of a queue that it declares.
+	if !r.isDeclared(r.Objects.Queues[0]) {
+		found = append(found, r.hazardFindings(t.Archives())...)
+	}
+	if r.Spec == nil || !r.Exists {
+		return found
+	}
+
+	t.Objects, _ = r.Spec.Build() // the resource's own objects come from the same spec
+	var hazards []drift.Hazard
+	for _, c := range t.Copies() {
+		if !r.removes(c.Binding) && !f.IsUnbound(c.Binding) {
+			hazards = append(hazards, c.Hazard)
+		}
+	}
+	return append(found, r.hazardFindings(hazards)...)
+}
+
+// removes reports whether the apply removes a binding that the planned resource lacks.
+func (r Resource) removes(b rmqtopology.Binding) bool {
+	isToWorkQueue := slices.Contains(QueueNames(r.Objects.Queues), b.Destination)
+	if r.ExclusiveBindings && r.Spec.SequenceShards == 0 && isToWorkQueue && len(b.Arguments) == 0 {
+		return true
+	}
+	return len(IntersectBindings([]rmqtopology.Binding{b}, r.StateBindings)) > 0
+}

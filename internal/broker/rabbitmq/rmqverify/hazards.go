@@ -1,0 +1,134 @@
+package rmqverify
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
+)
+
+// judgeQueue compares a queue with the manifest, and reports the hazards of its settings and policies.
+func (v *verification) judgeQueue(o *verify.Object, want rmqtopology.Queue, live rmqtopology.LiveQueue, policy string) {
+	around := live.Surroundings
+	o.Differences, o.OverriddenBy = want.Drift(v.convention, live, around.Policies, policy)
+
+	q := judge.Queue{Queue: want, Convention: v.convention, Spec: &v.retries, Around: around, LivePolicy: policy}
+	hazards, notes := q.Unstated(live, o.Differences)
+	v.report.AddHazards(hazards...)
+	v.report.Tolerated = append(v.report.Tolerated, notes...)
+
+	_, q.Queue = want.Compare(v.convention, live, around.Policies, policy)
+	harmful, ordinary := q.PolicyEffects()
+	for _, e := range harmful {
+		if slices.ContainsFunc(o.OverriddenBy, func(override rmqtopology.Effect) bool { return override.Key == e.Key }) {
+			// The object already shows it, so it needs no warning.
+			v.report.Hazards = append(v.report.Hazards, e.Hazard(q.Name))
+		} else {
+			v.report.AddHazards(e.Hazard(q.Name))
+		}
+	}
+	for _, e := range ordinary {
+		v.report.Tolerated = append(v.report.Tolerated, e.Sentence(q.Name))
+	}
+
+	isFailureQueue := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+	if isFailureQueue && q.EffectiveSettings(around.Policies, policy)[rmqtopology.ArgDeadLetterExchange] != nil {
+		v.hasUnusualRoutes = true
+	}
+}
+
+// judgeRoutes lists the bindings that the manifest lacks, and reports the hazards of the topic's routes. It reads the
+// whole vhost only if the topic has a route that its convention does not explain.
+func (v *verification) judgeRoutes(m topology.Manifest, objects rmqtopology.Objects) error {
+	extra, err := ExtraBindings(v.ctx, v.view, m, v.report)
+	if isDenied, err := v.recordDenial("bindings", err); isDenied || err != nil {
+		return err
+	}
+	v.report.ExtraBindings = extra
+	v.noteTaps(objects)
+
+	isUnusual := func(b rmqtopology.Binding) bool {
+		isFromOwn := slices.ContainsFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool { return e.Name == b.Source })
+		return isFromOwn || b.Destination != m.WorkQueue.Name || m.Sequence != nil
+	}
+	if m.Convention != topology.Custom && !v.hasUnusualRoutes && !slices.ContainsFunc(extra, isUnusual) {
+		return nil
+	}
+
+	routing, settings, err := v.view.Follow(v.ctx, v.vhost)
+	isDenied, err := v.recordDenial("dead-letter routes", err)
+	if work := v.queue(m.WorkQueue.Name); isDenied && m.Convention == topology.Custom && work.Status == verify.Present {
+		work.Status = verify.Unknown
+	}
+	if isDenied || err != nil {
+		return err
+	}
+
+	if m.Convention == topology.Custom {
+		v.checkCustomRoutes(m, routing, settings)
+	}
+
+	t := judge.Topic{VHost: v.vhost, Objects: objects, Strategy: m.Retry.Strategy, Routes: routing, Settings: settings}
+	v.report.AddHazards(t.Cycles()...)
+	v.report.AddHazards(t.Archives()...)
+	for _, c := range t.Copies() {
+		v.report.AddHazards(c.Hazard)
+	}
+	return nil
+}
+
+// noteTaps notes the other queues and exchanges that get copies from an exchange of this topic alone.
+func (v *verification) noteTaps(objects rmqtopology.Objects) {
+	for _, e := range objects.Exchanges {
+		if e.Shared || e.Type != "direct" {
+			continue
+		}
+
+		outbound, _, _ := v.view.ExchangeBindings(v.ctx, v.vhost, e.Name) // checkExchange has reported an error
+		for _, b := range outbound {
+			if v.queue(b.Destination) == nil && v.queue(b.RoutingKey) != nil {
+				v.report.Tolerated = append(v.report.Tolerated,
+					fmt.Sprintf("The binding %s gets copies of the messages for queue %q.", b.Describe(), b.RoutingKey))
+			}
+		}
+	}
+}
+
+// queue returns one of the report's queues, or nil.
+func (v *verification) queue(name string) *verify.Object {
+	for i, o := range v.report.Objects {
+		if o.Kind == verify.Queue && o.Name == name {
+			return &v.report.Objects[i]
+		}
+	}
+	return nil
+}
+
+// explainMissing gives each missing object its effect.
+func (v *verification) explainMissing(objects rmqtopology.Objects) {
+	for i := range v.report.Objects {
+		o := &v.report.Objects[i]
+		isMigrating := len(o.Differences) > 0
+
+		switch {
+		case o.Status != verify.Missing || isMigrating:
+		case o.Kind == verify.Queue:
+			o.ExplainMissing(rmqtopology.MissingQueueEffect(v.convention, o.Role))
+		case o.Kind == verify.Exchange:
+			o.ExplainMissing(rmqtopology.MissingExchangeEffect(v.convention))
+		case !v.isMigrating(o.Binding.Destination):
+			o.ExplainMissing(objects.MissingBindingEffect(v.convention, *o.Binding))
+		}
+	}
+}
+
+// isMigrating reports whether a migration has moved a queue's bindings to its switch.
+func (v *verification) isMigrating(name string) bool {
+	q := v.queue(name)
+	return q != nil && slices.ContainsFunc(q.Differences, func(d topology.Difference) bool {
+		return d.Key == verify.KeyMigrating
+	})
+}

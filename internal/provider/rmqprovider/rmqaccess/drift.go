@@ -1,0 +1,51 @@
+package rmqaccess
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
+)
+
+// maxListedEffects is how many effects a warning about a policy lists.
+const maxListedEffects = 10
+
+// warnOfDrift states the effect of a policy that was edited outside Terraform. live is nil if it was deleted.
+func (r *policyResource) warnOfDrift(
+	ctx context.Context, view *rmqadmin.View, state *policyModel, live *rmqtopology.Policy, diags *diag.Diagnostics,
+) {
+	applied := state.policy()
+	isImport := state.Pattern.IsNull()
+	if isImport || applied == nil || rmqplan.SamePolicy(applied, live) {
+		return
+	}
+
+	vhost := state.VHost.ValueString()
+	objects, err := view.Routes(ctx, vhost)
+	if err != nil {
+		r.Runtime.WarnUnchecked(diags, err)
+		return
+	}
+
+	lines := judge.PolicyDrift(*applied, objects, r.Runtime.Surroundings(ctx, vhost))
+	if unlisted := len(lines) - maxListedEffects; unlisted > 0 {
+		lines = append(lines[:maxListedEffects], fmt.Sprintf("and %d more", unlisted))
+	}
+
+	object := fmt.Sprintf("Policy %q", applied.Name)
+	detail := fmt.Sprintf("In vhost %q this has changed:\n  %s", vhost, strings.Join(lines, "\n  "))
+	switch {
+	case len(lines) == 0:
+	case live == nil:
+		tfutil.WarnOfDeletion(object, detail, diags)
+	default:
+		diags.AddWarning(object+" was changed outside Terraform", detail)
+	}
+}

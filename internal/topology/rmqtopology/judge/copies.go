@@ -1,0 +1,151 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// Copy is a binding that makes one message reach two queues of a topic.
+type Copy struct {
+	drift.Hazard
+	Binding rmqtopology.Binding
+}
+
+// Copies finds the added bindings that copy a topic's messages into a second one of its queues. A binding that only
+// brings other messages is ordinary.
+func (t Topic) Copies() (copies []Copy) {
+	inbound := t.inbound()
+	_, added := rmqtopology.DiffBindings(t.Objects.Bindings, inbound)
+	if len(added) == 0 {
+		return nil
+	}
+
+	for _, p := range t.probes(inbound, added) {
+		reached := t.Routes.Publish(p.Exchange, p.Message)
+		receivers := t.receivers(reached)
+		if len(receivers) < 2 {
+			continue
+		}
+
+		for _, b := range t.culprits(p, added, receivers) {
+			if !slices.ContainsFunc(copies, func(c Copy) bool { return c.Binding.Key() == b.Key() }) {
+				copies = append(copies, Copy{Hazard: t.copyHazard(b, p, receivers), Binding: b})
+			}
+		}
+	}
+	return copies
+}
+
+// inbound returns the bindings by which messages enter the topic's queues. It leaves out the routes of other topics to
+// a shared dead-letter or parked queue, of which there can be thousands.
+func (t Topic) inbound() []rmqtopology.Binding {
+	bindings := slices.Clone(t.Objects.Bindings)
+	for _, q := range t.Objects.Queues {
+		for _, b := range t.Routes.Inbound(q.Name) {
+			isSharedRoute := !delivers(q) && b.RoutingKey == q.Name && t.Routes.TypeOf(b.Source) == "direct"
+			if !isSharedRoute && !b.IsOfMigration() {
+				bindings = append(bindings, b)
+			}
+		}
+	}
+	return bindings
+}
+
+// delivers reports whether the queue's messages reach a handler without a replay.
+func delivers(q rmqtopology.Queue) bool {
+	return q.Role == topology.RoleWork || q.Role == topology.RoleHold
+}
+
+// probes returns example messages for the bindings.
+func (t Topic) probes(inbound, added []rmqtopology.Binding) (probes []routes.Probe) {
+	for _, b := range inbound {
+		probes = append(probes, t.Routes.ProbeOf(b))
+	}
+
+	// The patterns of a custom topic are its owner's, and may overlap in keys that no publisher uses.
+	if t.Objects.Queues[0].Custom {
+		return probes
+	}
+	for _, b := range added {
+		for _, intended := range t.Objects.Bindings {
+			if p, overlaps := t.Routes.CommonProbe(b, intended); overlaps {
+				probes = append(probes, p)
+			}
+		}
+	}
+	return probes
+}
+
+// receivers returns the topic's queues that get a message. Of the shards behind a hash exchange, one gets it.
+func (t Topic) receivers(reached routes.Reached) (queues []rmqtopology.Queue) {
+	isSharded := slices.ContainsFunc(t.Objects.Exchanges, func(e rmqtopology.Exchange) bool {
+		return e.Type == rmqtopology.ExchangeConsistentHash
+	})
+
+	hasShard := false
+	for _, q := range t.Objects.Queues {
+		switch {
+		case slices.Contains(reached.Certain, q.Name):
+			queues = append(queues, q)
+		case isSharded && !hasShard && q.Role == topology.RoleWork && slices.Contains(reached.Possible, q.Name):
+			queues = append(queues, q)
+			hasShard = true
+		}
+	}
+	return queues
+}
+
+// culprits returns the added bindings that a copied message takes. An added binding to the work queue is ordinary, so
+// it is blamed only if no other is.
+func (t Topic) culprits(p routes.Probe, added []rmqtopology.Binding, receivers []rmqtopology.Queue) []rmqtopology.Binding {
+	var toWork, toOthers []rmqtopology.Binding
+	for _, b := range added {
+		at := slices.IndexFunc(receivers, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })
+		switch {
+		case at < 0 || !t.Routes.Takes(p, b):
+		case receivers[at].Role == topology.RoleWork:
+			toWork = append(toWork, b)
+		default:
+			toOthers = append(toOthers, b)
+		}
+	}
+
+	if len(toOthers) > 0 {
+		return toOthers
+	}
+	return toWork
+}
+
+func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmqtopology.Queue) drift.Hazard {
+	var names []string
+	deliveries := 0
+	for _, q := range receivers {
+		names = append(names, q.Name)
+		if delivers(q) {
+			deliveries++
+		}
+	}
+
+	result := "Consumers get each copy, so they handle the message at least twice"
+	switch deliveries {
+	case 0:
+		result = "It is stored twice as a failed message"
+	case 1:
+		result = "Consumers get one copy, and another is stored as a failed message"
+	}
+
+	return drift.Hazard{
+		Rule:    RuleDuplicates,
+		Cause:   b.Destination,
+		Setting: b.Source + "=" + b.RoutingKey,
+		Title:   "A binding duplicates messages: " + b.Describe(),
+		Effect: fmt.Sprintf("In vhost %q the binding %s duplicates messages: exchange %q routes the key %q to the "+
+			"queues %s. %s.", t.VHost, b.Describe(), p.Exchange, p.Message.Key, topology.QuotedList(names), result),
+		Fix: "Remove the binding, or narrow its key.",
+	}
+}

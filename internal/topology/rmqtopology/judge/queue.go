@@ -1,0 +1,215 @@
+package judge
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
+)
+
+// Queue is one queue of a topic, as it is configured, on its broker.
+type Queue struct {
+	rmqtopology.Queue
+	Convention topology.Convention
+	// Spec has the retries of a work queue. It may be nil.
+	Spec   *rmqtopology.Spec
+	Around rmqtopology.Surroundings
+	// LivePolicy names the policy that the broker reports for the queue, or is "".
+	LivePolicy string
+}
+
+// PolicyEffects sorts the effects of other policies than the queue's own into harmful and ordinary ones.
+func (q Queue) PolicyEffects() (harmful, ordinary []rmqtopology.Effect) {
+	harmful, others := q.JudgeEffects(q.Effects(q.Around.Policies, q.LivePolicy))
+	for _, e := range others {
+		if q.Spec != nil && q.Role == topology.RoleWork && q.Spec.EndsRetriesEarly(e) {
+			harmful = append(harmful, e)
+		} else {
+			ordinary = append(ordinary, e)
+		}
+	}
+
+	return slices.DeleteFunc(harmful, q.IsOwnAddition), slices.DeleteFunc(ordinary, q.IsOwnAddition)
+}
+
+// DelayByPolicy judges a hold queue that has no TTL argument, and so depends on a policy for its delay.
+// [Queue.PolicyEffects] reports a shorter delay.
+func (q Queue) DelayByPolicy() []drift.Hazard {
+	bare := rmqtopology.Queue{Name: q.Name, Type: q.Type}
+	for _, e := range bare.Effects(q.Around.Policies, q.LivePolicy) {
+		if e.Key != rmqtopology.ArgMessageTTL {
+			continue
+		}
+
+		ttl, _ := bare.EffectiveSettings(q.Around.Policies, q.LivePolicy)[e.Key].(int64)
+		if ttl <= q.Delay.Milliseconds() {
+			return nil
+		}
+		e.Argument = topology.CanonicalJSON(q.Delay.Milliseconds())
+		h := e.Hazard(q.Name)
+		h.Fix = "Give the policy and the hold ladder the same delay."
+		return []drift.Hazard{h}
+	}
+
+	return []drift.Hazard{{
+		Rule:   RuleNoDelay,
+		Cause:  q.Name,
+		Title:  fmt.Sprintf("Hold queue %q has no TTL", q.Name),
+		Effect: fmt.Sprintf("No argument and no policy gives hold queue %q a TTL, so retries stay in it.", q.Name),
+		Fix:    "Restore its policy, or remove x-message-ttl from ignore_arguments.",
+	}}
+}
+
+// Drops judges the limits that a dead-letter or parked queue has by its arguments or its own policy.
+func (q Queue) Drops() (hazards []drift.Hazard) {
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
+		return nil
+	}
+
+	for _, key := range rmqtopology.LossyArguments(q.Convention, q.Settings()) {
+		h := q.settingHazard(key)
+		h.Fix = "Remove the setting, or give the queue an x-dead-letter-exchange that routes to an archive."
+		hazards = append(hazards, h)
+	}
+	return hazards
+}
+
+func (q Queue) settingHazard(key string) drift.Hazard {
+	title := "Dead-lettered or parked messages can be dropped"
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
+		title = "A limit removes or rejects messages"
+	}
+
+	return drift.Hazard{
+		Rule:    RuleMessagesDropped,
+		Cause:   q.Name,
+		Setting: key + "=" + topology.CanonicalValue(q.Settings()[key]),
+		Title:   fmt.Sprintf("%s: queue %q", title, q.Name),
+		Effect:  q.describeSetting(key),
+	}
+}
+
+func (q Queue) describeSetting(key string) string {
+	return fmt.Sprintf("The %s %q has %s = %s: %s.",
+		q.Role.Text(), q.Name, key, topology.CanonicalValue(q.Settings()[key]), q.Explain(key, q.Around))
+}
+
+// Unstated judges what a live queue has beyond its manifest, for a caller that cannot see the queue's resource. q is
+// the manifest's queue, and differences are those of [rmqtopology.Queue.Drift].
+func (q Queue) Unstated(
+	live rmqtopology.LiveQueue, differences []topology.Difference,
+) (hazards []drift.Hazard, notes []string) {
+	unstated := q.unstatedSettings(live, differences)
+
+	// From here on, q is the live queue.
+	q.Type = live.Type
+	q.Arguments = live.Arguments.Clone()
+	if own := rmqtopology.OwnPolicy(q.Name, q.Around.Policies); own != nil {
+		q.Arguments = own.MergeWithArguments(q.Arguments)
+	}
+	maps.Copy(q.Arguments, unstated)
+
+	for _, key := range slices.Sorted(maps.Keys(unstated)) {
+		switch {
+		case q.isHarmful(key):
+			h := q.settingHazard(key)
+			h.Fix = "The manifest does not state this setting. Run terraform plan to see whether it is drift."
+			hazards = append(hazards, h)
+		case !q.Custom || isLimit(key):
+			// A custom queue's manifest states next to nothing, so its type and its routes are no news.
+			notes = append(notes, q.describeSetting(key))
+		}
+	}
+	return hazards, notes
+}
+
+// unstatedSettings returns the arguments, properties and keys of the queue's own policy that the manifest leaves open.
+func (q Queue) unstatedSettings(live rmqtopology.LiveQueue, differences []topology.Difference) topology.Arguments {
+	unstated := topology.Arguments{}
+	if own := rmqtopology.OwnPolicy(q.Name, q.Around.Policies); own != nil {
+		unstated = own.MergeWithArguments(nil)
+		maps.DeleteFunc(unstated, func(key string, _ any) bool { return q.Arguments[key] != nil })
+	}
+
+	for _, d := range differences {
+		isOrdinaryType := d.Key == rmqtopology.ArgQueueType && live.Type != "stream"
+		if d.Meaning == topology.NotStated && !isOrdinaryType {
+			value, _ := topology.ParseCanonical(map[string]string{d.Key: d.Live})
+			maps.Copy(unstated, value)
+		}
+	}
+	if q.Type == "" && live.Type == "stream" {
+		unstated[rmqtopology.ArgQueueType] = string(live.Type)
+	}
+	return unstated
+}
+
+func isLimit(key string) bool {
+	return key == rmqtopology.ArgMessageTTL || key == rmqtopology.ArgMaxLength || key == rmqtopology.ArgMaxLengthBytes
+}
+
+// isHarmful judges one unstated setting of a live queue.
+func (q Queue) isHarmful(key string) bool {
+	switch key {
+	case rmqtopology.ArgExpires, rmqtopology.ArgQueueType,
+		rmqtopology.KeyDurable, rmqtopology.KeyAutoDelete, rmqtopology.KeyExclusive:
+		return true
+	}
+	if !isLimit(key) {
+		return false
+	}
+
+	settings := q.EffectiveSettings(q.Around.Policies, q.LivePolicy)
+	if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
+		return !q.IsSafetyLimit(key, settings)
+	}
+
+	drops := slices.Contains(rmqtopology.LossyArguments(q.Convention, settings), key)
+	archives := settings[rmqtopology.ArgDeadLetterExchange] != nil // [Topic.Archives] follows that route
+	return drops || !archives && !q.IsSafetyLimit(key, settings)
+}
+
+// Consumers judges the consumers of a hold queue.
+func (q Queue) Consumers(vhost string, consumers []string) []drift.Hazard {
+	if q.Role != topology.RoleHold || len(consumers) == 0 {
+		return nil
+	}
+
+	return []drift.Hazard{{
+		Rule:  RuleHoldConsumers,
+		Cause: q.Name,
+		Title: fmt.Sprintf("Hold queue %q has consumers", q.Name),
+		Effect: fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, and "+
+			"acknowledged ones never return to the work queue.", vhost, q.Name, len(consumers),
+			plural.Of(len(consumers), "consumer", "consumers"), strings.Join(consumers, ", "), topology.FormatDuration(q.Delay)),
+		Fix: "Consume from the work queue instead.",
+	}}
+}
+
+// OneReplica judges the members of a live quorum queue, on a cluster with these nodes.
+func OneReplica(vhost string, live rmqtopology.Queue, members, nodes []string) []drift.Hazard {
+	risk, found := live.OneReplicaRisk(vhost, members, nodes)
+	if !found {
+		return nil
+	}
+
+	// The queues share their cause: the other nodes joined later.
+	const title = "A quorum queue has one replica"
+	return []drift.Hazard{{Rule: RuleOneReplica, Cause: live.Name, Title: title, Effect: risk.Consequence, Fix: risk.Fix}}
+}
+
+// TransientExchange judges an exchange that is not durable, and to which a topic is bound.
+func TransientExchange(version, name string) []drift.Hazard {
+	risk, found := rmqtopology.TransientExchangeRisk(version, name)
+	if !found {
+		return nil
+	}
+
+	title := fmt.Sprintf("Exchange %q is not durable", name)
+	return []drift.Hazard{{Rule: RuleTransient, Cause: name, Title: title, Effect: risk.Consequence, Fix: risk.Fix}}
+}

@@ -1,0 +1,133 @@
+package rmqtopology
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+)
+
+// RulePolicy is the rule of the hazards that a policy causes.
+const RulePolicy = "policy"
+
+// JudgeEffects sorts the effects of policies on a queue into those that delete, misroute or stop messages, and ordinary
+// ones. It explains each for this queue. [Spec.CheckConsumerTimeout] judges a consumer timeout.
+func (q Queue) JudgeEffects(effects []Effect) (harmful, ordinary []Effect) {
+	s := situation{kind: q.Type, settings: q.settingsWith(effects), isComplete: true}
+	for _, e := range effects {
+		s.version = e.Policy.version
+		e.explanation = s.explain(e.difference())
+
+		overridesArgument := e.Argument != "" && e.Key != ArgConsumerTimeout
+		if overridesArgument || q.isHarmfulAddition(e.Key, s) {
+			harmful = append(harmful, e)
+		} else {
+			ordinary = append(ordinary, e)
+		}
+	}
+	return harmful, ordinary
+}
+
+// Contradictions returns the harmful effects that make a queue differ from its manifest. A custom queue leaves every
+// setting that it does not state to policies, so such an effect is only a hazard.
+func (q Queue) Contradictions(effects []Effect) []Effect {
+	harmful, _ := q.JudgeEffects(effects)
+	return slices.DeleteFunc(harmful, func(e Effect) bool { return q.Custom && e.Argument == "" })
+}
+
+// isHarmfulAddition judges a setting that the queue gets from a policy, and does not state itself.
+func (q Queue) isHarmfulAddition(key string, s situation) bool {
+	hasExchange := s.settings[ArgDeadLetterExchange] != nil
+
+	switch key {
+	case ArgExpires:
+		return true
+	case ArgMessageTTL, ArgMaxLength, ArgMaxLengthBytes:
+		return !q.IsSafetyLimit(key, s.settings)
+	case ArgConsumerTimeout, ArgDeadLetterStrategy:
+		return false
+	case ArgOverflow:
+		// Dropping is already the default, and a full queue that rejects new messages loses nothing.
+		return false
+	case ArgDeadLetterKey:
+		// A key without an exchange routes nothing.
+		return hasExchange && !q.Custom
+	case ArgDeliveryLimit:
+		if q.Custom {
+			// [Deliveries.Hazards] judges the limit of a dead-letter or parked queue.
+			dropsAtLimit := Deliveries{Queue: Queue{Type: q.Type, Arguments: s.settings}}.Check(s.version) != nil
+			return q.Role == topology.RoleWork && !hasExchange && dropsAtLimit
+		}
+		// A high limit is the fix that [Deliveries.Warning] recommends.
+		limit, _ := s.settings[key].(int64)
+		return !q.isFailureQueue() || limit < safeDeliveryLimit
+	default:
+		// Policies often give custom queues their routes, which package routes follows.
+		return !q.Custom
+	}
+}
+
+// IsSafetyLimit reports whether one of a queue's effective settings is a generous limit, at which the queue rejects or
+// dead-letters messages. Hosts and platform teams set such limits for all queues.
+func (q Queue) IsSafetyLimit(key string, settings topology.Arguments) bool {
+	if limit, _ := settings[key].(int64); limit < knownSettings[key].generousFrom {
+		return false
+	}
+
+	overflow, _ := settings[ArgOverflow].(string)
+	rejects := key != ArgMessageTTL && rejectsWhenFull(q.Type, overflow)
+	deadLetters := q.Role == topology.RoleWork && settings[ArgDeadLetterExchange] != nil
+	return rejects || deadLetters
+}
+
+func (e Effect) difference() topology.Difference {
+	return topology.Difference{Key: e.Key, Want: e.Argument, Live: e.Effective, Meaning: topology.ChangesBehaviour}
+}
+
+// String writes the effect on one line, for diagnostics.
+func (e Effect) String() string {
+	explanation := e.explanation
+	if explanation == "" {
+		explanation = situation{version: e.Policy.version}.explain(e.difference())
+	}
+
+	return fmt.Sprintf("%s sets %s: the queue's argument is %s, but %s applies: %s",
+		e.Policy, PolicyKey(e.Key), topology.OrAbsent(e.Argument), e.Effective, explanation)
+}
+
+// Sentence describes the effect on a queue.
+func (e Effect) Sentence(queue string) string { return fmt.Sprintf("On queue %q: %s.", queue, e) }
+
+// Hazard describes a harmful effect on a queue. Its id has the value, so that acknowledging it hides no later edit of
+// the policy.
+func (e Effect) Hazard(queue string) drift.Hazard {
+	return drift.Hazard{
+		Rule:    RulePolicy,
+		Cause:   e.Policy.Name,
+		Setting: PolicyKey(e.Key) + "=" + strings.Trim(e.Effective, `"`),
+		Title:   "A policy contradicts the configuration: " + e.Policy.String(),
+		Effect:  e.Sentence(queue),
+		Fix:     "Exclude the queue from the policy, or remove the setting.",
+	}
+}
+
+// EndsRetriesEarly reports whether a policy's effect on the work queue leaves too little time or too few deliveries
+// for the topic's retries.
+func (s Spec) EndsRetriesEarly(e Effect) bool {
+	if e.Key != ArgDeliveryLimit {
+		return s.CheckConsumerTimeout([]Effect{e}) != nil
+	}
+
+	limit, _ := strconv.Atoi(e.Effective)
+	isUnlimited := limit < 0 && !e.Policy.isBeforeV4()
+	return s.brokerCountsRetries() && !isUnlimited && limit < s.Retry.MaxRetries
+}
+
+// Explain says what one of the queue's own settings does to messages.
+func (q Queue) Explain(key string, around Surroundings) string {
+	live := LiveQueue{Name: q.Name, Type: q.Type, Arguments: q.Settings(), Surroundings: around}
+	return live.situation().explain(topology.Difference{Key: key, Live: topology.CanonicalValue(live.Arguments[key])})
+}
