@@ -34,11 +34,20 @@ func guardsImport(ctx context.Context, plan, state queueModel, c rmqplan.Change,
 	}
 	imported, _ := state.part().extraArguments(&diag.Diagnostics{})
 	configured, _ := plan.part().extraArguments(&diag.Diagnostics{})
-	return !c.KeepsBacklog || tfutil.IsImporting(ctx, private) || !plan.part().Convention.Equal(state.part().Convention) ||
-		slices.ContainsFunc(c.Differences(c.After.Queues[0]), func(d topology.Difference) bool {
-			return d.Key == rmqtopology.ArgQueueType || d.Key == rmqtopology.ArgDeadLetterExchange ||
-				imported[d.Key] != nil && configured[d.Key] == nil
-		})
+	if !c.KeepsBacklog || tfutil.IsImporting(ctx, private) || !plan.part().Convention.Equal(state.part().Convention) {
+		return true
+	}
+
+	// The state of a custom queue has all that the import found. If the configuration matches that, the rest is drift.
+	if plan.part().isCustom() && c.Before.Queues[0].Type == c.After.Queues[0].Type &&
+		len(rmqtopology.DiffArguments(configured, imported)) == 0 {
+		return false
+	}
+
+	return slices.ContainsFunc(c.Differences(c.After.Queues[0]), func(d topology.Difference) bool {
+		return d.Key == rmqtopology.ArgQueueType || d.Key == rmqtopology.ArgDeadLetterExchange ||
+			imported[d.Key] != nil && configured[d.Key] == nil
+	})
 }
 
 // postponedBindingsKey has, in the private state, the bindings that the first update after an import left for the next.

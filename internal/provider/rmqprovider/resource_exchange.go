@@ -243,6 +243,14 @@ func (r *exchangeResource) Read(ctx context.Context, req resource.ReadRequest, r
 	if err != nil {
 		return
 	}
+
+	if isImport := state.Arguments.IsNull(); !isImport {
+		known, _ := topology.ParseCanonical(tfutil.MapOf(ctx, state.Arguments))
+		differences := rmqtopology.DiffExchange(state.toExchange(nil).Properties(), live.Properties())
+		differences = append(differences, rmqtopology.DiffExchangeArguments(known, live.Arguments)...)
+		warnOfChangedExchange(live.Name, state.VHost.ValueString(), differences, &resp.Diagnostics)
+	}
+
 	state.ID = types.StringValue(state.importID())
 	state.Type, state.Durable = types.StringValue(live.Type), types.BoolValue(live.Durable)
 	state.AutoDelete, state.Internal = types.BoolValue(live.AutoDelete), types.BoolValue(live.Internal)

@@ -168,7 +168,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		return
 	}
 	if !isImport {
-		state.warnOfDeletedRoutes(objects, liveRoutes{exchanges, liveBindings, state.queueArguments(ctx)}, &resp.Diagnostics)
+		state.warnOfRouteDrift(objects, liveRoutes{exchanges, liveBindings, state.queueArguments(ctx)}, &resp.Diagnostics)
 	}
 	if state.Manifest.IsNull() {
 		// An imported topic may lack settings that only its configuration has, such as its delays. The plan then computes the

@@ -135,7 +135,7 @@ func (l *sideLifecycle) readRoutes(
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the "+l.noun, err)
 	if err == nil && resp.Private != nil && !tfutil.IsImporting(ctx, resp.Private) {
 		live := liveRoutes{exchanges, bindings, state.queueArguments(ctx)}
-		state.part().warnOfDeletedRoutes(objects, live, &resp.Diagnostics)
+		state.part().warnOfRouteDrift(objects, live, &resp.Diagnostics)
 	}
 	if err == nil {
 		state.part().Exchanges, state.side().Bindings = tfutil.StringSet(exchanges), bindingSet(bindings)

@@ -52,9 +52,10 @@ func (q Queue) isHarmfulAddition(key string, s situation) bool {
 	case ArgOverflow:
 		// Dropping is already the default, and a full queue that rejects new messages loses nothing.
 		return false
-	case ArgDeadLetterKey:
-		// A key without an exchange routes nothing.
-		return hasExchange && !q.Custom
+	case ArgDeadLetterExchange, ArgDeadLetterKey:
+		// A key without an exchange routes nothing, and a failed message leaves its queue only at a limit. Policies
+		// often give custom queues their routes, which package routes follows.
+		return hasExchange && !q.isFailureQueue() && !q.Custom
 	case ArgDeliveryLimit:
 		if q.Custom {
 			// [Deliveries.Hazards] judges the limit of a dead-letter or parked queue.
@@ -63,9 +64,8 @@ func (q Queue) isHarmfulAddition(key string, s situation) bool {
 		}
 		// A high limit is the fix that [Deliveries.Warning] recommends.
 		limit, _ := s.settings[key].(int64)
-		return !q.isFailureQueue() || limit < safeDeliveryLimit
+		return q.Role == topology.RoleWork || limit < safeDeliveryLimit
 	default:
-		// Policies often give custom queues their routes, which package routes follows.
 		return !q.Custom
 	}
 }

@@ -14,6 +14,7 @@ import (
 	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
@@ -141,4 +142,9 @@ func (c *Client) deleteExchange(ctx context.Context, vhost, name string, ifUnuse
 		return x.send(http.MethodDelete, query("if-unused", "true"), nil, "exchanges", vhost, name)
 	}
 	return x.finish(x.api().DeleteExchange(vhost, name))
+}
+
+// Properties returns the exchange's settings, other than its arguments.
+func (e LiveExchange) Properties() rmqtopology.ExchangeProperties {
+	return rmqtopology.ExchangeProperties{Type: e.Type, Durable: e.Durable, AutoDelete: e.AutoDelete, Internal: e.Internal}
 }

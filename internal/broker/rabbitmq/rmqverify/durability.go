@@ -42,3 +42,16 @@ func TransientExchanges(
 	}
 	return hazards
 }
+
+// checkReplicaPolicies warns of a policy that asks for more replicas than the cluster has nodes.
+func (v *verification) checkReplicaPolicies(
+	q rmqtopology.Queue, live rmqadmin.LiveQueue, policies []rmqtopology.Policy,
+) {
+	if len(q.ReplicaHazards(policies, live.Policy, len(live.Members))) == 0 {
+		return
+	}
+
+	if vhost, err := v.view.VHost(v.ctx, v.vhost); err == nil {
+		v.report.AddHazards(q.ReplicaHazards(policies, live.Policy, max(vhost.Nodes, len(live.Members)))...)
+	}
+}

@@ -81,7 +81,8 @@ func (v *verification) checkExchange(want rmqtopology.Exchange) error {
 	if errors.Is(err, rmqadmin.ErrNotFound) {
 		o.Status, err = verify.Missing, nil
 	} else if err == nil {
-		o.Differences = exchangeDifferences(want, live)
+		// The manifest has no arguments of exchanges, and they do not change how its bindings route.
+		o.Differences = rmqtopology.DiffExchange(want.Properties(), live.Properties())
 		if topology.Breaking(o.Differences) {
 			o.Status = verify.Drifted
 		}
@@ -92,25 +93,6 @@ func (v *verification) checkExchange(want rmqtopology.Exchange) error {
 	}
 	v.report.Objects = append(v.report.Objects, o)
 	return err
-}
-
-// exchangeDifferences returns the properties in which an exchange differs from the manifest. It ignores arguments, such
-// as an alternate exchange: the manifest does not have them, and they do not change how its bindings route.
-func exchangeDifferences(want rmqtopology.Exchange, live rmqadmin.LiveExchange) []topology.Difference {
-	var out []topology.Difference
-	compare := func(key, want, live, meaning string) {
-		if want != live {
-			out = append(out, topology.Difference{Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: meaning})
-		}
-	}
-	compare(verify.KeyType, topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type),
-		"the exchange routes by different rules, so messages may reach other queues or none")
-	compare(rmqtopology.KeyDurable, "true", strconv.FormatBool(live.Durable),
-		"the exchange and its bindings do not survive a restart of the broker")
-	compare(rmqtopology.KeyAutoDelete, "false", strconv.FormatBool(live.AutoDelete),
-		"RabbitMQ deletes the exchange with its last binding")
-	compare(verify.KeyInternal, "false", strconv.FormatBool(live.Internal), "clients cannot publish to the exchange")
-	return out
 }
 
 // checkQueues verifies all queues, whose policies, consumers and depths are read together.
@@ -184,6 +166,7 @@ func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, arou
 	}
 	liveQueue := rmqtopology.Queue{Role: want.Role, Name: live.Name, Type: live.Type, Arguments: live.Arguments}
 	v.report.AddHazards(OneReplica(v.ctx, v.view, v.vhost, liveQueue, live.Members)...)
+	v.checkReplicaPolicies(liveQueue, live, around.Policies)
 	return v.checkDeliveryLimit(rmqtopology.Deliveries{Queue: liveQueue, Policies: around.Policies, Policy: live.Policy})
 }
 

@@ -2,7 +2,6 @@ package rmqprovider
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -13,11 +12,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// A plan shows a deleted object like a new one. Only a refresh can tell them apart, so it states the effect.
+// A plan shows a deleted object like a new one, and a changed exchange like an edit. Only a refresh can tell them
+// apart, so it states the effect.
 
 func warnOfDeleted(kind, name, vhost, effect string, diags *diag.Diagnostics) {
 	detail := fmt.Sprintf("In vhost %q %s %q is missing: %s.", vhost, strings.ToLower(kind), name, effect)
 	tfutil.WarnOfDeletion(fmt.Sprintf("%s %q", kind, name), detail, diags)
+}
+
+func warnOfChangedExchange(name, vhost string, differences []topology.Difference, diags *diag.Diagnostics) {
+	if len(differences) > 0 {
+		diags.AddWarning(fmt.Sprintf("Exchange %q was changed outside Terraform", name),
+			fmt.Sprintf("In vhost %q this has changed:\n%s", vhost, rmqplan.DescribeDifferences(differences)))
+	}
 }
 
 // warnOfDeletedQueues reports the queues of a state that the broker lacks.
@@ -40,18 +47,19 @@ type liveRoutes struct {
 	queues    byQueue
 }
 
-// warnOfDeletedRoutes reports the exchanges and bindings that the broker lacks. It leaves out a binding that was
+// warnOfRouteDrift reports missing bindings, and missing or changed exchanges. It leaves out a binding that was
 // deleted with one of the resource's queues or exchanges.
-func (m *partModel) warnOfDeletedRoutes(want rmqtopology.Objects, live liveRoutes, diags *diag.Diagnostics) {
+func (m *partModel) warnOfRouteDrift(want rmqtopology.Objects, live liveRoutes, diags *diag.Diagnostics) {
 	vhost := m.VHost.ValueString()
 	convention := topology.Convention(m.Convention.ValueString())
 
 	isDeleted := map[string]bool{}
 	for _, e := range want.Exchanges {
-		isDeleted[e.Name] = !slices.ContainsFunc(live.exchanges, func(text string) bool {
-			return text == e.Name || strings.HasPrefix(text, e.Name+" (")
-		})
-		if isDeleted[e.Name] {
+		properties, found := e.FindInState(live.exchanges)
+		warnOfChangedExchange(e.Name, vhost, rmqtopology.DiffExchange(e.Properties(), properties), diags)
+
+		if !found {
+			isDeleted[e.Name] = true
 			warnOfDeleted("Exchange", e.Name, vhost, rmqtopology.MissingExchangeEffect(convention), diags)
 		}
 	}
