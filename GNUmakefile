@@ -167,7 +167,8 @@ test-image: ## build and unpack the image, and consume a message with it (Linux)
 .PHONY: test-tofu
 test-tofu: need-npm withbroker ## the provider's acceptance tests on OpenTofu, which it builds unless tofu is on PATH; RABBITMQ=4.0
 	tofu=$$(scripts/terraform.sh tofu); \
-	TF_ACC_TERRAFORM_PATH=$$tofu PACKAGES='./internal/provider/... ./internal/suites/nested/fakekafka' \
+	TF_ACC_TERRAFORM_PATH=$$tofu \
+		PACKAGES='./internal/provider/... ./internal/suites/nested/fakekafka ./internal/suites/planreview' \
 		$(WITHBROKER) -- scripts/test.sh -timeout 80m $(TESTFLAGS)
 
 .PHONY: test-install

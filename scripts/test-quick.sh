@@ -16,7 +16,7 @@ export GOWORK
 # Nearly all tests of these packages need a server. Compiling them for the few others is not worth the time.
 on_servers='/(bench|examples/(consumer|demo-sqs)|internal/command|internal/ops/(nats|redis|opsb)'
 on_servers+='|internal/provider/[a-z]*provider$|internal/suites/((apply|command|drift)search|fields|following|interop)'
-on_servers+='|internal/suites/(hosted|language|mainjob|nested|tutorial)|internal/testkit/(kafkatest|testnet)'
+on_servers+='|internal/suites/(hosted|language|mainjob|nested|planreview|tutorial)|internal/testkit/(kafkatest|testnet)'
 on_servers+='|internal/broker/(nats/natstransfer|redis/redis(admin|transfer)|rabbitmq/(migration|rmqverify))'
 on_servers+='|redeliver/(dedupe/redisstore|kafka|nats|rabbitmq|redis)$)'
 packages=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' work | grep -vE "$on_servers")

@@ -188,7 +188,7 @@ func (a *app) root() *cobra.Command {
 		a.auditCommand(), a.verifyCommand(), a.statusCommand(), a.failedQueueCommand(deadLetterKind),
 		a.failedQueueCommand(parkedKind), a.retriesCommand(), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.uiCommand(), a.versionCommand(),
-		a.consumeCommand(), a.devCommand(), a.publishCommand(),
+		a.consumeCommand(), a.devCommand(), a.publishCommand(), a.planCommand(),
 		a.addConnectionFlags(&cobra.Command{Use: "connection", Short: "How to connect to a broker", Long: connectionLong}),
 	)
 	a.addTopicFlag(root)

@@ -108,6 +108,11 @@ var rules = []rule{
 		deny: []string{terraform, module + "internal/provider", module + "internal/broker/rabbitmq/migration"},
 	},
 	{
+		why:  "the summary of a plan contacts no broker",
+		dirs: []string{"internal/plansummary"},
+		deny: []string{terraform, rabbitHole, amqp, aws, natsClient, goRedis, franz, cobra},
+	},
+	{
 		why:  "an operation on a topic is for every front end",
 		dirs: []string{"internal/ops"},
 		deny: []string{cobra, module + "internal/command"},

@@ -172,6 +172,13 @@ var Consumer = Object{
 // IsImmutable reports whether only recreating the object repairs a setting.
 func (o Object) IsImmutable(name string) bool { return o[name].isImmutable }
 
+// NeedsNewConsumer reports whether only a new consumer removes these differences.
+func NeedsNewConsumer(differences []topology.Difference, isWorkQueue bool) bool {
+	return slices.ContainsFunc(differences, func(d topology.Difference) bool {
+		return Consumer.IsImmutable(d.Key) || d.Key == Stranded || d.Key == FilterSubjects && isWorkQueue
+	})
+}
+
 // Read returns the settings of a configuration in canonical form. Unset ones are absent, however the server spells
 // them. If [Config.Cap] lowered a default to fit a limit, Read returns the original default, so that it does not show
 // as drift.

@@ -92,10 +92,7 @@ func (l liveQueue) compareConsumer(
 	settings, err := c.ComparableSettings(ctx, *l.stream, *l.consumer, to.ConsumerSettings)
 	differences = natstopology.Consumer.Diff(to.ConsumerSettings, settings)
 	return differences, l.consumer.Name != to.Consumer ||
-		slices.ContainsFunc(differences, func(d topology.Difference) bool {
-			return natstopology.Consumer.IsImmutable(d.Key) || d.Key == natstopology.Stranded ||
-				d.Key == natstopology.FilterSubjects && l.hasRetention(natstopology.RetentionWorkQueue)
-		}), err
+		natstopology.NeedsNewConsumer(differences, l.hasRetention(natstopology.RetentionWorkQueue)), err
 }
 
 // maxLookups limits for how many subjects countExcluded reads the last message. It assumes that any further subject has

@@ -1,0 +1,146 @@
+package plansummary
+
+import (
+	"cmp"
+	"net/url"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// secrets has the texts to mask. They match by their letters and digits alone, because a derived name or a pattern
+// changes the case and the punctuation of a name.
+type secrets map[string]bool
+
+// distinctLength is the length from which a secret also matches inside a word.
+const distinctLength = 6
+
+func (s secrets) addAll(values ...value) {
+	for _, leaf := range (value{items: values}).leaves() {
+		if leaf.isString || len(leaf.text) >= distinctLength {
+			s.add(leaf.text)
+		}
+	}
+}
+
+func (s secrets) add(text string) {
+	if text == "" {
+		return
+	}
+
+	spellings := []string{
+		text, strings.TrimSuffix(text, ".fifo"), url.PathEscape(text), strconv.Quote(text), topology.CanonicalJSON(text),
+	}
+	for _, spelling := range spellings {
+		letters, _ := lettersOf(spelling)
+		s[cmp.Or(letters, text)] = true
+	}
+}
+
+func isLetterOrDigit(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+
+// lettersOf returns a text's letters and digits in lower case, and for each of their bytes the index of its rune.
+func lettersOf(text string) (letters string, positions []int) {
+	var kept []byte
+	for i, r := range []rune(text) {
+		if isLetterOrDigit(r) {
+			kept = utf8.AppendRune(kept, unicode.ToLower(r))
+		}
+		for len(positions) < len(kept) {
+			positions = append(positions, i)
+		}
+	}
+	return string(kept), positions
+}
+
+// cover reports for each rune of a text whether it is part of a secret.
+func (s secrets) cover(text string) []bool {
+	runes := []rune(text)
+	letters, positions := lettersOf(text)
+	isBoundary := func(i int) bool { return i < 0 || i == len(runes) || !isLetterOrDigit(runes[i]) }
+
+	covered := make([]bool, len(runes))
+	for secret := range s {
+		for at := 0; strings.Contains(letters[at:], secret); at++ {
+			at += strings.Index(letters[at:], secret)
+			first := positions[at]
+			last := positions[at+len(secret)-1]
+
+			if len(secret) >= distinctLength || isBoundary(first-1) && isBoundary(last+1) {
+				for i := first; i <= last; i++ {
+					covered[i] = true
+				}
+			}
+		}
+	}
+	return covered
+}
+
+func (s secrets) masked(text string) string {
+	if s[text] { // also a secret that has only punctuation
+		return sensitiveText
+	}
+
+	var out strings.Builder
+	covered := s.cover(text)
+	for i, r := range []rune(text) {
+		switch {
+		case !covered[i]:
+			out.WriteRune(r)
+		case i == 0 || !covered[i-1]:
+			out.WriteString(sensitiveText)
+		}
+	}
+	return out.String()
+}
+
+func (s secrets) mask(texts ...*string) {
+	for _, text := range texts {
+		*text = s.masked(*text)
+	}
+}
+
+func (s secrets) maskSummary(summary *Summary) {
+	for i := range summary.Topics {
+		t := &summary.Topics[i]
+		s.mask(&t.Name, &t.Location, &t.ConsumerGroup)
+		s.maskResources(t.Resources)
+		if t.Redeploy != nil {
+			s.mask(&t.Redeploy.Advice)
+		}
+	}
+
+	s.maskResources(summary.Others)
+}
+
+func (s secrets) maskResources(resources []Resource) {
+	for i := range resources {
+		r := &resources[i]
+		r.Address = instanceKey.ReplaceAllStringFunc(r.Address, s.masked)
+		r.MovedFrom = instanceKey.ReplaceAllStringFunc(r.MovedFrom, s.masked)
+		s.maskChanges(r.Edits)
+
+		for j := range r.SharedBy {
+			s.mask(&r.SharedBy[j])
+		}
+		for j := range r.Drift {
+			d := &r.Drift[j]
+			s.mask(&d.Name, &d.Setting, &d.Old, &d.New, &d.Effect)
+		}
+		for j := range r.Objects {
+			o := &r.Objects[j]
+			s.mask(&o.Name, &o.Successor, &o.Effect)
+			s.maskChanges(o.Settings)
+		}
+	}
+}
+
+func (s secrets) maskChanges(changes []Change) {
+	for i := range changes {
+		c := &changes[i]
+		s.mask(&c.Setting, &c.Old, &c.New, &c.Effect)
+	}
+}

@@ -1,0 +1,200 @@
+package plansummary
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// comparison has the three versions of a resource's objects of one kind.
+type comparison struct {
+	part
+	r                      *resource
+	applied, live, planned objects
+	isUnknown              bool
+}
+
+func (r *resource) compare(p part, isEdited bool) comparison {
+	c := comparison{
+		part: p, r: r, applied: p.objectsIn(r.applied), live: p.objectsIn(r.live), planned: p.objectsIn(r.planned),
+		isUnknown: r.isUnplanned || p.isUnknownIn(r.planned),
+	}
+
+	// An update without an edit repairs drift, also if an earlier refresh has already saved that drift in the state.
+	isRepair := r.action == actionUpdate && !isEdited && !r.isImported && !r.get("manifest").isEdited()
+	isSaved := maps.EqualFunc(c.applied, c.live, maps.Equal)
+	if isRepair && isSaved && p.isMirror && !c.isUnknown {
+		c.applied = c.planned
+	}
+	return c
+}
+
+func (c comparison) drift() []Drift {
+	var found []Drift
+	for _, name := range sortedKeys(c.applied, c.live) {
+		switch {
+		case c.applied[name] != nil && c.live[name] != nil:
+			found = append(found, c.driftedSettings(name)...)
+		case c.live[name] == nil && c.omitsChanged:
+			found = append(found, c.driftedObject(name, eventUnfit, "If it was deleted, "+c.deleted(c.r, name)))
+		case c.live[name] == nil && c.deleted != nil:
+			found = append(found, c.driftedObject(name, eventDeleted, c.deleted(c.r, name)))
+		case c.applied[name] == nil && c.added != "":
+			found = append(found, c.driftedObject(name, eventAdded, c.added))
+		}
+	}
+	return found
+}
+
+func (c comparison) driftedObject(name string, event Event, effect string) Drift {
+	d := Drift{Object: Object{c.kind, name}, Change: Change{Effect: sentence(effect)}, Event: event}
+	switch {
+	case c.isUnknown:
+		d.Outcome = outcomeUnknown
+	case (c.planned[name] == nil) == (c.applied[name] == nil):
+		d.Outcome = outcomeRepaired
+	default:
+		d.Outcome = outcomeKept
+	}
+	return d
+}
+
+func (c comparison) driftedSettings(name string) []Drift {
+	var found []Drift
+	for _, d := range c.differences(name, c.applied[name], c.live[name]) {
+		outcome := outcomeOf(c.applied[name][d.Key], c.live[name][d.Key], c.planned[name][d.Key])
+		switch {
+		case c.isUnknown:
+			outcome = outcomeUnknown
+		case c.planned[name] == nil:
+			outcome = outcomeSuperseded
+		}
+
+		found = append(found, Drift{Object{c.kind, name}, c.r.settingChange(d), eventChanged, outcome})
+	}
+	return found
+}
+
+// differences has every key that differs, with the explanation of the broker's topology package if it has one.
+func (c comparison) differences(name string, from, to settings) []topology.Difference {
+	if maps.Equal(from, to) {
+		return nil
+	}
+
+	explained := map[string]topology.Difference{}
+	if c.diff != nil {
+		for _, d := range c.diff(c.r, name, from, to) {
+			explained[d.Key] = d
+		}
+	}
+
+	var found []topology.Difference
+	for _, key := range sortedKeys(from, to) {
+		if d, ok := explained[key]; ok {
+			found = append(found, d)
+		} else if from[key] != to[key] {
+			found = append(found, topology.Difference{Key: key, Want: from[key], Live: to[key]})
+		}
+	}
+	return found
+}
+
+// changes says what the apply does to the objects.
+func (c comparison) changes() []ObjectChange {
+	switch {
+	case c.r.isUnplanned:
+		return nil
+	case c.r.action == actionDelete, c.r.action == actionReplace:
+		return c.destructions()
+	case c.isUnknown:
+		return nil
+	}
+
+	var created, removed, updated []ObjectChange
+	for _, name := range sortedKeys(c.live, c.planned) {
+		object := Object{c.kind, name}
+		switch {
+		case c.live[name] != nil && c.planned[name] != nil:
+			updated = append(updated, c.update(name)...)
+		case c.isImplied != nil && c.isImplied(c.r):
+		case c.planned[name] == nil:
+			removed = append(removed, ObjectChange{Object: object, Action: actionRemove, Effect: c.removed.on(c.r, name)})
+		case c.applied[name] == nil: // otherwise the drift says that it returns
+			created = append(created, ObjectChange{Object: object, Action: actionCreate})
+		}
+	}
+
+	if c.isMain && len(created) == 1 && len(removed) == 1 {
+		removed[0].Action = actionReplace
+		removed[0].Successor = created[0].Name
+		created = nil
+	}
+	return slices.Concat(created, removed, updated)
+}
+
+// destructions returns what Terraform's delete or replacement does. Neither moves any messages.
+func (c comparison) destructions() []ObjectChange {
+	if c.destroyed == nil {
+		return nil
+	}
+
+	var changes []ObjectChange
+	for _, name := range sortedKeys(c.live, c.planned) {
+		change := ObjectChange{Object: Object{c.kind, name}, Action: actionDelete, Effect: c.destroyed.on(c.r, name)}
+		switch {
+		case c.live[name] == nil:
+			change.Action = actionCreate
+			change.Effect = ""
+		case c.planned[name] != nil:
+			change.Action = actionRecreate
+			change.Settings = c.editedSettings(name)
+		}
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+// update returns nothing if the object stays, or if only its drift is repaired in place.
+func (c comparison) update(name string) []ObjectChange {
+	change := ObjectChange{Object: Object{c.kind, name}, Action: actionUpdate, Settings: c.editedSettings(name)}
+
+	if c.needsRecreate != nil && c.needsRecreate(c.r, c.differences(name, c.planned[name], c.live[name])) {
+		change.Action = actionRecreate
+		change.Effect = c.recreated.on(c.r, name)
+	} else if len(change.Settings) == 0 {
+		return nil
+	}
+	return []ObjectChange{change}
+}
+
+func (c comparison) editedSettings(name string) []Change {
+	var changes []Change
+	for _, d := range c.differences(name, c.live[name], c.planned[name]) {
+		if c.applied[name] == nil || c.applied[name][d.Key] != c.planned[name][d.Key] {
+			d.Explanation = effectOfEdit(d.Explanation)
+			changes = append(changes, c.r.settingChange(d))
+		}
+	}
+	return changes
+}
+
+// effectOfEdit drops the sentences that contrast the broker with the configuration, which are true only of drift.
+func effectOfEdit(explanation string) string {
+	sentences := slices.DeleteFunc(strings.SplitAfter(explanation, ". "), func(s string) bool {
+		return strings.Contains(s, " configur") || strings.Contains(s, " the live ")
+	})
+	return strings.TrimSpace(strings.Join(sentences, ""))
+}
+
+// sentence gives a clause its capital and its full stop.
+func sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+
+	runes := []rune(strings.TrimSuffix(text, "."))
+	first := min(1, len(runes))
+	return strings.ToUpper(string(runes[:first])) + string(runes[first:]) + "."
+}

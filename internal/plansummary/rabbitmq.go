@@ -1,0 +1,215 @@
+package plansummary
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
+)
+
+var rabbitMQLayouts = map[string]layout{
+	"topic":             rabbitMQQueues,
+	"hold_ladder":       rabbitMQQueues,
+	"dead_letter_queue": rabbitMQQueues,
+	"parked_queue":      rabbitMQQueues,
+
+	"exchange":    {computed: []string{"arguments"}, parts: []part{exchangePart}},
+	"binding":     {parts: []part{bindingPart}},
+	"policy":      {parts: []part{policyPart}},
+	"permissions": {computed: permissionKinds, parts: []part{permissionsPart}},
+	"user":        {parts: []part{userPart}},
+	"vhost":       {parts: []part{vhostPart}},
+}
+
+var rabbitMQQueues = layout{
+	computed: []string{
+		"arguments", "shard_arguments", "policy", "policies", "shard_policies", "exchanges", "home_bindings",
+		"unmanaged_bindings",
+	},
+	parts: []part{
+		{
+			kind: "queue", from: []string{"name", "arguments", "shard_arguments"}, read: queueArguments, diff: diffQueue,
+			isMain: true, isMirror: true, needsRecreate: hasBreakingArguments,
+			deleted: missingQueue, removed: removedQueue, recreated: recreatedQueue, destroyed: destroyedQueue,
+		},
+		{
+			kind: "policy of queue", from: []string{"name", "arguments", "policy", "policies", "shard_policies"},
+			read: ownPolicies, diff: diffPolicy, isMirror: true, isImplied: alwaysImplied,
+		},
+		{
+			kind: "exchange", from: []string{"exchanges"}, read: declaredExchanges,
+			isMirror: true, isImplied: alwaysImplied, omitsChanged: true, deleted: missingExchange,
+		},
+		{
+			kind: "binding", from: []string{"bindings"}, read: bindingsIn("bindings"),
+			isImplied: hasConventionalBindings, deleted: missingQueueBinding, removed: removedBinding,
+		},
+		{
+			kind: "binding", from: []string{"home_bindings"}, read: bindingsIn("home_bindings"),
+			isMirror: true, isImplied: alwaysImplied, deleted: missingQueueBinding,
+		},
+		{
+			kind: "unmanaged binding", from: []string{"unmanaged_bindings"}, read: bindingsIn("unmanaged_bindings"),
+			added: "It routes further messages to the work queue", removed: removedBinding,
+		},
+	},
+}
+
+func (r *resource) convention() topology.Convention {
+	return topology.Convention(cmp.Or(r.applied.get("convention").text, string(topology.Custom)))
+}
+
+func isLadder(v value) bool { return !v.get("delays").isNull() }
+
+func queueArguments(v value) objects {
+	switch {
+	case isLadder(v):
+		return byName(v.get("arguments"))
+	case !v.get("shard_arguments").isNull():
+		return byName(v.get("shard_arguments"))
+	case v.get("arguments").isNull():
+		return nil
+	}
+	return objects{queueName(v): v.get("arguments").settings()}
+}
+
+// queueName returns the name of a resource's only queue. A consumer group is part of a work queue's name.
+func queueName(v value) string {
+	manifest := decodeValue([]byte(v.get("manifest").text))
+	return cmp.Or(manifest.get("work_queue").get("name").text, v.get("name").text)
+}
+
+// ownPolicies gives a queue without a policy no settings, so that a deleted policy shows the effect of each setting.
+func ownPolicies(v value) objects {
+	found := objects{}
+	for name := range queueArguments(v) {
+		found[name] = v.get("policy").settings()
+		maps.Copy(found[name], v.get("policies").get(name).settings())
+		maps.Copy(found[name], v.get("shard_policies").get(name).settings())
+	}
+	return found
+}
+
+func diffQueue(r *resource, name string, from, to settings) []topology.Difference {
+	old := rmqplan.ParseStateArguments(name, from)
+	want := rmqtopology.Queue{Role: r.role, Name: name, Type: old.Type, Arguments: old.Arguments}
+	return r.unlessSettingsMove(rmqtopology.DiffQueue(want, rmqplan.ParseStateArguments(name, to)))
+}
+
+func diffPolicy(r *resource, _ string, from, to settings) []topology.Difference {
+	old, err := rmqtopology.ParsePolicy(from)
+	if err != nil {
+		return nil
+	}
+
+	want := &old
+	if len(from) == 0 {
+		want = nil
+	}
+	return r.unlessSettingsMove(rmqtopology.DiffPolicy(want, to))
+}
+
+// unlessSettingsMove drops the explanations of settings that only move between the arguments and the policy.
+func (r *resource) unlessSettingsMove(differences []topology.Difference) []topology.Difference {
+	isMoving := r.get("settings_via").isEdited() && !r.planned.isNull()
+	return slices.DeleteFunc(differences, func(d topology.Difference) bool {
+		isEdited := r.get("extra_arguments").get("x-" + rmqtopology.PolicyKey(d.Key)).isEdited()
+		return isMoving && !isEdited && (d.Want == "" || d.Live == "")
+	})
+}
+
+func hasBreakingArguments(r *resource, differences []topology.Difference) bool {
+	return topology.Breaking(differences, each.Map(r.planned.get("ignore_arguments").items, value.name)...)
+}
+
+func missingQueue(r *resource, _ string) string {
+	return rmqtopology.MissingQueueEffect(r.convention(), r.role)
+}
+
+func removedQueue(r *resource, _ string) string {
+	if r.role == topology.RoleHold {
+		return r.backlogEffect("Waiting retries move to another tier, and wait its full delay")
+	}
+	return r.backlogEffect("Its messages and bindings move to the new queue")
+}
+
+func recreatedQueue(r *resource, _ string) string {
+	if r.role == topology.RoleHold {
+		return r.backlogEffect("Waiting retries are kept, and wait the full delay again")
+	}
+	return r.backlogEffect("Its messages are kept, but not their order, and its consumers pause briefly")
+}
+
+// backlogEffect says what an update does to the messages of an old queue. The parameter kept is the usual effect.
+func (r *resource) backlogEffect(kept string) string {
+	mode := r.planned.get("on_argument_change")
+	switch {
+	case mode.isUnknown, r.planned.get("delete_non_empty").isUnknown:
+		return "Whether its messages are kept is unknown until the apply"
+	case mode.text == rmqplan.OnChangeReplace:
+		return destroyedQueue(r, "")
+	case mode.isNull() && r.acceptsLoss():
+		return kept + ". If they cannot be moved they are lost, because delete_non_empty is set"
+	case r.planned.get("allow_default_exchange_loss").isTrue():
+		return kept + ". Messages that are sent to it by name meanwhile can be lost"
+	}
+	return kept
+}
+
+func declaredExchanges(v value) objects {
+	found := objects{}
+	for _, name := range v.get("exchanges").items {
+		found[name.text] = settings{}
+	}
+	return found
+}
+
+func missingExchange(r *resource, _ string) string {
+	return rmqtopology.MissingExchangeEffect(r.convention())
+}
+
+func hasConventionalBindings(r *resource) bool {
+	return r.role != topology.RoleWork && r.get("convention").name() != string(topology.Custom)
+}
+
+func bindingName(binding value) string {
+	return fmt.Sprintf("%s (%s)", binding.get("exchange").text, binding.get("routing_key").text)
+}
+
+func bindingsIn(attribute string) func(value) objects {
+	return func(v value) objects {
+		found := objects{}
+		for _, b := range v.get(attribute).items {
+			found[bindingName(b)] = settings{}
+		}
+		return found
+	}
+}
+
+var removedBinding = always("Messages that only this binding routes are no longer delivered")
+
+func missingQueueBinding(r *resource, name string) string {
+	queues := sortedKeys(queueArguments(r.applied))
+	binding := rmqtopology.Binding{Destination: queueName(r.applied)}
+	if len(queues) == 1 {
+		binding.Destination = queues[0]
+	}
+
+	for _, b := range slices.Concat(r.applied.get("bindings").items, r.applied.get("home_bindings").items) {
+		if bindingName(b) == name {
+			binding.Source = b.get("exchange").text
+			binding.RoutingKey = b.get("routing_key").text
+		}
+	}
+	if slices.Contains(queues, binding.RoutingKey) {
+		binding.Destination = binding.RoutingKey
+	}
+
+	own := rmqtopology.Objects{Queues: []rmqtopology.Queue{{Name: binding.Destination, Role: r.role}}}
+	return own.MissingBindingEffect(r.convention(), binding)
+}

@@ -1,0 +1,116 @@
+package plansummary_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func (p *plan) setSensitiveVariable(value string) {
+	p.rest["variables"] = object{"secret": object{"value": value}, "plain": object{"value": "an unused variable"}}
+	p.rest["configuration"] = object{"root_module": object{"variables": object{"secret": object{"sensitive": true}}}}
+}
+
+func TestASensitiveNameIsHiddenInAllResources(t *testing.T) {
+	t.Parallel()
+	for _, broker := range brokers {
+		p := newPlan(t, broker)
+		p.set(payments, "after_sensitive", `{"name":true}`)
+		for _, c := range p.changes {
+			c.Change["actions"] = []string{"create"}
+			c.Change["before"] = nil
+			c.Address = strings.Replace(c.Address, ".payments", ".this", 1)
+		}
+
+		if s := p.summary(); strings.Contains(p.encode(s), "payments") || !strings.Contains(s.Text(), "shortest on") {
+			t.Error(s.Text())
+		}
+	}
+}
+
+func TestSensitiveValues(t *testing.T) {
+	t.Parallel()
+	addToken := func(p *plan, marks string) {
+		p.edit(payments, `"extra_arguments":null`, `"extra_arguments":{"x-token":"hush"}`,
+			`"x-overflow":`, `"x-token":"\"hush\"","x-overflow":`)
+		p.edit(payments, limit("70")...)
+		p.set(payments, "after_sensitive", marks)
+	}
+
+	check(t, map[string]scenario{
+		"a number that is no longer marked": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, limit("4711")...)
+				p.set(payments, "before_sensitive", `{"delivery_limit":true}`)
+			},
+			[]string{"x-delivery-limit (sensitive) -> (sensitive)", "recreates queue payments"},
+			[]string{"4711", "50"},
+		},
+		"one argument": {
+			"rabbitmq", func(p *plan) { addToken(p, `{"extra_arguments":{"x-token":true}}`) },
+			[]string{"x-token unset -> (sensitive)", "x-delivery-limit 50 -> 70"},
+			[]string{"hush"},
+		},
+		"all arguments": {
+			"rabbitmq", func(p *plan) { addToken(p, `{"extra_arguments":true}`) },
+			[]string{"extra_arguments unset -> (sensitive)"},
+			[]string{"hush", "x-token"},
+		},
+		"a duration in another unit": {
+			"sqs", func(p *plan) {
+				p.drift("topic.billing", `"45s"`, `"2m"`, `"45"`, `"120"`)
+				p.set("topic.billing", "after_sensitive", `{"visibility_timeout":true}`)
+			},
+			[]string{"VisibilityTimeout (sensitive)"},
+			[]string{"45", "120", "2m"},
+		},
+		"a ladder's delay": {
+			"rabbitmq", func(p *plan) {
+				p.edit("hold_ladder.payments", "30s", "47s", "30000", "47000")
+				p.edit(payments, "30s", "47s")
+				p.set("hold_ladder.payments", "after_sensitive", `{"delays":[false,true]}`)
+			},
+			[]string{"replaces queue (sensitive) with (sensitive)"},
+			[]string{"47", "30s"},
+		},
+		"a binding's key": {
+			"rabbitmq", func(p *plan) {
+				p.edit("topic.refunds", `"refund.*"`, `"pin.4711"`)
+				p.set("topic.refunds", "after_sensitive", `{"bindings":true}`)
+			},
+			[]string{"creates binding"},
+			[]string{"4711", "pin"},
+		},
+		"a deleted policy": {
+			"rabbitmq", func(p *plan) {
+				p.act("policy.jobs", "delete")
+				p.set("policy.jobs", "before_sensitive", `{"definition":true}`)
+			},
+			[]string{"deletes policy jobs"},
+			[]string{"10000", "DLX"},
+		},
+		"a whole resource": {
+			"nats", func(p *plan) {
+				p.edit(payments, "1000", "4711")
+				p.set(payments, "after_sensitive", "true")
+			},
+			[]string{"Topic (sensitive)"},
+			[]string{"4711"},
+		},
+		"the provider's vhost": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, limit("70")...)
+				p.setSensitiveVariable("compat-95c36910")
+			},
+			[]string{"on RabbitMQ in (sensitive)", "50 -> 70"},
+			[]string{"compat", "unused"},
+		},
+		"a short password is no part of a word": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, limit("70")...)
+				p.setSensitiveVariable("pay")
+			},
+			nil,
+			[]string{"sensitive"},
+		},
+	})
+}

@@ -1,0 +1,48 @@
+package plansummary
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+var sqsLayout = layout{
+	computed: []string{"arn", "attributes", "queue_name", "url"},
+	parts: []part{
+		{
+			kind: "queue", from: []string{"name", "queue_name", "attributes"},
+			read: func(v value) objects {
+				return single(cmp.Or(v.get("queue_name").text, v.get("name").text), v.get("attributes"))
+			},
+			diff: diffSQS, isMain: true, isMirror: true,
+
+			deleted:   func(r *resource, _ string) string { return sqstopology.DeletionEffect(r.role) },
+			removed:   retiredQueue,
+			destroyed: destroyedQueue,
+		},
+		retired,
+	},
+}
+
+func diffSQS(_ *resource, _ string, from, to settings) []topology.Difference {
+	differences := sqstopology.DiffAttributes(from, to)
+	for i, d := range differences {
+		if d.Key == sqstopology.AttrRedrivePolicy {
+			differences[i].Want = describeRedrive(d.Want)
+			differences[i].Live = describeRedrive(d.Live)
+		}
+	}
+	return differences
+}
+
+// describeRedrive shortens a redrive policy to its count and its queue's name.
+func describeRedrive(policy string) string {
+	arn, count, ok := sqstopology.Attributes{sqstopology.AttrRedrivePolicy: policy}.RedriveTarget()
+	if !ok {
+		return policy
+	}
+	return fmt.Sprintf("%s after %d", arn[strings.LastIndex(arn, ":")+1:], count)
+}
