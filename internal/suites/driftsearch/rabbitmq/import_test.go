@@ -62,20 +62,14 @@ func importChanges() []change {
 	later.Prepare = imported(earlierPolicy)
 	later.Follow = nil // verify would then warn of the earlier policy, because a manifest has no acknowledgements
 
-	quorum := managed(work, "quorum", "quorum queue", recreate(set(table{"x-queue-type": "quorum"})), nil)
-	quorum.Refusal = `on_argument_change = "migrate"`
-	quorum.Follow = func(_ *testing.T, _ *vhost, tp *topic) {
-		start := `"redeliver_rabbitmq_topic" "` + tp.Name + `" {`
-		tp.Resources = strings.Replace(tp.Resources, start, start+"\n"+quorum.Refusal, 1)
-	}
-
-	changes := append(commonChanges(), later, quorum,
+	changes := append(commonChanges(), later,
 		expiring.on(dead, userPolicy),
 		policy{definition: table{"max-length": 2}, effect: "at most 2 messages", prove: overflows}.on(dead, userPolicy),
 		policy{definition: table{"expires": day}, effect: "deletes this queue"}.on(work, userPolicy),
 		policy{definition: table{"max-length": 8_000_000}}.on(work, operatorPolicy),
 		argument{key: "x-message-ttl", value: 1000, effect: "after 1s", prove: expires, unstated: warns}.on(dead),
 		managed(work, "auto-delete", "last consumer", recreate(autoDelete), nil),
+		managed(work, "quorum", "quorum queue", recreate(set(table{"x-queue-type": "quorum"})), nil),
 		managed(dead, "binding deleted", "do not reach", removeRoute, stores(0)),
 		managed(dead, "exchange deleted", "are lost", removeExchange, refusesPublishes),
 	)
