@@ -23,6 +23,7 @@ func (a *app) statusCommand() *cobra.Command {
 	var watch bool
 	var listen string
 	interval := defaultInterval
+	var acknowledged []string
 	cmd := &cobra.Command{
 		Use: "status [NAME | MANIFEST]...", Short: "Show the queue depths, rates, consumers and problems of topics",
 		Long: `Status shows each topic's work queue, hold queues, dead-letter queue and parked queue, with their
@@ -75,7 +76,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 				case !cmd.Flags().Changed("interval"):
 					interval = listenInterval
 				}
-				return a.serveStatus(cmd.Context(), args, listen, interval)
+				return a.serveStatus(cmd.Context(), args, listen, interval, acknowledged)
 			}
 			read, err := a.statusesOf(cmd.Context(), args)
 			if err != nil {
@@ -98,6 +99,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 	cmd.Flags().Bool("all-vhosts", false, "show every RabbitMQ vhost that the user can see")
 	cmd.Flags().Var((*durationFlag)(&interval), "interval", "pause between polls, by default 15s with --listen")
 	cmd.Flags().StringVar(&listen, "listen", "", "`address` that serves /metrics and /backlog/TOPIC, such as :9464")
+	cmd.Flags().StringArrayVar(&acknowledged, "acknowledge", nil, "with --listen, accept hazards with this `name`")
 	a.addReplicaFlag(cmd)
 	return a.addDiscoveryFlags(cmd)
 }
@@ -164,7 +166,9 @@ func (a *app) statusesOf(ctx context.Context, args []string) (statusSource, erro
 }
 
 // serveStatus runs the exporter until the context ends.
-func (a *app) serveStatus(ctx context.Context, args []string, address string, interval time.Duration) error {
+func (a *app) serveStatus(
+	ctx context.Context, args []string, address string, interval time.Duration, acknowledged []string,
+) error {
 	a.rabbitMQ.RunsForLong = true
 	topics, err := a.topicsOf(ctx, args)
 	switch {
@@ -177,6 +181,7 @@ func (a *app) serveStatus(ctx context.Context, args []string, address string, in
 		topics = a.reloadingTopics(args, initial)
 	}
 	e := &exporter.Exporter{Topics: topics, Brokers: a.brokers, Interval: interval, Log: a.logger()}
+	e.Acknowledged = acknowledged
 	server, err := serveMonitor(ctx, address, e.Handler(), e.Log, "serving /metrics, /backlog/TOPIC and /livez")
 	if err != nil {
 		return err

@@ -193,6 +193,9 @@ func formatStatusCounts(counts map[verify.Status]int) string {
 // override.
 func formatDifferences(o verify.Object) string {
 	var b strings.Builder
+	if o.Effect != "" {
+		fmt.Fprintf(&b, "      %s\n", sanitize(o.Effect))
+	}
 	for _, d := range o.Differences {
 		if !topology.Breaking([]topology.Difference{d}) {
 			continue

@@ -71,6 +71,24 @@ func TestVerifyListsExtraBindings(t *testing.T) {
 		says(`"in_order": true`, `"extra_bindings"`, `"routing_key": "#"`)
 }
 
+func TestStrictVerify(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.request("POST", "bindings", "e/amq.topic/q/orders", map[string]string{"routing_key": "other.*"})
+	b.run("verify", "--strict", "orders.json").exits(0)
+
+	const id = "duplicate_route:orders-hold-5s:amq.topic=other.*"
+	b.request("POST", "bindings", "e/amq.topic/q/orders-hold-5s", map[string]string{"routing_key": "other.*"})
+	b.run("verify", "orders.json").exits(0).says("warning:", "at least twice")
+	b.run("verify", "--strict", "orders.json").exits(1).says("--acknowledge '" + id + "'")
+	b.run("verify", "--strict", "-o", "json", "orders.json").exits(1).says(`"in_order": true`, id)
+	b.run("verify", "--strict", "--acknowledge", id, "orders.json").exits(0).lacks("warning:")
+
+	b.request("PUT", "policies", "cap", map[string]any{"pattern": "dlq", "definition": map[string]int{"max-length": 5}})
+	b.run("verify", "--acknowledge", "policy:cap:max-length=50", "orders.json").exits(1)
+	b.run("verify", "--acknowledge", "policy:cap", "orders.json").exits(0).says("note: Acknowledged")
+}
+
 // TestVerifyWithoutPermission: what a user may not see is unknown, and never missing.
 func TestVerifyWithoutPermission(t *testing.T) {
 	b := setup(t)

@@ -53,6 +53,8 @@ func (e *Exporter) countDrift(ctx context.Context, m topology.Manifest) (*driftC
 	if err != nil {
 		return nil, err
 	}
+	report.Acknowledge(e.Acknowledged)
+
 	var n int64
 	for _, o := range report.Objects {
 		if o.Status == verify.Missing || o.Status == verify.Drifted {

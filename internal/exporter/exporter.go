@@ -38,6 +38,8 @@ type Exporter struct {
 	// Interval is the pause between polls.
 	Interval time.Duration
 	Log      *slog.Logger
+	// Acknowledged names the hazards that the metrics leave out.
+	Acknowledged []string
 
 	lastSnapshot atomic.Pointer[snapshot]
 	failures     atomic.Int64

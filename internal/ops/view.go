@@ -150,6 +150,7 @@ type objectView struct {
 	Name         string             `json:"name"`
 	Role         topology.Role      `json:"role,omitempty"`
 	Status       verify.Status      `json:"status"`
+	Effect       string             `json:"effect,omitempty"`
 	Differences  []differenceView   `json:"differences"`
 	OverriddenBy []policyEffectView `json:"overridden_by"`
 	Consumers    *int               `json:"consumers,omitempty"`
@@ -190,7 +191,7 @@ func NewVerifyView(r verify.Report) VerifyView {
 	for i, o := range r.Objects {
 		v := objectView{
 			Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: []differenceView{},
-			OverriddenBy: []policyEffectView{}, Consumers: o.Consumers,
+			OverriddenBy: []policyEffectView{}, Consumers: o.Consumers, Effect: o.Effect,
 		}
 		if o.Messages != nil {
 			v.Messages = &o.Messages.Total

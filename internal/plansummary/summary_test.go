@@ -97,22 +97,26 @@ func TestActions(t *testing.T) {
 		},
 		"a rename": {
 			"sqs", func(p *plan) { p.edit("parked_queue.payments", "-parked", "-unread") },
-			[]string{"with 95c36910-payments-unread. No message moves"}, nil,
+			[]string{"with 95c36910-payments-unread. No message moves"},
+			nil,
 		},
 		"a pause": {
 			"redis", func(p *plan) { p.edit(payments, `\"final\"`, `\"paused\": true, \"final\"`) },
-			[]string{"manifest.paused unset -> true", "Consumers pause"}, nil,
+			[]string{"manifest.paused unset -> true", "Consumers pause"},
+			nil,
 		},
 		"a newer manifest": {
 			"redis", func(p *plan) { p.edit(payments, `\"version\": 1`, `\"version\": 2`) },
-			[]string{"cannot read the manifest"}, nil,
+			[]string{"cannot read the manifest"},
+			nil,
 		},
 		"a newer type": {
 			"nats", func(p *plan) {
 				p.edit(payments, `"max_messages":1000`, `"max_messages":5`)
 				p.at(payments).Type = "redeliver_future_thing"
 			},
-			[]string{"max_messages 1000 -> 5"}, nil,
+			[]string{"max_messages 1000 -> 5"},
+			nil,
 		},
 		"deposed": {
 			"sqs", func(p *plan) {
@@ -121,7 +125,8 @@ func TestActions(t *testing.T) {
 				old.Change = object{"actions": []string{"delete"}, "before": old.Change["before"]}
 				p.changes = append(p.changes, &old)
 			},
-			[]string{"delete redeliver_sqs_topic.payments (deposed", "unless it is empty"}, nil,
+			[]string{"delete redeliver_sqs_topic.payments (deposed", "unless it is empty"},
+			nil,
 		},
 		"forget": {
 			"kafka", func(p *plan) { p.act(payments, "forget") }, []string{"stay on the broker"}, []string{"delete"},
@@ -132,7 +137,8 @@ func TestActions(t *testing.T) {
 				p.rest["action_invocations"] = []object{{"address": "action.x", "type": "redeliver_rabbitmq_replay"}}
 				p.rest["complete"] = false
 			},
-			[]string{"defer redeliver_sqs_topic.payments", "invoke action.x", "is partial"}, nil,
+			[]string{"defer redeliver_sqs_topic.payments", "invoke action.x", "is partial"},
+			nil,
 		},
 		"unknown": {
 			"rabbitmq", func(p *plan) {
@@ -169,14 +175,16 @@ func TestDrift(t *testing.T) {
 				p.drift(payments, limit("3")...)
 				p.edit(payments, limit("70")...)
 			},
-			[]string{"supersedes drift: " + changed, "delivery_limit unset -> 70"}, nil,
+			[]string{"supersedes drift: " + changed, "delivery_limit unset -> 70"},
+			nil,
 		},
 		"saved by an earlier refresh": {
 			"rabbitmq", func(p *plan) {
 				p.drift("hold_ladder.payments", `"5000"`, `"1000"`)
 				p.drifts = nil
 			},
-			[]string{"repairs drift: queue payments-hold-5s changed x-message-ttl 5000 -> 1000."}, nil,
+			[]string{"repairs drift: queue payments-hold-5s changed x-message-ttl 5000 -> 1000."},
+			nil,
 		},
 		"in a failed plan": {
 			"rabbitmq", func(p *plan) {
@@ -189,7 +197,8 @@ func TestDrift(t *testing.T) {
 		},
 		"an exchange": {
 			"rabbitmq", func(p *plan) { p.drift("exchange.dlx", "direct", "fanout") },
-			[]string{"repairs drift: exchange DLX changed type", "every bound queue", "recreates exchange DLX"}, nil,
+			[]string{"repairs drift: exchange DLX changed type", "every bound queue", "recreates exchange DLX"},
+			nil,
 		},
 		"a redrive policy and tags": {
 			"sqs", func(p *plan) { p.drift(payments, `Count\":50`, `Count\":2`, `"shop"`, `"ops"`) },
@@ -198,7 +207,8 @@ func TestDrift(t *testing.T) {
 		},
 		"a retention": {
 			"kafka", func(p *plan) { p.drift(payments, `"1209600000"`, `"1000"`) },
-			[]string{"Kafka topic payments changed retention.ms 1209600000 -> 1000. Kafka"}, nil,
+			[]string{"Kafka topic payments changed retention.ms 1209600000 -> 1000. Kafka"},
+			nil,
 		},
 	})
 }

@@ -26,7 +26,7 @@ check "orders" {
     ])
     error_message = join("\n", flatten([
       for o in data.redeliver_rabbitmq_topology.orders.objects : [
-        "${o.kind} ${o.name} is ${o.status}:",
+        "${o.kind} ${o.name} is ${o.status}",
         [for d in o.differences : "  ${d.key}: ${d.explanation}"],
         [for policy in o.overridden_by : "  ${policy.explanation}"],
       ] if o.status != "present"

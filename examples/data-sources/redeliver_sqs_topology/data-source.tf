@@ -24,8 +24,16 @@ check "orders" {
     condition = data.redeliver_sqs_topology.orders.in_order || alltrue([
       for o in data.redeliver_sqs_topology.orders.objects : o.status == "missing"
     ])
-    error_message = join("\n", [
-      for o in data.redeliver_sqs_topology.orders.objects : "${o.name} is ${o.status}" if o.status != "present"
-    ])
+    error_message = join("\n", flatten([
+      for o in data.redeliver_sqs_topology.orders.objects : [
+        "${o.name} is ${o.status}",
+        [for d in o.differences : "  ${d.key}: ${d.explanation}"],
+      ] if o.status != "present"
+    ]))
+  }
+
+  assert {
+    condition     = length(data.redeliver_sqs_topology.orders.warnings) == 0
+    error_message = join("\n", data.redeliver_sqs_topology.orders.warnings)
   }
 }

@@ -35,8 +35,6 @@ const (
 
 // Keys of differences that are not a queue's arguments or properties.
 const (
-	// KeyExists: the object is missing. The difference has the effect of that.
-	KeyExists = "exists"
 	// KeyConsumers: a client consumes a hold queue, in which retries should wait for their delay.
 	KeyConsumers = "consumers"
 	// KeyWaiting: messages wait to be dead-lettered to a target that does not exist.
@@ -48,9 +46,6 @@ const (
 	// KeyRoute: in a topic that follows no naming convention, a queue's messages are not routed to the queue that the
 	// manifest expects.
 	KeyRoute = "route"
-	// KeyType and KeyInternal are properties of an exchange.
-	KeyType     = "type"
-	KeyInternal = "internal"
 )
 
 // Object is one object of a manifest, with its state on the broker.
@@ -63,6 +58,8 @@ type Object struct {
 	// Binding is set only if the object is a binding.
 	Binding *rmqtopology.Binding
 	Status  Status
+	// Effect says what happens to messages while the object is [Missing]. It may be "".
+	Effect string
 	// Differences lists how the object differs from the manifest. A difference that has no effect is not drift.
 	Differences []topology.Difference
 	// OverriddenBy lists the policies that override the queue's arguments in a way that the topic's configuration does
@@ -72,13 +69,6 @@ type Object struct {
 	Consumers *int
 	// Messages is how many messages a queue holds; nil if that is not known.
 	Messages *Depth
-}
-
-// ExplainMissing adds the effect on messages to an object that is [Missing].
-func (o *Object) ExplainMissing(effect string) {
-	o.Differences = append(o.Differences, topology.Difference{
-		Key: KeyExists, Want: "true", Live: "false", Meaning: topology.ChangesBehaviour, Explanation: effect,
-	})
 }
 
 // Report is the result of comparing a manifest with a broker.

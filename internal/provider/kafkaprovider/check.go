@@ -55,7 +55,7 @@ func (rt *runtime) check(
 	}
 	rt.addReportDiagnostics(c, report, objections)
 	if !c.Applying {
-		rt.reportHazards(ctx, client, c, report.Live, diags)
+		rt.reportHazards(ctx, c, report.Live, diags)
 	}
 	if c.FailureQueue && c.edit.Destroys && !c.Applying {
 		rt.warnIfStillUsed(ctx, client, c, diags)

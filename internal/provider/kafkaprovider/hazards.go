@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -55,9 +54,9 @@ func (rt *runtime) afterApply(c change, name string, live map[string]kafkatopolo
 	return s
 }
 
-// reportHazards reports the hazards that the apply leaves on the resource's own Kafka topics, and on its group.
+// reportHazards reports the hazards that the apply leaves on the resource's own Kafka topics.
 func (rt *runtime) reportHazards(
-	ctx context.Context, client *kgo.Client, c change, live map[string]kafkatopology.Topic, diags *diag.Diagnostics,
+	ctx context.Context, c change, live map[string]kafkatopology.Topic, diags *diag.Diagnostics,
 ) {
 	var hazards []drift.Hazard
 	for _, q := range c.To.Topics {
@@ -69,12 +68,6 @@ func (rt *runtime) reportHazards(
 
 		if t, exists := live[q.Topic]; exists && !c.Replace && slices.Contains(c.From.Owned(), q.Topic) {
 			hazards = append(hazards, c.unrepairable(q, t)...)
-		}
-	}
-
-	if c.desired.spec != nil && len(c.To.Sources) > 0 && !c.Replace {
-		if work := c.To.Sources[0]; slices.Contains(c.From.Sources, work) {
-			hazards = append(hazards, rt.groups.Judge(ctx, client, live[work.Topic], work.Group)...)
 		}
 	}
 

@@ -61,8 +61,6 @@ type runtime struct {
 	dialMu sync.Mutex
 	client *kgo.Client
 
-	groups kafkaadmin.GroupJudge
-
 	mu sync.Mutex
 	// refreshedTopics has the Kafka topics that this run has refreshed, by name.
 	refreshedTopics map[string]kafkatopology.Topic

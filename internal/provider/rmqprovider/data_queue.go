@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
@@ -150,7 +152,10 @@ func (m *queueDataModel) setComputed(ctx context.Context, view *rmqadmin.View, l
 			m.Policy = types.StringValue(p.Name)
 		}
 	}
-	m.OverriddenBy = overridesOf(effects)
+
+	explained := slices.Concat(queue.JudgeEffects(effects))
+	slices.SortFunc(explained, func(a, b rmqtopology.Effect) int { return strings.Compare(a.Key, b.Key) })
+	m.OverriddenBy = overridesOf(explained)
 	m.Messages = messagesOf(&depths[0])
 	return nil
 }

@@ -26,6 +26,11 @@ func TestQueueDataSource(t *testing.T) {
 		got = b.protocol().MustData("redeliver_rabbitmq_queue", map[string]any{"name": "jobs"})
 		return got["consumers"] == 1.0 && got["state"] == "running", fmt.Sprint(got)
 	})
+	for _, element := range got["overridden_by"].([]any) {
+		override := element.(map[string]any)
+		tftest.Expect(t, fmt.Sprint(override["explanation"]), "are dropped, because the queue has no dead-letter exchange")
+		delete(override, "explanation")
+	}
 	want := map[string]any{
 		"vhost": b.vhost, "name": "jobs", "type": "classic", "durable": true, "auto_delete": false, "exclusive": false, "state": "running",
 		"arguments":           map[string]any{"x-queue-type": `"classic"`, "x-message-ttl": "60000", "x-note": `"5000"`},

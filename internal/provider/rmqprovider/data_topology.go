@@ -30,6 +30,8 @@ type topologyDataModel struct {
 	Objects  []objectModel `tfsdk:"objects"`
 	Unseen   types.List    `tfsdk:"unseen"`
 	Warnings types.List    `tfsdk:"warnings"`
+
+	AcknowledgeWarnings types.Set `tfsdk:"acknowledge_warnings"`
 }
 
 type objectModel struct {
@@ -57,6 +59,7 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 			"and needs only the `management` tag and read permission. An object that the user cannot see is `unknown`, never missing, " +
 			"and `unseen` gives the reason." + readTimingNote,
 		Attributes: map[string]schema.Attribute{
+			"acknowledge_warnings": tfutil.AcknowledgeAttribute(),
 			"manifest": schema.StringAttribute{
 				Required:            true,
 				MarkdownDescription: "The manifest, as JSON: the `manifest` of a `redeliver_rabbitmq_topic`, or a saved copy read with `file(...)`.",
@@ -127,6 +130,8 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if err != nil {
 		return
 	}
+
+	report.Acknowledge(tfutil.StringsOf(ctx, m.AcknowledgeWarnings))
 	m.VHost, m.Topic, m.InOrder = types.StringValue(report.VHost), types.StringValue(report.Topic),
 		types.BoolValue(report.AllPresent())
 	m.Objects = make([]objectModel, len(report.Objects))

@@ -58,7 +58,7 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 		`~ bindings = [ + { + exchange = "amq.topic" + routing_key = "order.*" }`,
 		"Plan: 0 to add, 1 to change, 0 to destroy",
 		`Warning: Queue "orders" will be recreated`, "RabbitMQ cannot change a queue's arguments",
-		`x-delivery-limit: want 50, live 20: the broker dead-letters or drops a message after 20 redeliveries instead of 50`)
+		`x-delivery-limit: want 50, live 20: after 20 redeliveries instead of 50, a message is dead-lettered`)
 	c.Apply()
 	if got := b.argumentsOf("orders"); !reflect.DeepEqual(got, want) {
 		t.Errorf("repaired to %v, want %v", got, want)
@@ -74,7 +74,7 @@ func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 60000})
 	out := c.Apply()
 	tftest.Expect(t, out, `+ "x-delivery-limit" = "1000000"`, `- "x-message-ttl" = "60000" -> null`,
-		`+ exchange = "orders-retry"`, "messages expire after 1m: they are dead-lettered, or dropped")
+		`+ exchange = "orders-retry"`, "messages expire after 1m: they are dropped")
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-dlq")
 	tftest.Expect(t, c.Plan(), "No changes")
 }

@@ -173,8 +173,8 @@ import {
 	tftest.Expect(t, out, "x-message-ttl: want absent, live 1000")
 	tftest.Expect(t, out, "x-delivery-limit: want 1000000, live 5")
 	// What a run imports it does not delete, empty or not.
-	c.refuses(nil, `Error: Queue "orders" is imported and would be replaced`, "?convention=shove")
-	c.refuses(nil, `Error: Queue "orders-dlq" is imported and would be replaced`, "?convention=shove")
+	c.refuses(nil, `Error: Queue "orders" is imported and would be replaced`, "?convention=custom")
+	c.refuses(nil, `Error: Queue "orders-dlq" is imported and would be replaced`, "?convention=custom")
 	if q := b.request("GET", "queues/%s/orders", nil); !strings.Contains(string(q), `"x-message-ttl":1000`) {
 		t.Errorf("the queue was replaced: %s", q)
 	}

@@ -160,7 +160,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "With `exclusive_bindings`, the bindings that the next apply removes.",
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningForeignFailureQueue,
-				judge.RuleDuplicates, judge.RuleOneReplica, judge.RuleTransient,
+				judge.RuleDuplicates, judge.RuleOneReplica, judge.RuleTransient, judge.RuleWildcard,
 				rmqplan.WarningUnusedParkedQueue, rmqplan.WarningUnusedHoldQueues, rmqplan.WarningClassicInPlace,
 				rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
 				rmqplan.WarningCycle, rmqplan.WarningRoute, rmqplan.WarningLibraryArguments,

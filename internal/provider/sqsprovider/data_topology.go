@@ -30,6 +30,8 @@ type topologyDataModel struct {
 	Objects  []objectModel `tfsdk:"objects"`
 	Unseen   []string      `tfsdk:"unseen"`
 	Warnings []string      `tfsdk:"warnings"`
+
+	AcknowledgeWarnings types.Set `tfsdk:"acknowledge_warnings"`
 }
 
 type objectModel struct {
@@ -51,6 +53,7 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 			"A `check` block can assert `in_order`, even in a configuration that owns none of the queues. " +
 			"It needs only `sqs:GetQueueAttributes`." + readTimeNote,
 		Attributes: map[string]schema.Attribute{
+			"acknowledge_warnings": tfutil.AcknowledgeAttribute(),
 			"manifest": schema.StringAttribute{
 				Required:            true,
 				MarkdownDescription: "The `manifest` of a `redeliver_sqs_topic`, as JSON. Its queues must be in the provider's region and account.",
@@ -111,6 +114,8 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	if err != nil {
 		return
 	}
+
+	report.Acknowledge(tfutil.StringsOf(ctx, m.AcknowledgeWarnings))
 	m.Topic, m.InOrder = types.StringValue(report.Topic), types.BoolValue(report.AllPresent())
 	m.Unseen, m.Warnings = append([]string{}, report.Unseen...), append([]string{}, report.Warnings...)
 	for _, o := range report.Objects {

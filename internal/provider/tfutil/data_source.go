@@ -1,6 +1,7 @@
 package tfutil
 
 import (
+	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -32,4 +33,13 @@ func DifferencesOf(differences []topology.Difference) []Difference {
 		models[i] = Difference{d.Key, OptionalText(d.Want), OptionalText(d.Live), string(d.Meaning), d.Explanation}
 	}
 	return models
+}
+
+// AcknowledgeAttribute returns the schema of acknowledge_warnings for a data source that verifies a manifest.
+func AcknowledgeAttribute() schema.Attribute {
+	return schema.SetAttribute{
+		Optional: true, ElementType: types.StringType,
+		MarkdownDescription: "The [hazards](../guides/drift.md#accept-a-hazard) to accept. They then affect neither " +
+			"`warnings` nor `in_order`.",
+	}
 }

@@ -15,7 +15,6 @@ const (
 	HazardLossy      = "kafka-lossy-config"
 	HazardRefusing   = "kafka-refusing-config"
 	HazardBrief      = "kafka-brief-retention"
-	HazardNoOffsets  = "kafka-no-offsets"
 	HazardUnrepaired = "kafka-unrepaired"
 )
 
@@ -273,19 +272,15 @@ func (s Subject) backlogTime() time.Duration {
 
 func (s Subject) safeRetention() string { return atLeast((s.Delay + minBacklogTime).Milliseconds()) }
 
-// JudgeGroup reports a work topic's group that has lost its position.
-func JudgeGroup(t Topic, g Group) []drift.Hazard {
+// JudgeGroup returns a note if a work topic's group has no position. That is no hazard, because a deleted group looks
+// like a new one whose consumers have not started yet.
+func JudgeGroup(t Topic, g Group) (notes []string) {
 	if !t.HasRecords() || g.Members > 0 || len(g.Commits[t.Name]) > 0 {
 		return nil
 	}
 
-	return []drift.Hazard{{
-		Rule:   HazardNoOffsets,
-		Title:  fmt.Sprintf("Group %q has no offsets", g.Name),
-		Effect: fmt.Sprintf("Topic %q has records, and group %q has no offsets there. %s", t.Name, g.Name, noOffsetsEffect),
-		Fix: "If the group was deleted or has expired, set its position with kafka-consumer-groups.sh --reset-offsets. " +
-			"If it is new, start its consumers.",
-	}}
+	note := fmt.Sprintf("Topic %q has records, and group %q has no offsets there. %s", t.Name, g.Name, noOffsetsEffect)
+	return []string{note}
 }
 
 const noOffsetsEffect = "Consumers start at the first record, and repeat every record that they have handled."

@@ -27,7 +27,7 @@ func DeletionEffect(use Use) string {
 
 // HazardRules lists the rules of the hazards that a plan can warn of.
 func HazardRules() []string {
-	names := []string{HazardNoOffsets, HazardUnrepaired}
+	names := []string{HazardUnrepaired}
 	for _, rule := range riskRules {
 		if !rule.isFault {
 			names = append(names, rule.name)
@@ -98,7 +98,8 @@ func eventRows() []drift.Rule {
 		deleted("parked queue", Use{Role: topology.RoleParked}),
 		{
 			Change: "The group of a topic that has records is deleted, or expires",
-			Kind:   drift.KindHazard, Name: HazardNoOffsets, Effect: noOffsetsEffect,
+			Kind:   drift.KindUnchecked,
+			Effect: noOffsetsEffect + " It looks like a new group, so `verify` only gives a note.",
 		},
 		{
 			Change: "Partitions or replicas that no apply can restore, a repair that would lose records, or a deleted " +

@@ -6,9 +6,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// streamType is the type of a stream, which no convention declares.
-const streamType topology.QueueType = "stream"
-
 // knownSettings has the settings of RabbitMQ's queues, by argument name. A policy's key is that name without "x-". The
 // facts were measured on 3.10.8, 4.0.5 and 4.3.6.
 var knownSettings = map[string]setting{
@@ -37,19 +34,20 @@ var knownSettings = map[string]setting{
 	ArgMessageTTL: {
 		value:         wholeNumber(0, topology.MaxDelay.Milliseconds()),
 		precedence:    lowerApplies,
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		generousFrom:  10 * 60_000,
 		effect: explanation{
 			changed: "messages leave this queue after {live} instead of {want}",
 			missing: "messages stay in the queue instead of expiring after {want}",
 			added:   "messages expire after {live}: they are {fate}",
 			format:  showMilliseconds,
+			special: expiresIntoNothing,
 		},
 	},
 	ArgMaxLength: {
 		value:         anyCount,
 		precedence:    lowerApplies,
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		generousFrom:  1000,
 		effect:        lengthEffect("messages"),
 	},
@@ -67,7 +65,7 @@ var knownSettings = map[string]setting{
 			consequence: "the broker ignores it and drops the oldest messages",
 		}},
 		precedence:    policyApplies,
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
 			changed: "a full queue uses {live} instead of {want}{fallback}",
 			missing: "a full queue removes its oldest messages instead of using {want}{fallback}",
@@ -78,7 +76,7 @@ var knownSettings = map[string]setting{
 	ArgExpires: {
 		value:         anyNumber,
 		precedence:    lowerApplies,
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
 			changed: "RabbitMQ deletes this queue with its messages after it is unused for {live} instead of {want}",
 			missing: "this queue is kept instead of being deleted after it is unused for {want}",
@@ -91,7 +89,7 @@ var knownSettings = map[string]setting{
 	// Dead-lettering.
 	ArgDeadLetterExchange: {
 		precedence:    argumentApplies,
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
 			changed: "rejected and expired messages go to {live} instead of {want}",
 			missing: "rejected and expired messages are discarded instead of going to {want}",
@@ -101,7 +99,7 @@ var knownSettings = map[string]setting{
 	},
 	ArgDeadLetterKey: {
 		precedence:    argumentApplies,
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
 			changed: "dead-lettered messages are routed by {live} instead of {want}; {unroutable}",
 			missing: "dead-lettered messages keep their own routing key instead of {want}; {unroutable}",
@@ -113,7 +111,7 @@ var knownSettings = map[string]setting{
 		support:          onlyOn(Quorum),
 		ignoredByClassic: "classic queues always dead-letter at most once and ignore it",
 		precedence:       argumentApplies,
-		voidsPolicyOn:    queueTypes{Classic, streamType},
+		voidsPolicyOn:    queueTypes{Classic, Stream},
 		effect: explanation{
 			changed: "messages are dead-lettered {live} instead of {want}: " +
 				"at-most-once loses a message that is unroutable, or in flight when a node fails",
@@ -134,7 +132,7 @@ var knownSettings = map[string]setting{
 		}),
 		ignoredByClassic: "classic queues do not count deliveries and ignore it",
 		precedence:       lowerApplies,
-		voidsPolicyOn:    queueTypes{Classic, streamType},
+		voidsPolicyOn:    queueTypes{Classic, Stream},
 		effect: explanation{
 			changed: "after {live} redeliveries instead of {want}, a message is {fate}",
 			missing: "without the limit of {want}, RabbitMQ 3 redelivers a message forever; " +
@@ -233,24 +231,24 @@ var knownSettings = map[string]setting{
 	},
 	"x-queue-master-locator": {
 		support:       onlyOn(Classic),
-		voidsPolicyOn: queueTypes{Quorum, streamType},
+		voidsPolicyOn: queueTypes{Quorum, Stream},
 		effect:        placementEffect,
 	},
-	"x-target-group-size":  {place: inPolicyOnly, value: anyNumber, voidsPolicyOn: queueTypes{Classic, streamType}},
-	"x-ha-mode":            {place: inPolicyOnly, voidsPolicyOn: queueTypes{Quorum, streamType}},
+	"x-target-group-size":  {place: inPolicyOnly, value: anyNumber, voidsPolicyOn: queueTypes{Classic, Stream}},
+	"x-ha-mode":            {place: inPolicyOnly, voidsPolicyOn: queueTypes{Quorum, Stream}},
 	"x-ha-params":          {place: inPolicyOnly, value: anyNumber},
 	"x-ha-sync-batch-size": {place: inPolicyOnly, value: anyNumber},
 	"x-shards-per-node":    {place: inPolicyOnly, value: anyNumber},
 
 	// Storage.
-	"x-queue-mode":           {support: onlyOn(Classic), voidsPolicyOn: queueTypes{Quorum, streamType}, effect: storageEffect},
+	"x-queue-mode":           {support: onlyOn(Classic), voidsPolicyOn: queueTypes{Quorum, Stream}, effect: storageEffect},
 	"x-queue-version":        {value: anyNumber, support: onlyOn(Classic), effect: storageEffect},
 	"x-max-in-memory-length": memoryLimit,
 	"x-max-in-memory-bytes":  memoryLimit,
 
 	// Streams.
 	"x-max-age": {
-		support:       onlyOn(streamType),
+		support:       onlyOn(Stream),
 		voidsPolicyOn: queueTypes{Classic, Quorum},
 		effect:        always("a stream deletes the segments that are older than this"),
 	},
@@ -266,7 +264,7 @@ var (
 	memoryLimit = setting{
 		value:         anyCount,
 		support:       onlyOn(Quorum),
-		voidsPolicyOn: queueTypes{streamType},
+		voidsPolicyOn: queueTypes{Stream},
 		effect:        always("it concerns only the broker's memory; messages are not affected"),
 	}
 

@@ -45,7 +45,7 @@ func (s situation) explain(d topology.Difference) string {
 		return "the queue has the right type with or without the argument, so messages are not affected"
 	case d.Live == d.Want:
 		return "a policy sets the configured value, so messages are not affected while that policy applies"
-	case s.kind == streamType && slices.Contains(row.voidsPolicyOn, streamType):
+	case s.kind == Stream && slices.Contains(row.voidsPolicyOn, Stream):
 		return "a stream has no such setting"
 	case row.isIgnoredBy(s.version):
 		return "RabbitMQ " + s.version + " ignores it, so messages are not affected"

@@ -51,6 +51,9 @@ func generalEffect(key string) string {
 
 func argumentRule(key string, row setting) drift.Rule {
 	rule := drift.Rule{Change: "`" + key + "`", Kind: drift.KindManaged, Effect: generalEffect(key)}
+	if row.place == inProperties {
+		rule.Change += " is changed"
+	}
 	if row.effect.isHarmless {
 		rule.Change += " is added"
 		rule.Kind = drift.KindTolerated

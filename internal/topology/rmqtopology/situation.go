@@ -45,7 +45,7 @@ func (s situation) typePhrase() string {
 		return "it counts no deliveries, dead-letters at most once, and has no replicas by default"
 	case Quorum:
 		return "it is replicated, and counts deliveries towards a limit"
-	case streamType:
+	case Stream:
 		return "it keeps acked messages, and neither requeues nor dead-letters any"
 	default:
 		return "it stores, counts and dead-letters messages differently"
@@ -110,6 +110,13 @@ func (s situation) consumersPhrase() string {
 func withoutExchange(s situation, _ topology.Difference) string {
 	if s.lacks(ArgDeadLetterExchange) {
 		return "it has no effect while the queue has no dead-letter exchange"
+	}
+	return ""
+}
+
+func expiresIntoNothing(s situation, d topology.Difference) string {
+	if d.Want != "" && d.Live != "" && s.lacks(ArgDeadLetterExchange) {
+		return "messages leave this queue after {live} instead of {want}: they are {fate}"
 	}
 	return ""
 }

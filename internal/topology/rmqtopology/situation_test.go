@@ -27,7 +27,7 @@ func TestEffectsFitTheQueueAndTheVersion(t *testing.T) {
 		{Quorum, v4, nil, args{"delivery-limit": int64(50)}, ArgDeliveryLimit, "while that policy applies"},
 		{Quorum, v4, args{ArgDeliveryLimit: int64(-1)}, nil, ArgDeliveryLimit, "redelivered forever"},
 		{Quorum, v3, args{ArgDeliveryLimit: int64(-1)}, nil, ArgDeliveryLimit, "no dead-letter exchange"},
-		{streamType, v4, nil, nil, ArgDeliveryLimit, "a stream has no such setting"},
+		{Stream, v4, nil, nil, ArgDeliveryLimit, "a stream has no such setting"},
 		{Quorum, v4, args{ArgMessageTTL: five}, nil, ArgMessageTTL, "because the queue has no dead-letter exchange"},
 		{Quorum, v4, args{ArgMessageTTL: five}, args{"dead-letter-exchange": "x"}, ArgMessageTTL, "are dead-lettered"},
 		{Quorum, "", args{ArgMessageTTL: five}, nil, ArgMessageTTL, "if the queue has no dead-letter exchange"},

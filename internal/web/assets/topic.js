@@ -49,6 +49,7 @@ function drift(t) {
     report.in_order && h('p', h('span.dot', { class: report.hazards ? 'warn' : 'good' }, `The broker matches the manifest: ${count(report.objects.length, 'object')} checked`)),
     h('ul.findings', report.objects.filter((o) => o.status !== 'present').map((o) => h('li',
       h('div', h('span.badge', { class: o.status === 'unknown' ? 'warn' : 'bad' }, o.status), ` ${o.kind} `, name(o.name)),
+      o.effect && h('p.muted', sentence(o.effect)),
       o.differences.map((d) => [
         h('p', h('code', d.key), ' is ', h('code', d.live || 'not set'), ', expected ', h('code', d.want || 'not set')),
         h('p.muted', sentence(d.explanation))]),

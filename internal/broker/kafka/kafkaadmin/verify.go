@@ -42,6 +42,12 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 			if o.Messages, err = unreadFailures(ctx, client, q, live); err != nil {
 				return verify.Report{}, err
 			}
+		default:
+			use := kafkatopology.Use{Role: q.Role}
+			if work := m.WorkQueue.Kafka.Topic; q.Topic != work {
+				use.Source.Name = work
+			}
+			o.Effect = kafkatopology.DeletionEffect(use)
 		}
 		v.Objects = append(v.Objects, o)
 	}
@@ -120,7 +126,7 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 	return diffs
 }
 
-// judgeGroup adds the hazards of the work topic's group, if the user may read it.
+// judgeGroup adds the notes on the work topic's group, if the user may read it.
 func (v *verifier) judgeGroup(ctx context.Context, client *kgo.Client) error {
 	if !v.work.HasRecords() || v.manifest.Discovery != nil {
 		return nil
@@ -135,6 +141,6 @@ func (v *verifier) judgeGroup(ctx context.Context, client *kgo.Client) error {
 		return err
 	}
 
-	v.AddHazards(kafkatopology.JudgeGroup(v.work, groups[name])...)
+	v.Tolerated = append(v.Tolerated, kafkatopology.JudgeGroup(v.work, groups[name])...)
 	return nil
 }

@@ -105,6 +105,9 @@ func (r *report) add(o verify.Object, err error) error {
 		o.Status, r.Unseen = verify.Unknown, append(r.Unseen, err.Error())
 	case natsapi.IsMissing(err):
 		o.Status = verify.Missing
+		if o.Kind == Stream {
+			o.Effect = natstopology.DeletedStreamEffect(o.Role)
+		}
 	case err != nil:
 		return err
 	case len(o.Differences) > 0:

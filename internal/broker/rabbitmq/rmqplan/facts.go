@@ -38,8 +38,8 @@ type Facts struct {
 	HoldConsumers map[string][]string
 	// IsUnbound reports whether another resource removes a binding, as far as the run is planned.
 	IsUnbound func(rmqtopology.Binding) bool
-	// TransientSources names the exchanges of [Needs.Sources] that are not durable.
-	TransientSources []string
+	// Sources has the exchanges of [Needs.Sources] that no resource of this run manages, by name.
+	Sources map[string]rmqtopology.ExchangeProperties
 	// ManagedPolicies names the policies that a resource of this run manages.
 	ManagedPolicies []string
 	DeadLetterType  topology.QueueType

@@ -139,16 +139,24 @@ func (r Resource) checkConsumers(f Facts) Findings {
 	return r.hazardFindings(hazards)
 }
 
-// checkDurability warns of quorum queues that have one replica in a cluster, and of transient exchanges.
-func (r Resource) checkDurability(f Facts) Findings {
+// checkOneReplica warns of quorum queues that have one replica in a cluster.
+func (r Resource) checkOneReplica(f Facts) Findings {
 	var hazards []drift.Hazard
 	for _, q := range r.Objects.Queues {
 		if live := f.Queues.Value[q.Name]; len(f.NodeNames) > 1 {
 			hazards = append(hazards, judge.OneReplica(r.VHost, r.keptQueue(q, live), live.Members, f.NodeNames)...)
 		}
 	}
-	for _, name := range f.TransientSources {
-		hazards = append(hazards, judge.TransientExchange(f.Version.Value, name)...)
+	return r.hazardFindings(hazards)
+}
+
+// checkSources warns of other owners' exchanges that lose a topic's messages.
+func (r Resource) checkSources(f Facts) Findings {
+	var hazards []drift.Hazard
+	for _, b := range r.Objects.Bindings {
+		if live, found := f.Sources[b.Source]; found {
+			hazards = append(hazards, judge.Source(f.Version.Value, b, live)...)
+		}
 	}
 	return r.hazardFindings(hazards)
 }
@@ -190,13 +198,8 @@ func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf
 	}
 
 	t.Objects, _ = r.Spec.Build() // the resource's own objects come from the same spec
-	var hazards []drift.Hazard
-	for _, c := range t.Copies() {
-		if !r.removes(c.Binding) && !f.IsUnbound(c.Binding) {
-			hazards = append(hazards, c.Hazard)
-		}
-	}
-	return append(found, r.hazardFindings(hazards)...)
+	t.IsLeaving = func(b rmqtopology.Binding) bool { return r.removes(b) || f.IsUnbound(b) }
+	return append(found, r.hazardFindings(t.Copies())...)
 }
 
 // removes reports whether the apply removes a binding that the planned resource lacks.

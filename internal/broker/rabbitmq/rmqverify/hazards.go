@@ -3,6 +3,7 @@ package rmqverify
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -74,10 +75,24 @@ func (v *verification) judgeRoutes(m topology.Manifest, objects rmqtopology.Obje
 	t := judge.Topic{VHost: v.vhost, Objects: objects, Strategy: m.Retry.Strategy, Routes: routing, Settings: settings}
 	v.report.AddHazards(t.Cycles()...)
 	v.report.AddHazards(t.Archives()...)
-	for _, c := range t.Copies() {
-		v.report.AddHazards(c.Hazard)
-	}
+	v.report.AddHazards(t.Copies()...)
 	return nil
+}
+
+// judgeSources reports the hazards of the other owners' exchanges that the topic is bound to.
+func (v *verification) judgeSources(objects rmqtopology.Objects) {
+	version, _ := v.view.Version(v.ctx) // checkQueues has reported an error
+
+	for _, b := range objects.Bindings {
+		isOwn := slices.ContainsFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool { return e.Name == b.Source })
+		if isOwn || strings.HasPrefix(b.Source, "amq.") {
+			continue
+		}
+
+		if live, err := v.view.Exchange(v.ctx, v.vhost, b.Source); err == nil {
+			v.report.AddHazards(judge.Source(version, b, live.Properties())...)
+		}
+	}
 }
 
 // noteTaps notes the other queues and exchanges that get copies from an exchange of this topic alone.
@@ -116,11 +131,11 @@ func (v *verification) explainMissing(objects rmqtopology.Objects) {
 		switch {
 		case o.Status != verify.Missing || isMigrating:
 		case o.Kind == verify.Queue:
-			o.ExplainMissing(rmqtopology.MissingQueueEffect(v.convention, o.Role))
+			o.Effect = rmqtopology.MissingQueueEffect(v.convention, o.Role)
 		case o.Kind == verify.Exchange:
-			o.ExplainMissing(rmqtopology.MissingExchangeEffect(v.convention))
+			o.Effect = rmqtopology.MissingExchangeEffect(v.convention)
 		case !v.isMigrating(o.Binding.Destination):
-			o.ExplainMissing(objects.MissingBindingEffect(v.convention, *o.Binding))
+			o.Effect = objects.MissingBindingEffect(v.convention, *o.Binding)
 		}
 	}
 }

@@ -40,8 +40,7 @@ func Manifest(ctx context.Context, view *rmqadmin.View, m topology.Manifest) (ve
 	}
 	v.checkStuckDeadLetters(objects)
 	v.explainMissing(objects)
-	version, _ := view.Version(ctx) // checkQueues has reported an error
-	v.report.AddHazards(TransientExchanges(ctx, view, version, m)...)
+	v.judgeSources(objects)
 	return v.report, nil
 }
 

@@ -34,13 +34,26 @@ func (v *verification) checkCustomRoutes(m topology.Manifest, routing *routes.Ma
 			source.Status = verify.Drifted
 			source.Differences = append(source.Differences, topology.Difference{
 				Key: verify.KeyRoute, Want: topology.CanonicalJSON(brokenRoute.To), Meaning: topology.ChangesBehaviour,
-				Explanation: "messages do not reach that queue: " + brokenRoute.Why,
+				Explanation: "messages do not reach that queue: " + brokenRoute.Why + "; " + fateOf(brokenRoute, settings),
 			})
 		default:
 			warn(brokenRoute.From, fmt.Sprintf("Some messages of queue %q may not reach queue %q: %s.",
 				brokenRoute.From, brokenRoute.To, brokenRoute.Why))
 		}
 	}
+}
+
+// fateOf says what happens to the messages that take a broken route.
+func fateOf(b routes.Break, settings routes.SettingsOf) string {
+	source := settings(b.From)
+	_, hasRoute := routes.RouteOf(source)
+	isAtLeastOnce := hasRoute && source[rmqtopology.ArgDeadLetterStrategy] == "at-least-once" &&
+		source[rmqtopology.ArgOverflow] == "reject-publish"
+
+	if b.Unpublishable || isAtLeastOnce {
+		return fmt.Sprintf("messages that reach no queue are stuck in queue %q", b.From)
+	}
+	return "messages that reach no queue are lost"
 }
 
 // ExtraBindings returns the bindings that a manifest lacks, to its queues and to the hash exchange of its shards. The

@@ -49,6 +49,8 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 			}
 			if _, found := live.Group(q.Group); found {
 				group.Status = verify.Present
+			} else if role == topology.RoleWork {
+				group.Effect = redistopology.DeletedGroupEffect
 			}
 			if role != topology.RoleWork {
 				stream.Messages = &verify.Depth{Queue: q.Stream, Total: live.Length, Exists: true, Known: true}
@@ -57,6 +59,8 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 			queue := NewLiveQueue(live, m, role)
 			r.AddHazards(queue.Hazards()...)
 			r.Tolerated = append(r.Tolerated, queue.Tolerated()...)
+		default:
+			stream.Effect = redistopology.DeletedStreamEffect(role)
 		}
 		r.Objects = append(r.Objects, stream, group)
 	}

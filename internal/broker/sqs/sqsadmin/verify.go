@@ -61,6 +61,7 @@ func (q sqsQueue) compare(
 	switch {
 	case errors.Is(err, ErrNotFound):
 		o.Status = verify.Missing
+		o.Effect = sqstopology.DeletionEffect(q.role)
 		return o, nil
 	case err != nil:
 		o.Status = verify.Unknown

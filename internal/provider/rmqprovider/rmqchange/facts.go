@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -80,17 +81,17 @@ func (rt *Runtime) updatePolicies(
 	}
 }
 
-// readSources finds the transient exchanges that no resource of this run manages.
+// readSources reads the exchanges that no resource of this run manages.
 func (g *gathering) readSources(ctx context.Context, names []string) {
+	g.Sources = map[string]rmqtopology.ExchangeProperties{}
 	for _, name := range names {
-		_, matters := rmqtopology.TransientExchangeRisk(g.Version.Value, name)
-		if !matters || g.rt.Claims.Has(tfutil.ObjectKey("exchange", g.resource.VHost, name), Provides) {
+		if strings.HasPrefix(name, "amq.") || g.rt.Claims.Has(tfutil.ObjectKey("exchange", g.resource.VHost, name), Provides) {
 			continue
 		}
 
 		// Ignore an error, because the refresh has just read a binding of this exchange.
-		if live, err := g.view.Exchange(ctx, g.resource.VHost, name); err == nil && !live.Durable {
-			g.TransientSources = append(g.TransientSources, name)
+		if live, err := g.view.Exchange(ctx, g.resource.VHost, name); err == nil {
+			g.Sources[name] = live.Properties()
 		}
 	}
 }

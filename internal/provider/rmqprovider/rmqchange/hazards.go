@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -32,6 +33,16 @@ func (rt *Runtime) ReportChecked(ctx context.Context, diags *diag.Diagnostics, c
 		}
 		diags.Append(d)
 	}
+}
+
+// willUnbind reports whether the resources planned so far, or a step of an earlier apply, remove a binding.
+func (rt *Runtime) willUnbind(ctx context.Context, vhost string, b rmqtopology.Binding) bool {
+	if rt.Claims.Has(tfutil.ObjectKey("binding", vhost, BindingID(vhost, b)), Destroys|RenamesFrom) {
+		return true
+	}
+
+	j, err := rt.Journal(ctx, vhost)
+	return err == nil && j.WillUnbind(b)
 }
 
 // Surroundings returns the broker's version and a vhost's live policies, or the zero value if they cannot be read.

@@ -44,9 +44,7 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 		return true
 	}
 	facts, needs := rt.gatherFacts(ctx, client, p, diags)
-	facts.IsUnbound = func(b rmqtopology.Binding) bool {
-		return rt.Claims.Has(tfutil.ObjectKey("binding", p.VHost, BindingID(p.VHost, b)), Destroys|RenamesFrom)
-	}
+	facts.IsUnbound = func(b rmqtopology.Binding) bool { return rt.willUnbind(ctx, p.VHost, b) }
 	rt.ReportChecked(ctx, diags, func() rmqplan.Findings {
 		rt.updatePolicies(ctx, client.View(), p.VHost, needs, &facts)
 		found := p.Check(facts)

@@ -215,8 +215,9 @@ func events() []change {
 			Make: addPartition, Prove: movesKeys,
 		},
 		{
-			Name: "deleted group", Kind: drift.KindHazard, Resources: alone(onePartition), Effect: "repeat every record",
-			Make: steps(drain, deleteGroup), Prove: repeatsRecords, Follow: drain,
+			Name: "deleted group", Kind: drift.KindUnchecked, Resources: alone(onePartition),
+			VerifyEffect: "repeat every record",
+			Make:         steps(drain, deleteGroup), Prove: repeatsRecords,
 		},
 		{Name: "moved offsets", Kind: drift.KindUnchecked, Resources: alone(onePartition), Make: drain},
 		{

@@ -36,7 +36,9 @@ var policies = []policy{
 	{table{"overflow": "drop-head"}, roles{work, hold}, "at-most-once", nil},
 	{table{"delivery-limit": 1}, roles{work, dead, parked}, "after 1 redeliver", leavesAfterOneRedelivery},
 	{
-		table{"delayed-retry-type": "all", "delayed-retry-min": day, "delayed-retry-max": day}, roles{work}, "waits 1d",
+		table{"delayed-retry-type": "all", "delayed-retry-min": day, "delayed-retry-max": day},
+		roles{work},
+		"waits 1d",
 		nil,
 	},
 
@@ -58,7 +60,7 @@ var policies = []policy{
 	{table{"queue-master-locator": "client-local"}, roles{work}, "", nil},
 	{table{"queue-mode": "lazy"}, roles{work}, "", nil},
 	{table{"queue-version": 2}, roles{work}, "", nil},
-	{table{"target-group-size": 3}, roles{work}, "", nil},
+	{table{"target-group-size": 1}, roles{work}, "", nil},
 	{table{"max-in-memory-length": 1, "max-in-memory-bytes": 1}, roles{work}, "", stores(1)},
 	{table{"max-age": "1s"}, roles{dead}, "", stores(1)},
 	{table{"stream-filter-size-bytes": 32}, roles{work}, "", nil},
@@ -91,6 +93,13 @@ func policyChanges(offered []string) (changes []change) {
 		c.Refusal = "shortens the consumer timeout"
 		c.Verify = warns
 		c.Check = nil
+		changes = append(changes, c)
+	}
+
+	if !isMissing("operator policy target-group-size") {
+		// One node cannot have the replicas that would protect the messages. Earlier plans warn of that too.
+		c := policy{definition: table{"target-group-size": 3}, effect: "fewer replicas"}.on(work, operatorPolicy)
+		c.Verify = warns
 		changes = append(changes, c)
 	}
 	return append(changes, threePolicies())

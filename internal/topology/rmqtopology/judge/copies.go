@@ -10,15 +10,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// Copy is a binding that makes one message reach two queues of a topic.
-type Copy struct {
-	drift.Hazard
-	Binding rmqtopology.Binding
-}
-
 // Copies finds the added bindings that copy a topic's messages into a second one of its queues. A binding that only
 // brings other messages is ordinary.
-func (t Topic) Copies() (copies []Copy) {
+func (t Topic) Copies() (hazards []drift.Hazard) {
 	inbound := t.inbound()
 	_, added := rmqtopology.DiffBindings(t.Objects.Bindings, inbound)
 	if len(added) == 0 {
@@ -28,17 +22,19 @@ func (t Topic) Copies() (copies []Copy) {
 	for _, p := range t.probes(inbound, added) {
 		reached := t.Routes.Publish(p.Exchange, p.Message)
 		receivers := t.receivers(reached)
-		if len(receivers) < 2 {
+		isEnding := func(b rmqtopology.Binding) bool { return t.IsLeaving != nil && t.IsLeaving(b) && t.Routes.Takes(p, b) }
+		if len(receivers) < 2 || slices.ContainsFunc(added, isEnding) {
 			continue
 		}
 
 		for _, b := range t.culprits(p, added, receivers) {
-			if !slices.ContainsFunc(copies, func(c Copy) bool { return c.Binding.Key() == b.Key() }) {
-				copies = append(copies, Copy{Hazard: t.copyHazard(b, p, receivers), Binding: b})
+			h := t.copyHazard(b, p, receivers)
+			if !slices.ContainsFunc(hazards, func(other drift.Hazard) bool { return other.Title == h.Title }) {
+				hazards = append(hazards, h)
 			}
 		}
 	}
-	return copies
+	return hazards
 }
 
 // inbound returns the bindings by which messages enter the topic's queues. It leaves out the routes of other topics to
@@ -102,7 +98,9 @@ func (t Topic) receivers(reached routes.Reached) (queues []rmqtopology.Queue) {
 
 // culprits returns the added bindings that a copied message takes. An added binding to the work queue is ordinary, so
 // it is blamed only if no other is.
-func (t Topic) culprits(p routes.Probe, added []rmqtopology.Binding, receivers []rmqtopology.Queue) []rmqtopology.Binding {
+func (t Topic) culprits(
+	p routes.Probe, added []rmqtopology.Binding, receivers []rmqtopology.Queue,
+) []rmqtopology.Binding {
 	var toWork, toOthers []rmqtopology.Binding
 	for _, b := range added {
 		at := slices.IndexFunc(receivers, func(q rmqtopology.Queue) bool { return q.Name == b.Destination })

@@ -152,3 +152,16 @@ func TestCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestSource(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		kind, key string
+		want      int
+	}{{"direct", "order.*", 1}, {"direct", "order#1", 0}, {"topic", "order.*", 0}} {
+		live := rmqtopology.ExchangeProperties{Type: test.kind, Durable: true}
+		if got := Source("4.3.6", rmqtopology.Binding{RoutingKey: test.key}, live); len(got) != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}

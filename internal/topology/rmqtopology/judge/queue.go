@@ -137,13 +137,13 @@ func (q Queue) unstatedSettings(live rmqtopology.LiveQueue, differences []topolo
 	}
 
 	for _, d := range differences {
-		isOrdinaryType := d.Key == rmqtopology.ArgQueueType && live.Type != "stream"
+		isOrdinaryType := d.Key == rmqtopology.ArgQueueType && live.Type != rmqtopology.Stream
 		if d.Meaning == topology.NotStated && !isOrdinaryType {
 			value, _ := topology.ParseCanonical(map[string]string{d.Key: d.Live})
 			maps.Copy(unstated, value)
 		}
 	}
-	if q.Type == "" && live.Type == "stream" {
+	if q.Type == "" && live.Type == rmqtopology.Stream {
 		unstated[rmqtopology.ArgQueueType] = string(live.Type)
 	}
 	return unstated
@@ -201,15 +201,4 @@ func OneReplica(vhost string, live rmqtopology.Queue, members, nodes []string) [
 	// The queues share their cause: the other nodes joined later.
 	const title = "A quorum queue has one replica"
 	return []drift.Hazard{{Rule: RuleOneReplica, Cause: live.Name, Title: title, Effect: risk.Consequence, Fix: risk.Fix}}
-}
-
-// TransientExchange judges an exchange that is not durable, and to which a topic is bound.
-func TransientExchange(version, name string) []drift.Hazard {
-	risk, found := rmqtopology.TransientExchangeRisk(version, name)
-	if !found {
-		return nil
-	}
-
-	title := fmt.Sprintf("Exchange %q is not durable", name)
-	return []drift.Hazard{{Rule: RuleTransient, Cause: name, Title: title, Effect: risk.Consequence, Fix: risk.Fix}}
 }

@@ -18,6 +18,7 @@ const (
 	RuleNoDelay         = "hold_without_ttl"
 	RuleOneReplica      = "one_replica"
 	RuleTransient       = "transient_exchange"
+	RuleWildcard        = "wildcard_on_direct"
 )
 
 // DriftRules returns the rows of the guide's table for RabbitMQ.
@@ -36,6 +37,8 @@ func DriftRules() []drift.Rule {
 		hazard(rmqtopology.RulePolicy, "A policy overrides an argument", "See the argument."),
 		hazard(rmqtopology.RulePolicy, "A policy's delivery limit or consumer timeout is too low for the retries",
 			"Retries end early. A consumer timeout that is too short fails the plan."),
+		hazard(rmqtopology.RulePolicy, "A policy asks for more replicas than the cluster has nodes",
+			"The queue survives fewer failures than the policy says."),
 		hazard(RuleMessagesDropped, "A dead-letter or parked queue has its own TTL or length limit, and no archive",
 			"Failed messages are dropped."),
 		hazard(rmqtopology.RuleDeliveryLimit, "A dead-letter or parked queue has a low delivery limit",
@@ -48,6 +51,8 @@ func DriftRules() []drift.Rule {
 		hazard(RuleHoldConsumers, "A client consumes a hold queue", "Retries never return to the work queue."),
 		hazard(RuleNoDelay, "A hold queue loses the policy that sets its TTL", "Retries stay in the queue."),
 		hazard(RuleOneReplica, "A quorum queue has one replica in a cluster", "It stops with that node."),
+		hazard(RuleWildcard, "Another owner's exchange becomes direct, and a topic binds it with a pattern",
+			"Matching messages miss the topic."),
 		hazard(RuleTransient, "A topic is bound to another owner's transient exchange, before RabbitMQ 4.3",
 			"A restart deletes the exchange and the binding."),
 
@@ -57,7 +62,7 @@ func DriftRules() []drift.Rule {
 		other(drift.KindTolerated, "A policy sets a custom queue's dead-letter route",
 			"The route is followed, and must reach the topic's queues."),
 
-		other(drift.KindUnchecked, "Another owner's exchange gets another type, or loses a binding that feeds it",
+		other(drift.KindUnchecked, "Another owner's exchange changes in another way, or loses a binding that feeds it",
 			"New messages can miss the topic."),
 		other(drift.KindUnchecked, "A client or a shovel consumes a work, dead-letter or parked queue; federation",
 			"It takes messages, and looks like any consumer."),

@@ -19,6 +19,8 @@ type Topic struct {
 	Strategy topology.Strategy
 	Routes   *routes.Map
 	Settings routes.SettingsOf
+	// IsLeaving reports whether an apply is going to remove a binding. It may be nil.
+	IsLeaving func(rmqtopology.Binding) bool
 }
 
 // Cycles finds the queues whose dead letters can return to them. A work queue's cycle includes its hold queues.
