@@ -77,8 +77,9 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 			},
 			"strict": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Fail a plan on a [hazard](guides/drift.md) that `acknowledge_warnings` does not " +
-					"list, instead of warning. It does not block a destroy. Defaults to `" + strictVariable + "`, or `false`.",
+				MarkdownDescription: "Fail a plan on a hazard, such as a policy that expires dead letters, unless " +
+					"`acknowledge_warnings` lists it. It does not block a destroy. Defaults to `" + strictVariable +
+					"`, or `false`.",
 			},
 			"consumer_group": schema.StringAttribute{
 				Optional: true,

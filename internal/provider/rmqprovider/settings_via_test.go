@@ -87,7 +87,8 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	c.Configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
 	out := c.Apply()
 	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "updates it in place",
-		"delivery-limit: want 77, live 50: after 50 redeliveries instead of 77, a message is dead-lettered", "0 added, 1 changed, 0 destroyed")
+		"delivery-limit: want 77, live 50: after 50 redeliveries instead of 77, a message is dead-lettered",
+		"0 added, 1 changed, 0 destroyed")
 	tftest.ExpectNot(t, out, "Apply recreates", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
 	if n := rmqtest.Depth(t, b.broker, b.vhost, "orders"); n != 20 {

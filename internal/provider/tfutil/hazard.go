@@ -27,7 +27,7 @@ func (rt *Run) HazardDiagnostic(title, detail string) diag.Diagnostic {
 }
 
 // RemovableHazardDiagnostic is [Run.HazardDiagnostic] for a hazard whose cause another resource of this plan may
-// remove. Only a strict run calls isRemoved, which may wait for the other resources. The result is nil if it is removed.
+// remove. Only a strict run calls isRemoved, which may wait for the other resources. A removed hazard gives nil.
 //
 // Only the first hazard with a title fails a strict plan. Terraform does not fold errors, and it needs free workers to
 // plan the other resources.

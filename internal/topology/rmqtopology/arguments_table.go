@@ -252,8 +252,8 @@ var knownSettings = map[string]setting{
 		voidsPolicyOn: queueTypes{Classic, Quorum},
 		effect:        always("a stream deletes the segments that are older than this"),
 	},
-	"x-initial-cluster-size":          {value: anyNumber, voidsPolicyOn: queueTypes{Classic, Quorum}, effect: streamEffect},
-	"x-stream-max-segment-size-bytes": {value: anyNumber, voidsPolicyOn: queueTypes{Classic, Quorum}, effect: streamEffect},
+	"x-initial-cluster-size":          streamLayout,
+	"x-stream-max-segment-size-bytes": streamLayout,
 	"x-stream-filter-size-bytes":      {value: anyNumber, effect: streamEffect},
 }
 
@@ -267,6 +267,8 @@ var (
 		voidsPolicyOn: queueTypes{Stream},
 		effect:        always("it concerns only the broker's memory; messages are not affected"),
 	}
+
+	streamLayout = setting{value: anyNumber, voidsPolicyOn: queueTypes{Classic, Quorum}, effect: streamEffect}
 
 	replicasEffect = explanation{
 		changed: "the queue starts with {live} replicas instead of {want}, " +

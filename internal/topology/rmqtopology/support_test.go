@@ -69,7 +69,8 @@ func TestMoreReplicasThanNodes(t *testing.T) {
 		if err := q.CheckReplicas(1); !strings.Contains(err.Error(), key+` = 5 of queue "orders": the cluster has 1 node,`) {
 			t.Errorf("got %v", err)
 		}
-		if err := q.ReplicaHazards(policy, "", 3); !strings.Contains(err[0].Effect, `policy "more" sets target-group-size to 5: the cluster has 3 nodes,`) {
+		const want = `policy "more" sets target-group-size to 5: the cluster has 3 nodes,`
+		if err := q.ReplicaHazards(policy, "", 3); !strings.Contains(err[0].Effect, want) {
 			t.Errorf("got %v", err)
 		}
 		q.Type = Classic // which has no replicas

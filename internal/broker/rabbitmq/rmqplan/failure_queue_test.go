@@ -17,7 +17,7 @@ func TestDrops(t *testing.T) {
 		args               args
 		acknowledged, want string
 	}{
-		{dead, args{"x-max-length": 1, "x-message-ttl": 1}, "", drops + "|dead-letter queue|x-max-length = 1|x-message-ttl = 1"},
+		{dead, args{"x-max-length": 1, "x-message-ttl": 1}, "", drops + "|dead-letter queue|x-max-length|x-message-ttl"},
 		{topology.RoleParked, args{"x-max-length-bytes": 1}, "", drops + "|parked queue|x-max-length-bytes = 1"},
 		{dead, args{"x-max-length": 1}, WarningMessagesDropped, ""},
 		{dead, args{"x-max-length": 1, "x-overflow": "reject-publish"}, "", ""},

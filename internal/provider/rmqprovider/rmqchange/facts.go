@@ -85,7 +85,8 @@ func (rt *Runtime) updatePolicies(
 func (g *gathering) readSources(ctx context.Context, names []string) {
 	g.Sources = map[string]rmqtopology.ExchangeProperties{}
 	for _, name := range names {
-		if strings.HasPrefix(name, "amq.") || g.rt.Claims.Has(tfutil.ObjectKey("exchange", g.resource.VHost, name), Provides) {
+		isManaged := g.rt.Claims.Has(tfutil.ObjectKey("exchange", g.resource.VHost, name), Provides)
+		if isManaged || strings.HasPrefix(name, "amq.") {
 			continue
 		}
 
