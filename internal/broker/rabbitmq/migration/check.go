@@ -157,7 +157,7 @@ func (m *run) check(ctx context.Context, live rmqadmin.LiveQueue) error {
 	if err := m.checkBytes(ctx); err != nil {
 		return err
 	}
-	if err := m.checkIdle(ctx, live); err != nil {
+	if err := m.checkIdle(ctx); err != nil {
 		return err
 	}
 	if err := m.checkReadable(ctx, live); err != nil {
@@ -167,8 +167,8 @@ func (m *run) check(ctx context.Context, live rmqadmin.LiveQueue) error {
 }
 
 // checkIdle refuses a queue that is in use, if it can be migrated safely only while no messages flow.
-func (m *run) checkIdle(ctx context.Context, live rmqadmin.LiveQueue) error {
-	reason, fix, err := m.idleRequirement(ctx, live)
+func (m *run) checkIdle(ctx context.Context) error {
+	reason, fix, err := m.idleRequirement(ctx)
 	if reason == "" || err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (m *run) checkReadable(ctx context.Context, live rmqadmin.LiveQueue) error 
 
 // idleRequirement returns why a queue must be idle, or "". The result fix describes an alternative to draining the
 // queue, for the end of the error message.
-func (m *run) idleRequirement(ctx context.Context, live rmqadmin.LiveQueue) (reason, fix string, err error) {
+func (m *run) idleRequirement(ctx context.Context) (reason, fix string, err error) {
 	singleActiveArg := rmqtopology.ArgSingleActiveConsumer
 	switch {
 	case m.Ordered, m.Queue.Arguments[singleActiveArg] == true:

@@ -59,7 +59,7 @@ func (r Resource) checkPolicyConflicts(f Facts) Findings {
 			return Findings{newRefusal("Another policy matches the queue", "").because(err).at("settings_via")}
 		}
 		if others := q.OtherPolicies(f.Policies.Value, livePolicy); len(others) > 0 && !r.acknowledges(WarningPolicy) {
-			return Findings{newWarning("Another policy is overridden: "+others[0].String(),
+			return Findings{newWarning(fmt.Sprintf("Another policy is overridden: %s", others[0]),
 				fmt.Sprintf("The queue's own policy already exists and takes precedence. If this is intended, set "+
 					"acknowledge_warnings = [%q].", WarningPolicy)).
 				because(policyConflictError(q, others[0], r.VHost)).at("settings_via")}
