@@ -9,7 +9,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // Queue is one queue of a topic, as it is configured, on its broker.
@@ -180,13 +179,18 @@ func (q Queue) Consumers(vhost string, consumers []string) []drift.Hazard {
 		return nil
 	}
 
+	noun := "consumers"
+	if len(consumers) == 1 {
+		noun = "consumer"
+	}
+
 	return []drift.Hazard{{
 		Rule:  RuleHoldConsumers,
 		Cause: q.Name,
 		Title: fmt.Sprintf("Hold queue %q has consumers", q.Name),
 		Effect: fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, and "+
 			"acknowledged ones never return to the work queue.", vhost, q.Name, len(consumers),
-			plural.Of(len(consumers), "consumer", "consumers"), strings.Join(consumers, ", "), topology.FormatDuration(q.Delay)),
+			noun, strings.Join(consumers, ", "), topology.FormatDuration(q.Delay)),
 		Fix: "Consume from the work queue instead.",
 	}}
 }
