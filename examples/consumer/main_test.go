@@ -41,6 +41,7 @@ func TestBuilds(t *testing.T) {
 		module + "internal/broker/connerr": true,
 		module + "internal/broker/secret":  true, module + "internal/consumer/dependency": true,
 		module + "internal/retrying": true, module + "internal/util/each": true,
+		module + "internal/topology/drift": true,
 
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 		"golang.org/x/sync/semaphore": true, "golang.org/x/sync/errgroup": true,
