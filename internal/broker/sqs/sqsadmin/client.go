@@ -250,7 +250,8 @@ func (c *Client) lookUpAccount(ctx context.Context) (string, error) {
 	if c.endpoint != "" && !isAWS(c.endpoint) {
 		hint += " (123456789012 on moto, and 000000000000 on most other emulators)"
 	}
-	if credentials, err := c.aws.Credentials.Retrieve(ctx); err == nil && credentials.AccountID != "" {
+	credentials, credentialsErr := c.aws.Credentials.Retrieve(ctx)
+	if credentialsErr == nil && credentials.AccountID != "" {
 		return credentials.AccountID, nil
 	}
 	if c.isEmulator() {
@@ -260,6 +261,9 @@ func (c *Client) lookUpAccount(ctx context.Context) (string, error) {
 	start := time.Now()
 	answer, err := c.cfg.Network.stsClient(c.aws).GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	c.cfg.Logf(ctx, "STS request", map[string]any{"operation": "GetCallerIdentity", "duration": time.Since(start).String()})
+	if err != nil && (credentialsErr != nil || rejectsCredentials(err)) { // account_id would not help
+		return "", fmt.Errorf("%w: the STS request failed: %w", ErrNoAccount, requestError("", err))
+	}
 	if err != nil {
 		return "", fmt.Errorf("%w: the STS request failed: %w; %s", ErrNoAccount, requestError("", err), hint)
 	}

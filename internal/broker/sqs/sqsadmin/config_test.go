@@ -196,3 +196,26 @@ func TestProfile(t *testing.T) {
 		t.Errorf("the request is signed as %s", got)
 	}
 }
+
+// TestAccountAdvice: account_id replaces STS, but does not help credentials that SQS would refuse too.
+func TestAccountAdvice(t *testing.T) {
+	for code, helps := range map[string]bool{"ExpiredToken": false, "InvalidClientTokenId": false, "AccessDenied": true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusForbidden)
+			_, _ = fmt.Fprintf(w, `<ErrorResponse><Error><Code>%s</Code></Error></ErrorResponse>`, code)
+		}))
+		t.Cleanup(server.Close)
+		isolateSDK(t, server.URL)
+
+		c, err := New(t.Context(), Config{Region: "eu-west-1", AccessKey: "a", SecretKey: "s"})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, err = c.Account(t.Context())
+		mentions(t, err, code)
+		if strings.Contains(err.Error(), "account_id") != helps {
+			t.Errorf("%s: %v", code, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -140,6 +141,20 @@ func isDenial(code string) bool {
 		code == "UnauthorizedOperation"
 }
 
+var (
+	expiryCodes            = []string{"ExpiredToken", "ExpiredTokenException", "RequestExpired"}
+	invalidCredentialCodes = []string{
+		"InvalidClientTokenId", "UnrecognizedClientException", "SignatureDoesNotMatch", "InvalidAccessKeyId",
+		"InvalidSignatureException", "IncompleteSignature", "MissingAuthenticationToken", "InvalidSecurity",
+	}
+)
+
+// rejectsCredentials reports whether AWS says that the credentials are expired or invalid.
+func rejectsCredentials(err error) bool {
+	apiErr, ok := errors.AsType[smithy.APIError](err)
+	return ok && slices.Contains(slices.Concat(expiryCodes, invalidCredentialCodes), errorCode(apiErr))
+}
+
 // advice tells the user how to fix an error. It returns "" if no fix is known.
 func advice(action, arn string, err error) string {
 	var apiErr smithy.APIError
@@ -165,10 +180,9 @@ func advice(action, arn string, err error) string {
 		return fmt.Sprintf("Terraform's identity lacks the IAM action %s on %s, "+
 			"or a policy denies it (a service control policy, a permissions boundary, or the queue's access policy)",
 			action, cmp.Or(arn, "*"))
-	case c == "ExpiredToken" || c == "ExpiredTokenException" || c == "RequestExpired":
+	case slices.Contains(expiryCodes, c):
 		return "the credentials expired: get new ones"
-	case c == "InvalidClientTokenId" || c == "UnrecognizedClientException" || c == "SignatureDoesNotMatch" || c == "InvalidAccessKeyId" ||
-		c == "InvalidSignatureException" || c == "IncompleteSignature" || c == "MissingAuthenticationToken" || c == "InvalidSecurity":
+	case slices.Contains(invalidCredentialCodes, c):
 		return "the credentials are not valid here: check that access_key, " +
 			"secret_key and session_token (or those of the environment or profile) belong to this account and " +
 			"partition, and check the system clock"
