@@ -74,6 +74,11 @@ func (s settings) warnOfUnused(cfg sqsadmin.Config, diags *diag.Diagnostics) {
 		diags.AddWarning("The setting sqs.token is ignored", "Set access_key and secret_key too."+effect)
 	}
 
+	// Terraform drops a misspelled key, so null may be an accident.
+	if arn := s.block("assume_role")["role_arn"]; arn != nil && arn.IsNull() {
+		diags.AddWarning("The setting sqs.assume_role is ignored", `Set its role_arn, or "" for no role.`+effect)
+	}
+
 	identity := s.block(webIdentityKey)
 	hasToken := identity.text("web_identity_token") != "" || identity.text("web_identity_token_file") != ""
 	if hasToken && cfg.WebIdentity.Role.ARN == "" {

@@ -47,6 +47,12 @@ resource "redeliver_sqs_dead_letter_queue" "orders" { topic = %q }
 	c.Configure(config(`profile = "keys", forbidden_account_ids = ["111111111111"], allowed_account_ids = []`))
 	tftest.Expect(t, c.Plan(), "No changes")
 
+	// A variable may turn the role off. A misspelled role_arn is null too, so only "" is silent.
+	c.Configure(config(`profile = "keys", assume_role = { role_arn = null, duration = "1h" }`))
+	tftest.Expect(t, c.Plan(), "No changes", "sqs.assume_role is ignored")
+	c.Configure(config(`profile = "keys", assume_role = { role_arn = "" }`))
+	tftest.ExpectNot(t, c.Plan(), "is ignored")
+
 	c.Write("token", "hunter2")
 	c.Write("profiles", awstest.Profiles+"[default]\nrole_arn = arn:aws:iam::222222222222:role/x\nsource_profile = keys")
 	for want, more := range map[string]string{

@@ -43,7 +43,10 @@ func configSchema() schema.Attribute {
 			"assume_role": schema.SingleNestedAttribute{
 				Optional: true, MarkdownDescription: "An IAM role to assume. Defaults to the profile's role, if it has one.",
 				Attributes: map[string]schema.Attribute{
-					"role_arn":     schema.StringAttribute{Required: true, MarkdownDescription: "The role's ARN."},
+					"role_arn": schema.StringAttribute{
+						Optional:            true,
+						MarkdownDescription: "The role's ARN. An empty string assumes no role. So does `null`, with a warning.",
+					},
 					"session_name": schema.StringAttribute{Optional: true, MarkdownDescription: "The session's name, which CloudTrail shows. Defaults to `terraform-provider-redeliver`."},
 					"external_id":  schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The external id that the role requires."},
 					"duration": schema.StringAttribute{
