@@ -24,7 +24,6 @@ func (rt *runtime) drift(
 	if applied == nil { // an imported queue need not be valid
 		return drift, differs
 	}
-	settings.Policy, _ = sqstopology.CanonicalPolicy(settings.Policy) // another spelling is no further drift
 	live.importSettings(settings)
 	attributes := sqstopology.Attributes(tfutil.MapOf(ctx, m.Attributes))
 	encryption := tfutil.Drift{"kms_key": live.KMSKey, "kms_data_key_reuse": live.KMSDataKeyReuse}
@@ -65,11 +64,12 @@ func (rt *runtime) drift(
 	return drift, differs
 }
 
-func (r *topicResource) drift(ctx context.Context, m *topicModel, loc location) tfutil.Drift {
+func (r *topicResource) drift(ctx context.Context, m *topicModel, loc location, policy string) tfutil.Drift {
 	spec := m.specOrNil(ctx, loc)
 	spec.Tags = nil // the live tags need not be valid
 	applied, _ := spec.Attributes()
 	live := sqstopology.SpecOf(spec.Identity, tfutil.MapOf(ctx, m.Attributes))
+	live.Policy = policy // the state's attributes have its canonical form
 	drift, differs := r.rt.drift(ctx, &m.queueModel, applied, live.QueueSettings)
 	if !differs[sqstopology.AttrRedrivePolicy] {
 		return drift

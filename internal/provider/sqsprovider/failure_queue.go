@@ -226,6 +226,7 @@ func (r *failureQueueResource) Read(ctx context.Context, req resource.ReadReques
 		state.Attributes = tfutil.StringMap(attributes)
 	}
 	state.ID = types.StringValue(r.importID(&state))
+	queue.Policy = refreshedPolicy(ctx, req, queue.Policy)
 	tfutil.SaveRefresh(ctx, &state, r.drift(ctx, &state, loc, queue), resp)
 }
 

@@ -75,6 +75,17 @@ func sameAccessPolicy(a, b types.String) bool {
 	return errA == nil && errB == nil && canonicalA == canonicalB
 }
 
+// refreshedPolicy returns the live policy. If the state has an equivalent one, it keeps that spelling.
+func refreshedPolicy(ctx context.Context, req resource.ReadRequest, live string) string {
+	var stored types.String
+	req.State.GetAttribute(ctx, path.Root("policy"), &stored)
+
+	if sameAccessPolicy(stored, tfutil.OptionalText(live)) {
+		return stored.ValueString()
+	}
+	return live
+}
+
 // checkSenders refuses a KMS key that the AWS services in the access policy cannot use. It only warns if the queue has
 // that fault already, so that it can be imported and edited.
 func (p *resourcePlan) checkSenders(ctx context.Context, name string, planned sqstopology.Attributes) {

@@ -3,6 +3,7 @@ package sqsprovider_test
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -224,6 +225,18 @@ func TestSQSPolicyIsSentAsWritten(t *testing.T) {
 
 	set(reordered)
 	tftest.Expect(t, c.Plan("-refresh-only", "-detailed-exitcode"), "No changes")
+
+	// Drift shows in its author's spelling, and another spelling is no further drift.
+	drifted := strings.NewReplacer("sns.", "events.")
+	set(drifted.Replace(written))
+	c.Apply("-refresh-only")
+	if n := strings.Count(c.Read("terraform.tfstate"), strconv.Quote(drifted.Replace(written))); n != len(queues) {
+		t.Errorf("the state has the drifted policy %d times, want %d", n, len(queues))
+	}
+	set(drifted.Replace(reordered))
+	tftest.Expect(t, c.Plan("-refresh-only", "-detailed-exitcode"), "No changes")
+	c.Apply()
+	expect(written)
 
 	// Earlier releases sent the canonical form.
 	set(b.live(b.topic).Managed()["Policy"])

@@ -207,7 +207,8 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		}
 	}
 	state.ID, state.QueueName = types.StringValue(state.importID()), state.workQueue()
-	tfutil.SaveRefresh(ctx, &state, r.drift(ctx, &state, loc), resp)
+	policy := refreshedPolicy(ctx, req, sqstopology.SettingsOf(live.Attributes, topology.RoleWork).Policy)
+	tfutil.SaveRefresh(ctx, &state, r.drift(ctx, &state, loc, policy), resp)
 }
 
 // importParkedQueue sets an imported topic's parked queue, if one has the convention's name.
