@@ -17,6 +17,8 @@ import (
 type moveFlags struct {
 	filters ops.Filters
 	o       ops.MoveOptions
+	// skipsPrompt is --yes of a replay with --all-topics.
+	skipsPrompt bool
 	// narrow, if set, may change the options before the move.
 	narrow func(context.Context, ops.Topic) error
 }
@@ -102,6 +104,7 @@ pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are
 		Example: fmt.Sprintf("  redeliver %[1]s replay orders.json --dry-run\n  redeliver %[1]s replay orders.json --limit 10\n"+
 			"  redeliver %[1]s replay orders.json --patch '{\"currency\":\"EUR\"}' --dry-run\n"+
 			"  redeliver %[1]s replay orders.json --reason delivery_limit --rate 50\n"+
+			"  redeliver %[1]s replay --all-topics manifests/ --newer-than 2h --rate 50\n"+
 			"  redeliver %[1]s replay orders.json --where 'body.region == \"eu\"' --to orders-canary", kind.use),
 		Args: manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -115,7 +118,9 @@ pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are
 	cmd.Flags().String("patch-file", "", "edit each body with the JSON merge patch in this `FILE`")
 	cmd.Flags().BoolVar(&f.o.KeepCount, "keep-count", false, "keep each message's retry count and age")
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "move messages to this queue instead of the work queue")
+	cmd.Flags().BoolVarP(&f.skipsPrompt, "yes", "y", false, "skip the confirmation prompt of --all-topics")
 	f.add(a, cmd)
+	addAllTopics(cmd, allTopicsReplayHelp, func(args []string) error { return a.replayAllTopics(cmd, kind, args, &f) })
 	return cmd
 }
 

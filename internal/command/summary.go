@@ -88,6 +88,12 @@ The id includes the choice of --by. With body.FIELD, repeat the schema flags too
 	cmd.Flags().IntVar(&top, "top", defaultGroups, "number of groups to print; 0 prints all, and JSON always has all")
 	cmd.Flags().StringSliceVar(&by, "by", nil, "group by these `FIELDS` (default cause,error,queue,key)")
 	f.add(a, cmd)
+	if kind.role != ops.RoleWaiting {
+		cmd.Example += "\n  redeliver " + kind.use + " summary --all-topics --vhost shop"
+		addAllTopics(cmd, allTopicsSummaryHelp, func(args []string) error {
+			return a.summarizeAllTopics(cmd.Context(), kind, args, &f, by, top)
+		})
+	}
 	return cmd
 }
 

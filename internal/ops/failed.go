@@ -42,6 +42,7 @@ func (f FailedMessages[M]) open(ctx context.Context, role topology.Role) (openQu
 	q.Message = func(source topology.ManifestQueue, stored M) Message {
 		msg := f.Message(source, stored)
 		msg.schemas = schemas
+		msg.stored = stored
 		return msg
 	}
 	var err error
@@ -52,6 +53,25 @@ func (f FailedMessages[M]) open(ctx context.Context, role topology.Role) (openQu
 		q.Queue, err = f.Open(ctx, q.source)
 	}
 	return q, err
+}
+
+// messageParser is a [Topic] that can parse a message that another topic has read from a queue that both share.
+type messageParser interface {
+	parseAgain(role topology.Role, msg Message) Message
+}
+
+var _ messageParser = FailedMessages[struct{}]{}
+
+func (f FailedMessages[M]) parseAgain(role topology.Role, msg Message) Message {
+	stored, isSameBroker := msg.stored.(M)
+	source, err := FailedQueue(f.Manifest, role)
+	if err != nil || !isSameBroker {
+		return msg
+	}
+
+	parsed := f.Message(source, stored)
+	parsed.schemas = msg.schemas
+	return parsed
 }
 
 // topicFilter returns a filter for the topic's messages, or nil if messages of other topics are included.

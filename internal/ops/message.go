@@ -33,6 +33,8 @@ type Message struct {
 	Wait *Wait
 
 	schemas []Schema
+	// stored is the message in its broker's own type.
+	stored any
 	// isUndecided says that a filter has left the message out, because it lacks what the filter needs.
 	isUndecided bool
 	// isSearched says that a filter has searched the message for a text.

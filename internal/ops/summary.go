@@ -31,6 +31,14 @@ type Summary struct {
 // Summarize scans a queue and groups its messages by fields such as [ByError]. The default is by cause, error, queue
 // and key. After an error, the summary covers the messages scanned until then.
 func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, fields ...string) (Summary, error) {
+	return summarize(fields, func(each func(*Message) error) (PeekResult, error) {
+		o.Each = each
+		return t.Peek(ctx, role, o)
+	})
+}
+
+// summarize groups the messages that scan passes to each.
+func summarize(fields []string, scan func(each func(*Message) error) (PeekResult, error)) (Summary, error) {
 	s := Summary{Groups: []Group{}}
 	by, err := newGrouping(fields)
 	if err != nil {
@@ -47,7 +55,7 @@ func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, 
 			s.Ungrouped++
 		}
 	}
-	o.Each = func(msg *Message) error {
+	each := func(msg *Message) error {
 		s.Matched++
 		g := by.groupOf(msg)
 		// A full summary merges no groups, because their ids could then select messages that it has left out.
@@ -63,7 +71,7 @@ func Summarize(ctx context.Context, t Topic, role topology.Role, o PeekOptions, 
 		add(g)
 		return nil
 	}
-	peek, err := t.Peek(ctx, role, o)
+	peek, err := scan(each)
 	s.Found, s.Scanned, s.Missed, s.Notes = peek.Found, peek.Scanned, peek.Missed, append([]string{}, peek.Notes...)
 	s.Lost, s.Unknown = peek.Lost, peek.Unknown
 	if s.Ungrouped > 0 {

@@ -18,6 +18,9 @@ func (r *run) wanted() (n int) {
 // judgeCounts checks O2 on the report alone.
 func (r *run) judgeCounts(got result) {
 	done := got.Moved + got.Purged + got.Matched + len(got.Messages)
+	if r.moves() {
+		done = got.Moved
+	}
 	if got.code == 0 && (!got.reported || done != r.wanted()) {
 		r.t.Errorf("O2: exit code 0 after %d of %d messages", done, r.wanted())
 	}

@@ -22,6 +22,7 @@ import (
 // kafkaWorld has three variants: replay topics; no replay topics, with the dead letters of other frameworks; and
 // replay topics, with dead letters that are written in transactions. The user has exactly the operator's ACLs.
 type kafkaWorld struct {
+	directory
 	t       *testing.T
 	variant int
 	cluster *kafkatest.Cluster
@@ -47,6 +48,7 @@ func newKafka(t *testing.T, s scenario) world {
 			Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
 		})
 		work := m.WorkQueue.Kafka
+		w.directory = append(w.directory, m)
 		testkit.Must(t, w.adm.CommitAllOffsets(t.Context(), work.Group, kadm.Offsets{work.Topic: {0: {LeaderEpoch: -1}}}))
 		w.topics[topic], w.acls = m, append(w.acls, kafkatest.ACLsFor(t, m, topology.AccessOperator)...)
 	}

@@ -16,6 +16,7 @@ import (
 )
 
 type natsWorld struct {
+	directory
 	t       *testing.T
 	server  *natstest.Server
 	js      jetstream.JetStream
@@ -38,6 +39,7 @@ func newNATSWith(t *testing.T, s scenario, opts natstest.Options) *natsWorld {
 			StreamOptions: natstopology.StreamOptions{Replicas: opts.Nodes},
 			Retry:         topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
 		})
+		w.directory = append(w.directory, w.m)
 	}
 	return w
 }

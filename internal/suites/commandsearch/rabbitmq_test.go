@@ -17,6 +17,7 @@ import (
 )
 
 type rabbitMQ struct {
+	directory
 	t                     *testing.T
 	broker                *rmqtest.Broker
 	nodes                 rmqtest.Nodes
@@ -53,6 +54,7 @@ func newRabbitMQOn(t *testing.T, s scenario, nodes ...*rmqtest.Broker) *rabbitMQ
 		w.declare(objects, s)
 		w.m, err = spec.Manifest()
 		testkit.Must(t, err)
+		w.directory = append(w.directory, w.m)
 	}
 	return w
 }

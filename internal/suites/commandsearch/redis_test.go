@@ -15,6 +15,7 @@ import (
 )
 
 type redisWorld struct {
+	directory
 	t      *testing.T
 	server *redistest.Server
 	client *redis.Client
@@ -32,6 +33,7 @@ func newRedis(t *testing.T, _ scenario) world {
 			Identity: redistopology.Identity{Names: topology.Names{Topic: topic}}, DeadLetterQueue: w.queue(deadLetters),
 			Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
 		})
+		w.directory = append(w.directory, w.topics[topic])
 	}
 	w.permit("")
 	return w

@@ -33,6 +33,7 @@ const deadLetters = "dead letters"
 // world is the three topics on one broker. It uses a plain client.
 type world interface {
 	manifest() topology.Manifest
+	manifests() []topology.Manifest
 	env() []string
 	// queue returns the name of a topic's work queue, and byName the arguments that name the dead-letter queue, or nil.
 	queue(topic string) string
@@ -62,6 +63,7 @@ func newRunIn(t *testing.T, w world, s scenario) *run {
 	t.Logf("%+v", s)
 	r := &run{t: t, scenario: s, world: w, dir: t.TempDir()}
 	testkit.Must(t, os.WriteFile(filepath.Join(r.dir, "orders.json"), r.manifest().Encode(), 0o600))
+	r.writeDirectory()
 	return r
 }
 
@@ -129,7 +131,8 @@ type result struct {
 
 func (r *run) play() {
 	if r.ByName && r.byName() == nil {
-		r.ByName, r.OtherTopics = false, true
+		r.ByName = false
+		r.OtherTopics = !r.AllTopics
 	}
 	r.stored = r.letters("", r.Orders, r.Mails)
 	r.store(r.stored)
@@ -165,7 +168,8 @@ func (r *run) play() {
 	case first.code == 0:
 	case end == nil && r.Fault != interruption:
 		r.t.Errorf("the command fails without a fault:\n%s", first.text)
-	case r.Fault == fullTarget && (strings.Contains(first.text, "--accept-loss") || strings.Contains(first.text, "AcceptLoss")):
+	case r.Fault == fullTarget && !r.AllTopics &&
+		(strings.Contains(first.text, "--accept-loss") || strings.Contains(first.text, "AcceptLoss")):
 		results = append(results, r.command(append(args, "--accept-loss"), nil))
 	case r.Limit == 0 && (r.Fault != fullTarget || r.manifest().VHost == ""):
 		if end != nil {

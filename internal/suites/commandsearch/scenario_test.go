@@ -47,6 +47,8 @@ type scenario struct {
 	Command string
 	// ByName passes the dead-letter queue's name in place of the manifest of orders.
 	ByName, Filter, OtherTopics, DryRun, Prompt bool
+	// AllTopics covers the directory of all manifests or, with ByName, all that is discovered.
+	AllTopics bool
 	// IDs makes the filter a file of ids.
 	IDs bool
 	// Library replays with the Go library in place of the command.
@@ -76,6 +78,10 @@ func scenarios() *rapid.Generator[scenario] {
 		s.Prompt = s.Command == "purge" && (s.Fault == lateArrivals || pick(t, true, false))
 		s.Library = s.hasLibrary() && pick(t, true, false)
 		s.IDs = s.Filter && !s.Library && pick(t, true, false)
+		if (s.Command == "summary" || s.Command == "replay") && !s.Library && !s.OtherTopics {
+			s.AllTopics = pick(t, true, false)
+			s.Prompt = s.AllTopics && s.moves() && !s.DryRun && pick(t, true, false)
+		}
 		return s
 	})
 }
@@ -98,7 +104,7 @@ func (s scenario) letters(prefix string, ofOrders, ofMails int) (all []letter) {
 
 // selects reports whether the command applies to a dead letter.
 func (s scenario) selects(l letter) bool {
-	return (s.ByName || s.OtherTopics || l.topic == orders) && (!s.Filter || l.Kind == "a")
+	return (s.ByName || s.AllTopics || s.OtherTopics || l.topic == orders) && (!s.Filter || l.Kind == "a")
 }
 
 // target returns the topic that a dead letter belongs in after the command.
@@ -106,7 +112,7 @@ func (s scenario) target(l letter) string {
 	switch {
 	case s.Command == "move":
 		return review
-	case s.ByName:
+	case s.ByName, s.AllTopics:
 		return l.topic
 	default:
 		return orders
@@ -116,7 +122,12 @@ func (s scenario) target(l letter) string {
 // args returns the command line.
 func (s scenario) args(w world) []string {
 	args := []string{"dlq", s.Command, "orders.json", "-o", "json"}
-	if s.ByName {
+	switch {
+	case s.AllTopics && s.ByName:
+		args = append(append(args[:2], w.byName()[1:]...), "-o", "json")
+	case s.AllTopics:
+		args[2] = manifestDirectory
+	case s.ByName:
 		args = append(append(args[:2], w.byName()...), "-o", "json")
 	}
 	for _, option := range []struct {
@@ -126,6 +137,8 @@ func (s scenario) args(w world) []string {
 		{s.IDs, []string{"--id-file", "ids.txt"}},
 		{s.Filter && !s.IDs, []string{"--where", `body.kind == "a"`}},
 		{s.OtherTopics, []string{"--other-topics"}},
+		{s.AllTopics, []string{"--all-topics"}},
+		{s.AllTopics && s.moves() && !s.Prompt, []string{"--yes"}},
 		{s.DryRun, []string{"--dry-run"}},
 		{s.Limit > 0, []string{"--limit", strconv.Itoa(s.Limit)}},
 		{s.Command == "move", []string{"--to", w.queue(review)}},

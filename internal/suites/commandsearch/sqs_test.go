@@ -19,6 +19,7 @@ import (
 )
 
 type sqsWorld struct {
+	directory
 	t       *testing.T
 	service *fake.Service
 	url     string
@@ -51,6 +52,7 @@ func newSQS(t *testing.T, s scenario) world {
 		w.service.CreateQueue(t, topic, attributes.NonEmpty())
 		w.m, err = spec.Manifest()
 		testkit.Must(t, err)
+		w.directory = append(w.directory, w.m)
 	}
 	return w
 }
