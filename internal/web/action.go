@@ -64,6 +64,9 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 		return badRequest(err)
 	}
 	snap := s.poller.current().Value
+	if req.AllTopics {
+		return s.startAllTopics(snap, req, filter)
+	}
 	topic, apiErr := snap.find(req.Topic)
 	if apiErr != nil {
 		return jobView{}, apiErr
@@ -159,6 +162,9 @@ func (s *Server) confirm(r *http.Request) (jobView, *apiError) {
 		return badRequest(err)
 	}
 	return s.withJob(r, func(j *job) (jobView, *apiError) {
+		if j.view.setSelection != nil {
+			return s.replaySet(j, s.user(r), c.Rate)
+		}
 		if !j.view.Preview || j.view.selectedKeys == nil {
 			const text = "this preview is incomplete, expired or already used: preview the action again"
 			return jobView{}, &apiError{http.StatusConflict, text}

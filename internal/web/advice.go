@@ -20,5 +20,13 @@ func (t target) spelling() transfer.Spelling {
 	if t.manifest.Discovery == nil {
 		s[transfer.SeeOtherTopics] = fmt.Sprintf("run redeliver ui with the queue name %q", t.name)
 	}
+
+	if t.set != nil {
+		for remedy, words := range s {
+			s[remedy] = "open the topic, then " + words
+		}
+		s[transfer.AcceptTheLoss] = "restart redeliver ui with --accept-loss, and open the topic"
+		s[transfer.SeeOtherTopics] = "run redeliver ui with the queue's name"
+	}
 	return s
 }

@@ -60,6 +60,8 @@ type target struct {
 	manifest     topology.Manifest
 	role         topology.Role
 	isWholeQueue bool // all messages of the queue, and not only the topic's
+	// set is the queues of a job across all topics. Such a job has no queueID and no manifest.
+	set *ops.TopicSet
 }
 
 // jobView is a job's state as the API returns it. A job is a background scan, replay, export or purge of one queue. The
@@ -104,6 +106,8 @@ type result struct {
 	Notes       []string      `json:"notes"`
 	Groups      []ops.Group   `json:"groups,omitempty"`
 	Messages    []messageView `json:"messages,omitempty"`
+	// Topics has the counts of a job across all topics.
+	Topics []ops.TopicCount `json:"topics,omitempty"`
 	// Patch has the changes of a replay's patch.
 	Patch *ops.PatchView `json:"patch,omitempty"`
 	// Unanswered is how many replicas did not answer, so that their retries are missing.
@@ -120,6 +124,8 @@ type result struct {
 	listedKeys   ops.KeyCounts // the messages of this and earlier pages, until the list is replaced or expires
 	selectedKeys ops.KeyCounts // the selection of a preview or an export, until it is used, replaced or expired
 	file         *spool        // the file of a complete export, until it is saved
+
+	setSelection *ops.SetSelection // as selectedKeys, for a preview across all topics
 }
 
 // with adds what the job could not see.
@@ -128,7 +134,7 @@ func (r result) with(u ops.Unknown) result {
 	return r
 }
 
-// jobFunc is the body of a job.
+// jobFunc is the body of a job. topic is nil in a job across all topics.
 type jobFunc func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error)
 
 type job struct {
@@ -150,10 +156,15 @@ func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError)
 	if s.ctx.Err() != nil {
 		return view, &apiError{http.StatusServiceUnavailable, "redeliver ui is stopping: start it again"}
 	}
-	if slices.ContainsFunc(js.all, func(j *job) bool { return j.queueID == t.queueID && j.view.State == stateRunning }) {
-		return view, &apiError{
-			http.StatusConflict, fmt.Sprintf("queue %q already has a running job: wait for it or cancel it", t.name),
+	for _, j := range js.all {
+		if j.view.State != stateRunning || !j.overlaps(t) {
+			continue
 		}
+		problem := j.title() + " already has a running job"
+		if j.set != nil {
+			problem = `"Recover all topics" already has a running job`
+		}
+		return view, &apiError{http.StatusConflict, problem + ": wait for it or cancel it"}
 	}
 	i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.State != stateRunning })
 	if i >= 0 && len(js.all) >= maxJobs {
@@ -171,7 +182,11 @@ func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError)
 	js.running.Go(func() {
 		defer cancel(nil)
 		var r result
-		topic, err := s.cfg.Source.Open(ctx, t.manifest)
+		var topic ops.Topic
+		var err error
+		if t.set == nil {
+			topic, err = s.cfg.Source.Open(ctx, t.manifest)
+		}
 		if err == nil {
 			r, err = run(ctx, topic, func(report transfer.Report) {
 				js.mu.Lock()
@@ -211,8 +226,8 @@ func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	v := j.view
 	s.jobs.mu.Unlock()
 	if v.isConfirmed {
-		line := fmt.Sprintf("%s of queue %q %s: %s of %s, %d failed, %d unconfirmed",
-			v.Action, j.name, v.State, ops.FormatCount(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
+		line := fmt.Sprintf("%s of %s %s: %s of %s, %d failed, %d unconfirmed",
+			v.Action, j.title(), v.State, ops.FormatCount(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
 		if v.Lost > 0 {
 			line += fmt.Sprintf(", %d lost", v.Lost)
 		}
@@ -233,7 +248,7 @@ func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 // either, it clears the queue's earlier result of that kind, and schedules j's result to be cleared after previewTTL.
 // The caller holds js.mu.
 func (js *jobs) limitRetainedResults(j *job, r result) {
-	if r.selectedKeys == nil && r.Messages == nil {
+	if r.selectedKeys == nil && r.setSelection == nil && r.Messages == nil {
 		return
 	}
 	for _, old := range js.all {
@@ -248,7 +263,16 @@ func (js *jobs) limitRetainedResults(j *job, r result) {
 	})
 }
 
-func (j *job) clearResults() { j.view.selectedKeys, j.view.listedKeys, j.view.Messages = nil, nil, nil }
+func (j *job) clearResults() {
+	if j.view.setSelection != nil {
+		j.view.setSelection.Close()
+	}
+
+	j.view.setSelection = nil
+	j.view.selectedKeys = nil
+	j.view.listedKeys = nil
+	j.view.Messages = nil
+}
 
 // keysListedBy returns the keys of the messages that the job with this id, and the pages before it, have listed. It
 // returns no keys if id is "". The caller holds js.mu.
@@ -309,6 +333,7 @@ func (js *jobs) close() {
 	defer js.mu.Unlock()
 	for _, j := range all {
 		j.removeFile()
+		j.clearResults()
 	}
 }
 

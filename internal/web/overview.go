@@ -37,6 +37,8 @@ type overviewView struct {
 	Discovered bool       `json:"discovered"`
 	Notes      []string   `json:"notes"`
 	Topics     []topicRow `json:"topics"`
+	// AllTopicsJob is the running job across all topics, or else the last such replay, for a reloaded page.
+	AllTopicsJob *jobView `json:"all_topics_job,omitempty"`
 }
 
 // topicRow is one topic in the overview. Unseen lists the checks that could not be made.
@@ -64,6 +66,9 @@ func (s *Server) overview(r *http.Request) (overviewView, *apiError) {
 	v := overviewView{pollView: s.pollView(r, lastPoll), Topics: []topicRow{}}
 	if lastPoll.Value == nil {
 		return v, nil
+	}
+	if job, found := s.jobs.latest(queueID{}); found {
+		v.AllTopicsJob = &job
 	}
 	v.Notes = lastPoll.Value.notes
 	for _, t := range lastPoll.Value.topics {

@@ -76,7 +76,10 @@ func coversWholeQueue(m topology.Manifest, queue string) bool {
 // its name, as on the command line.
 func (s *snapshot) target(m topology.Manifest, req jobRequest) (target, error) {
 	queue, err := ops.FailedQueue(m, req.Role)
-	t := target{queueID{ops.PlaceOf(m), queue.Name}, m, req.Role, req.Whole || coversWholeQueue(m, queue.Name)}
+	t := target{
+		queueID: queueID{ops.PlaceOf(m), queue.Name}, manifest: m, role: req.Role,
+		isWholeQueue: req.Whole || coversWholeQueue(m, queue.Name),
+	}
 	if err != nil || !t.isWholeQueue {
 		return t, err
 	}

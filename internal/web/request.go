@@ -25,6 +25,8 @@ type jobRequest struct {
 	// Whole selects from the whole queue, including the messages of other topics that share it. It is allowed only for
 	// a topic that was discovered on the broker, and not for a topic from a manifest file.
 	Whole bool `json:"whole"`
+	// AllTopics takes the place of Topic, for a summary or a replay across all topics of the page.
+	AllTopics bool `json:"all_topics"`
 	// Zone is the browser's zone, for a time that names none.
 	Zone string `json:"zone"`
 	// By has the fields that a summary groups by: see [ops.Summarize].
@@ -35,6 +37,8 @@ type jobRequest struct {
 	To string `json:"to"`
 	// Patch is a JSON merge patch that a replay applies.
 	Patch string `json:"patch"`
+	// Limit is the most messages that a replay selects; 0 is no limit.
+	Limit int `json:"limit,omitempty"`
 
 	patch *mergepatch.Patch
 }

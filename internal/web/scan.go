@@ -96,15 +96,19 @@ func peekResult(p ops.PeekResult) result {
 func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 		report, err := ops.Summarize(ctx, topic, t.role, s.peekOptions(filter, progress), groupBy...)
-		if len(report.Groups) > maxGroups {
-			report.Notes = append(report.Notes, "Only the "+ops.FormatCount(maxGroups)+" largest groups are shown: "+
-				"choose another grouping, or search.")
-			report.Groups = report.Groups[:maxGroups]
-		}
+		limitGroups(&report)
 		return result{
 			Found: report.Scanned + report.Missed, Scanned: report.Scanned, Count: report.Matched, Missed: report.Missed,
 			Lost: report.Lost, Groups: report.Groups, Notes: report.Notes,
 		}.with(report.Unknown), err
+	}
+}
+
+func limitGroups(report *ops.Summary) {
+	if len(report.Groups) > maxGroups {
+		report.Notes = append(report.Notes, "Only the "+ops.FormatCount(maxGroups)+" largest groups are shown: "+
+			"choose another grouping, or search.")
+		report.Groups = report.Groups[:maxGroups]
 	}
 }
 

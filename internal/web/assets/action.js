@@ -41,7 +41,7 @@ async function runPreview(d) {
 }
 
 // rateOf is 0 for no limit, and NaN for anything but a positive number.
-const rateOf = ({ rate }) => (rate.trim() === '' ? 0 : /^\s*\d*\.?\d+\s*$/.test(rate) && Number(rate) || NaN);
+export const rateOf = ({ rate }) => (rate.trim() === '' ? 0 : /^\s*\d*\.?\d+\s*$/.test(rate) && Number(rate) || NaN);
 
 async function confirm(d) {
   Object.assign(d, { confirmed: true, refusal: null });

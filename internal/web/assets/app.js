@@ -2,6 +2,7 @@
 
 import { get, takeToken } from './api.js';
 import { dialog } from './action.js';
+import { allTopics } from './all.js';
 import { h, patch, plain } from './dom.js';
 import { log } from './log.js';
 import { overview } from './overview.js';
@@ -33,9 +34,10 @@ async function poll() {
 function navigate() {
   takeToken();
   const [, id, role, query] = location.hash.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked|waiting)(\?.*)?)?$/) ?? [];
+  const all = location.hash.match(/^#\/all\/(dead_letter|parked)$/)?.[1];
   const isLog = location.hash === '#/actions';
   if (id !== route.id || isLog !== route.log) data = failure = null;
-  route = { id, role, log: isLog, link: query && Object.fromEntries(new URLSearchParams(query)) };
+  route = { id, role, all, log: isLog, link: query && Object.fromEntries(new URLSearchParams(query)) };
   draw();
   document.querySelector('main').focus({ preventScroll: true });
   scrollTo(0, 0);
@@ -53,7 +55,8 @@ function content() {
   const banner = error && notice('bad', failure ? 'Disconnected' : 'Cannot read from the broker', h('p', failure ? error : sentence(error)),
     h('p.muted', data?.at && `The numbers below are from ${clock(data.at)}. `, 'This page keeps trying.'));
   if (!data?.at) return banner || loading(route.log ? 'Reading the action log…' : 'Reading from the broker…');
-  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route, data) : topic(data.topic)] : route.log ? log(data) : overview(data);
+  const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route, data) : topic(data.topic)] : route.log ? log(data)
+    : route.all ? allTopics(route.all, data) : overview(data);
   return [banner, h('div.view', { 'data-key': location.hash.split('?')[0], class: isStale() && 'stale' }, view)];
 }
 
@@ -73,7 +76,7 @@ function draw() {
   patch(document.body, h('body',
     h('header.bar',
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '' }), 'redeliver'),
-      (route.id || route.log) && h('a', { href: '#/' }, 'All topics'),
+      (route.id || route.log || route.all) && h('a', { href: '#/' }, 'All topics'),
       data?.action_log && h('a', { href: '#/actions', id: 'recent' }, 'Recent actions'),
       h('span.grow'),
       data?.user && name(data.user),
@@ -109,7 +112,7 @@ function onKey(event) {
     const search = document.querySelector('[type=search]');
     search?.focus();
     search?.select();
-  } else if (event.key === 'Escape' && (route.id || route.log)) {
+  } else if (event.key === 'Escape' && (route.id || route.log || route.all)) {
     location.hash = route.role ? '#/topics/' + route.id : '#/';
   } else {
     return;

@@ -37,6 +37,7 @@ export function overview({ topics, discovered, notes: remarks }) {
       h('h1', problems ? `${count(problems, 'topic')} ${problems === 1 ? 'needs' : 'need'} attention` : 'No problems found'),
       h('span.muted', count(topics.length, 'topic'), places.size === 1 && [' ', ...places], unknown > 0 && `, ${number(unknown)} not fully checked`),
       h('span.grow'),
+      h('a', { id: 'recover', href: '#/all/dead_letter' }, 'Recover all topics'),
       h('input', { type: 'search', value: search, oninput, placeholder: 'Search topics and queues', 'aria-label': 'Search topics and queues', spellcheck: 'false' })),
     h('section.panel',
       matches.length === 0

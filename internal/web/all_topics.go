@@ -1,0 +1,147 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// startAllTopics starts a summary, or the preview of a replay, across all topics of the page.
+func (s *Server) startAllTopics(snap *snapshot, req jobRequest, filter ops.Filter) (jobView, *apiError) {
+	switch {
+	case req.Role == ops.RoleWaiting, req.Action != actionSummary && req.Action != actionReplay:
+		return badRequest(errors.New("all_topics only summarizes and replays dead or parked messages: name one topic"))
+	case req.Topic != "", req.To != "", req.Patch != "", req.Whole:
+		return badRequest(errors.New("topic, to, patch and whole are for one queue: remove them, or all_topics"))
+	case snap == nil:
+		return jobView{}, &apiError{http.StatusConflict, "the topics have not been read yet: open the overview first"}
+	}
+
+	var manifests []topology.Manifest
+	for _, topic := range snap.topics {
+		manifests = append(manifests, topic.manifest)
+	}
+	set, err := ops.NewTopicSet(s.cfg.Source.Open, req.Role, manifests, slices.Collect(maps.Values(snap.places))...)
+	if err != nil {
+		return badRequest(err)
+	}
+
+	t := target{role: req.Role, set: set}
+	view := jobView{
+		Action: req.Action, Preview: req.Action == actionReplay, NewerThan: req.NewerThan, OlderThan: req.OlderThan,
+		request: req,
+	}
+	scan := summarizeSet
+	if view.Preview {
+		scan = previewSet
+	}
+
+	s.jobs.mu.Lock()
+	defer s.jobs.mu.Unlock()
+	return s.start(t, view, func(ctx context.Context, _ ops.Topic, progress func(transfer.Report)) (result, error) {
+		r, err := scan(ctx, t, req, filter, cumulative(progress))
+		r.Notes = append(r.Notes, snap.notes...)
+		r.IsIncomplete = r.IsIncomplete || len(snap.notes) > 0
+		return r, err
+	})
+}
+
+func summarizeSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p ops.SetProgress) (result, error) {
+	report, err := t.set.Summarize(ctx, f, p, req.By...)
+	limitGroups(&report.Summary)
+	return t.setResult(report, report.Matched), err
+}
+
+func previewSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p ops.SetProgress) (result, error) {
+	selection, err := t.set.Select(ctx, f, req.Limit, p)
+	r := t.setResult(selection.SetReport, selection.Selected)
+	if err != nil || selection.Selected == 0 {
+		selection.Close()
+		return r, err
+	}
+
+	r.setSelection = selection
+	return r, nil
+}
+
+// replaySet replays the selection of a preview, once. The caller holds s.jobs.mu.
+func (s *Server) replaySet(preview *job, user string, rate float64) (jobView, *apiError) {
+	selection := preview.view.setSelection
+	next := jobView{
+		Action: actionReplay, Total: selection.Selected, isConfirmed: true, request: preview.view.request, user: user,
+	}
+
+	logged := func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
+		req := s.actionLogRequest(target{queueID: queueID{name: queue}, manifest: m}, next)
+		req.Options["all-topics"] = []string{"true"}
+		delete(req.Options, "accept-loss") // it does not apply across topics
+		return s.cfg.Actions.Topic(topic, req)
+	}
+	run := func(ctx context.Context, _ ops.Topic, progress func(transfer.Report)) (result, error) {
+		defer selection.Close()
+		report, err := selection.Replay(ctx, ops.SetReplayOptions{
+			Rate: rate, Progress: cumulative(progress), Logged: logged,
+		})
+		if err == nil {
+			err = report.TopicsError()
+		}
+		return preview.setResult(report, report.Moved), err
+	}
+
+	view, apiErr := s.start(preview.target, next, run)
+	if apiErr == nil {
+		preview.view.setSelection = nil
+	}
+	return view, apiErr
+}
+
+func (t target) setResult(report ops.SetReport, count int) result {
+	r := result{
+		Found: report.Scanned + report.Missed, Scanned: report.Scanned, Count: count, Failed: report.Failed,
+		Unconfirmed: report.Unconfirmed, Missed: report.Missed, Lost: report.Lost, Groups: report.Groups,
+		Notes: slices.Clone(report.Notes), Topics: slices.Clone(report.Topics),
+	}.with(report.Unknown)
+
+	for i, c := range r.Topics {
+		r.Topics[i].Error = t.spelling().Text(connerr.Redact(c.Error))
+	}
+	r.IsIncomplete = r.IsIncomplete || report.TopicsError() != nil
+	return r
+}
+
+// cumulative adds up the progress of one queue after another.
+func cumulative(progress func(transfer.Report)) ops.SetProgress {
+	var sum transfer.Report
+	return func(string, int) func(transfer.Report) {
+		before := sum
+		return func(r transfer.Report) {
+			sum.Found = before.Found + r.Found
+			sum.Moved = before.Moved + r.Moved
+			sum.Skipped = before.Skipped + r.Skipped
+			sum.BlockedBy = r.BlockedBy
+			progress(sum)
+		}
+	}
+}
+
+// overlaps reports whether two jobs could hide messages from each other. All sets have the same, empty queueID.
+func (t target) overlaps(other target) bool {
+	return t.queueID == other.queueID ||
+		t.set != nil && t.set.Has(other.place, other.name) ||
+		other.set != nil && other.set.Has(t.place, t.name)
+}
+
+func (t target) title() string {
+	if t.set != nil {
+		return "all topics"
+	}
+	return "queue " + strconv.Quote(t.name)
+}

@@ -1,0 +1,56 @@
+package web
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+// failInEachTopic adds a dead letter of each topic.
+func (p *page) failInEachTopic(id string) {
+	for _, m := range p.manifests {
+		p.add("timeout", id+m.Topic)
+		p.dead[len(p.dead)-1].OriginalQueue = m.Topic
+	}
+}
+
+func (p *page) requestAll(fields string) *httptest.ResponseRecorder {
+	p.overview()
+	return p.send(http.MethodPost, "/api/jobs", []byte(`{"all_topics":true,"role":"dead_letter",`+fields+`}`))
+}
+
+func TestAllTopicsReplayTheirPreviewOnce(t *testing.T) {
+	withPage(t, 3, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.failInEachTopic("early")
+		preview := p.job(p.requestAll(`"action":"replay"`))
+		if preview.Found != 3 || len(preview.Topics) != 3 || p.scans != 1 {
+			t.Errorf("after %d scans: %+v", p.scans, preview)
+		}
+
+		p.dead = p.dead[1:]
+		p.failInEachTopic("late")
+		if done := p.job(p.post(preview, "confirm")); done.Count != 2 || len(p.dead) != 3 || len(done.Notes) != 1 {
+			t.Errorf("%d are left: %+v", len(p.dead), done)
+		}
+		p.refused(p.post(preview, "confirm"), http.StatusConflict)
+
+		p.refused(p.requestAll(`"action":"purge"`), http.StatusBadRequest)
+		p.refused(p.requestAll(`"action":"replay","to":"review"`), http.StatusBadRequest)
+		p.refused(p.requestAll(`"action":"replay","groups":[]`), http.StatusBadRequest)
+	})
+}
+
+func TestAllTopicsKeepTheRulesOfJobs(t *testing.T) {
+	withPage(t, 2, Config{}, func(_ *testing.T, p *page) {
+		p.refused(p.requestAll(`"action":"replay"`), http.StatusForbidden)
+
+		p.failInEachTopic("")
+		p.stallAfter = 1
+		all := p.job(p.requestAll(`"action":"summary"`))
+		p.refused(p.request(0, jobRequest{Action: actionSummary}), http.StatusConflict)
+
+		p.post(all, "cancel")
+		p.job(p.request(0, jobRequest{Action: actionSummary}))
+		p.refused(p.requestAll(`"action":"summary"`), http.StatusConflict)
+	})
+}

@@ -1,0 +1,185 @@
+// The failed messages of all topics: their causes, and a replay of some causes or a range of times.
+
+import { outcome, progress, rateOf, track } from './action.js';
+import { runJob } from './api.js';
+import { h, redraw } from './dom.js';
+import { asRequest, describe, field, resolved, timeFields, typedFilter } from './filter.js';
+import { label, timeOf } from './groups.js';
+import { ago, count, empty, gaps, name, notes, notice, number, panel, roles, sentence } from './parts.js';
+import { listing } from './table.js';
+
+const states = {}; // by role
+const own = new Set();
+
+const blank = (role) => ({
+  role,
+  typed: { search: '', newer_than: '', older_than: '' },
+  pace: { typed: { limit: '', rate: '' } },
+  checked: new Set(),
+  groupsView: { start: 0 },
+  topicsView: { start: 0 },
+});
+
+// A result remembers the fields that it was made from, and offers no action while they differ.
+const scanFields = (s) => JSON.stringify(typedFilter(s));
+const previewFields = (s) => JSON.stringify([typedFilter(s), [...s.checked].sort(), s.pace.typed.limit]);
+
+// limitOf is 0 for no limit, and NaN for anything but a positive whole number.
+const limitOf = ({ limit }) => (limit === '' ? 0 : /^\s*\d{1,9}\s*$/.test(limit) && Number(limit) || NaN);
+
+const run = (s, path, body) => runJob(path, body, (job) => {
+  s.job = job;
+  track(own, job);
+  redraw();
+});
+
+const start = (s, action, request) => run(s, 'jobs', { all_topics: true, role: s.role, action, ...asRequest(request) });
+
+async function scan(s) {
+  const filter = typedFilter(s);
+  const fields = scanFields(s);
+  Object.assign(s, { summary: null, preview: null, checked: new Set() });
+
+  const job = await start(s, 'summary', filter);
+  if (job.state === 'done') s.summary = { ...job, fields, filter: resolved(filter, job) };
+  redraw();
+}
+
+async function preview(s) {
+  const fields = previewFields(s);
+  s.preview = null;
+
+  const job = await start(s, 'replay', { ...s.summary.filter, groups: [...s.checked], limit: limitOf(s.pace.typed) });
+  if (job.state === 'done') s.preview = { ...job, fields };
+  redraw();
+  document.querySelector('#question')?.scrollIntoView({ block: 'nearest' });
+}
+
+async function replay(s) {
+  const { id } = s.preview;
+  s.preview = null;
+
+  const job = await run(s, `jobs/${id}/confirm`, { rate: rateOf(s.pace.typed) });
+  if (job.state !== 'refused') s.summary = null;
+  redraw();
+}
+
+export function allTopics(role, { topics, writable, all_topics_job: latest }) {
+  const s = states[role] ??= blank(role);
+  const foreign = latest && !own.has(latest.id) && latest; // from another tab, or from before a reload
+  const job = foreign?.state === 'running' ? foreign : s.job ?? foreign;
+  const running = job?.state === 'running';
+  const onEnter = (event) => {
+    if (event.key === 'Enter' && !running) scan(s);
+  };
+  const hint = 'Search bodies, headers and errors';
+
+  return [
+    h('div.title', h('h1', 'Recover all topics'), h('span.muted', count(topics.length, 'topic'))),
+    h('nav.tabs', { 'aria-label': 'Queues' }, ['dead_letter', 'parked']
+      .map((other) => h('a', { href: '#/all/' + other, 'aria-current': other === role && 'page' }, roles[other]))),
+    h('div.tools', { 'data-key': 'tools' },
+      h('div', field(s, 'search', onEnter, { type: 'search', placeholder: hint, 'aria-label': hint })),
+      timeFields(s, onEnter),
+      h('button', { id: 'scan', class: !s.summary && 'primary', disabled: running, onclick: () => scan(s) },
+        s.summary ? 'Scan again' : 'Scan')),
+    !job && empty('Find a common cause', h('p', 'A scan groups the messages of every topic, and leaves them in their queues.')),
+    job && (running ? progress(job) : ending(s, job)),
+    s.summary && summary(s, writable, running),
+  ];
+}
+
+// ending reports a replay, or a scan that did not finish.
+function ending(s, job) {
+  if (job.state === 'unknown') return outcome(job);
+  if (job.action === 'replay' && !job.preview) return [outcome(job), topicTable(s, job, ['selected', 'moved'])];
+
+  const title = { refused: 'The job did not start', cancelled: 'The scan was cancelled', failed: 'The scan failed' }[job.state];
+  return title && [notice('warn', title, job.state !== 'cancelled' && h('p', sentence(job.error))), gaps(job), notes(job.notes)];
+}
+
+function summary(s, writable, running) {
+  const previewed = s.preview?.fields === previewFields(s) && s.preview;
+  const shown = previewed || s.summary;
+  const isEdited = s.summary.fields !== scanFields(s);
+  const hasMatches = s.summary.count > 0;
+
+  return [
+    describe(s.summary.filter).map((text) => h('p.muted', text)),
+    gaps(shown),
+    hasMatches ? groupTable(s) : empty('The scan found no matching messages'),
+    isEdited && notice('warn', 'The filter has changed: scan again'),
+    hasMatches && !writable && h('p.muted', 'To replay, restart redeliver ui with --allow-writes.'),
+    hasMatches && writable && !isEdited && replayFields(s, running, previewed),
+    topicTable(s, shown, previewed ? ['selected'] : []),
+    previewed && !running && question(s),
+    notes(shown.notes),
+  ];
+}
+
+function groupTable(s) {
+  const columns = [
+    [''], ['>Count', (g) => g.count], ['Error', (g) => label('', g)], ['Cause', (g) => g.cause],
+    ['>First', (g) => timeOf(g.first)], ['>Last', (g) => timeOf(g.last)],
+  ];
+  const toggle = (id) => () => {
+    if (!s.checked.delete(id)) s.checked.add(id);
+    redraw();
+  };
+  const row = (g) => h('tr', { 'data-key': g.id },
+    h('td.check', h('input', {
+      type: 'checkbox', 'data-row': true, checked: s.checked.has(g.id), onchange: toggle(g.id), 'aria-label': 'Select ' + label('', g),
+    })),
+    h('td.num', h('strong', number(g.count))),
+    h('td.wide', h('bdi', { title: g.example }, label('', g))),
+    h('td', h('bdi', g.cause || '–')),
+    h('td.num', ago(g.first)),
+    h('td.num', ago(g.last)));
+
+  return panel('Causes', `${number(s.summary.count)} of ${count(s.summary.found)}`,
+    listing('groups', s.groupsView, columns, s.summary.groups, row));
+}
+
+const countHeadings = { matched: '>Matched', selected: '>Selected', moved: '>Replayed' };
+
+function topicTable(s, { topics }, moreCounts) {
+  if (!topics) return null;
+
+  const counts = ['matched', ...moreCounts];
+  const hasScopes = new Set(topics.map((t) => t.scope)).size > 1;
+  const columns = [['Topic', (t) => t.topic], ['Queue', (t) => t.queue], ...counts.map((key) => [countHeadings[key], (t) => t[key]])];
+  const row = (t) => h('tr',
+    h('td.wide', { 'data-row': true, tabindex: -1 },
+      t.topic ? name(t.topic) : h('span.muted', 'Unknown'),
+      t.group && h('small.muted.block', 'group ', name(t.group)),
+      t.error && notice('bad', 'Failed', h('p', sentence(t.error)))),
+    h('td', name(t.queue), hasScopes && h('small.muted.block', t.scope)),
+    counts.map((key) => h('td.num', number(t.matched > 0 ? t[key] : null))));
+
+  return panel('Topics', '', listing('counts', s.topicsView, columns, topics, row));
+}
+
+function replayFields(s, running, previewed) {
+  const badLimit = Number.isNaN(limitOf(s.pace.typed));
+  const badRate = Number.isNaN(rateOf(s.pace.typed));
+  const input = (key, text, isBad) => h('label.muted', text, ' ',
+    field(s.pace, key, null, { size: 8, placeholder: 'No limit', inputmode: 'decimal', 'aria-invalid': isBad && 'true' }));
+
+  return h('div.actions', { 'data-key': 'replay' },
+    input('limit', 'Most messages', badLimit),
+    input('rate', 'Messages per second', badRate),
+    h('button', { id: 'preview', class: !previewed && 'primary', disabled: running || badLimit, onclick: () => preview(s) },
+      s.checked.size > 0 ? `Replay ${count(s.checked.size, 'cause')}…` : 'Replay all causes…'),
+    (badLimit || badRate) && h('small.invalid', { role: 'alert' }, 'Enter a number above 0, such as 10, or leave the field empty.'));
+}
+
+function question(s) {
+  const n = s.preview.count;
+  if (n === 0) return notice('warn', 'The preview found no messages to replay');
+
+  const topics = s.preview.topics.filter((t) => t.selected > 0).length;
+  return h('div.actions', { id: 'question', 'data-key': 'question' },
+    h('p.grow', { role: 'status' }, h('strong', count(n)),
+      ` will go back to ${count(topics, 'topic')} with a new retry count. Messages that arrive later are not included.`),
+    h('button.primary', { id: 'confirm', disabled: Number.isNaN(rateOf(s.pace.typed)), onclick: () => replay(s) }, `Replay ${count(n)}`));
+}
