@@ -30,7 +30,7 @@ func TestBuilds(t *testing.T) {
 	mayLink := map[string]bool{
 		module + "examples/consumer": true, module + "redeliver": true, module + "redeliver/rabbitmq": true,
 		module + "internal/consumer": true, module + "internal/consumer/rmqtransport": true, module + "internal/topology": true,
-		module + "internal/topology/idtrail": true,
+		module + "internal/topology/idtrail": true, module + "internal/topology/flowchart": true,
 		module + "internal/topology/brokers": true, module + "internal/topology/rmqtopology": true, module + "internal/topology/sqstopology": true,
 		module + "internal/topology/natstopology": true, module + "internal/topology/redistopology": true,
 		module + "internal/topology/kafkatopology": true,

@@ -53,7 +53,7 @@ func (b *bundle) look(chromium, file string) {
 	b.t.Helper()
 	shot := filepath.Join(b.dir, "picture.png")
 	cmd := exec.CommandContext(b.t.Context(), chromium, "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--user-data-dir="+filepath.Join(b.dir, "profile"),
-		"--window-size=3000,1000", "--screenshot="+shot, "file://"+filepath.Join(b.dir, file))
+		"--window-size=1000,3000", "--screenshot="+shot, "file://"+filepath.Join(b.dir, file))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		b.t.Fatalf("the browser: %v\n%s", err, out)
 	}

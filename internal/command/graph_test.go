@@ -24,12 +24,16 @@ func TestGraphsSayTheSame(t *testing.T) {
 			s.Bindings = []rmqtopology.Binding{{Source: "shop.events", RoutingKey: "order.*"}, {Source: "a \"b\" [c] | <d> & #1;", RoutingKey: "e\\f"}}
 			s.HoldDelays = []time.Duration{time.Second, time.Minute, time.Hour, 24 * time.Hour}
 		},
+		"long names": func(s *rmqtopology.Spec) {
+			s.Topic = strings.Repeat("long", 30)
+			s.Bindings = []rmqtopology.Binding{{Source: strings.Repeat("注文", 30), RoutingKey: strings.Repeat("a.", 90)}}
+		},
 		"markup": func(s *rmqtopology.Spec) {
 			s.Bindings = []rmqtopology.Binding{{Source: "</text><script>x</script>", RoutingKey: "]]><b>&amp;  %d"}}
 		},
 		"shards": func(s *rmqtopology.Spec) {
 			s.HoldDelays, s.Retry.Strategy, s.Retry.Delays = nil, topology.InPlace, []time.Duration{time.Second}
-			s.Convention, s.ParkedQueue, s.Sequenced, s.SequenceShards = topology.Shove, "", true, 4
+			s.Convention, s.ParkedQueue, s.Sequenced, s.SequenceShards = topology.Shove, "", true, 16
 		},
 		"in place": func(s *rmqtopology.Spec) {
 			s.HoldDelays, s.Retry = nil, topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{time.Second}}
@@ -37,13 +41,14 @@ func TestGraphsSayTheSame(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := offline(t)
-			b.manifest(b.spec(change))
+			b.write("orders.json", must(b.spec(change).Manifest())(t).Encode())
 			words := wordsOfDOT(b.run("graph", "--format", "dot", "orders.json").exits(0).out)
 			if got := wordsOfMermaid(t, b.run("graph", "orders.json").exits(0).out); !slices.Equal(got, words) {
 				t.Errorf("Mermaid says\n%q, and DOT\n%q", got, words)
 			}
 			boxes, got := boxesOf(t, b.run("graph", "--format", "svg", "orders.json").exits(0).out)
-			if !slices.Equal(got, words) {
+			// In a picture, parallel edges share their label.
+			if !slices.Equal(slices.Compact(got), slices.Compact(words)) {
 				t.Errorf("SVG says\n%q, and DOT\n%q", got, words)
 			}
 			checkBoxes(t, boxes)
@@ -200,6 +205,7 @@ type svgGroup struct {
 		X      float64 `xml:"x,attr"`
 		Y      float64 `xml:"y,attr"`
 		Anchor string  `xml:"text-anchor,attr"`
+		Class  string  `xml:"class,attr"`
 		Text   string  `xml:",chardata"`
 	} `xml:"text"`
 }
@@ -220,6 +226,9 @@ func boxesOf(t *testing.T, svg string) (boxes []box, labels []string) {
 	if err := xml.Unmarshal([]byte(svg), &picture); err != nil {
 		t.Fatal(err)
 	}
+	if picture.Width > 800 {
+		t.Errorf("the picture is %v pixels wide, so a page would shrink its text", picture.Width)
+	}
 	for i, g := range picture.Groups {
 		id, isNode := strconv.Itoa(i), g.Class == "node"
 		for _, r := range g.Rects {
@@ -231,11 +240,12 @@ func boxesOf(t *testing.T, svg string) (boxes []box, labels []string) {
 			if text.Anchor == "middle" {
 				x -= width / 2
 			}
-			lines = append(lines, text.Text)
+			if text.Class == "wrapped" {
+				lines[len(lines)-1] += text.Text
+			} else {
+				lines = append(lines, text.Text)
+			}
 			boxes = append(boxes, box{id, isNode, text.Text, x, text.Y - fontAscent*picture.Size, width, picture.Size})
-		}
-		if !isNode && len(lines) > 0 {
-			lines = []string{strings.Join(lines, "")}
 		}
 		labels = append(labels, lines...)
 	}
@@ -246,6 +256,27 @@ func boxesOf(t *testing.T, svg string) (boxes []box, labels []string) {
 	}
 	slices.Sort(labels)
 	return boxes, labels
+}
+
+func TestGraphDrawsASharedQueueOnce(t *testing.T) {
+	b := offline(t)
+	for topic, vhost := range map[string]string{"orders": "shop", "mails": "shop", "jobs": "other"} {
+		spec := b.spec(func(s *rmqtopology.Spec) {
+			s.Topic = topic
+			s.VHost = vhost
+			s.DeadLetterQueue = "failures"
+		})
+		b.write(topic+".json", must(spec.Manifest())(t).Encode())
+	}
+
+	for _, format := range []string{"mermaid", "dot", "svg"} {
+		for other, want := range map[string]int{"mails.json": 1, "jobs.json": 2} {
+			diagram := b.run("graph", "--format", format, "orders.json", other).exits(0).out
+			if got := strings.Count(diagram, "dead-letter queue"); got != want {
+				t.Errorf("%s with %s: %d dead-letter queues, want %d", format, other, got, want)
+			}
+		}
+	}
 }
 
 // TestGraphOfEveryBroker draws the topics of a release together.

@@ -14,16 +14,32 @@ type Graph struct {
 	edges     []graphEdge
 	exchanges map[string]string // vhost and name to node
 	VHost     string            // of the topic being drawn
+
+	// failureQueues has the index in nodes of each dead-letter and parked queue.
+	failureQueues map[failureQueueKey]int
+	// topic is the index of the topic being drawn, and place identifies its broker and its vhost, region or domain.
+	topic int
+	place string
 }
 
-// Draw draws the topics in one diagram. An exchange that several topics share appears once.
+type failureQueueKey struct{ place, class, name string }
+
+// Draw draws the topics in one diagram. An exchange, dead-letter queue or parked queue that several topics share
+// appears once.
 func (b Brokers) Draw(manifests ...Manifest) *Graph {
-	g := &Graph{exchanges: map[string]string{}}
-	for _, m := range manifests {
+	g := &Graph{exchanges: map[string]string{}, failureQueues: map[failureQueueKey]int{}}
+	for i, m := range manifests {
+		g.topic = i
+		g.place = b.Location(m)
+		if q := m.WorkQueue.JetStream; q != nil {
+			g.place += " " + q.Domain
+		}
+
 		var topicLabel []string
 		if len(manifests) > 1 {
 			topicLabel = []string{"of " + m.Topic}
 		}
+
 		if len(m.WorkQueues()) == 0 {
 			g.drawStandalone(m)
 		} else if broker, err := b.Find(m.Broker); err == nil {
@@ -49,6 +65,7 @@ type graphNode struct {
 	details        []string
 	shape          nodeShape
 	style          graphStyle
+	topic          int // the index of the topic with which it is drawn
 }
 
 // lines returns the escaped lines of the node's label.
@@ -62,13 +79,28 @@ func (n graphNode) lines(escape func(string) string) (lines []string) {
 }
 
 // graphEdge is a message route between two nodes.
-type graphEdge struct{ from, to, label string }
+type graphEdge struct {
+	from, to, label string
+	topic           int // the index of the first topic that has it
+}
 
-// Node adds a node and returns its id. The parameter class selects its colours from graphStyles.
+// Node adds a node and returns its id. The parameter class selects its colours from graphStyles. A dead-letter or
+// parked queue is added once, and is drawn with the last topic that uses it.
 func (g *Graph) Node(name, kind string, s nodeShape, class string, details ...string) string {
+	if class == "dead" || class == "parked" {
+		key := failureQueueKey{g.place, class, name}
+		if i, isShared := g.failureQueues[key]; isShared {
+			g.nodes[i].topic = g.topic
+			return g.nodes[i].id
+		}
+		g.failureQueues[key] = len(g.nodes)
+	}
+
 	id := "n" + strconv.Itoa(len(g.nodes))
 	style := graphStyles[max(0, slices.IndexFunc(graphStyles, func(s graphStyle) bool { return s.class == class }))]
-	g.nodes = append(g.nodes, graphNode{id: id, kind: kind, name: name, details: details, shape: s, style: style})
+	g.nodes = append(g.nodes, graphNode{
+		id: id, kind: kind, name: name, details: details, shape: s, style: style, topic: g.topic,
+	})
 	return id
 }
 
@@ -85,8 +117,9 @@ func (g *Graph) Exchange(name string) string {
 
 // Edge adds a message route from one node to another, unless the same edge exists.
 func (g *Graph) Edge(from, to, label string) {
-	if e := (graphEdge{from, to, label}); !slices.Contains(g.edges, e) {
-		g.edges = append(g.edges, e)
+	isSame := func(e graphEdge) bool { return e.from == from && e.to == to && e.label == label }
+	if !slices.ContainsFunc(g.edges, isSame) {
+		g.edges = append(g.edges, graphEdge{from, to, label, g.topic})
 	}
 }
 
