@@ -26,7 +26,7 @@ evenly. If a topic is refused or fails, the others are still replayed, and the e
 
 // oneQueueFlags cannot be combined with --all-topics.
 var oneQueueFlags = []string{
-	"topic", "other-topics", "accept-loss", "to", "to-exchange", "routing-key", "patch", "patch-file",
+	"topic", "consumer-group", "other-topics", "accept-loss", "to", "to-exchange", "routing-key", "patch", "patch-file",
 }
 
 // addAllTopics adds --all-topics to a command for one queue. With that flag, run takes the place of the command.

@@ -49,11 +49,10 @@ type app struct {
 	isParsed bool
 	// hasReadStdin says that standard input was consumed. It can be read only once.
 	hasReadStdin bool
-	// topic is the value of --topic.
-	topic      string
-	usesColour bool
-	conn       connectionFlags
-	scope      discoveryScope
+	selector     topicSelector
+	usesColour   bool
+	conn         connectionFlags
+	scope        discoveryScope
 	// flag returns the value of the named flag. The fields flag, brokers and rabbitMQ are nil until the command line is
 	// parsed.
 	flag     func(name string) string

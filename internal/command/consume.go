@@ -21,8 +21,9 @@ import (
 const consumeLong = `Consume posts each message of a topic to an application over HTTP, and follows the manifest's retry
 policy. It needs only the permissions of the role consumer, and no management API.
 
-One process can serve several manifests; {topic} in --url stands for each topic's name. The answer
-decides what happens to the message:
+One process can serve several manifests; {topic} in --url stands for each topic's name. The header
+Redeliver-Consumer-Group tells the groups of one topic apart. The answer decides what happens to
+the message:
 
     2xx                       It is acknowledged.
     429                       It is deferred, or retried if deferrals use up attempts on this topic.
@@ -132,11 +133,11 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	}
 	if len(manifests) > len(files) && !strings.Contains(cfg.URL, sidecar.TopicPlaceholder) {
 		return usagef("a file or directory has several manifests, so one route would get the messages of %d topics: "+
-			"select one with --topic, or put {topic} into --url", len(manifests))
+			"select one with --topic or --consumer-group, or put {topic} into --url", len(manifests))
 	}
 	log := a.logger()
 	cfg.Consumer.Logger = log
-	if follow && a.topic == "" {
+	if follow && a.selector.isEmpty() {
 		go warnOfNewFiles(ctx, files, log)
 	}
 	docs := make([]topology.Manifest, len(manifests))

@@ -143,20 +143,27 @@ func (a *app) lookup(ctx context.Context, arg string) (name ops.Name, topics []t
 		}
 		a.scope.places[name.Place] = discovery
 	}
+	if a.selector.group != "" {
+		// One group's work queue can have the topic's name, and would hide the other groups.
+		isOther := func(m topology.Manifest) bool { return m.Topic != arg || !a.selector.matches(m) }
+		if topics = slices.DeleteFunc(slices.Clone(discovery.Manifests), isOther); len(topics) > 0 {
+			return name, topics, nil
+		}
+	}
 	if topics, err = discovery.Topics(name); err == nil {
 		topics, err = a.filterByTopic(topics)
 	}
 	return name, topics, err
 }
 
-// filterByTopic applies --topic to discovered topics.
+// filterByTopic applies --topic and --consumer-group to discovered topics.
 func (a *app) filterByTopic(topics []topology.Manifest) ([]topology.Manifest, error) {
-	if a.topic == "" {
+	if a.selector.isEmpty() {
 		return topics, nil
 	}
-	topics = slices.DeleteFunc(slices.Clone(topics), func(m topology.Manifest) bool { return m.Topic != a.topic })
+	topics = slices.DeleteFunc(slices.Clone(topics), func(m topology.Manifest) bool { return !a.selector.matches(m) })
 	if len(topics) == 0 {
-		return nil, usagef("--topic %q matches no discovered topic: run redeliver status without it to list them", a.topic)
+		return nil, usagef("%s matches no discovered topic: run redeliver status without it to list them", a.selector)
 	}
 	return topics, nil
 }
@@ -212,13 +219,17 @@ func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg
 		return topology.Manifest{}, cmp.Or(a.unlinkedTopicError(name), err)
 	}
 	m, err := a.scope.places[name.Place].FailureQueueManifest(name.Text, topics, kind.role)
-	if err != nil || a.topic == "" || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {
+	if err != nil || a.selector.isEmpty() || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {
 		return m, err
 	}
 	// The name selects a whole queue, and --topic narrows it. Return that topic's manifest, which selects only its
 	// messages.
+	if len(topics) > 1 {
+		return m, usagef("%s matches %d topics of queue %q: select one of them:%s",
+			a.selector, len(topics), name.Text, listSelectors(topics))
+	}
 	if q, err := ops.FailedQueue(topics[0], kind.role); err != nil || q.Name != name.Text {
-		return m, usagef("queue %q is not the %s of topic %q: remove --topic", name.Text, kind.noun, a.topic)
+		return m, usagef("queue %q is not the %s of topic %q: remove %s", name.Text, kind.noun, topics[0].Topic, a.selector)
 	}
 	return topics[0], nil
 }
@@ -228,7 +239,7 @@ func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg
 func (a *app) unlinkedTopicError(name ops.Name) error {
 	discovery := a.scope.places[name.Place]
 	index := slices.IndexFunc(discovery.Manifests, func(m topology.Manifest) bool {
-		return m.Topic == a.topic && len(m.WorkQueues()) > 0
+		return m.Topic == a.selector.topic && a.selector.matches(m) && len(m.WorkQueues()) > 0
 	})
 	if queueTopics, _ := discovery.Topics(name); index < 0 || len(queueTopics) == 0 {
 		return nil
@@ -238,7 +249,7 @@ func (a *app) unlinkedTopicError(name ops.Name) error {
 		queues = append(queues, q.Name)
 	}
 	return usagef("no route links topic %q to queue %q: replace --topic with --where %s",
-		a.topic, name.Text, ops.ShellQuote(ops.InQueues(queues...)))
+		a.selector.topic, name.Text, ops.ShellQuote(ops.InQueues(queues...)))
 }
 
 // logDiscoveryNotes names the queues that discovery could not read.

@@ -54,11 +54,13 @@ func (a *app) reloader(s source) redeliver.ManifestSource {
 			return nil, fmt.Errorf("%s: %w", s.file, err)
 		}
 		// A Terraform address can contain an index, which may refer to another topic after an edit. So compare the
-		// topic too.
+		// topic and the group too.
 		i := slices.IndexFunc(sources, func(other source) bool {
 			return other.address == s.address && (len(sources) == 1 || other.topic() == s.topic())
 		})
-		if i < 0 {
+		isSameGroup := func(other source) bool { return other.topic() == s.topic() && other.group() == s.group() }
+		isOtherGroup := i >= 0 && !isSameGroup(sources[i]) && slices.ContainsFunc(sources, isSameGroup)
+		if i < 0 || isOtherGroup {
 			return nil, fmt.Errorf("%s no longer has the manifest of topic %q: restore it, or restart the command",
 				s.name(), s.topic())
 		}

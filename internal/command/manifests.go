@@ -14,8 +14,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/spf13/cobra"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -27,16 +25,6 @@ const maxStateSize = 128 << 20
 // maxListedManifests is the number of manifests that an error lists.
 const maxListedManifests = 20
 
-// addTopicFlag adds --topic to every command that takes manifests as arguments.
-func (a *app) addTopicFlag(cmd *cobra.Command) {
-	if strings.Contains(cmd.Use, "MANIFEST") {
-		cmd.Flags().StringVar(&a.topic, "topic", "", "select a manifest by topic `name` or Terraform address")
-	}
-	for _, child := range cmd.Commands() {
-		a.addTopicFlag(child)
-	}
-}
-
 // manifest reads the one manifest that a file has, or that --topic selects in it.
 func (a *app) manifest(ctx context.Context, name string) (topology.Manifest, error) {
 	sources, err := a.sources(ctx, name)
@@ -44,8 +32,8 @@ func (a *app) manifest(ctx context.Context, name string) (topology.Manifest, err
 		return topology.Manifest{}, err
 	}
 	if len(sources) > 1 {
-		return topology.Manifest{}, usagef("%s has %d manifests, but this command needs one: pass one of these names or addresses to --topic:%s",
-			fileName(name), len(sources), listSources(sources))
+		return topology.Manifest{}, usagef("%s has %d manifests, but this command needs one: %s:%s",
+			fileName(name), len(sources), howToSelect(sources), listSources(sources))
 	}
 	return sources[0].manifest()
 }
@@ -83,10 +71,11 @@ func (a *app) sources(ctx context.Context, names ...string) ([]source, error) {
 			sources[i].file = fileName(name)
 		}
 		all = append(all, distinct(sources)...)
-		matches = append(matches, distinct(slices.DeleteFunc(sources, func(s source) bool { return !s.matches(a.topic) }))...)
+		sources = slices.DeleteFunc(sources, func(s source) bool { return !a.selector.matchesSource(s) })
+		matches = append(matches, distinct(sources)...)
 	}
 	if len(matches) == 0 {
-		return nil, usagef("--topic %q matches no manifest: use one of these names or addresses:%s", a.topic, listSources(all))
+		return nil, usagef("%s matches no manifest: %s:%s", a.selector, howToSelect(all), listSources(all))
 	}
 	var brokerNames []string
 	for _, s := range matches {
@@ -201,6 +190,12 @@ func (s source) name() string {
 // topic is the topic's name, even if the manifest is invalid. It is empty if the manifest has none.
 func (s source) topic() string { return s.summary().Topic }
 
+// group is the topic's consumer group. It is empty if the manifest has none, or is invalid.
+func (s source) group() string {
+	m, _ := s.decode()
+	return m.Group()
+}
+
 type manifestSummary struct {
 	Topic  string `json:"topic"`
 	Broker string `json:"broker"`
@@ -239,7 +234,7 @@ func distinct(sources []source) []source {
 	})
 }
 
-// listSources lists the values that --topic accepts, one manifest per line.
+// listSources lists the values that --topic and --consumer-group accept, one manifest per line.
 func listSources(sources []source) string {
 	var list strings.Builder
 	for i, s := range sources {
@@ -250,6 +245,9 @@ func listSources(sources []source) string {
 		label := s.topic()
 		if m, err := s.decode(); err == nil {
 			label += " (" + brokers.All.Location(m) + ")"
+		}
+		if group := s.group(); group != "" {
+			label += "  --consumer-group " + ops.ShellQuote(group)
 		}
 		list.WriteString("\n  " + sanitize(strings.TrimSpace(label+"  "+s.address)))
 	}

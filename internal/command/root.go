@@ -191,7 +191,7 @@ func (a *app) root() *cobra.Command {
 		a.consumeCommand(), a.devCommand(), a.publishCommand(), a.planCommand(),
 		a.addConnectionFlags(&cobra.Command{Use: "connection", Short: "How to connect to a broker", Long: connectionLong}),
 	)
-	a.addTopicFlag(root)
+	a.addSelectorFlags(root)
 	return root
 }
 

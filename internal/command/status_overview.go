@@ -50,6 +50,9 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 		if a.allVHosts() {
 			name, prefix = name+"@"+sanitize(v.VHost), fmt.Sprintf("vhost %q: ", v.VHost)
 		}
+		if v.Group != "" {
+			name += " (group " + sanitize(v.Group) + ")"
+		}
 		t.add(mark, cell{text: name}, depthCell(v, topology.RoleWork, plain), consumers, retrying,
 			depthCell(v, topology.RoleDeadLetter, red), depthCell(v, topology.RoleParked, red))
 		addProblems(a.styled(red, "!"), prefix, v.NeedsAttention)

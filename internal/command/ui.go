@@ -159,7 +159,7 @@ func (a *app) uiTopicsOfArgs(ctx context.Context, args []string) ([]topology.Man
 	var queues []topology.Manifest
 	var otherArgs []string
 	for _, arg := range args {
-		if !a.isManifests(arg) && a.topic == "" {
+		if !a.isManifests(arg) && a.selector.isEmpty() {
 			name, topics, err := a.lookup(ctx, arg)
 			if err != nil {
 				return nil, err

@@ -62,7 +62,7 @@ func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
 	return retrying.Queue{
 		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
 		Total: total, Unlisted: total - len(messages), AcceptsActions: c.cfg.ActionToken != nil,
-		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full,
+		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full, Group: c.queue.Reader(),
 	}, messages
 }
 
@@ -103,7 +103,7 @@ func (c *Consumer) failingInProcess() (messages []retrying.Message) {
 func (c *Consumer) describe(f *failure, place retrying.Place, dueAt time.Time) retrying.Message {
 	m := retrying.Message{
 		Handle: f.handle, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
-		ID: f.id, PublishedID: f.publishedID, Type: f.messageType, RoutingKey: f.routingKey,
+		ID: f.id, PublishedID: f.publishedID, Type: f.messageType, RoutingKey: f.routingKey, Group: c.queue.Reader(),
 		Error: f.lastError.text, ErrorType: f.lastError.errorType,
 		Attempts: f.attempts, MaxAttempts: c.policy().MaxRetries + 1,
 		FirstFailedAt: f.firstAt, LastFailedAt: f.lastAt, DueAt: dueAt, Place: place,

@@ -128,6 +128,10 @@ func (d Discovered) FailureQueueManifest(
 		}
 		return queueManifest, nil
 	}
+	if len(topics) > 1 && m.Topic == topics[1].Topic && m.Group() != "" && topics[1].Group() != "" {
+		return m, Invalidf("%q matches %d topics, such as those of the groups %q and %q: "+
+			"add --consumer-group, or name the %s itself", name, len(topics), m.Group(), topics[1].Group(), RoleName(role))
+	}
 	if len(topics) > 1 {
 		return m, Invalidf("%q matches %d topics, such as %q and %q: name the %s itself, or a work queue", name, len(topics), m.WorkQueue.Name, topics[1].WorkQueue.Name, RoleName(role))
 	}

@@ -57,16 +57,16 @@ type replicaReports struct {
 // add keeps the part of an answer that is about the topic.
 func (r *replicaReports) add(m topology.Manifest, client *retrying.Client, answer *retrying.Report) {
 	for _, q := range answer.Queues {
-		if q.Full != "" && isWorkQueue(m, q.VHost, q.Queue) {
+		if q.Full != "" && isWorkQueue(m, q.VHost, q.Queue, q.Group) {
 			r.full = append(r.full, fmt.Sprintf("replica %s: %s", client, q.Full))
 		}
-		if !isWorkQueue(m, q.VHost, q.Queue) {
+		if !isWorkQueue(m, q.VHost, q.Queue, q.Group) {
 			continue
 		}
 		r.consumers, r.unlisted = r.consumers+1, r.unlisted+q.Unlisted
 		// A process can have several consumers of one queue. Take their messages only once.
 		answer.Messages = slices.DeleteFunc(answer.Messages, func(msg retrying.Message) bool {
-			if msg.VHost != q.VHost || msg.Queue != q.Queue {
+			if msg.VHost != q.VHost || msg.Queue != q.Queue || msg.Group != q.Group {
 				return false
 			}
 			rep := &report{Message: msg, replica: client, acceptsActions: q.AcceptsActions}

@@ -19,6 +19,8 @@ type Status struct {
 	VHost  string  `json:"vhost,omitempty"`
 	Topic  string  `json:"topic"`
 	Queues []Queue `json:"queues"`
+	// Group is set by [NameGroups], if another topic of the same report has this topic's name.
+	Group string `json:"consumer_group,omitempty"`
 	// Paused says that the manifest pauses the topic, so work is not meant to flow.
 	Paused bool `json:"paused,omitempty"`
 	// Retrying counts the messages that are known to wait for a retry. MaybeRetrying counts further unacked messages,

@@ -54,6 +54,22 @@ func ReadStatuses(
 	return WithErrors(manifests, out, errs)
 }
 
+// NameGroups adds the consumer group to the statuses of topics that have the same name and location.
+func NameGroups(manifests []topology.Manifest, statuses []Status) {
+	type key struct{ topic, location string }
+	counts := map[key]int{}
+	for _, s := range statuses {
+		counts[key{s.Topic, s.Location}]++
+	}
+
+	for i, s := range statuses {
+		if group := manifests[i].Group(); group != "" && counts[key{s.Topic, s.Location}] > 1 {
+			statuses[i].Group = group
+			statuses[i].Location += ", group " + group
+		}
+	}
+}
+
 // WithErrors replaces the status of each topic that has an error. It returns the first error if every topic has one.
 func WithErrors(manifests []topology.Manifest, statuses []Status, errs []error) ([]Status, error) {
 	if len(errs) > 0 && !slices.Contains(errs, nil) {

@@ -187,14 +187,14 @@ func (s *survey) ask(ctx context.Context) {
 // keep adds an answer, in place of the same replica's earlier answer.
 func (s *survey) keep(a *answer) {
 	for _, q := range a.Queues {
-		if isWorkQueue(s.manifest, q.VHost, q.Queue) {
+		if isWorkQueue(s.manifest, q.VHost, q.Queue, q.Group) {
 			a.instance, a.isOld = a.instance+q.Instance, q.Instance == ""
 			a.unsettled, a.delivered = a.unsettled+q.Unsettled, a.delivered+q.Delivered
 			a.consumers++
 		}
 	}
 	for _, msg := range a.Messages {
-		if isWorkQueue(s.manifest, msg.VHost, msg.Queue) && msg.Place != retrying.InHoldQueue {
+		if isWorkQueue(s.manifest, msg.VHost, msg.Queue, msg.Group) && msg.Place != retrying.InHoldQueue {
 			a.waiting++
 		}
 	}
@@ -211,7 +211,12 @@ func (s *survey) keep(a *answer) {
 	s.answers[i] = a
 }
 
-func isWorkQueue(m topology.Manifest, vhost, queue string) bool {
+// isWorkQueue reports whether a replica's queue belongs to the topic. Older replicas report no group.
+func isWorkQueue(m topology.Manifest, vhost, queue, group string) bool {
+	if group != "" && group != m.WorkQueue.Reader() {
+		return false
+	}
+
 	hasName := func(q topology.ManifestQueue) bool { return q.Name == queue }
 	return vhost == m.VHost && slices.ContainsFunc(m.WorkQueues(), hasName)
 }

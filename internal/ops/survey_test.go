@@ -85,3 +85,30 @@ func TestSurveyDistrustsAnOldCount(t *testing.T) {
 		})
 	}
 }
+
+func TestSurveyKeepsGroupsApart(t *testing.T) {
+	t.Parallel()
+
+	report := retrying.Report{Time: time.Now()}
+	for _, group := range []string{"audit", "billing", ""} { // an older consumer reports no group
+		report.Queues = append(report.Queues, retrying.Queue{Queue: "events", Group: group})
+		report.Messages = append(report.Messages, retrying.Message{Handle: "h" + group, Queue: "events", Group: group})
+	}
+	replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(report)
+	}))
+	defer replica.Close()
+
+	var m topology.Manifest
+	m.WorkQueue = topology.ManifestQueue{Name: "events", Redis: &topology.RedisQueue{Group: "billing"}}
+	found, err := Replicas{Addresses: []string{replica.URL}}.survey(t.Context(), m, nil, 0)
+	if err != nil || len(found.reports) != 2 {
+		t.Fatalf("got %+v, %v", found, err)
+	}
+
+	for _, r := range found.reports {
+		if r.Group == "audit" {
+			t.Errorf("another group's retry was selected: %+v", r)
+		}
+	}
+}

@@ -32,6 +32,8 @@ type Queue struct {
 	VHost  string `json:"vhost,omitempty"`
 	Topic  string `json:"topic"`
 	Queue  string `json:"queue"`
+	// Group is the Kafka group, Redis group or NATS consumer that reads the queue. Older consumers omit it.
+	Group string `json:"consumer_group,omitempty"`
 	// Total counts the failing messages. Unlisted of them are missing from the report, because its size is limited.
 	Total    int `json:"total"`
 	Unlisted int `json:"unlisted,omitempty"`
@@ -79,6 +81,8 @@ type Message struct {
 	Queue string `json:"queue"`
 	ID    string `json:"id,omitempty"`
 	Type  string `json:"type,omitempty"`
+	// Group is as in [Queue].
+	Group string `json:"consumer_group,omitempty"`
 	// PublishedID is the publisher's id, if it differs from ID.
 	PublishedID string `json:"published_id,omitempty"`
 	// RoutingKey is what the message was first published with.
@@ -159,7 +163,7 @@ type Result struct {
 // the same process, or if a message left the broker early and another process received it. Messages stay in their
 // reports, so that the caller knows where to send a handle.
 func Merge(reports ...*Report) {
-	type identity struct{ vhost, queue, id string }
+	type identity struct{ vhost, queue, group, id string }
 	type sighting struct {
 		report *Report
 		Message
@@ -167,7 +171,7 @@ func Merge(reports ...*Report) {
 	latest := map[identity]sighting{}
 	for _, r := range reports {
 		for _, m := range r.Messages {
-			key := identity{m.VHost, m.Queue, m.ID}
+			key := identity{m.VHost, m.Queue, m.Group, m.ID}
 			if last, ok := latest[key]; m.ID != "" && (!ok || m.supersedes(last.Message)) {
 				latest[key] = sighting{r, m}
 			}
@@ -176,7 +180,7 @@ func Merge(reports ...*Report) {
 	isSeen := map[string]bool{}
 	for _, r := range reports {
 		r.Messages = slices.DeleteFunc(r.Messages, func(m Message) bool {
-			last, ok := latest[identity{m.VHost, m.Queue, m.ID}]
+			last, ok := latest[identity{m.VHost, m.Queue, m.Group, m.ID}]
 			isStale := ok && last.report != r && !m.Place.IsInProcess() && last.supersedes(m)
 			isDuplicate := isStale || isSeen[m.Handle]
 			isSeen[m.Handle] = true

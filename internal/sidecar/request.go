@@ -64,6 +64,9 @@ func (s *Sidecar) header(m *redeliver.Message, c *credentials, deadline time.Tim
 		h.set("Redeliver-Tombstone", "true")
 	}
 	h.set("Redeliver-Topic", percentEncode(m.Topic))
+	if s.group != "" {
+		h.set("Redeliver-Consumer-Group", percentEncode(s.group))
+	}
 	h.set("Redeliver-Attempt", strconv.Itoa(m.Attempt()))
 	h.set("Redeliver-Max-Attempts", strconv.Itoa(s.policy.Load().MaxRetries+1))
 	h.set("Redeliver-Last-Attempt", strconv.FormatBool(m.LastAttempt))

@@ -33,7 +33,7 @@ type closedQueue struct {
 func (q closedQueue) Failing() (retrying.Queue, []retrying.Message) {
 	m := &q.sidecar.manifest
 	return retrying.Queue{
-		Broker: m.Broker, VHost: m.VHost, Topic: m.Topic, Queue: q.name,
+		Broker: m.Broker, VHost: m.VHost, Topic: m.Topic, Queue: q.name, Group: m.WorkQueue.Reader(),
 		AcceptsActions: q.sidecar.cfg.Consumer.ActionToken != nil,
 	}, nil
 }

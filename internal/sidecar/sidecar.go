@@ -98,6 +98,8 @@ type Sidecar struct {
 	timeoutCount atomic.Uint64
 	durations    prometheus.Histogram
 	labels       prom.Labels
+	// group is the topic's consumer group, or "".
+	group string
 	// downSignal wakes [Sidecar.watch] when the application goes down.
 	downSignal chan struct{}
 
@@ -115,6 +117,7 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 	s := &Sidecar{
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
 		app:         app,
+		group:       m.Group(),
 		limiterGate: make(chan struct{}, 1),
 		downSignal:  make(chan struct{}, 1), downErr: errors.New("it was not probed yet"), upSignal: make(chan struct{}),
 	}

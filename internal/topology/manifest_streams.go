@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,6 +26,26 @@ func (q ManifestQueue) Stream() StreamQueue {
 		return q.Kafka
 	}
 	return nil
+}
+
+// Group tells the consumers of one topic apart. It is the topic's consumer_group, or else the name of its Kafka group,
+// Redis group or NATS consumer. It is empty if the topic has none of them.
+func (m Manifest) Group() string { return cmp.Or(m.ConsumerGroup, m.WorkQueue.Reader()) }
+
+// HasGroup reports whether a name is the topic's consumer_group, or its group's name on the broker.
+func (m Manifest) HasGroup(name string) bool {
+	return name != "" && (name == m.ConsumerGroup || name == m.WorkQueue.Reader())
+}
+
+// Reader returns the group or consumer that reads the queue on a stream-based broker, and "" on other brokers.
+func (q ManifestQueue) Reader() string {
+	stream := q.Stream()
+	if stream == nil {
+		return ""
+	}
+
+	_, reader := stream.Address()
+	return reader
 }
 
 // RedisQueue is a queue on Redis: a stream and a consumer group of it.

@@ -121,8 +121,9 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 		byID: map[string]*topicState{}, notes: redactAll(slices.Concat(p.staleNotes, p.topics.Notes)),
 		places: p.topics.Places,
 	}
+	ids := topicIDs(manifests)
 	for i, m := range manifests {
-		t := &topicState{id: topicID(m), manifest: m, status: redactStatus(statuses[i])}
+		t := &topicState{id: ids[i], manifest: m, status: redactStatus(statuses[i])}
 		if next.byID[t.id] != nil {
 			continue
 		}
@@ -141,6 +142,25 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 	}
 	slices.SortStableFunc(next.topics, func(a, b *topicState) int { return ops.CompareUrgency(a.status, b.status) })
 	return next, nil
+}
+
+// topicIDs returns each topic's id. It includes the consumer group only if nothing else tells two topics apart.
+func topicIDs(manifests []topology.Manifest) []string {
+	ids := make([]string, len(manifests))
+	groups := map[string][]string{}
+	for i, m := range manifests {
+		ids[i] = topicID(m)
+		groups[ids[i]] = append(groups[ids[i]], m.WorkQueue.Reader())
+	}
+
+	for i, m := range manifests {
+		group := m.WorkQueue.Reader()
+		if slices.ContainsFunc(groups[ids[i]], func(other string) bool { return other != group }) {
+			sum := sha256.Sum256([]byte(ids[i] + group))
+			ids[i] = fmt.Sprintf("%x", sum[:8])
+		}
+	}
+	return ids
 }
 
 // topicID stays the same across restarts, and is safe in a URL whatever the names contain.

@@ -75,6 +75,9 @@ func TestOutcomes(t *testing.T) {
 			if h.Get("Redeliver-Max-Attempts") != "3" || id != r.body || h.Get("Redeliver-Topic") != f.manifest.Topic() {
 				t.Errorf("the headers of %q are %v", r.body, h)
 			}
+			if group := f.manifest.Contract().Group(); h.Get("Redeliver-Consumer-Group") != group {
+				t.Errorf("the headers do not name the group %q: %v", group, h)
+			}
 		}
 		if log := f.log(); f.left() != 0 || !strings.Contains(log, "HTTP 500 Internal Server Error: no stock") {
 			t.Errorf("%d messages are left, or the log lacks the answer:\n%s", f.left(), log)

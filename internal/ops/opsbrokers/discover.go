@@ -66,5 +66,8 @@ func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 			}
 		}
 	}
-	return ops.WithErrors(manifests, out, errs)
+
+	out, err := ops.WithErrors(manifests, out, errs)
+	ops.NameGroups(manifests, out)
+	return out, err
 }
