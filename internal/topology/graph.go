@@ -30,10 +30,7 @@ func (b Brokers) Draw(manifests ...Manifest) *Graph {
 	g := &Graph{exchanges: map[string]string{}, failureQueues: map[failureQueueKey]int{}}
 	for i, m := range manifests {
 		g.topic = i
-		g.place = b.Location(m)
-		if q := m.WorkQueue.JetStream; q != nil {
-			g.place += " " + q.Domain
-		}
+		g.place = b.Location(m) + " " + m.WorkQueue.domain()
 
 		var topicLabel []string
 		if len(manifests) > 1 {

@@ -48,6 +48,14 @@ func (q ManifestQueue) Reader() string {
 	return reader
 }
 
+// domain returns the queue's JetStream domain, or "" if it has none.
+func (q ManifestQueue) domain() string {
+	if q.JetStream == nil {
+		return ""
+	}
+	return q.JetStream.Domain
+}
+
 // RedisQueue is a queue on Redis: a stream and a consumer group of it.
 type RedisQueue struct {
 	// Stream is the stream's key.
