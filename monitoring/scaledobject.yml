@@ -1,4 +1,4 @@
-# Scales the consumers of topic orders with KEDA. docs/guides/autoscaling.md explains it.
+# Scales the consumers of topic orders with KEDA. docs/guides/alerts.md explains it.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:

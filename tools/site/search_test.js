@@ -12,7 +12,11 @@ for (const [query, page] of Object.entries({
   'replay kafka': 'guides/kafka/',
   'pause consumers during maintenance': 'guides/following/',
   'Retry-After': 'guides/sidecar/',
-  'autosca': 'guides/autoscaling/',
+  'python': 'guides/sidecar/',
+  'node.js': 'guides/sidecar/',
+  'typescript': 'guides/sidecar/',
+  'php': 'guides/sidecar/',
+  'autosca': 'guides/alerts/#autoscaling',
 })) {
   test(`"${query}" finds ${page}`, () => {
     const firstFive = search(query).slice(0, 5).map((section) => section.location);

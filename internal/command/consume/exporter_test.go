@@ -29,7 +29,7 @@ func between(t *testing.T, file, from, to string) string {
 // documented returns the permissions in a row of the guide.
 func documented(t *testing.T, row string) []string {
 	t.Helper()
-	return strings.Fields(strings.ReplaceAll(between(t, "templates/guides/monitoring.md", row+" | `", "`"), `\|`, "|"))
+	return strings.Fields(strings.ReplaceAll(between(t, "templates/guides/alerts.md", row+" | `", "`"), `\|`, "|"))
 }
 
 func (f *fixture) readOnlyShell() (_ *commandtest.Shell, discover string) {

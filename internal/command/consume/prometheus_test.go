@@ -103,7 +103,7 @@ func TestPrometheusAlertsOnOneDeadLetter(t *testing.T) {
 	if out, err := lint.CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
-	for _, file := range []string{"monitoring/scaledobject.yml", "templates/guides/autoscaling.md"} {
+	for _, file := range []string{"monitoring/scaledobject.yml", "templates/guides/alerts.md"} {
 		e.Await(between(t, file, "svc:9464", "\n"), `"`+between(t, file, "valueLocation: ", "\n")+`":1,`)
 	}
 }

@@ -22,7 +22,7 @@ import (
 func emptyBrokerLine(t *testing.T) *commandLine {
 	t.Helper()
 	b := setup(t)
-	guide, err := os.ReadFile("../../../templates/guides/empty_broker.md")
+	guide, err := os.ReadFile("../../../templates/guides/least_privilege.md")
 	if err != nil {
 		t.Fatal(err)
 	}
