@@ -18,7 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
-// emptyBrokerLine is a working directory with the configuration of the guide "From an empty broker", with short delays.
+// emptyBrokerLine is a working directory with the example "From an empty broker", with short delays.
 func emptyBrokerLine(t *testing.T) *commandLine {
 	t.Helper()
 	b := setup(t)

@@ -96,7 +96,7 @@ func TestMainJob(t *testing.T) {
 	}
 }
 
-// TestDriftPlan adds the README's hold queues, changes one as the README says, and compares the plan with the README's.
+// TestDriftPlan adds the README's hold queues, changes one as the README says, and checks the README's summary.
 func TestDriftPlan(t *testing.T) {
 	t.Parallel()
 	j := newJob(t)
@@ -120,13 +120,16 @@ func TestDriftPlan(t *testing.T) {
 	}
 	testkit.Must(t, j.channel.QueueBind("orders-hold-1s", "orders-hold-1s", "orders-retry", false, nil))
 
-	// A line "..." in the README stands for omitted lines. Terraform's alignment and wrapping do not count.
-	plan := j.terraform.Plan()
-	rest := strings.Join(strings.Fields(plan), " ")
+	tftest.Expect(t, j.terraform.Plan("-out=tfplan"), `"1500" -> "1000"`, `Queue "orders-hold-1s" will be recreated`)
+	j.terraform.Write("plan.json", j.terraform.Must("show", "-json", "tfplan"))
+	summary := strings.ReplaceAll(j.redeliver(0, "plan", "summary", "plan.json"), j.vhost, "/")
+
+	// A line "..." in the README stands for omitted lines. Wrapping does not count.
+	rest := strings.Join(strings.Fields(summary), " ")
 	for _, part := range regexp.MustCompile(`(?m)^ *\.\.\.$`).Split(readmeBlock(t, "text"), -1) {
 		var found bool
 		if _, rest, found = strings.Cut(rest, strings.Join(strings.Fields(part), " ")); !found {
-			t.Fatalf("the README has these lines:\n%s\nThe plan lacks them:\n%s", part, plan)
+			t.Fatalf("the README has these lines:\n%s\nThe summary lacks them:\n%s", part, summary)
 		}
 	}
 }
