@@ -17,7 +17,8 @@ export GOWORK
 # internal/suites/nested/loss tests the main paths of the providers, the migration and the command in their place.
 on_servers='/(bench|examples/(consumer|demo-sqs)|internal/command|internal/ops/(nats|redis|opsb)'
 on_servers+='|internal/provider/[a-z]*provider$|internal/suites/((apply|command|drift)search|fields|following|interop)'
-on_servers+='|internal/suites/(hosted|language|mainjob|nested|planreview|tutorial)|internal/testkit/(kafkatest|testnet)'
+on_servers+='|internal/suites/(hosted|language|mainjob|manual|nested|planreview|tutorial)'
+on_servers+='|internal/testkit/(kafkatest|testnet)'
 on_servers+='|internal/broker/(nats/natstransfer|redis/redis(admin|transfer)|rabbitmq/(migration|rmqverify))'
 on_servers+='|redeliver/(dedupe/redisstore|kafka|nats|rabbitmq|redis)$)'
 packages=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' work | grep -vE "$on_servers")

@@ -115,7 +115,7 @@ in_order() {
 }
 # Tests of time bounds and of clusters fail if Terraform starves them, so the packages that drive it run first. In
 # both phases the longest packages start first, and the short ones fill the gaps at the end.
-heavy='provider|/compat|/tutorial|/imports|/language|/planreview|/browser|/(apply|drift)search/[a-z]*'
+heavy='provider|/compat|/manual|/tutorial|/imports|/language|/planreview|/browser|/(apply|drift)search/[a-z]*'
 processors=$(getconf _NPROCESSORS_ONLN)
 in_order '/rmqprovider|/applysearch/rabbitmq' '/sqsprovider|/applysearch/[a-z]*' \
 	'/browser|/language|/compat|/kafkaprovider' "$heavy" <<<"$jobs" |
