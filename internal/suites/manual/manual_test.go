@@ -22,6 +22,13 @@ type runner struct {
 
 var runners = []runner{
 	{"suites/tutorial/tutorial_test.go", regexp.MustCompile(`^templates/guides/tutorial.md#`)},
+	{"suites/tutorial/guides_test.go", regexp.MustCompile(`/installing.md#From a clone terraform\n`)},
+	{"suites/tutorial/guides_test.go", regexp.MustCompile(
+		`/(rabbitmq|sqs|nats|redis|kafka).md#(Create a topic|Consume and replay|Accounts and emulators) `)},
+	{"suites/tutorial/recipes_test.go", regexp.MustCompile(`/redis.md#Several services `)},
+	{"suites/tutorial/recipes_test.go", regexp.MustCompile(`/dead_letters.md#Retention terraform\n`)},
+	{"suites/tutorial/recipes_test.go", regexp.MustCompile(
+		`/local_development.md#(Local development|Send test messages) `)},
 	{"suites/mainjob/mainjob_test.go", regexp.MustCompile(`^README.md#.* (hcl|diff|text)\n`)},
 	{"suites/nested/browser/proxy_test.go", regexp.MustCompile(`/ui.md#.* nginx\n`)},
 	{"provider/modules_test.go", regexp.MustCompile(`^modules/.* hcl\n`)},

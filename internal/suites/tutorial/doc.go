@@ -1,3 +1,3 @@
-// Package tutorial holds no code: its test follows templates/guides/tutorial.md as a reader would. It saves the files,
-// runs the commands and compares their output with the page.
+// Package tutorial holds no code: its tests follow the tutorial and the broker guides in templates/guides as a reader
+// would. They save the files, run the commands and compare their output with the page.
 package tutorial

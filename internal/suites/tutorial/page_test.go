@@ -1,6 +1,7 @@
 package tutorial_test
 
 import (
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -20,6 +21,46 @@ var (
 	commandLine = regexp.MustCompile(`^(?:.*\\\n)*.*`)
 	color       = regexp.MustCompile("\x1b\\[[0-9;]*m")
 )
+
+func guide(t *testing.T, name string) string {
+	t.Helper()
+	return readPage(t, "templates/guides/"+name+".md")
+}
+
+func readPage(t *testing.T, path string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../../" + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return string(page)
+}
+
+// section returns the text under a heading of the second level.
+func section(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(page, "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("the page has no section %q", heading)
+	}
+
+	text, _, _ := strings.Cut(rest, "\n## ")
+	return text
+}
+
+// blockWith returns the first code block that contains text.
+func blockWith(t *testing.T, page, text string) string {
+	t.Helper()
+	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
+		if strings.Contains(block[3], text) {
+			return block[3]
+		}
+	}
+
+	t.Fatalf("the page has no code block with %q", text)
+	return ""
+}
 
 // steps fails the test on a block that is neither a named file nor a console session, so none goes unchecked.
 func steps(t *testing.T, page string) []step {

@@ -23,21 +23,24 @@ import (
 // commandTimeout ends a command that never prints what the page shows.
 const commandTimeout = 10 * time.Minute
 
+// quickInstall is "make install" with the build flags of the tests.
+const quickInstall = "go install -modfile=tools/newest.mod . ./cmd/redeliver &&" +
+	" scripts/install.sh 0.0.1 ~/.terraform.d/plugins"
+
+// exampleHost matches the addresses that pages use. The servers of tests are at 127.0.0.1.
+var exampleHost = regexp.MustCompile(`localhost:\d+|\S*example\.com`)
+
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	broker := rmqtest.Shared(t)
-	page, err := os.ReadFile("../../../templates/guides/tutorial.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	r := newReader(t)
 	if !testtier.IsFull() {
 		r.share(broker)
 	}
-	for _, s := range steps(t, string(page)) {
+	for _, s := range steps(t, guide(t, "tutorial")) {
 		switch {
 		case s.file != "":
-			r.run(step{command: "cat >" + s.file + " <<'END'\n" + s.content + "END"})
+			r.save(s.file, s.content)
 		case s.command == "make broker":
 			r.startBroker(s)
 		default:
@@ -48,8 +51,9 @@ func TestTutorial(t *testing.T) {
 
 // reader is a new user with an empty home directory and a terminal in the clone.
 type reader struct {
-	t   *testing.T
-	env []string
+	t    *testing.T
+	home string
+	env  []string
 	// typed and seen are replacements in commands and in their output.
 	typed, seen []string
 }
@@ -61,9 +65,9 @@ func newReader(t *testing.T) *reader {
 		t.Fatal(err)
 	}
 	home := t.TempDir()
-	r := &reader{t: t, seen: []string{"OpenTofu", "Terraform"}}
+	r := &reader{t: t, home: home, seen: []string{"OpenTofu", "Terraform"}}
 	for _, variable := range os.Environ() {
-		if !regexp.MustCompile(`^(REDELIVER_|AMQP_URL=|TF_|XDG_|MAKE|PLUGIN_DIR=|GOWORK=)`).MatchString(variable) {
+		if !regexp.MustCompile(`^(REDELIVER_|AMQP_URL=|AWS_|TF_|XDG_|MAKE|PLUGIN_DIR=|GOWORK=)`).MatchString(variable) {
 			r.env = append(r.env, variable)
 		}
 	}
@@ -94,8 +98,7 @@ func (r *reader) share(b *rmqtest.Broker) {
 	r.seen = append(r.seen, vhost, "/")
 	r.typed = []string{
 		"%2F", vhost,
-		"make install", "go install -modfile=tools/newest.mod . ./cmd/redeliver &&" +
-			" scripts/install.sh 0.0.1 ~/.terraform.d/plugins",
+		"make install", quickInstall,
 		"make broker", "REDELIVER_RABBITMQ_ENDPOINTS=" + b.ManagementURL() +
 			" REDELIVER_RABBITMQ_USERNAME=" + b.Username() + " REDELIVER_RABBITMQ_PASSWORD=" + b.Password() +
 			" REDELIVER_DEMO_AMQP_URL=" + b.AMQPURL(vhost) + " scripts/broker.sh",
@@ -108,6 +111,10 @@ func (r *reader) startBroker(s step) {
 	r.t.Cleanup(p.interrupt)
 	got := r.await(p, s.command, s.output)
 	r.run(step{command: strings.Join(regexp.MustCompile(`(?m)^export .*`).FindAllString(got, -1), "\n")})
+}
+
+func (r *reader) save(file, content string) {
+	r.run(step{command: "cat >" + file + " <<'END'\n" + content + "END"})
 }
 
 // run runs a command, which must succeed. If the page shows "^C", the command is interrupted at that point.
@@ -173,6 +180,10 @@ type process struct {
 
 func (r *reader) start(ctx context.Context, command string) process {
 	script := "set -e; [ ! -e ~/.session ] || . ~/.session\n" + strings.NewReplacer(r.typed...).Replace(command)
+	if address := exampleHost.FindString(script); address != "" {
+		r.t.Fatalf("this command would contact %s; replace it with the test's own server:\n%s", address, command)
+	}
+
 	cmd := exec.CommandContext(ctx, "bash", "-c", script)
 	cmd.Env = r.env
 	// Ctrl-C reaches every process of the command.
