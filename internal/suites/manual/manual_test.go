@@ -29,6 +29,10 @@ var runners = []runner{
 	{"suites/tutorial/recipes_test.go", regexp.MustCompile(`/dead_letters.md#Retention terraform\n`)},
 	{"suites/tutorial/recipes_test.go", regexp.MustCompile(
 		`/local_development.md#(Local development|Send test messages) `)},
+	{"suites/tutorial/guides_test.go", regexp.MustCompile(`#(Create a topic|Consume and replay) \w+\n`)},
+	{"suites/tutorial/guides_test.go", regexp.MustCompile(`/(installing.md#.*|sqs.md#Accounts.*) terraform\n`)},
+	{"suites/tutorial/recipes_test.go", regexp.MustCompile(`/redis.md#Several services `)},
+	{"suites/tutorial/recipes_test.go", regexp.MustCompile(`(?s)/local_development.md#.*redeliver publish`)},
 	{"suites/mainjob/mainjob_test.go", regexp.MustCompile(`^README.md#.* (hcl|diff|text)\n`)},
 	{"suites/nested/browser/proxy_test.go", regexp.MustCompile(`/ui.md#.* nginx\n`)},
 	{"provider/modules_test.go", regexp.MustCompile(`^modules/.* hcl\n`)},
