@@ -47,6 +47,8 @@ type app struct {
 	logsJSON atomic.Bool
 	// isParsed says that cobra has accepted the flags and arguments.
 	isParsed bool
+	// onlyShows says that the running command is inspect or summary.
+	onlyShows bool
 	// hasReadStdin says that standard input was consumed. It can be read only once.
 	hasReadStdin bool
 	selector     topicSelector

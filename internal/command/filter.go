@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,10 +15,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
-const filterHelp = `A message must match every filter that you set. An empty filter is an error.
+const filterHelp = `A message must match every filter that you set. An empty filter is an error, but inspect and summary
+ignore an empty --reason, --where, --older-than or --newer-than.
 
     --id ID              selects the messages with this message id.
-    --id-file FILE       reads ids from a list, or from a CSV file with the column id; - is stdin.
+    --id-file FILE       reads ids from a list, an array, or a table with the column id; - is stdin.
     --group ID           selects a group that summary prints.
     --key KEY            selects a message by the key that inspect --output json prints.
                          For a Kafka key, use --where 'routing_key == "KEY"'.
@@ -59,17 +61,53 @@ body.amount > 100 fails if the body is text or has no amount. Write this instead
 
     type(body) == "map" && (body.amount ?? 0) > 100`
 
-// onceFlag is a filter that refuses a second value, because dropping the first would select more messages.
-type onceFlag struct{ text *string }
+// onceFlag is a filter that takes one value, because dropping the first would select more messages.
+type onceFlag struct {
+	text *string
+	// onRepeat may refuse a second value.
+	onRepeat func() error
+}
 
 func (f onceFlag) String() string { return *f.text }
 func (onceFlag) Type() string     { return "string" }
 
 func (f onceFlag) Set(text string) error {
 	if *f.text != "" && *f.text != text {
-		return errors.New("the flag takes one value; combine several conditions in one --where, with && or ||")
+		if err := f.onRepeat(); err != nil {
+			return err
+		}
 	}
 	*f.text = text
+	return nil
+}
+
+// onlyShows reports whether a command neither changes messages nor writes an export, which can feed a purge.
+func onlyShows(cmd *cobra.Command) bool { return cmd.Name() == "inspect" || cmd.Name() == "summary" }
+
+// checkRepeated refuses a second value of a filter, or warns of it if the command only shows messages.
+func (a *app) checkRepeated(cmd *cobra.Command, flag string) error {
+	const advice = "combine several conditions in one --where, with && or ||"
+	if !onlyShows(cmd) {
+		return errors.New("the flag takes one value; " + advice)
+	}
+
+	fmt.Fprintf(a.std.Err, "only the last value of --%s applies: %s\n", flag, advice)
+	return nil
+}
+
+// checkEmptyFilters refuses the filters that an unset variable gives. Scripts pass optional filters in that way to the
+// commands that only show messages, so these commands refuse only an empty text to look for.
+func checkEmptyFilters(cmd *cobra.Command, f *ops.Filters) error {
+	for _, field := range f.Fields() {
+		isRefused := len(field.Values()) == 0
+		if onlyShows(cmd) {
+			isRefused = (field.Text == &f.Search || field.Text == &f.CorrelationID) && *field.Text == ""
+		}
+
+		if isRefused && cmd.Flags().Changed(field.Flag) {
+			return usagef("--%s is empty: give it a value", field.Flag)
+		}
+	}
 	return nil
 }
 
@@ -79,7 +117,8 @@ func (a *app) addFilterFlags(cmd *cobra.Command, f *ops.Filters, filter *ops.Fil
 		if field.List != nil {
 			cmd.Flags().StringArrayVar(field.List, field.Flag, nil, field.Usage)
 		} else {
-			cmd.Flags().Var(onceFlag{field.Text}, field.Flag, field.Usage)
+			onRepeat := func() error { return a.checkRepeated(cmd, field.Flag) }
+			cmd.Flags().Var(onceFlag{field.Text, onRepeat}, field.Flag, field.Usage)
 		}
 	}
 	idFiles := cmd.Flags().StringArray("id-file", nil, "only messages with an id in this `FILE`; - is stdin; repeatable")
@@ -87,11 +126,11 @@ func (a *app) addFilterFlags(cmd *cobra.Command, f *ops.Filters, filter *ops.Fil
 		"also select the messages that lack what a filter needs")
 	loadSchemas := addSchemaFlags(cmd)
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
-		for _, field := range f.Fields() {
-			if cmd.Flags().Changed(field.Flag) && len(field.Values()) == 0 {
-				return usagef("--%s is empty: give it a value", field.Flag)
-			}
+		a.onlyShows = onlyShows(cmd)
+		if err := checkEmptyFilters(cmd, f); err != nil {
+			return err
 		}
+
 		for _, name := range *idFiles {
 			a.hasReadStdin = a.hasReadStdin || name == "-"
 			raw, readErr := readInput(cmd.Context(), a.std.In, name, atMost(128<<20))
@@ -99,7 +138,11 @@ func (a *app) addFilterFlags(cmd *cobra.Command, f *ops.Filters, filter *ops.Fil
 			if err = cmp.Or(readErr, err); err != nil {
 				return fmt.Errorf("--id-file %q: %w", name, err)
 			}
-			f.IDs = append(f.IDs, ids...)
+
+			if len(f.IDs) > 0 { // otherwise avoid the copy, because the list may be huge
+				ids = slices.Concat(f.IDs, ids)
+			}
+			f.IDs = ids
 		}
 		ctx, abort := context.WithCancelCause(cmd.Context())
 		cmd.SetContext(ctx)
@@ -108,17 +151,38 @@ func (a *app) addFilterFlags(cmd *cobra.Command, f *ops.Filters, filter *ops.Fil
 	}
 }
 
-// checkUnmatched warns of an --id, --group or --key that selected nothing. An --id that looks like a list is an error.
+// bracketed matches an id that may be a list of one id.
+var bracketed = regexp.MustCompile(`^[\[(].*[\])]$`)
+
+func looksLikeList(id string) bool { return strings.ContainsAny(id, ",; \t\r\n") }
+
+// checkUnmatched warns of an --id, --group or --key that selected nothing. An id that looks like a list is an error,
+// except in the --id of a command that only shows messages.
 func (a *app) checkUnmatched(f *ops.Filters, runErr error) error {
+	const (
+		listProblem = "no message has the id %.200q, which looks like a list: write one id on each line of "
+		useFile     = listProblem + "a file, and pass it with --id-file"
+	)
+
 	unseen := f.UnseenIDs()
-	switch at := slices.IndexFunc(unseen, func(id string) bool { return strings.ContainsAny(id, ",; \t\r\n") }); {
+	hasFile := a.flag("id-file") != "[]"
+	at := slices.IndexFunc(unseen, func(id string) bool {
+		return looksLikeList(id) || hasFile && bracketed.MatchString(id)
+	})
+
+	switch {
 	case runErr != nil: // the scan may not have reached them
-	case at >= 0 && (a.flag("id-file") == "[]" || len(unseen) == len(f.IDs)):
-		return fmt.Errorf("no message has the id %.200q, which looks like a list: write one id on each line of a file, "+
-			"and pass it with --id-file", unseen[at])
+	case at >= 0 && hasFile && f.UnseenIDCount() == len(f.IDs):
+		return fmt.Errorf(listProblem+"the file, and nothing else", unseen[at])
+	case at >= 0 && !hasFile && !a.onlyShows:
+		return fmt.Errorf(useFile, unseen[at])
 	case a.json():
-	case len(unseen) > 0:
-		a.logf("no scanned message matches --id %q: to find an id in bodies and headers, run inspect with --search", unseen)
+	case at >= 0 && !hasFile:
+		a.logf(useFile, unseen[at])
+	case f.UnseenIDCount() > 0:
+		sample, more := ops.SampleIDs(unseen, f.UnseenIDCount())
+		a.logf("no scanned message matches --id %q%s: to find an id in bodies and headers, run inspect with --search",
+			sample, more)
 	case f.MatchedNoID():
 		a.logf("no message matches --group or --key: run summary to see the current groups")
 	}

@@ -83,3 +83,31 @@ func TestListsOfIDs(t *testing.T) {
 		t.Errorf("the action log has %s", log)
 	}
 }
+
+func TestCopiedListIsReadWholeOrRefused(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.publish("orders-dlq", "101", "102", "103")
+	replay := []string{"dlq", "replay", "orders.json", "--id-file", "-"}
+
+	b.runWith("[101,102,103", replay...).exits(2).says("cannot tell the ids")
+	b.runWith("a b c", replay...).exits(2).says("write one id on each line of the file")
+	b.runWith(strings.Repeat("x\n", 1000), replay...).exits(0).says(`"x"] and 990 more`)
+	b.runWith("[101,102,103]", replay...).exits(0).says("3 replayed")
+}
+
+func TestReadingIgnoresAnEmptyFilter(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec())
+	b.publish("orders-dlq", "a")
+
+	for _, command := range []string{"inspect", "summary"} {
+		b.run("dlq", command, "orders.json", "--reason=", "--where=", "--older-than=", "--newer-than=").exits(0)
+		b.run("dlq", command, "orders.json", "--id=a,b").exits(0).says("looks like a list")
+		b.run("dlq", command, "orders.json", "--reason=a", "--reason=").exits(0).says("only the last value")
+		for _, flag := range []string{"--search=", "--search= ", "--id=", "--correlation-id=", "--group=", "--key="} {
+			b.run("dlq", command, "orders.json", flag).exits(2)
+		}
+	}
+	b.run("dlq", "export", "orders.json", "-", "--reason=").exits(2).says("--reason is empty")
+}

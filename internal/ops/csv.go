@@ -3,13 +3,8 @@ package ops
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/csv"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/idtrail"
 )
 
@@ -145,55 +139,3 @@ func csvBody(msg *Message) (text, note string) {
 	}
 	return text, strings.Join(notes, ", ")
 }
-
-const idHeading = `[ "]*(message[ _-]?)?ids?[ "]*`
-
-var (
-	idHeadingCell = regexp.MustCompile(`(?i)^` + idHeading + `$`)
-	idHeadingLine = regexp.MustCompile(`(?im)^(.*[,;\t])?` + idHeading + `([,;\t].*)?$`)
-)
-
-// ParseIDs reads message ids from a JSON array, a column, a single row, or a table with the heading id. It
-// refuses any other table, because a cell of another column could be another message's id.
-func ParseIDs(raw []byte) (ids []string, err error) {
-	var list []string
-	if raw, err = topology.DecodeText(raw); err != nil {
-		return nil, err
-	}
-	if json.Unmarshal(raw, &list) == nil && len(list) > 0 && !slices.ContainsFunc(list, isBlank) {
-		return list, nil
-	}
-	text := strings.ReplaceAll(string(raw), "\r", "\n")
-	reader, sample := csv.NewReader(strings.NewReader(text)), idHeadingLine.FindString(text)+text+","
-	reader.Comma = rune(sample[strings.IndexAny(sample, ",;\t")])
-	reader.FieldsPerRecord, reader.LazyQuotes, reader.TrimLeadingSpace = -1, true, reader.Comma != '\t'
-	rows, _ := reader.ReadAll() // these settings accept any text
-	rows = slices.DeleteFunc(rows, func(row []string) bool { return isBlank(strings.Join(row, "")) })
-	column, width := 0, 1
-	for _, row := range rows {
-		cells := slices.DeleteFunc(slices.Clone(row), isBlank)
-		switch at := slices.IndexFunc(row, idHeadingCell.MatchString); {
-		case width == 1 && at >= 0 && !slices.ContainsFunc(row[at+1:], idHeadingCell.MatchString):
-			column, width = at, len(row)
-		case width == 1 && (len(cells) == 1 || len(rows) == 1):
-			ids = append(ids, cells...)
-		case len(cells) > width || column >= len(row) || isBlank(row[column]):
-			return nil, fmt.Errorf("cannot tell the id in the row %.60q: write one id on each line, or give exactly one "+
-				"column the heading id and fill it in", strings.Join(row, string(reader.Comma)))
-		default:
-			ids = append(ids, row[column])
-		}
-	}
-	for i, id := range ids {
-		ids[i] = strings.TrimSpace(id)
-		if rest, ok := strings.CutPrefix(ids[i], "'"); ok && needsApostrophe(rest) {
-			ids[i] = rest
-		}
-	}
-	if len(ids) == 0 {
-		return nil, errors.New("the list has no ids")
-	}
-	return ids, nil
-}
-
-func isBlank(text string) bool { return strings.TrimSpace(text) == "" }

@@ -82,20 +82,3 @@ func TestCSVIsNoBackup(t *testing.T) {
 		}
 	}
 }
-
-func TestParseIDs(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]string{
-		"a\r\n\r\n b\u00a0\r\n": "a|b", "\xff\xfea\x00\n\x00b\x00": "a|b", "a\rb": "a|b",
-		`a, "b,c", d`: "a|b,c|d", "a;b": "a|b", "a\tb": "a|b", "a,\nb,\n": "a|b", "order 7": "order 7",
-		"'007\n'a": "007|'a", "a\nid\nb": "a|b", "n;Message ID;error\n1;a;no, never\n;;\n": "a",
-		"\ufeff\"id\",\"body\"\r\n\"a\",\"x\r\nb,c\"\r\n": "a",
-		// These are errors.
-		"": "", " ,\n": "", "id,error\n": "", "a,1\nb,2": "", "id,message_id\n1,a": "", "id\na,b": "",
-		"id,error\n,lost\n": "",
-	} {
-		if ids, err := ParseIDs([]byte(text)); strings.Join(ids, "|") != want || (err != nil) != (want == "") {
-			t.Errorf("%q has the ids %q (%v), want %s", text, ids, err, want)
-		}
-	}
-}

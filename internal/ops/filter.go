@@ -44,8 +44,8 @@ type Filters struct {
 	evalErrors EvalErrorsView
 	// hasMatchedID records that a message has matched Groups or Keys.
 	hasMatchedID bool
-	// seenIDs has every entry of IDs, and says whether a scanned message had it.
-	seenIDs map[string]bool
+	// listedIDs records which entries of IDs a scanned message had.
+	listedIDs *idSet
 }
 
 // FilterField describes a field of [Filters]. Either Text or List points to it.
@@ -73,8 +73,8 @@ func (f *Filters) Fields() []FilterField {
 	}
 }
 
-// Values returns the field's text or list, or nothing if any of it is blank. The caller must refuse that if the user
-// gave the field, because an unset variable would otherwise select every message.
+// Values returns the field's text or list, or nothing if any of it is blank. An action or an export must refuse that
+// if the user gave the field, because an unset variable would otherwise select every message.
 func (field FilterField) Values() []string {
 	if field.List == nil {
 		field.List = &[]string{*field.Text}
@@ -119,6 +119,10 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 		})
 	}
 	if f.Search != "" {
+		if isBlank(f.Search) {
+			return nil, Invalidf("the search has only spaces, so it would select every message: enter some text")
+		}
+
 		searchFilter := newSearchFilter(f.Search)
 		filters = append(filters, func(msg *Message) verdict {
 			msg.isSearched = true
@@ -168,15 +172,16 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 
 // idFilters returns the filters for IDs, Groups and Keys.
 func (f *Filters) idFilters() (filters []condition, err error) {
-	f.seenIDs = map[string]bool{}
-	for _, id := range f.IDs {
-		f.seenIDs[id] = false
+	if slices.Contains(f.IDs, "") {
+		return nil, Invalidf("--id is empty: give it a value")
 	}
+
+	f.listedIDs = newIDSet(f.IDs)
 	if len(f.IDs) > 0 {
 		filters = append(filters, func(msg *Message) (result verdict) {
 			for _, id := range idtrail.All(msg.ID, msg.Headers) {
-				if _, isListed := f.seenIDs[id]; isListed {
-					f.seenIDs[id], result = true, match
+				if f.listedIDs.see(id) {
+					result = match
 				}
 			}
 			return result
@@ -320,19 +325,19 @@ type EvalErrorsView struct {
 	Failed    int      `json:"where_failed,omitempty"`
 	Error     string   `json:"where_error,omitempty"`
 	UnseenIDs []string `json:"ids_not_found,omitempty"`
+	// OmittedIDs counts the further ids that did not fit into UnseenIDs.
+	OmittedIDs int `json:"ids_not_found_omitted,omitempty"`
 }
 
 // EvalErrors summarizes the filters' problems so far.
 func (f *Filters) EvalErrors() EvalErrorsView {
-	return EvalErrorsView{f.evalErrors.Failed, f.evalErrors.Error, f.UnseenIDs()}
+	view := f.evalErrors
+	view.UnseenIDs = f.UnseenIDs()
+	view.OmittedIDs = f.UnseenIDCount() - len(view.UnseenIDs)
+	return view
 }
 
 // MatchedNoID reports whether IDs, Groups or Keys were given and matched no message so far. An id may be mistyped.
 func (f *Filters) MatchedNoID() bool {
-	return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID || len(f.IDs) > 0 && len(f.UnseenIDs()) == len(f.IDs)
-}
-
-// UnseenIDs returns the entries of IDs that no message has had so far.
-func (f *Filters) UnseenIDs() []string {
-	return slices.DeleteFunc(slices.Clone(f.IDs), func(id string) bool { return f.seenIDs[id] })
+	return len(f.Groups)+len(f.Keys) > 0 && !f.hasMatchedID || len(f.IDs) > 0 && f.UnseenIDCount() == len(f.IDs)
 }

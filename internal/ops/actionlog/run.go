@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
@@ -20,12 +21,19 @@ func (r Request) WithQueue(m topology.Manifest, queue string) Request {
 	return r
 }
 
+// maxLoggedIDs bounds a list of ids in the options. Each message that was changed has its own line anyway.
+const maxLoggedIDs = 100_000
+
 // WithFilters returns the request with the filters that are set. Options must not be nil.
 func (r Request) WithFilters(f *ops.Filters) Request {
 	for _, field := range f.Fields() {
 		if values := field.Values(); len(values) > 0 {
 			r.Options[field.Flag] = values
 		}
+	}
+	if omitted := len(f.IDs) - maxLoggedIDs; omitted > 0 {
+		r.Options["id"] = f.IDs[:maxLoggedIDs]
+		r.Options["ids-omitted"] = []string{strconv.Itoa(omitted)}
 	}
 	if f.IncludeUndecided {
 		r.Options["include-undecided"] = []string{"true"}
