@@ -81,6 +81,7 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
 	view := jobView{Action: req.Action, To: req.To, NewerThan: req.NewerThan, OlderThan: req.OlderThan, request: req}
+	view.ListedIDs = describeIDs(req.IDs)
 	var run jobFunc
 	switch req.Action {
 	case actionSummary:
@@ -102,9 +103,19 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
 		selectedKeys := ops.KeyCounts{}
+		selected := 0
+		isFull := func() bool { return req.Limit > 0 && selected == req.Limit }
+
+		// The filter applies the limit too, because a scan may pass it more messages than it moves.
 		o := s.peekOptions(func(msg *ops.Message) bool {
-			return (filter == nil || filter(msg)) && selectedKeys.Add(msg)
+			if isFull() || filter != nil && !filter(msg) {
+				return false
+			}
+			selected++
+			return selectedKeys.Add(msg)
 		}, progress)
+		o.Limit = req.Limit
+
 		switch {
 		case req.Action.moves():
 			dryRun := req.moveOptions()
@@ -118,6 +129,8 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 			report, err = topic.Peek(ctx, t.role, o)
 			r = peekResult(report)
 		}
+
+		r.More = isFull()
 		if err == nil && r.Count > 0 {
 			r.selectedKeys = selectedKeys
 		}

@@ -79,6 +79,8 @@ type jobView struct {
 	// NewerThan and OlderThan are the instants that the request's times stand for.
 	NewerThan string `json:"newer_than,omitempty"`
 	OlderThan string `json:"older_than,omitempty"`
+	// ListedIDs names the first ids of the request, as the server has read them.
+	ListedIDs string `json:"listed_ids,omitempty"`
 	// MarksDone is true if the broker cannot delete single messages, so that a purge only marks them as done.
 	MarksDone bool `json:"marks_done,omitempty"`
 	// Done and Total give the progress. They count scanned messages or, for a confirmed action, the messages of its
@@ -115,7 +117,8 @@ type result struct {
 	// Undecided is as in [ops.Unknown], and IsIncomplete says that anything was unknown. Notes say what.
 	Undecided    int  `json:"undecided,omitempty"`
 	IsIncomplete bool `json:"incomplete,omitempty"`
-	// More says that further messages match. A request with After set to this job's id lists them.
+	// More says that further messages match. A request with After set to this job's id lists them. In a preview,
+	// it says that the limit was reached, so that further messages may match.
 	More bool `json:"more,omitempty"`
 	// Missed is how many messages the job should have read and did not. Lost is how many it made the broker drop.
 	Missed int `json:"missed"`
@@ -207,7 +210,7 @@ func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError)
 func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	s.jobs.mu.Lock()
 	if unseen := j.view.request.UnseenIDs(); len(unseen) > 0 && err == nil && !r.More && !j.view.isConfirmed {
-		r.Notes = append(r.Notes, "No scanned message has these IDs: "+topology.QuotedList(unseen)+".")
+		r.Notes = append(r.Notes, "No scanned message has these IDs: "+describeIDs(unseen)+".")
 	}
 	r.Notes = redactAll(r.Notes)
 	for i, note := range r.Notes {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
@@ -12,6 +13,9 @@ func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
 	options := map[string][]string{}
 	if s.cfg.AcceptLoss {
 		options["accept-loss"] = []string{"true"}
+	}
+	if v.request.Limit > 0 {
+		options["limit"] = []string{strconv.Itoa(v.request.Limit)}
 	}
 	req := actionlog.Request{User: v.user, Via: "page", Options: options}
 	return req.WithQueue(t.manifest, t.name).WithFilters(&v.request.Filters)

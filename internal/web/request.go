@@ -59,6 +59,10 @@ func (req *jobRequest) parse(ctx context.Context, body []byte) (_ ops.Filter, er
 		return nil, fmt.Errorf("action %q: use one of %s", req.Action, allowed)
 	case req.To+req.Patch != "" && req.Action != actionReplay:
 		return nil, fmt.Errorf("action %q has no target queue and no patch: remove them", req.Action)
+	case req.Limit != 0 && req.Action != actionReplay:
+		return nil, fmt.Errorf("action %q has no limit: remove it", req.Action)
+	case req.Limit < 0:
+		return nil, fmt.Errorf("the limit %d is negative: use a positive number, or 0 for all messages", req.Limit)
 	case req.Whole && req.Role == ops.RoleWaiting:
 		return nil, errors.New("waiting retries belong to one topic: remove whole")
 	case req.Patch != "":
@@ -73,8 +77,10 @@ func (req *jobRequest) parse(ctx context.Context, body []byte) (_ ops.Filter, er
 	if err := json.Unmarshal(bytes.ToLower(body), &given); err != nil {
 		return nil, err
 	}
+
+	onlyShows := req.Action == actionSummary || req.Action == actionMessages
 	for _, field := range req.Fields() {
-		if given[field.Key] != nil && len(field.Values()) == 0 {
+		if !onlyShows && given[field.Key] != nil && len(field.Values()) == 0 {
 			return nil, fmt.Errorf("the filter %q is empty: give it a value", field.Key)
 		}
 	}
@@ -109,6 +115,12 @@ func (req *jobRequest) resolveTimes() error {
 		return errors.New(`"Failed from" is not before "until", so no message can match: change one of them`)
 	}
 	return nil
+}
+
+// describeIDs names the first ids of a list.
+func describeIDs(ids []string) string {
+	sample, more := ops.SampleIDs(ids, len(ids))
+	return topology.QuotedList(sample) + more
 }
 
 // moveOptions describes the request's replay, retry or dead-lettering.

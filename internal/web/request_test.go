@@ -2,6 +2,7 @@ package web
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -84,5 +85,29 @@ func TestKafkaCallsAGroupAKey(t *testing.T) {
 		if other, kafka := p.topic(0).Topic.GroupTitle, p.topic(1).Topic.GroupTitle; other != "" || kafka != "Key" {
 			t.Errorf("the titles are %q and %q", other, kafka)
 		}
+	})
+}
+
+func TestOnlyAScanIgnoresAnEmptyFilter(t *testing.T) {
+	withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
+		p.add("rejected", "a")
+		p.overview()
+		body := func(a action, field string) []byte {
+			return fmt.Appendf(nil, `{"topic":%q,"role":"dead_letter","action":%q,%s}`, topicID(p.manifests[0]), a, field)
+		}
+
+		for _, field := range []string{`"search":""`, `"ids":null`, `"groups":[]`, `"keys":[]`, `"older_than":""`} {
+			for _, a := range []action{actionMessages, actionSummary} {
+				if job := p.job(p.send(http.MethodPost, "/api/jobs", body(a, field))); job.Count != 1 {
+					t.Errorf("%s with %s: %+v", a, field, job)
+				}
+			}
+			p.refused(p.send(http.MethodPost, "/api/jobs", body(actionExport, field)), http.StatusBadRequest)
+		}
+
+		for _, field := range []string{`"search":" "`, `"ids":[""]`, `"limit":1`} {
+			p.refused(p.send(http.MethodPost, "/api/jobs", body(actionMessages, field)), http.StatusBadRequest)
+		}
+		p.refused(p.send(http.MethodPost, "/api/jobs", body(actionReplay, `"limit":-1`)), http.StatusBadRequest)
 	})
 }

@@ -27,12 +27,15 @@ const report = (d) => (job) => {
 };
 
 export function preview(options) {
-  current = { ...options, action: options.request.action, opener: document.activeElement, to: '', rate: '', patch: '', format: 'jsonl' };
+  current = { ...options, action: options.request.action, opener: document.activeElement, to: '', rate: '', limit: '', patch: '', format: 'jsonl' };
   return runPreview(current);
 }
 
-// A preview also checks the target and the patch, so a change to either needs another preview.
-const previewable = (d) => ({ to: d.to.trim(), patch: d.patch.trim() });
+// limitOf is 0 for no limit, and NaN for anything but a positive whole number.
+const limitOf = ({ limit }) => (limit.trim() === '' ? 0 : /^\s*\d{1,9}\s*$/.test(limit) && Number(limit) || NaN);
+
+// A preview also depends on the target, the patch and the limit, so a change to any of them needs another preview.
+const previewable = (d) => ({ to: d.to.trim(), patch: d.patch.trim(), limit: limitOf(d) });
 
 async function runPreview(d) {
   Object.assign(d, { previewed: JSON.stringify(previewable(d)), preview: null, refusal: null });
@@ -133,14 +136,15 @@ function question(d) {
         : 'To keep a copy, export them and purge from the saved export.'],
     }[action]),
     h('ul.selection',
-      d.labels.length === 0 && d.only.length === 0 && h('li', whole ? 'All messages in this queue, from any topic' : `All ${isForRetries(action) ? 'waiting retries' : 'messages'} of this topic`),
+      d.labels.length === 0 && d.only.length === 0 && !d.job.more && h('li', whole ? 'All messages in this queue, from any topic' : `All ${isForRetries(action) ? 'waiting retries' : 'messages'} of this topic`),
       d.only.map((text) => h('li', text)),
-      d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`)),
+      d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`),
+      d.job.more && h('li', `Only the first ${number(n + failed)}: any others stay in the queue`)),
     d.refusal && notice('warn', 'The action did not start', h('p', sentence(d.refusal))),
     failed > 0 && notice('warn', `${count(failed)} cannot be ${verbs[action].done.toLowerCase()}`),
     d.job.patch && patchPreview(d.job.patch),
     gaps(d.job),
-    scanned < found && !missed && notice('warn', `The preview reached only ${number(scanned)} of ${count(found)}`),
+    scanned < found && !missed && !d.job.more && notice('warn', `The preview reached only ${number(scanned)} of ${count(found)}`),
     notes([`Scanned ${number(scanned)} of ${count(found)}. Messages that arrive later are not included.`, ...d.job.notes]),
   ];
 }
@@ -166,17 +170,20 @@ const formatField = (d) => h('div.fields', { 'data-key': 'format' }, h('label.al
   h('select', { id: 'format', onchange: setter(d, 'format') },
     Object.entries(formats).map(([value, text]) => h('option', { value, selected: value === d.format }, text)))));
 
-// replayFields chooses the target, the rate and the patch of a replay.
+// replayFields chooses the target, the rate, the patch and the limit of a replay.
 function replayFields(d) {
-  const field = (id, label, attributes) => h('label', { class: id === 'patch' && 'all' }, label, h('input', {
+  const field = (id, label, attributes) => h('label', { 'data-key': id }, label, h('input', {
     id, type: 'text', value: d[id], autocomplete: 'off', spellcheck: 'false', oninput: setter(d, id), ...attributes,
   }));
   const invalid = Number.isNaN(rateOf(d));
+  const invalidLimit = Number.isNaN(limitOf(d));
   return h('div.fields', { 'data-key': 'fields' },
     field('to', 'Target queue', { placeholder: 'Their source queue' }),
     field('rate', 'Messages per second', { placeholder: 'No limit', inputmode: 'decimal', 'aria-invalid': invalid && 'true' }),
     invalid && h('small.invalid', { role: 'alert' }, 'Enter a rate above 0, such as 50, or leave it empty.'),
-    field('patch', 'JSON merge patch', { placeholder: 'No changes. Example: {"currency": "EUR"}' }));
+    field('patch', 'JSON merge patch', { placeholder: 'No changes. Example: {"currency": "EUR"}' }),
+    field('limit', 'Limit', { placeholder: 'All messages', inputmode: 'numeric', 'aria-invalid': invalidLimit && 'true' }),
+    invalidLimit && h('small.invalid', { role: 'alert' }, 'Enter a whole number above 0, such as 10, or leave it empty.'));
 }
 
 export function dialog() {
@@ -208,7 +215,9 @@ export function dialog() {
       d.unsaved && h('button', { onclick: () => save(d) }, 'Save again'),
       h('span.grow'),
       h('button', { id: 'close', onclick: close }, asking ? 'Cancel' : 'Close'),
-      outdated && h('button.primary', { id: 'preview', 'data-key': 'preview', onclick: () => runPreview(d) }, 'Preview again'),
+      outdated && h('button.primary', {
+        id: 'preview', 'data-key': 'preview', disabled: Number.isNaN(limitOf(d)), onclick: () => runPreview(d),
+      }, 'Preview again'),
       asking && !outdated && job.count > 0 && h('button.primary', {
         id: 'confirm', class: verbs[action].danger && 'danger', disabled: Number.isNaN(rateOf(d)), onclick: () => confirm(d),
       }, `${sentence(action)} ${count(job.count)}`)),

@@ -9,8 +9,11 @@ export const untyped = () => ({ search: '', id_list: '', newer_than: '', older_t
 export const isSet = (filter) => Object.values(filter).some((value) => value?.length > 0);
 
 // typedFilter is the filter in the fields. The server reads a time without a zone in the browser's zone, and refuses
-// a field that has only spaces.
-export const typedFilter = (s) => Object.fromEntries(Object.entries(s.typed).map(([key, text]) => [key, text.trim() || text]));
+// a field that has only spaces. A list stays as it is, because a leading tab is an empty cell.
+export const typedFilter = (s) => Object.fromEntries(Object.entries(s.typed)
+  .map(([key, text]) => [key, key === 'id_list' ? text : text.trim() || text]));
+// isEdited says that the fields differ from those of the shown result.
+export const isEdited = (s) => Object.entries(typedFilter(s)).some(([key, text]) => text !== s.submitted[key]);
 // The server refuses an empty filter, so a request leaves out what the user has not set.
 export const withoutUnset = (request) => Object.fromEntries(Object.entries(request).filter(([, value]) => value?.length !== 0));
 export const asRequest = (filter) => withoutUnset({ ...filter, zone });
@@ -20,13 +23,13 @@ export const resolved = (filter, job) => ({ ...filter, newer_than: job.newer_tha
 
 const instant = (time) => h('time', { title: time }, new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' }));
 
-// describe returns a sentence for each part of a filter.
-export function describe({ search, newer_than: from, older_than: until, ids, id_list: list, keys }) {
+// describe returns a sentence for each part of a filter. listedIDs is the server's description of its list.
+export function describe({ search, newer_than: from, older_than: until, ids, id_list: list, keys }, listedIDs) {
   return [
     search && ['Only messages that contain ', name(search)],
     (from || until) && ['Only messages known to have failed ', from && ['from ', instant(from)], from && until && ' ', until && [from ? 'until ' : 'before ', instant(until)]],
     ids && ['Only messages with the ID ', name(ids[0])],
-    list && ['Only messages with the listed IDs'],
+    list && ['Only messages with the listed IDs: ', name(listedIDs)],
     keys && ['Only the linked message'],
   ].filter(Boolean);
 }

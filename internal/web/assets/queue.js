@@ -4,16 +4,16 @@
 import { outcome, preview, progress, track, verbs } from './action.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
-import { asRequest, describe, field, idField, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
+import { asRequest, describe, field, idField, isEdited, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
 import { fieldOf, groupingFields, groupTable, label, timeOf } from './groups.js';
 import { message } from './message.js';
 import { ago, clock, count, due, empty, gaps, name, notes, notice, number, panel, sentence } from './parts.js';
 import { listing, pageOf } from './table.js';
 
 // What was scanned stays in memory, so that navigation never needs another scan. The groups, the list and every action
-// cover only the messages that match filter.
+// cover only the messages that match filter. submitted has the fields as they were when that filter was read from them.
 const states = new Map();
-const blank = () => ({ scan: null, filter: {}, summary: null, list: null, groups: new Set(), keys: new Set() });
+const blank = () => ({ scan: null, filter: {}, submitted: untyped(), summary: null, list: null, groups: new Set(), keys: new Set() });
 
 export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) {
   const waiting = role === 'waiting';
@@ -36,7 +36,7 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
       (waiting || s.scan?.undecided > 0 || s.target.include_undecided) && undecided(s, running),
       h('span.grow'), found && actions(t, q, s, writable, running)),
     tools(s, running),
-    isSet(s.filter) && h('p.muted', describe(s.filter).map((text) => [text, ' · ']),
+    isSet(s.filter) && h('p.muted', describeShown(s).map((text) => [text, ' · ']),
       h('button.link', { id: 'clear', disabled: Boolean(running), onclick: () => clearFilter(s) }, 'Clear the filter')),
     (link?.id || link?.key) && h('div.notice', h('div.actions',
       h('span.grow', 'This link leads to ', link.id ? ['message ', name(link.id)] : 'one message', '. Finding it scans the queue.'),
@@ -49,6 +49,8 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
     !scanned && h('section.panel', waiting ? unscannedRetries(q) : unscanned(q)),
   ];
 }
+
+const describeShown = (s) => describe(s.filter, s.listedIDs);
 
 function extentOf({ replicas, missing, messages: depth }) {
   if (replicas != null) return replicas > 0 && `· a scan asks ${replicas === 1 ? 'the replicas at 1 address' : `the replicas at ${number(replicas)} addresses`}`;
@@ -97,7 +99,7 @@ function undecided(s, running) {
 }
 
 function tools(s, running) {
-  const search = () => running || list(s, typedFilter(s));
+  const search = () => running || list(s, typedFilter(s), typedFilter(s));
   const unnamed = fieldOf(s) === 'header:';
   const group = () => running || unnamed || summarize(s);
   const onEnter = (run) => (event) => {
@@ -115,9 +117,14 @@ function tools(s, running) {
         s.summary ? 'Scan again' : 'Scan')));
 }
 
-function clearFilter(s) {
+function clearFields(s) {
   for (const input of document.querySelectorAll('#text, #id_list, .times input')) input.value = '';
-  Object.assign(s, blank(), { typed: untyped() });
+  s.typed = untyped();
+}
+
+function clearFilter(s) {
+  clearFields(s);
+  Object.assign(s, blank());
   redraw();
 }
 
@@ -133,17 +140,23 @@ async function scan(s, filter, request) {
 async function summarize(s) {
   const [filter, by] = [typedFilter(s), fieldOf(s)];
   const job = await scan(s, filter, { action: 'summary', by: by ? [by] : [] });
-  if (job) Object.assign(s, blank(), { scan: job, filter: resolved(filter, job), summary: { ...job, field: by, view: { start: 0 } } });
+  if (job) {
+    Object.assign(s, blank(), {
+      scan: job, filter: resolved(filter, job), submitted: filter, listedIDs: job.listed_ids,
+      summary: { ...job, field: by, view: { start: 0 } },
+    });
+  }
   redraw();
 }
 
 const listRequest = (group) => ({ action: 'messages', ...(group && { groups: [group.id] }) });
 
-async function list(s, given, group) {
+async function list(s, given, submitted, group) {
   const job = await scan(s, given, listRequest(group));
   if (!job) return;
   const filter = resolved(given, job);
   if (JSON.stringify(filter) !== JSON.stringify(s.filter)) Object.assign(s, blank(), { scan: job, filter });
+  Object.assign(s, { submitted, listedIDs: job.listed_ids });
   Object.assign(s, { list: { ...job, messages: job.messages ?? [], group, view: { start: 0 } }, keys: new Set() });
   redraw();
   if (group) document.querySelector('.messages [data-row]')?.focus();
@@ -151,7 +164,8 @@ async function list(s, given, group) {
 
 // openLink lists the messages with a link's ID, and opens the one with its key.
 async function openLink(s, { id, key }) {
-  await list(s, id ? { ids: [id] } : { keys: [key] });
+  clearFields(s);
+  await list(s, id ? { ids: [id] } : { keys: [key] }, untyped());
   if (s.scan.state !== 'done') return;
   s.list.opened = s.list.messages.find((m) => m.key === key);
   location.replace(location.hash.split('?')[0]);
@@ -167,7 +181,8 @@ async function loadMore(s) {
 // forget takes the messages of an action out of the scan, and keeps the rest. Groups that it cannot correct are marked.
 function forget(s, job, previewed) {
   const { summary, list: listed, groups: ids, keys } = s;
-  const complete = job.state === 'done' && job.count === job.total && !job.lost && !previewed.missed && !previewed.incomplete;
+  const complete = job.state === 'done' && job.count === job.total && !job.lost && !previewed.missed && !previewed.incomplete
+    && !previewed.more;
   if (complete && ids.size + keys.size === 0) {
     Object.assign(s, blank());
     return;
@@ -190,16 +205,17 @@ function actions(t, q, s, writable, running) {
   const button = (action) => h('button', {
     id: action,
     class: verbs[action].danger && 'danger',
-    disabled: Boolean(running) || (!writable && action !== 'export'),
+    disabled: Boolean(running) || isEdited(s) || (!writable && action !== 'export'),
     onclick: () => preview({
       request: { ...s.target, ...s.filter, action, groups: [...s.groups], ...(s.keys.size > 0 && { keys: [...s.keys] }) },
       topic: t, queue: q.name, labels: labels(), writable, own: s.own,
-      only: [...describe(s.filter), ...(s.target.include_undecided && (isSet(s.filter) || s.groups.size > 0) ? ['Also the undecided messages'] : [])],
+      only: [...describeShown(s), ...(s.target.include_undecided && (isSet(s.filter) || s.groups.size > 0) ? ['Also the undecided messages'] : [])],
       changed: (job, previewed) => forget(s, job, previewed),
     }),
   }, sentence(action), chosen ? '' : isSet(s.filter) ? ' matches' : ' all', s.waiting && ' now', '…');
   return [
     !writable && h('small.muted', s.waiting ? 'These actions need ' : 'Replay and purge need ', h('code', '--allow-writes')),
+    isEdited(s) && h('small.muted', { role: 'status' }, 'The filter has changed: search or scan again'),
     chosen && h('strong', chosen, ' selected'),
     (s.waiting ? ['retry', 'dead-letter'] : ['replay', 'export', 'purge']).map(button),
   ];
@@ -218,7 +234,7 @@ function checkbox(set, other, id, text, running, tabindex) {
 function groups(s, running) {
   const { groups: all, field: by, found, scanned, ended, handled, outdated } = s.summary;
   const select = (g) => checkbox(s.groups, s.keys, g.id, label(by, g), running);
-  const peek = (g) => running || list(s, s.filter, g);
+  const peek = (g) => running || list(s, s.filter, s.submitted, g);
   return panel('Groups', `Scanned ${number(scanned)} of ${count(found)} at ${clock(ended)}${handled ? `; ${number(handled)} handled since` : ''}`,
     outdated && notice('warn', 'These counts are from before the last action: scan again to update them'),
     all?.length > 0 ? groupTable(s, running, select, peek) : empty(all ? 'No groups are left from this scan' : 'No messages found'), notes(s.summary.notes));
