@@ -225,8 +225,11 @@ func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg
 	// The name selects a whole queue, and --topic narrows it. Return that topic's manifest, which selects only its
 	// messages.
 	if len(topics) > 1 {
-		return m, usagef("%s matches %d topics of queue %q: select one of them:%s",
-			a.selector, len(topics), name.Text, listSelectors(topics))
+		problem := fmt.Sprintf("%s matches %d topics of queue %q", a.selector, len(topics), name.Text)
+		if a.selector.group != "" {
+			return m, usagef("%s: select one of them:%s", problem, listSelectors(topics))
+		}
+		a.logf("%s, and only the first is used: add --consumer-group to select another", problem)
 	}
 	if q, err := ops.FailedQueue(topics[0], kind.role); err != nil || q.Name != name.Text {
 		return m, usagef("queue %q is not the %s of topic %q: remove %s", name.Text, kind.noun, topics[0].Topic, a.selector)
