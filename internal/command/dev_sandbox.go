@@ -25,13 +25,21 @@ func (s sandbox) derive(manifests []topology.Manifest, inputs []string) (paths [
 		}
 		return nil, nil
 	}
+
+	namesakes := map[string]int{}
+	for _, m := range manifests {
+		if m.ConsumerGroup == "" {
+			namesakes[m.Topic]++
+		}
+	}
+
 	for i, m := range manifests {
 		if manifests[i], err = brokers.All.Sandbox(m, s.Sandbox); err != nil {
 			return nil, usagef("%v", err)
 		}
 		name := m.Topic
-		if m.ConsumerGroup != "" {
-			name += "." + m.ConsumerGroup
+		if m.ConsumerGroup != "" || namesakes[m.Topic] > 1 && m.Group() != "" {
+			name += "." + m.Group()
 		}
 		path := filepath.Join(s.dir, url.QueryEscape(name)+".json")
 		switch {
