@@ -26,7 +26,7 @@ evenly. If a topic is refused or fails, the others are still replayed, and the e
 
 // oneQueueFlags cannot be combined with --all-topics.
 var oneQueueFlags = []string{
-	"topic", "consumer-group", "other-topics", "accept-loss", "to", "to-exchange", "routing-key", "patch", "patch-file",
+	"topic", "other-topics", "accept-loss", "to", "to-exchange", "routing-key", "patch", "patch-file",
 }
 
 // addAllTopics adds --all-topics to a command for one queue. With that flag, run takes the place of the command.
@@ -60,13 +60,18 @@ func addAllTopics(cmd *cobra.Command, help string, run func(args []string) error
 func (a *app) topicSet(ctx context.Context, kind failedQueueKind, args []string) (*ops.TopicSet, error) {
 	if len(args) > 0 {
 		manifests, err := a.manifests(ctx, args)
-		if err = cmp.Or(err, a.checkPlace(manifests...)); err != nil {
+		if err = cmp.Or(err, a.checkPlace(manifests...), a.checkGroupIsExact(kind.role, manifests...)); err != nil {
 			return nil, err
 		}
 		if a.scope.prefix != "" {
 			return nil, usagef("--name-prefix does not select among manifests: pass only the files that you mean")
 		}
 		return ops.NewTopicSet(a.brokers.Open, kind.role, manifests)
+	}
+
+	if a.selector.group != "" {
+		return nil, usagef("a broker does not always show which group a %s belongs to: "+
+			"pass the manifests, or remove --consumer-group", kind.noun)
 	}
 
 	place, err := a.place()
@@ -149,7 +154,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 		Logged: func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
 			if !f.o.DryRun && !a.json() {
 				bars.end()
-				a.logf("replaying topic %s", sanitize(m.Topic))
+				a.logf("replaying topic %s from queue %s", sanitize(m.Topic), sanitize(queue))
 			}
 			return log.Topic(topic, requestOf(cmd).WithQueue(m, queue).WithFilters(&f.filters))
 		},

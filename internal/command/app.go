@@ -52,9 +52,11 @@ type app struct {
 	// hasReadStdin says that standard input was consumed. It can be read only once.
 	hasReadStdin bool
 	selector     topicSelector
-	usesColour   bool
-	conn         connectionFlags
-	scope        discoveryScope
+	// allSources has the manifests that were last read from files, also those that selector leaves out.
+	allSources []source
+	usesColour bool
+	conn       connectionFlags
+	scope      discoveryScope
 	// flag returns the value of the named flag. The fields flag, brokers and rabbitMQ are nil until the command line is
 	// parsed.
 	flag     func(name string) string

@@ -212,7 +212,7 @@ func (a *app) checkPlace(manifests ...topology.Manifest) error {
 func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg string) (topology.Manifest, error) {
 	if a.isFile(arg) {
 		m, err := a.manifest(ctx, arg)
-		return m, cmp.Or(err, a.checkPlace(m))
+		return m, cmp.Or(err, a.checkPlace(m), a.checkGroupIsExact(kind.role, m))
 	}
 	name, topics, err := a.lookup(ctx, arg)
 	if err != nil {

@@ -77,6 +77,8 @@ func (a *app) sources(ctx context.Context, names ...string) ([]source, error) {
 	if len(matches) == 0 {
 		return nil, usagef("%s matches no manifest: %s:%s", a.selector, howToSelect(all), listSources(all))
 	}
+	a.allSources = all
+
 	var brokerNames []string
 	for _, s := range matches {
 		brokerNames = append(brokerNames, s.summary().Broker)

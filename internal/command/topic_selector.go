@@ -76,6 +76,36 @@ func (s topicSelector) matchesSource(candidate source) bool {
 	return err != nil || m.HasGroup(s.group)
 }
 
+// checkGroupIsExact refuses --consumer-group if it would select another group's messages too. A failed message records
+// its work queue, and the work queues of two groups can have one name.
+func (a *app) checkGroupIsExact(role topology.Role, selected ...topology.Manifest) error {
+	if a.selector.group == "" || role == ops.RoleWaiting {
+		return nil
+	}
+
+	for _, candidate := range a.allSources {
+		other, err := candidate.decode()
+		if err != nil || other.HasGroup(a.selector.group) {
+			continue
+		}
+
+		for _, m := range selected {
+			if m.WorkQueue.Name == other.WorkQueue.Name && shareQueue(role, m, other) {
+				return usagef("the groups %q and %q of topic %q share a %s, whose messages do not name their group: "+
+					"to select the messages of both, pass one manifest without --consumer-group",
+					m.Group(), other.Group(), m.Topic, ops.RoleName(role))
+			}
+		}
+	}
+	return nil
+}
+
+func shareQueue(role topology.Role, a, b topology.Manifest) bool {
+	queueA, errA := ops.FailedQueue(a, role)
+	queueB, errB := ops.FailedQueue(b, role)
+	return errA == nil && errB == nil && ops.PlaceOf(a) == ops.PlaceOf(b) && queueA.Name == queueB.Name
+}
+
 // howToSelect introduces the result of [listSources].
 func howToSelect(sources []source) string {
 	advice := "pass one of these names or addresses to --topic"

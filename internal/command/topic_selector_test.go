@@ -46,7 +46,8 @@ func TestChoosingAConsumerGroup(t *testing.T) {
 			b.run("manifest", "show", "./", "--topic", "mails", "--consumer-group", "audit").exits(2).
 				says(`--topic "mails" --consumer-group "audit" matches no manifest`)
 			b.run("manifest", "show", "./", "--consumer-group", "").exits(2).says("would select every group")
-			b.run("dlq", "replay", "./", "--all-topics", "--consumer-group", "audit").exits(2).says("is for one queue")
+			b.run("dlq", "replay", "--nats", "--all-topics", "--consumer-group", "audit").exits(2).
+				says("pass the manifests")
 		})
 	}
 }

@@ -60,7 +60,7 @@ func (s *TopicSet) add(m topology.Manifest, queue topology.ManifestQueue) {
 	}
 
 	isSameTopic := func(other topology.Manifest) bool {
-		return other.WorkQueue.Name == m.WorkQueue.Name && other.ConsumerGroup == m.ConsumerGroup
+		return other.WorkQueue.Name == m.WorkQueue.Name && other.Group() == m.Group()
 	}
 	for _, q := range s.queues {
 		if q.place == PlaceOf(m) && q.Name == queue.Name && q.ARN == queue.ARN {
@@ -82,6 +82,13 @@ func (s *TopicSet) Has(place Place, queue string) bool {
 func (q *setQueue) useManifests() {
 	q.origins = newOriginIndex(q.topics, q.Name)
 	q.reader = q.topics[0]
+
+	// The work queues of two groups can have one name, which then identifies neither.
+	for i, m := range q.topics {
+		if q.origins.byQueue[m.WorkQueue.Name] != &q.topics[i] {
+			delete(q.origins.byQueue, m.WorkQueue.Name)
+		}
+	}
 }
 
 // useDiscovery lets the queue's messages belong to any topic of its place, because a consumer that publishes its own

@@ -184,15 +184,18 @@ func (r *SetReport) addScan(q *setQueue, peek PeekResult, matches map[*topology.
 	byName := func(a, b *topology.Manifest) int { return cmp.Compare(a.WorkQueue.Name, b.WorkQueue.Name) }
 	for _, m := range slices.SortedFunc(maps.Keys(matches), byName) {
 		r.Topics = append(r.Topics, TopicCount{
-			Scope: q.place.Scope, Topic: m.Topic, Group: m.ConsumerGroup, Queue: q.Name, Matched: matches[m],
+			Scope: q.place.Scope, Topic: m.Topic, Group: m.Group(), Queue: q.Name, Matched: matches[m],
 			queue: q, manifest: m,
 		})
 	}
 
 	r.note(rest, peek.Notes...)
 	if rest.Matched > 0 {
-		r.note(rest, "a replay of all topics leaves "+MessageCount(rest.Matched)+" whose topic is unknown; "+
-			"inspect this queue by its name.")
+		advice := "inspect this queue by its name."
+		if q.reader.Discovery != nil {
+			advice = "pass the topics' manifests, or " + advice
+		}
+		r.note(rest, "a replay of all topics leaves "+MessageCount(rest.Matched)+" whose topic is unknown; "+advice)
 	}
 	if err != nil {
 		rest.Error = err.Error()
@@ -204,5 +207,5 @@ func (r *SetReport) addScan(q *setQueue, peek PeekResult, matches map[*topology.
 
 // keyOf identifies a message within a whole set, because other queues and topics may have an identical message.
 func (q *setQueue) keyOf(topic *topology.Manifest, msg *Message) string {
-	return fmt.Sprintf("%q %q %q %q %s", q.place, q.Name+q.ARN, topic.WorkQueue.Name, topic.ConsumerGroup, msg.Key())
+	return fmt.Sprintf("%q %q %q %q %s", q.place, q.Name+q.ARN, topic.WorkQueue.Name, topic.Group(), msg.Key())
 }

@@ -3,12 +3,14 @@ package commandsearch
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
 const manifestDirectory = "manifests"
@@ -118,5 +120,38 @@ func TestAllTopicsSelectNoMoreThanWasNamed(t *testing.T) {
 
 	r.store([]letter{{ID: "without an origin"}})
 	r.expectLine("dlq replay --all-topics manifests", 1, "1 message whose topic is unknown")
+	r.expectDepths(2, 3)
+}
+
+func TestGroupsWhoseDeadLettersLookAlike(t *testing.T) {
+	t.Parallel()
+	r := newRun(t, "redis", scenario{Command: "replay"})
+	r.store(r.letters("", 2, 3))
+
+	at := slices.IndexFunc(r.manifests(), func(m topology.Manifest) bool { return m.Topic == "orders" })
+	ours := r.manifests()[at]
+	selection := " manifests/ --yes --consumer-group " + ours.Group()
+
+	addGroup := func(topic string) {
+		other, err := redistopology.Spec{
+			Identity: redistopology.Identity{
+				Names: topology.Names{Topic: topic}, ExistingStream: ours.WorkQueue.Redis.Stream,
+			},
+			Group:           "audit",
+			Retry:           topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}},
+			DeadLetterQueue: ours.DeadLetter.Name,
+		}.Manifest()
+		testkit.Must(t, err)
+		testkit.Must(t, os.WriteFile(filepath.Join(r.dir, manifestDirectory, "audit.json"), other.Encode(), 0o600))
+	}
+
+	addGroup("orders")
+	r.expectLine("dlq purge --topic orders"+selection, 2, "do not name their group")
+	r.expectLine("dlq replay --all-topics"+selection, 2, "do not name their group")
+	r.expectLine("dlq replay --all-topics manifests", 1, "2 messages whose topic is unknown")
+	r.expectDepths(0, 3)
+
+	addGroup("audited")
+	r.expectLine("dlq replay --all-topics"+selection, 0)
 	r.expectDepths(2, 3)
 }
