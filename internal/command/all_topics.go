@@ -139,8 +139,9 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 
 	bars := setProgress{a: a}
 	selection, err := set.Select(ctx, f.o.Filter, f.o.Limit, bars.next)
-	defer selection.Close()
 	bars.end()
+	defer selection.Close() // it exists after an error too
+
 	if err == nil {
 		err = a.confirmSet(ctx, a.newSetView(selection.SetReport, &f.filters, nil), f)
 	}
