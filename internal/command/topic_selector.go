@@ -92,7 +92,7 @@ func (a *app) checkGroupIsExact(role topology.Role, selected ...topology.Manifes
 		for _, m := range selected {
 			if m.WorkQueue.Name == other.WorkQueue.Name && shareQueue(role, m, other) {
 				return usagef("the groups %q and %q of topic %q share a %s, whose messages do not name their group: "+
-					"to select the messages of both, pass one manifest without --consumer-group",
+					"to see the messages of both, run inspect on one manifest without --consumer-group",
 					m.Group(), other.Group(), m.Topic, ops.RoleName(role))
 			}
 		}
