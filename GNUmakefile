@@ -235,8 +235,8 @@ soak: withbroker ## deploy, pause and edit under traffic, and look for losses an
 	@REDELIVER_SOAK_TIME=$(or $(TIME),5m) REDELIVER_SOAK_RATE=$(or $(RATE),100) PACKAGES=./internal/suites/following \
 		bin/withbroker -version $(RABBITMQ) -- scripts/test.sh -count 1 -timeout 0 -v -run '^TestSoak$$/$(ON)' $(TESTFLAGS)
 
-# Figures mean something on a machine that does nothing else. docs/performance.md has the commands of the committed
-# results. Flags come last: make bench BENCHFLAGS='-only republish'
+# Figures mean something on a machine that does nothing else. Only bench-all writes the committed results.
+# Flags come last: make bench BENCHFLAGS='-only republish'
 BENCHFLAGS ?=
 LONG ?=
 
@@ -245,16 +245,16 @@ bench-all: ## everything in docs/performance.md, in about an hour; rewrites benc
 	scripts/bench-all.sh '$(or $(OUT),bench)' '$(ONLY)'
 
 .PHONY: bench
-bench: withbroker ## consumer and publisher beside bare amqp091-go loops and Watermill, in 5 minutes; LONG=1: an hour, and bench/results.json
+bench: withbroker ## consumer and publisher beside bare amqp091-go loops and Watermill, in 5 minutes; LONG=1: an hour
 	@go build -C bench -o ../bin/bench .
-	bin/withbroker -version $(RABBITMQ) -- bin/bench $(if $(LONG),-runs 15 -o bench/results.json) $(BENCHFLAGS)
+	bin/withbroker -version $(RABBITMQ) -- bin/bench $(if $(LONG),-runs 15) $(BENCHFLAGS)
 
 .PHONY: bench-provider
-bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; LONG=1: 1,000, 80 minutes, and bench/provider.json
+bench-provider: withbroker ## apply, plan and destroy 50 topics, in 5 minutes; LONG=1: 1,000 in 80 minutes
 	@go build -C bench -o ../bin/bench-provider ./provider
 	@go build -modfile=tools/newest.mod -o bin/terraform-provider-redeliver .
 	terraform=$(TERRAFORM); bin/withbroker -version $(RABBITMQ) -- bin/bench-provider -terraform "$$terraform" -provider bin/terraform-provider-redeliver \
-		$(if $(LONG),-topics 1000 -o bench/provider.json,-without-amqp) $(BENCHFLAGS)
+		$(if $(LONG),-topics 1000,-without-amqp) $(BENCHFLAGS)
 
 .PHONY: bench-dlq
 bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,000 to 100,000 messages (Linux)
@@ -269,9 +269,9 @@ bench-status: withbroker ## requests and peak memory of status --listen on 100 a
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-status $(BENCHFLAGS)
 
 .PHONY: bench-sqs
-bench-sqs: emulators ## requests per message and idle requests on Amazon SQS: a table, and bench/sqs.json
+bench-sqs: emulators ## requests per message and idle requests on Amazon SQS
 	@go build -C bench -o ../bin/bench-sqs ./sqs
-	bin/bench-sqs $(or $(BENCHFLAGS),-o bench/sqs.json)
+	bin/bench-sqs $(BENCHFLAGS)
 
 .PHONY: bench-nats
 bench-nats: ## the NATS consumer beside bare nats.go loops, and with 50,000 retries waiting, in 2 minutes
@@ -294,25 +294,25 @@ bench-kafka: ## the Kafka consumer beside bare franz-go loops, among failing rec
 	bin/bench-kafka $(BENCHFLAGS)
 
 .PHONY: bench-service
-bench-service: ## late retries, a rolling deploy and shared jobs on all brokers, in 3 minutes; writes bench/service.json
+bench-service: ## late retries, a rolling deploy and shared jobs on all brokers, in 3 minutes
 	@go build -C bench -o ../bin/bench-service ./service
-	bin/bench-service -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/service.json)
+	bin/bench-service -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
 .PHONY: bench-batch
-bench-batch: ## a batch handler beside bare batching loops on RabbitMQ and Kafka, in a minute; writes bench/batch.json
+bench-batch: ## a batch handler beside bare batching loops on RabbitMQ and Kafka, in a minute
 	@go build -C bench -o ../bin/bench-service ./service
-	bin/bench-service -batches -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/batch.json)
+	bin/bench-service -batches -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
 .PHONY: bench-memory
-bench-memory: ## peak memory under a backlog on all brokers, in 10 minutes (Linux); writes bench/memory.json
+bench-memory: ## peak memory under a backlog on all brokers, in 10 minutes (Linux)
 	@go build -C bench -o ../bin/bench-service ./service
 	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
-	bin/bench-service -memory -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/memory.json)
+	bin/bench-service -memory -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
 .PHONY: bench-network
-bench-network: ## rate, busy workers and memory behind a delaying proxy on all brokers (Linux); writes bench/network.json
+bench-network: ## rate, busy workers and memory behind a delaying proxy on all brokers (Linux)
 	@scripts/build-bench-network.sh fdf4b567
-	bin/bench-network/network -rabbitmq $(RABBITMQ) $(or $(BENCHFLAGS),-o bench/network.json)
+	bin/bench-network/network -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME each

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestResultsComeFromOneMachine(t *testing.T) {
+	t.Parallel()
+	dir := fstest.MapFS{
+		"a.json": {Data: []byte(`[{"name": "rate", "value": 2, "machine": "Xeon"}]`)},
+		"b.json": {Data: []byte(`[{"name": "rate", "value": 3, "machine": "Xeon"}]`)},
+	}
+
+	r, err := loadResults(dir)
+	if f, _ := r.figure("b", "rate"); err != nil || f.Value != 3 {
+		t.Errorf("got %v and %v, want the value 3", f, err)
+	}
+
+	dir["c.json"] = &fstest.MapFile{Data: []byte(`[{"machine": "EPYC"}]`)}
+	if _, err := loadResults(dir); err == nil || !strings.Contains(err.Error(), "c.json") {
+		t.Errorf("got %v, want an error about c.json", err)
+	}
+}
+
+func TestMissingFigureIsNotZero(t *testing.T) {
+	t.Parallel()
+	for _, page := range []string{"performance.md", "headlines.md", "network.svg"} {
+		if _, err := render(page, results{}); err == nil || !strings.Contains(err.Error(), "ONLY=network") {
+			t.Errorf("%s: got %v, want the command that measures it", page, err)
+		}
+	}
+}
+
+func TestFormatNumber(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[float64]string{0.26: "0.3", 17: "17", 999.6: "1,000", 1234567: "1,234,567"} {
+		if got := formatNumber(value); got != want {
+			t.Errorf("%v is %q, want %q", value, got, want)
+		}
+	}
+}
