@@ -142,6 +142,9 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	bars.end()
 	defer selection.Close() // it exists after an error too
 
+	if err == nil && !f.skipsPrompt && !f.o.DryRun {
+		err = selection.NoteSideEffects(ctx)
+	}
 	if err == nil {
 		err = a.confirmSet(ctx, a.newSetView(selection.SetReport, &f.filters, nil), f)
 	}

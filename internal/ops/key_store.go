@@ -66,6 +66,18 @@ func (s *keyStore) add(key string) error {
 	return nil
 }
 
+func (s *keyStore) has(key string) (bool, error) {
+	if s.first[digestOf(key)] > 0 {
+		return true, nil
+	}
+
+	isTaken, err := s.take(key)
+	if !isTaken {
+		return false, err
+	}
+	return true, s.add(key)
+}
+
 // take removes one copy of a key, and reports whether the store had it.
 func (s *keyStore) take(key string) (bool, error) {
 	digest := digestOf(key)

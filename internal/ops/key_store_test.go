@@ -21,6 +21,9 @@ func TestKeyStoreReturnsEachKeyAsOftenAsItWasAdded(t *testing.T) {
 	}
 
 	for i := range 3 * keys {
+		if isFound, err := store.has(strconv.Itoa(i % keys)); err != nil || isFound != (i < 2*keys) {
+			t.Fatalf("has %d: %t, %v", i, isFound, err)
+		}
 		if isTaken, err := store.take(strconv.Itoa(i % keys)); err != nil || isTaken != (i < 2*keys) {
 			t.Fatalf("take %d: %t, %v", i, isTaken, err)
 		}

@@ -23,6 +23,8 @@ type Message struct {
 	redeliver.DeadMessage
 	// Group is its message group, on a broker that has groups.
 	Group string
+	// Partition is where a Kafka record is stored. It is 0 on other brokers.
+	Partition int32
 	// PossibleQueues are the queues that it may have failed in, if it records only a route that reaches several.
 	PossibleQueues []string
 	// BodyField names the field of a Redis stream entry that is shown as the body, if that choice is a guess.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -16,14 +17,17 @@ type SetSelection struct {
 	SetReport
 	set  *TopicSet
 	keys *keyStore
+	// plans has the queues with a selected message, and lastRound is the latest of their last rounds.
+	plans     map[*setQueue]*turnPlan
+	lastRound int
 }
 
 // Select counts and remembers the matching messages of every queue. A limit above 0 is shared evenly among the topics.
 // The caller must close the selection, also after an error.
 func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress SetProgress) (*SetSelection, error) {
-	keys := newKeyStore()
+	selection := &SetSelection{set: s, keys: newKeyStore(), plans: map[*setQueue]*turnPlan{}}
 	ignore := func(*Message) error { return nil }
-	report, err := s.scan(ctx, setScan{filter: f, progress: progress, each: ignore, keys: keys})
+	report, err := s.scan(ctx, setScan{filter: f, progress: progress, each: ignore, remember: selection.remember})
 
 	assigned := report.Matched - report.Unassigned
 	wanted := min(assigned, cmp.Or(limit, assigned))
@@ -37,7 +41,53 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 			}
 		}
 	}
-	return &SetSelection{SetReport: report, set: s, keys: keys}, err
+
+	selection.SetReport = report
+	return selection, err
+}
+
+func (s *SetSelection) remember(q *setQueue, topic *topology.Manifest, msg *Message) error {
+	if s.plans[q] == nil {
+		s.plans[q] = newTurnPlan(q.ManifestQueue)
+	}
+	s.plans[q].add(topic, msg)
+	s.lastRound = max(s.lastRound, s.plans[q].lastRound)
+
+	return s.keys.add(q.keyOf(topic, msg))
+}
+
+// previewedMessages is how many messages of a topic [SetSelection.NoteSideEffects] tries. One would not do, because on
+// NATS each subject can have other receivers.
+const previewedMessages = 1000
+
+// NoteSideEffects adds the warnings of a short dry run to the notes, such as the other groups that would receive the
+// messages. Only streams have such groups, and reading a stream uses up no delivery.
+func (s *SetSelection) NoteSideEffects(ctx context.Context) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+
+	for _, c := range s.Topics {
+		if c.Selected == 0 || c.queue.Stream() == nil || ctx.Err() != nil {
+			continue
+		}
+		topic, role, err := s.set.openForReplay(ctx, c.queue, *c.manifest)
+		if err != nil {
+			continue // the replay reports it
+		}
+
+		wasCounted := func(msg *Message) bool {
+			isFound, err := s.keys.has(c.queue.keyOf(c.manifest, msg))
+			if err != nil {
+				stop(err)
+			}
+			return isFound
+		}
+		result, _ := topic.Move(ctx, role, MoveOptions{ // the replay reports a refusal
+			Replay: true, DryRun: true, OtherTopics: true, Filter: wasCounted, Limit: min(c.Selected, previewedMessages),
+		})
+		s.note(c, result.Warnings...)
+	}
+	return context.Cause(ctx)
 }
 
 // Close frees the selection's temporary file.
@@ -61,17 +111,13 @@ func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetRepor
 	report.Notes = slices.Clone(report.Notes)
 
 	nextStart := time.Now()
-	for i := range report.Topics {
-		c := &report.Topics[i]
-		if c.Selected == 0 {
-			continue
-		}
+	for c, size := range s.turns(report.Topics) {
 		if ctx.Err() != nil || sleep.For(ctx, time.Until(nextStart)) != nil {
-			break
+			return report, context.Cause(ctx)
 		}
 
 		start := time.Now()
-		result, err := s.replayTopic(ctx, *c, o)
+		result, err := s.replayTurn(ctx, *c, size, o)
 		report.addReplay(c, result, err)
 
 		// A topic sends its first messages at once, so many small topics would otherwise exceed the rate.
@@ -80,10 +126,39 @@ func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetRepor
 			nextStart = start.Add(time.Duration(seconds * float64(time.Second)))
 		}
 	}
+
+	for _, c := range report.Topics {
+		if rest := c.remaining(); rest > 0 && c.Error == "" {
+			advice := cmp.Or(c.missedAdvice, "scan again to see what remains")
+			report.note(c, fmt.Sprintf("%s had left the queue or could not be reached: %s.", MessageCount(rest), advice))
+		}
+	}
 	return report, context.Cause(ctx)
 }
 
-func (s *SetSelection) replayTopic(ctx context.Context, c TopicCount, o SetReplayOptions) (MoveResult, error) {
+// remaining counts the selected messages that have no result yet.
+func (c TopicCount) remaining() int { return c.Selected - c.Moved - c.Failed - c.Unconfirmed }
+
+// turns yields a topic and the number of its messages to replay next. A topic whose replay fails gets no further turn.
+func (s *SetSelection) turns(topics []TopicCount) iter.Seq2[*TopicCount, int] {
+	return func(yield func(*TopicCount, int) bool) {
+		for round := range s.lastRound + 1 {
+			for i := range topics {
+				c := &topics[i]
+				if c.Selected == 0 || c.Error != "" {
+					continue
+				}
+
+				size := min(s.plans[c.queue].size(c.manifest, round), c.remaining())
+				if size > 0 && !yield(c, size) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *SetSelection) replayTurn(ctx context.Context, c TopicCount, size int, o SetReplayOptions) (MoveResult, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 
@@ -100,10 +175,10 @@ func (s *SetSelection) replayTopic(ctx context.Context, c TopicCount, o SetRepla
 		return isTaken
 	}
 
-	progress := o.Progress(c.Queue, c.Selected)
+	progress := o.Progress(c.Queue, size)
 	result, err := o.Logged(topic, *c.manifest, c.Queue).Move(ctx, role, MoveOptions{
 		Replay: true, KeepCount: o.KeepCount, DryRun: o.DryRun, Rate: o.Rate,
-		Filter: wasCounted, Limit: c.Selected, Progress: progress,
+		Filter: wasCounted, Limit: size, Progress: progress,
 		OtherTopics: c.manifest.Discovery != nil, // as in the replay of a whole queue
 	})
 	progress(result.Report)
@@ -111,13 +186,14 @@ func (s *SetSelection) replayTopic(ctx context.Context, c TopicCount, o SetRepla
 }
 
 func (r *SetReport) addReplay(c *TopicCount, result MoveResult, err error) {
-	c.Moved = result.Moved
-	c.Failed = result.Failed
-	c.Unconfirmed = result.Doubtful
+	c.Moved += result.Moved
+	c.Failed += result.Failed
+	c.Unconfirmed += result.Doubtful
+	c.missedAdvice = result.MissedAdvice
 
-	r.Moved += c.Moved
-	r.Failed += c.Failed
-	r.Unconfirmed += c.Unconfirmed
+	r.Moved += result.Moved
+	r.Failed += result.Failed
+	r.Unconfirmed += result.Doubtful
 	r.Lost += result.Lost
 
 	// The other topics of a shared queue get their own turn.
@@ -129,8 +205,5 @@ func (r *SetReport) addReplay(c *TopicCount, result MoveResult, err error) {
 
 	if err != nil {
 		c.Error = err.Error()
-	} else if rest := c.Selected - c.Moved - c.Failed - c.Unconfirmed; rest > 0 {
-		advice := cmp.Or(result.MissedAdvice, "scan again to see what remains")
-		r.note(*c, fmt.Sprintf("%s had left the queue or could not be reached: %s.", MessageCount(rest), advice))
 	}
 }

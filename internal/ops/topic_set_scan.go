@@ -32,6 +32,8 @@ type TopicCount struct {
 
 	queue    *setQueue
 	manifest *topology.Manifest
+	// missedAdvice is the latest [MoveResult].MissedAdvice.
+	missedAdvice string
 }
 
 // Title names the topic, or else the queue.
@@ -77,8 +79,18 @@ func (r SetReport) TopicsError() error {
 
 func (r *SetReport) note(about TopicCount, notes ...string) {
 	for _, note := range notes {
-		r.Notes = append(r.Notes, about.Title()+": "+note)
+		r.Notes = appendNew(r.Notes, about.Title()+": "+note)
 	}
+}
+
+// appendNew appends the notes that the list lacks.
+func appendNew(list []string, notes ...string) []string {
+	for _, note := range notes {
+		if !slices.Contains(list, note) {
+			list = append(list, note)
+		}
+	}
+	return list
 }
 
 // SetProgress is called before the work on each queue, and returns the receiver of its progress. limit is the number of
@@ -110,8 +122,8 @@ type setScan struct {
 	progress SetProgress
 	// each is as in [PeekOptions].
 	each func(*Message) error
-	// keys, if set, remembers the messages that have a topic.
-	keys *keyStore
+	// remember, if set, receives the messages that have a topic.
+	remember func(*setQueue, *topology.Manifest, *Message) error
 }
 
 // scan reads each queue once.
@@ -152,8 +164,8 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how setScan, repo
 			return false
 		}
 
-		if how.keys != nil && topic != nil {
-			if err := how.keys.add(q.keyOf(topic, msg)); err != nil {
+		if how.remember != nil && topic != nil {
+			if err := how.remember(q, topic, msg); err != nil {
 				stop(err)
 				return false
 			}

@@ -62,6 +62,10 @@ func summarizeSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p
 
 func previewSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p ops.SetProgress) (result, error) {
 	selection, err := t.set.Select(ctx, f, req.Limit, p)
+	if err == nil {
+		err = selection.NoteSideEffects(ctx)
+	}
+
 	r := t.setResult(selection.SetReport, selection.Selected)
 	if err != nil || selection.Selected == 0 {
 		selection.Close()

@@ -32,7 +32,7 @@ export function preview(options) {
 }
 
 // limitOf is 0 for no limit, and NaN for anything but a positive whole number.
-const limitOf = ({ limit }) => (limit.trim() === '' ? 0 : /^\s*\d{1,9}\s*$/.test(limit) && Number(limit) || NaN);
+export const limitOf = ({ limit }) => (limit.trim() === '' ? 0 : /^\s*\d{1,9}\s*$/.test(limit) && Number(limit) || NaN);
 
 // A preview also depends on the target, the patch and the limit, so a change to any of them needs another preview.
 const previewable = (d) => ({ to: d.to.trim(), patch: d.patch.trim(), limit: limitOf(d) });

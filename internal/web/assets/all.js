@@ -1,6 +1,6 @@
 // The failed messages of all topics: their causes, and a replay of some causes or a range of times.
 
-import { outcome, progress, rateOf, track } from './action.js';
+import { limitOf, outcome, progress, rateOf, track } from './action.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, resolved, timeFields, typedFilter } from './filter.js';
@@ -23,9 +23,6 @@ const blank = (role) => ({
 // A result remembers the fields that it was made from, and offers no action while they differ.
 const scanFields = (s) => JSON.stringify(typedFilter(s));
 const previewFields = (s) => JSON.stringify([typedFilter(s), [...s.checked].sort(), s.pace.typed.limit]);
-
-// limitOf is 0 for no limit, and NaN for anything but a positive whole number.
-const limitOf = ({ limit }) => (limit === '' ? 0 : /^\s*\d{1,9}\s*$/.test(limit) && Number(limit) || NaN);
 
 const run = (s, path, body) => runJob(path, body, (job) => {
   s.job = job;
@@ -112,8 +109,8 @@ function summary(s, writable, running) {
     hasMatches && !writable && h('p.muted', 'To replay, restart redeliver ui with --allow-writes.'),
     hasMatches && writable && !isEdited && replayFields(s, running, previewed),
     topicTable(s, shown, previewed ? ['selected'] : []),
-    previewed && !running && question(s),
     notes(shown.notes),
+    previewed && !running && question(s),
   ];
 }
 

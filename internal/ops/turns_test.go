@@ -1,0 +1,37 @@
+package ops
+
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+func TestRoundsOfAReplay(t *testing.T) {
+	t.Parallel()
+	const messages = 6000
+	kafka := topology.ManifestQueue{Kafka: &topology.KafkaQueue{}}
+
+	for name, c := range map[string]struct {
+		queue                      topology.ManifestQueue
+		topics, partitions, rounds int
+	}{
+		"interleaved":      {queue: kafka, topics: 3, partitions: 1, rounds: 5},
+		"one topic":        {queue: kafka, topics: 1, partitions: 1, rounds: 1},
+		"small partitions": {queue: kafka, topics: 3, partitions: 6, rounds: 1},
+		"another broker":   {topics: 3, partitions: 1, rounds: 1},
+	} {
+		topics := make([]topology.Manifest, c.topics)
+		plan := newTurnPlan(c.queue)
+		for i := range messages {
+			plan.add(&topics[i%c.topics], &Message{Partition: int32(i * c.partitions / messages)})
+		}
+
+		planned := 0
+		for round := range c.rounds {
+			planned += plan.size(&topics[0], round)
+		}
+		if plan.lastRound+1 != c.rounds || planned != messages/c.topics {
+			t.Errorf("%s: %d rounds, with %d messages of the first topic", name, plan.lastRound+1, planned)
+		}
+	}
+}
