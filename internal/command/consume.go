@@ -6,12 +6,14 @@ import (
 	"io"
 	stdlog "log"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/sidecarbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -131,18 +133,18 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	if err != nil {
 		return err
 	}
-	if len(manifests) > len(files) && !strings.Contains(cfg.URL, sidecar.TopicPlaceholder) {
+	docs := make([]topology.Manifest, len(manifests))
+	for i, m := range manifests {
+		docs[i] = m.Contract()
+	}
+	if topics := countTopics(docs); topics > len(files) && !strings.Contains(cfg.URL, sidecar.TopicPlaceholder) {
 		return usagef("a file or directory has several manifests, so one route would get the messages of %d topics: "+
-			"select one with --topic or --consumer-group, or put {topic} into --url", len(manifests))
+			"select one with --topic or --consumer-group, or put {topic} into --url", topics)
 	}
 	log := a.logger()
 	cfg.Consumer.Logger = log
 	if follow && a.selector.isEmpty() {
 		go warnOfNewFiles(ctx, files, log)
-	}
-	docs := make([]topology.Manifest, len(manifests))
-	for i, m := range manifests {
-		docs[i] = m.Contract()
 	}
 	s, err := sidecar.New(cfg, docs...)
 	if err != nil {
@@ -162,6 +164,19 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	// Silence the standard logger. net/http uses it to log unsolicited responses, which can quote a message.
 	stdlog.SetOutput(io.Discard)
 	return s.Run(ctx, openers...)
+}
+
+// countTopics counts the groups of one topic as one.
+func countTopics(manifests []topology.Manifest) (n int) {
+	for i, m := range manifests {
+		isOtherGroup := func(other topology.Manifest) bool {
+			return other.Topic == m.Topic && ops.PlaceOf(other) == ops.PlaceOf(m) && other.Group() != m.Group()
+		}
+		if !slices.ContainsFunc(manifests[:i], isOtherGroup) {
+			n++
+		}
+	}
+	return n
 }
 
 // headerFlags are the values of --header, --header-file and --header-env.

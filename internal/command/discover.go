@@ -96,6 +96,15 @@ func (a *app) isManifests(arg string) bool {
 	})
 }
 
+// directoryError returns a usage error if an argument was taken for a name, but is a directory of manifests.
+func (a *app) directoryError(arg string) error {
+	if !a.isManifests(arg) {
+		return nil
+	}
+	return usagef("%q is a directory: write %s to use its manifests; to select a queue or topic by its name, pass %s",
+		arg, sanitize(ops.ShellQuote(arg+"/")), selectorList("--vhost"))
+}
+
 // confirmName checks that an argument that is not a file is meant as a queue or topic name. Otherwise, a script whose
 // manifest file is missing could change a topic that has the file's name. The argument counts as a name only if a flag
 // selects a place, if it is a URL or ARN, or if the user confirms it.
@@ -106,13 +115,16 @@ func (a *app) confirmName(ctx context.Context, arg string) error {
 	if isTerminal(a.std.In) {
 		name, _, err := a.lookup(ctx, arg)
 		if err != nil {
-			return err
+			return cmp.Or(a.directoryError(arg), err)
 		}
 		question := fmt.Sprintf("%q is not a file. Use the queue or topic of that name in %s?",
 			arg, sanitize(a.scope.places[name.Place].Location))
 		if ok, err := a.confirm(ctx, question, ""); ok || err != nil {
 			return err
 		}
+	}
+	if err := a.directoryError(arg); err != nil {
+		return err
 	}
 	_, err := a.readFile(ctx, arg)
 	return fmt.Errorf("%w; to change the messages of a queue or topic by its name, pass %s",
@@ -216,7 +228,7 @@ func (a *app) failedQueueManifest(ctx context.Context, kind failedQueueKind, arg
 	}
 	name, topics, err := a.lookup(ctx, arg)
 	if err != nil {
-		return topology.Manifest{}, cmp.Or(a.unlinkedTopicError(name), err)
+		return topology.Manifest{}, cmp.Or(a.unlinkedTopicError(name), a.directoryError(arg), err)
 	}
 	m, err := a.scope.places[name.Place].FailureQueueManifest(name.Text, topics, kind.role)
 	if err != nil || a.selector.isEmpty() || !m.Discovery.WholeQueue || len(topics[0].WorkQueues()) == 0 {

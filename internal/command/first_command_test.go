@@ -94,7 +94,8 @@ func TestDirectoryOfManifests(t *testing.T) {
 	b.write("orders/package.json", []byte(`{"name": "orders"}`))
 	b.run("status", "orders").exits(2).says("is not a file")
 	b.run("status", "manifests", "--vhost=shop").exits(2).says("is not a file")
-	b.run("dlq", "purge", "manifests", "--topic=orders", "--yes").exits(2).says("by its name, pass")
+	b.run("dlq", "purge", "manifests", "--topic=orders", "--yes").exits(2).says("by its name, pass", "manifests/")
+	b.run("dlq", "inspect", "manifests", "--topic=orders").exits(2).says("write manifests/")
 }
 
 // awaitLog starts a command, and returns a function that waits for a line of its log.

@@ -128,6 +128,7 @@ func (a *app) topicsOf(ctx context.Context, args []string) (topicSource, error) 
 	return func(ctx context.Context) (ops.Discovered, error) {
 		discovery, err := discover(ctx)
 		if err == nil {
+			discovery.Notes = a.selector.notes(discovery)
 			a.scope.latest = discovery
 			discovery.Manifests, err = a.filterByTopic(discovery.Manifests)
 		}

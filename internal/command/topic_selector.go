@@ -62,6 +62,23 @@ func (s topicSelector) matches(m topology.Manifest) bool {
 	return (s.topic == "" || m.Topic == s.topic) && (s.group == "" || m.HasGroup(s.group))
 }
 
+// notes returns the notes of a discovery. It adds one if --consumer-group may hide the group's own dead letters: no
+// dead-letter queue was found for the group, and another was found for no topic.
+func (s topicSelector) notes(discovery ops.Discovered) []string {
+	lacksQueue := func(m topology.Manifest) bool { return s.matches(m) && m.DeadLetter == nil }
+	isUnlinked := func(m topology.Manifest) bool { return len(m.WorkQueues()) == 0 && m.DeadLetter != nil }
+
+	if s.group == "" ||
+		!slices.ContainsFunc(discovery.Manifests, lacksQueue) ||
+		!slices.ContainsFunc(discovery.Manifests, isUnlinked) {
+		return discovery.Notes
+	}
+
+	note := fmt.Sprintf("the broker does not show which dead-letter queue belongs to group %q: "+
+		"pass its manifest, or remove --consumer-group to see every queue", s.group)
+	return append(slices.Clone(discovery.Notes), note)
+}
+
 // matchesSource reports whether a manifest in a file is selected. An invalid manifest matches every group, so that its
 // error is reported.
 func (s topicSelector) matchesSource(candidate source) bool {

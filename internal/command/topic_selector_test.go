@@ -48,6 +48,9 @@ func TestChoosingAConsumerGroup(t *testing.T) {
 			b.run("manifest", "show", "./", "--consumer-group", "").exits(2).says("would select every group")
 			b.run("dlq", "replay", "--nats", "--all-topics", "--consumer-group", "audit").exits(2).
 				says("pass the manifests")
+
+			// The groups may share a route, so the command gets as far as the next check.
+			b.run("consume", "./", "--url=http://127.0.0.1:1", "--workers=0").exits(2).says("--workers")
 		})
 	}
 }

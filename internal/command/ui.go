@@ -146,7 +146,8 @@ func (a *app) uiTopics(ctx context.Context, args []string) (func(context.Context
 		}
 		manifests, err := a.filterByTopic(discovery.Manifests)
 		return web.Topics{
-			Shown: manifests, Notes: discovery.Notes, Places: map[ops.Place]ops.Discovered{place: discovery},
+			Shown: manifests, Notes: a.selector.notes(discovery),
+			Places: map[ops.Place]ops.Discovered{place: discovery},
 		}, err
 	}
 	_, err = discover(ctx)

@@ -114,6 +114,10 @@ type Sidecar struct {
 }
 
 func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, error) {
+	if group := m.Group(); group != "" {
+		cfg.Consumer.Logger = cfg.Consumer.WithDefaults().Logger.With("consumer_group", group)
+	}
+
 	s := &Sidecar{
 		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
 		app:         app,
