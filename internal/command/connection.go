@@ -123,6 +123,9 @@ func (a *app) config(ctx context.Context, command string) (cfg rmqadmin.Config, 
 			amqpURL = text
 		}
 	}
+	if command == "consume" && cfg.Token == nil {
+		a.warnOfUnusedLogin(appURL.User.Username(), cfg.Username)
+	}
 	switch {
 	case cfg.Token != nil:
 	case cfg.Username == "":
@@ -143,6 +146,17 @@ func (a *app) config(ctx context.Context, command string) (cfg rmqadmin.Config, 
 		}
 	}
 	return cfg, amqpURL, err
+}
+
+// warnOfUnusedLogin warns if the provider's variable overrides the user in AMQP_URL. In the shell that ran Terraform, a
+// sidecar would otherwise log in as the administrator unnoticed.
+func (a *app) warnOfUnusedLogin(userInURL, user string) {
+	if userInURL == "" || user == "" || user == userInURL || a.flag("username") != "" {
+		return
+	}
+
+	a.logger().Warn(config.EnvName("username")+" overrides the login in "+envAMQPURL+": unset it to use that login",
+		"user", user)
 }
 
 // missingSettings names all of RabbitMQ's settings that a command needs and lacks, so that one error has them all.

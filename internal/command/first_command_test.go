@@ -134,3 +134,20 @@ func TestServicesNoticeANewManifest(t *testing.T) {
 		return strings.Contains(metrics, `"mails"`), metrics
 	})
 }
+
+func TestSidecarWarnsOfAnUnusedLogin(t *testing.T) {
+	b := offline(t)
+	b.mount("..2026_01_01", "orders")
+	b.env = append(b.env, "AMQP_URL=amqp://service:secret@127.0.0.1:1", "REDELIVER_RABBITMQ_PASSWORD=secret")
+	consume := []string{"consume", "manifests/", "--url=http://127.0.0.1:1", "--listen=no-port"} // ends the command
+	const warning = "overrides the login"
+
+	b.run(consume...).exits(2).lacks(warning)
+	b.run(append(consume, "--username=admin")...).exits(2).lacks(warning)
+
+	b.env = append(b.env, "REDELIVER_RABBITMQ_USERNAME=service")
+	b.run(consume...).exits(2).lacks(warning)
+
+	b.env = append(b.env, "REDELIVER_RABBITMQ_USERNAME=admin")
+	b.run(consume...).exits(2).says(warning, "admin").lacks("secret")
+}
