@@ -157,19 +157,32 @@ func (r *reads) OnFetchRecordBuffered(*kgo.Record) {
 
 func (r *reads) OnFetchRecordUnbuffered(*kgo.Record, bool) { r.buffered.Add(-1) }
 
+// decodingTime delays each batch, as a busy processor would.
+type decodingTime time.Duration
+
+func (d decodingTime) OnFetchBatchRead(kgo.BrokerMetadata, string, int32, kgo.FetchBatchMetrics) {
+	time.Sleep(time.Duration(d))
+}
+
 func TestRecordsThatSuddenlyCompressAreFetchedInParts(t *testing.T) {
 	t.Parallel()
 	const busy, random, batches = 4, 400, 80
-	o := newTopic(t, partitions(busy))
-	o.produceRandom(random, recordBytes, busy)
-	for i := range int32(batches) {
-		o.produceBatch(i % busy)
-	}
 
-	var r reads
-	o.drain(random+batches*batchRecords, 0, kgo.WithHooks(&r))
-	if peak := r.peak.Load() * recordBytes; peak > 40<<20 {
-		t.Errorf("the client has buffered %d MiB", peak>>20)
+	for name, delay := range map[string]time.Duration{"at once": 0, "during several polls": 40 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, partitions(busy))
+			o.produceRandom(random, recordBytes, busy)
+			for i := range int32(batches) {
+				o.produceBatch(i % busy)
+			}
+
+			var r reads
+			o.drain(random+batches*batchRecords, 0, kgo.WithHooks(&r, decodingTime(delay)))
+			if peak := r.peak.Load() * recordBytes; peak > 40<<20 {
+				t.Errorf("the client has buffered %d MiB", peak>>20)
+			}
+		})
 	}
 }
 

@@ -87,7 +87,7 @@ func (m *member) poll() (pollAgain bool) {
 	m.sizer.beforePoll(demand)
 	m.pauseOnly(fullPartitions)
 	fetches := m.client.PollFetches(ctx)
-	m.sizer.afterPoll()
+	m.sizer.afterPoll(fetches)
 
 	now, hasRecords := time.Now(), false
 	for _, f := range fetches {

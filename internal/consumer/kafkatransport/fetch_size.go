@@ -1,6 +1,7 @@
 package kafkatransport
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -121,9 +122,15 @@ func (f *fetchSizer) beforePoll(demand fetchDemand) {
 	f.updateClient()
 }
 
-func (f *fetchSizer) afterPoll() {
+func (f *fetchSizer) afterPoll(fetches kgo.Fetches) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// A poll that timed out has taken nothing, and the client may be in the middle of decoding a fetch.
+	if errors.Is(fetches.Err0(), context.DeadlineExceeded) {
+		f.polledMemory = 0
+		return
+	}
 
 	f.polledMemory = f.unpolledMemory
 	f.unpolledMemory = 0
