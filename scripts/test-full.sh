@@ -46,9 +46,13 @@ part() {
 		run explore-drift RABBITMQ=3.10 BROKER=rabbitmq
 		;;
 	race) # the packages whose goroutines share memory
+		# This test runs alone. Its requests wait behind 320 MB of messages, which the detector slows down.
+		large=TestTopicsWithLargeBacklogs
 		tests RACE=1 PACKAGES="./redeliver/... ./internal/consumer/... ./internal/publisher ./internal/follow \
 			./internal/broker/... ./internal/ops/... ./internal/exporter ./internal/sidecar/... ./internal/web \
-			./internal/testkit/conformance ./internal/testkit/consumersearch ./internal/suites/nested/telemetry"
+			./internal/testkit/conformance ./internal/testkit/consumersearch ./internal/suites/nested/telemetry" \
+			TESTFLAGS="-skip $large"
+		tests RACE=1 PACKAGES=./redeliver/nats TESTFLAGS="-run $large"
 		tests RACE=1 PACKAGES=./internal/provider/... TESTFLAGS="-run 'Lifecycle|EndToEnd|ShareTheirReads|SQSQueues'"
 		;;
 	rabbitmq-3.10)
