@@ -23,7 +23,8 @@ type Message struct {
 	redeliver.DeadMessage
 	// Group is its message group, on a broker that has groups.
 	Group string
-	// Partition is where a Kafka record is stored. It is 0 on other brokers.
+	// HasCursor says that the queue must list the message in the cursor of its Partition if a replay skips it.
+	HasCursor bool
 	Partition int32
 	// PossibleQueues are the queues that it may have failed in, if it records only a route that reaches several.
 	PossibleQueues []string

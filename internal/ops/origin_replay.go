@@ -21,7 +21,7 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 	r := &originReplay{
 		o: o, queue: queue, open: t.open, origins: newOriginIndex(t.m.Discovery.Topics, queue.Name), total: NotMoved(),
 		keysByTopic: map[*topology.Manifest]KeyCounts{}, movedByTopic: map[*topology.Manifest]int{},
-		plan: newTurnPlan(queue),
+		plan: newTurnPlan(),
 	}
 	r.total.Observer = o.Observer
 	if t.m.Discovery.InUse {

@@ -48,7 +48,7 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 
 func (s *SetSelection) remember(q *setQueue, topic *topology.Manifest, msg *Message) error {
 	if s.plans[q] == nil {
-		s.plans[q] = newTurnPlan(q.ManifestQueue)
+		s.plans[q] = newTurnPlan()
 	}
 	s.plans[q].add(topic, msg)
 	s.lastRound = max(s.lastRound, s.plans[q].lastRound)

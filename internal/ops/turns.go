@@ -11,7 +11,6 @@ const maxSwitches = 1400
 // A topic's replay skips the messages of the other topics. Kafka must remember each skipped range in the queue's
 // cursor, which is small, so no topic may get far ahead. Other brokers need only one round.
 type turnPlan struct {
-	hasCursor bool
 	// turns has the number of a topic's messages in each round, up to its last one.
 	turns     map[*topology.Manifest][]int
 	lastRound int
@@ -22,16 +21,14 @@ type turnPlan struct {
 	switches  int
 }
 
-func newTurnPlan(source topology.ManifestQueue) *turnPlan {
-	return &turnPlan{hasCursor: source.Kafka != nil, turns: map[*topology.Manifest][]int{}}
-}
+func newTurnPlan() *turnPlan { return &turnPlan{turns: map[*topology.Manifest][]int{}} }
 
 // add counts the next selected message of a scan.
 func (p *turnPlan) add(topic *topology.Manifest, msg *Message) {
 	switch {
 	case msg.Partition != p.partition:
 		p.switches = 0
-	case topic != p.topic && p.hasCursor:
+	case topic != p.topic && msg.HasCursor:
 		p.switches++
 	}
 	p.topic = topic

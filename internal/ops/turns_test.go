@@ -9,21 +9,20 @@ import (
 func TestRoundsOfAReplay(t *testing.T) {
 	t.Parallel()
 	const messages = 6000
-	kafka := topology.ManifestQueue{Kafka: &topology.KafkaQueue{}}
 
 	for name, c := range map[string]struct {
-		queue                      topology.ManifestQueue
+		hasCursor                  bool
 		topics, partitions, rounds int
 	}{
-		"interleaved":      {queue: kafka, topics: 3, partitions: 1, rounds: 5},
-		"one topic":        {queue: kafka, topics: 1, partitions: 1, rounds: 1},
-		"small partitions": {queue: kafka, topics: 3, partitions: 6, rounds: 1},
+		"interleaved":      {hasCursor: true, topics: 3, partitions: 1, rounds: 5},
+		"one topic":        {hasCursor: true, topics: 1, partitions: 1, rounds: 1},
+		"small partitions": {hasCursor: true, topics: 3, partitions: 6, rounds: 1},
 		"another broker":   {topics: 3, partitions: 1, rounds: 1},
 	} {
 		topics := make([]topology.Manifest, c.topics)
-		plan := newTurnPlan(c.queue)
+		plan := newTurnPlan()
 		for i := range messages {
-			plan.add(&topics[i%c.topics], &Message{Partition: int32(i * c.partitions / messages)})
+			plan.add(&topics[i%c.topics], &Message{HasCursor: c.hasCursor, Partition: int32(i * c.partitions / messages)})
 		}
 
 		planned := 0

@@ -52,6 +52,7 @@ func messageOf(m topology.Manifest, r *kgo.Record) ops.Message {
 		}
 	}
 	out.Group, out.OriginalRoutingKey = msg.RoutingKey, msg.RoutingKey // filters see the key as the routing key
+	out.HasCursor = true
 	out.Partition = r.Partition
 	out.Record = func() jsonl.Record { return exportRecord(r) }
 	return out
