@@ -40,6 +40,45 @@ func TestReplayByNameAvoidsARetiredReplayTopic(t *testing.T) {
 	}
 }
 
+func TestReplayByNameWhileAllGroupsAreStopped(t *testing.T) {
+	f := setup(t)
+	f.create("@-billing-replay", "@-billing-dlq")
+	f.commit("@-consumer", "@", 0)
+	f.commit("@-billing-consumer", "@", 0)
+	f.allow(kadm.OpRead, kadm.OpWrite, kadm.OpDescribeConfigs)
+
+	f.produce(f.record("@-dlq", "a", topology.HeaderFailedIn, "@"))
+	f.produce(f.record("@-billing-dlq", "b", topology.HeaderFailedIn, "@-billing"))
+	f.run("dlq replay @-dlq --kafka", 0, "1 replayed", "has no running consumer")
+	f.run("dlq replay @-billing-dlq --kafka", 0, "1 replayed", "has no running consumer")
+
+	for topic, want := range map[string]int64{"@": 0, "@-replay": 1, "@-billing-replay": 1} {
+		if got := f.end(topic); got != want {
+			t.Errorf("%s has %d records, want %d", topic, got, want)
+		}
+	}
+}
+
+func TestReplayFromARetiredDeadLetterQueue(t *testing.T) {
+	f := setup(t)
+	f.produce(f.record("@-dlq", "a", topology.HeaderFailedIn, "@"))
+
+	f.spec.ConsumerGroup = "billing"
+	f.spec.GroupID = f.text("@-billing")
+	f.spec.DeadLetterQueue = f.text("@-billing-dlq")
+	f.spec.ParkedQueue = ""
+	f.rewrite()
+	f.create("@-billing-replay", "@-billing-dlq")
+	f.configure("@-billing-dlq", "retention.ms", "-1") // as the provider creates it
+	f.allow(kadm.OpRead, kadm.OpWrite, kadm.OpDescribeConfigs)
+
+	f.run("dlq move @-dlq --kafka --to @-billing-dlq", 0, "1 moved")
+	f.run("dlq replay orders.json --other-topics", 0, "1 replayed")
+	if n := f.end("@-billing-replay"); n != 1 {
+		t.Errorf("the current replay topic has %d records", n)
+	}
+}
+
 func TestStatusLeavesOutAFormerGroup(t *testing.T) {
 	f := setup(t)
 	f.allow(kadm.OpRead, kadm.OpDescribeConfigs)

@@ -176,8 +176,8 @@ func (c *targetChecker) checkOwnGroup(ctx context.Context) error {
 }
 
 // checkRetired adds a risk if a replay topic that has no consumers may be obsolete: the manifest was inferred from the
-// cluster, and the work topic has another replay topic too. A change of consumer_group leaves the old replay topic
-// behind, and Kafka does not record which is current.
+// cluster, and another group of the work topic may have taken over its dead-letter queue. A change of consumer_group
+// leaves the old replay topic behind, and Kafka does not record which is current.
 func (c *targetChecker) checkRetired(ctx context.Context) error {
 	if !c.Discovered {
 		return nil
@@ -186,9 +186,16 @@ func (c *targetChecker) checkRetired(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("listing the Kafka topics: %w", err)
 	}
+
+	// A group with a dead-letter queue of its own is a second reader, not a successor.
+	hasOwnQueue := func(replayTopic string) bool {
+		names := topology.Names{Topic: strings.TrimSuffix(replayTopic, kafkatopology.ReplaySuffix)}
+		return topics.Has(names.DeadLetterQueue())
+	}
 	otherReplayTopics := slices.DeleteFunc(topics.Names(), func(name string) bool {
-		return name == c.Topic || !kafkatopology.IsReplayTopicOf(name, c.Work.Topic, topics.Has)
+		return name == c.Topic || !kafkatopology.IsReplayTopicOf(name, c.Work.Topic, topics.Has) || hasOwnQueue(name)
 	})
+
 	if len(otherReplayTopics) > 0 {
 		c.risk("replay topic %q may be retired, because group %q has no running consumer and Kafka topic %q also has %s: "+
 			"start the consumers, or pass the current manifest",
