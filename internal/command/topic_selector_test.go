@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,13 @@ func TestChoosingAConsumerGroup(t *testing.T) {
 			b.run("manifest", "show", "./", "--consumer-group", "").exits(2).says("would select every group")
 			b.run("dlq", "replay", "--nats", "--all-topics", "--consumer-group", "audit").exits(2).
 				says("pass the manifests")
+
+			diagram := b.run("graph", "./").exits(0).out
+			if strings.Count(diagram, "publishers") != 1 || strings.Count(diagram, "work queue") != 2 {
+				t.Errorf("the diagram does not show one source of two groups:\n%s", diagram)
+			}
+			boxes, _ := boxesOf(t, b.run("graph", "--format", "svg", "./").exits(0).out)
+			checkBoxes(t, boxes)
 
 			// The groups may share a route, so the command gets as far as the next check.
 			b.run("consume", "./", "--url=http://127.0.0.1:1", "--workers=0").exits(2).says("--workers")

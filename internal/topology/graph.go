@@ -17,23 +17,34 @@ type Graph struct {
 
 	// failureQueues has the index in nodes of each dead-letter and parked queue.
 	failureQueues map[failureQueueKey]int
+	// publishers has the id of the node of each stream's publishers.
+	publishers map[streamKey]string
 	// topic is the index of the topic being drawn, and place identifies its broker and its vhost, region or domain.
 	topic int
 	place string
+	// hasManyTopics says that the clients need labels that tell them apart.
+	hasManyTopics bool
 }
 
 type failureQueueKey struct{ place, class, name string }
 
+type streamKey struct{ place, name string }
+
 // Draw draws the topics in one diagram. An exchange, dead-letter queue or parked queue that several topics share
-// appears once.
+// appears once. So do the publishers of a stream that several groups read.
 func (b Brokers) Draw(manifests ...Manifest) *Graph {
-	g := &Graph{exchanges: map[string]string{}, failureQueues: map[failureQueueKey]int{}}
+	g := &Graph{
+		exchanges:     map[string]string{},
+		failureQueues: map[failureQueueKey]int{},
+		publishers:    map[streamKey]string{},
+		hasManyTopics: len(manifests) > 1,
+	}
 	for i, m := range manifests {
 		g.topic = i
 		g.place = b.Location(m) + " " + m.WorkQueue.domain()
 
 		var topicLabel []string
-		if len(manifests) > 1 {
+		if g.hasManyTopics {
 			topicLabel = []string{"of " + m.Topic}
 		}
 
@@ -110,6 +121,21 @@ func (g *Graph) Exchange(name string) string {
 		g.exchanges[key] = id
 	}
 	return id
+}
+
+// Publishers returns the id of the node of a stream's publishers, and adds the node on first use.
+func (g *Graph) Publishers(stream string) string {
+	key := streamKey{g.place, stream}
+	if id, isDrawn := g.publishers[key]; isDrawn {
+		return id
+	}
+
+	var details []string
+	if g.hasManyTopics {
+		details = []string{"of " + stream}
+	}
+	g.publishers[key] = g.Node("publishers", "", ShapeRound, "client", details...)
+	return g.publishers[key]
 }
 
 // Edge adds a message route from one node to another, unless the same edge exists.

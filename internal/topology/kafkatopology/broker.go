@@ -66,7 +66,7 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 func draw(g *topology.Graph, m topology.Manifest, details []string) {
 	q := m.WorkQueue.Kafka
 	work := g.Node(q.Topic, "work queue", topology.ShapeQueue, "work", "group "+q.Group)
-	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, "")
+	g.Edge(g.Publishers(q.Topic), work, "")
 	if len(m.HoldQueues) > 0 {
 		// Keep DrawInPlace from drawing a retry edge to the work queue. Consumers read retries directly from the hold
 		// queues.

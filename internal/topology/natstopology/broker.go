@@ -98,7 +98,7 @@ func subjectsText(q *topology.JetStreamQueue) string {
 func draw(g *topology.Graph, m topology.Manifest, details []string) {
 	q := m.WorkQueue.JetStream
 	work := g.Node(m.WorkQueue.Name, "work queue", topology.ShapeQueue, "work", "stream "+q.Stream, "consumer "+q.Consumer)
-	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, strings.Join(q.Subjects, ", "))
+	g.Edge(g.Publishers(q.Stream), work, strings.Join(q.Subjects, ", "))
 	g.DrawInPlace(m, work, details)
 }
 

@@ -61,7 +61,7 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 func draw(g *topology.Graph, m topology.Manifest, details []string) {
 	q := m.WorkQueue.Redis
 	work := g.Node(m.WorkQueue.Name, "work queue", topology.ShapeQueue, "work", "stream "+q.Stream, "group "+q.Group)
-	g.Edge(g.Node("publishers", "", topology.ShapeRound, "client", details...), work, "")
+	g.Edge(g.Publishers(q.Stream), work, "")
 	g.DrawInPlace(m, work, details)
 }
 
