@@ -13,6 +13,9 @@ import (
 // natsWindowBytes is below the 64 MiB of unsent data at which a NATS server disconnects a client.
 const natsWindowBytes = 40_000_000
 
+// kafkaPeerWarmUp outlasts the start of Watermill on Kafka, which can read a single partition for its first seconds.
+const kafkaPeerWarmUp = 20 * time.Second
+
 // scene is the conditions under which the contenders are compared.
 type scene struct {
 	roundTrip, work time.Duration
@@ -70,6 +73,9 @@ func (o *options) job(brokerName string, s scene, c contender) child.Job {
 
 	if brokerName == "nats" && (c.name == peer || c.name == unbounded) {
 		job.Window = min(job.Window, natsWindowBytes/job.BodySize)
+	}
+	if brokerName == "kafka" && c.name == peer {
+		job.WarmUp = max(job.WarmUp, kafkaPeerWarmUp)
 	}
 	return job
 }
