@@ -79,7 +79,8 @@ func TestOutcomes(t *testing.T) {
 				t.Errorf("the headers do not name the group %q: %v", group, h)
 			}
 		}
-		if group := f.manifest.Contract().Group(); strings.Contains(f.log(), "consumer_group="+group) != (group != "") {
+		group := f.manifest.Contract().Group()
+		if strings.Contains(f.log(), `"consumer_group":"`+group+`"`) != (group != "") {
 			t.Errorf("the log does not name exactly the group %q:\n%s", group, f.log())
 		}
 		if log := f.log(); f.left() != 0 || !strings.Contains(log, "HTTP 500 Internal Server Error: no stock") {
