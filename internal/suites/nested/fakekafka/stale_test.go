@@ -22,8 +22,20 @@ import (
 // created, and before the topic "old" got a second partition and another retention.
 type laggingCluster struct {
 	cfg kafkaapi.Config
-	// staleReads counts the answers of broker 0 about topics, and handshakes the ApiVersions requests to all brokers.
-	staleReads, handshakes atomic.Int32
+	// staleReads counts the answers of broker 0 about topics.
+	staleReads atomic.Int32
+}
+
+// handshakeCounter is a hook that counts ApiVersions requests. The cluster cannot count them, because it may still
+// receive one from the client that set it up.
+type handshakeCounter struct{ atomic.Int32 }
+
+var _ kgo.HookBrokerWrite = (*handshakeCounter)(nil)
+
+func (c *handshakeCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.ApiVersions.Int16() {
+		c.Add(1)
+	}
 }
 
 // newLaggingCluster makes broker 0 report an epoch of 100 and the others one of 100 + lag, under a feature's name.
@@ -63,7 +75,6 @@ func newLaggingCluster(t *testing.T, feature string, lag int64) *laggingCluster 
 		var response kmsg.Response
 		switch r := request.(type) {
 		case *kmsg.ApiVersionsRequest:
-			c.handshakes.Add(1)
 			answer := *versions
 			answer.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: feature}}
 			if answer.FinalizedFeaturesEpoch = 100; !isStale {
@@ -140,6 +151,9 @@ func TestReadsUseEveryBrokerUnlessOneIsKnownToBeBehind(t *testing.T) {
 	t.Parallel()
 	for feature, lag := range map[string]int64{"metadata.version": 0, "a feature without KRaft": 1} {
 		c := newLaggingCluster(t, feature, lag)
+		handshakes := &handshakeCounter{}
+		c.cfg.Options = append(c.cfg.Options, kgo.WithHooks(handshakes))
+
 		client := c.dial(t)
 		testkit.WaitFor(t, func() (bool, string) {
 			_, err := kafkaadmin.ReadSettings(t.Context(), client, "old")
@@ -147,7 +161,7 @@ func TestReadsUseEveryBrokerUnlessOneIsKnownToBeBehind(t *testing.T) {
 			return c.staleReads.Load() > 0, "broker 0 is not asked"
 		})
 		// Each broker has at most one connection as a seed, as a witness, and by its id.
-		if n := c.handshakes.Load(); n > 9 {
+		if n := handshakes.Load(); n == 0 || n > 9 {
 			t.Errorf("%s: %d handshakes", feature, n)
 		}
 	}
