@@ -38,6 +38,8 @@ type fakeBroker struct {
 	silent bool
 	// countsNothing makes it a classic queue.
 	countsNothing bool
+	// requeueTakes is how long a requeued message is away.
+	requeueTakes time.Duration
 }
 
 type fakeMessage struct {
@@ -144,12 +146,27 @@ func (s *fakeSession) Settle(d *Delivery, verb Verb, _ time.Duration) error {
 		if !s.b.countsNothing {
 			m.count++
 		}
-		s.b.ready = append(s.b.ready, m)
+		s.b.requeue(m)
 	case VerbHandBack:
 		s.b.ready = append(s.b.ready, m)
 	}
 	s.b.changed.Broadcast()
 	return nil
+}
+
+// requeue makes a message ready again. b.mu is held.
+func (b *fakeBroker) requeue(m *fakeMessage) {
+	if b.requeueTakes == 0 {
+		b.ready = append(b.ready, m)
+		return
+	}
+
+	time.AfterFunc(b.requeueTakes, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.ready = append(b.ready, m)
+		b.changed.Broadcast()
+	})
 }
 
 func (s *fakeSession) Resize(w Window) {

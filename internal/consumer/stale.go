@@ -97,11 +97,15 @@ func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 	if failedToCount {
 		t.setRetries(min(t.retries()+1, p.MaxRetries))
 	}
-	if waited := c.clock.Now().Sub(last.at); waited < last.delay/2 {
-		remaining = last.delay - waited
-	}
-	if failedToCount && !p.failsToCount || remaining > 0 && !p.failsToDelay {
-		if next := p.takingOver(failedToCount, remaining > 0); c.scheduler.replacePolicy(p, next) {
+
+	// The consumer waits for whatever is left of the delay. Only a large shortfall proves that the queue does not delay,
+	// because the broker's clock may differ from ours.
+	waited := c.clock.Now().Sub(last.at)
+	remaining = max(0, last.delay-waited)
+	failedToDelay := waited < last.delay/2
+
+	if failedToCount && !p.failsToCount || failedToDelay && !p.failsToDelay {
+		if next := p.takingOver(failedToCount, failedToDelay); c.scheduler.replacePolicy(p, next) {
 			c.log.Error("the manifest is out of date: the queue " + next.staleFinding() +
 				"; deploy the consumer with the current manifest")
 		}
