@@ -1,5 +1,5 @@
-// Package hedge overlaps attempts to connect, so that a node that accepts connections and stays silent costs little
-// time. Behind a load balancer, the next attempt reaches another node.
+// Package hedge overlaps attempts to connect or to read, so that a node that stays silent costs little time. Behind a
+// load balancer, or after an election, the next attempt reaches another node.
 package hedge
 
 import (
@@ -15,7 +15,7 @@ const (
 	pause = 250 * time.Millisecond
 )
 
-// Attempts describes the attempts to get one connection.
+// Attempts describes the attempts to get one connection or answer.
 type Attempts[T any] struct {
 	Limit int
 	// Try makes attempt n, which counts from 0. Its context ends with [Attempts.First].

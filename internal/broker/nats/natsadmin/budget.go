@@ -54,7 +54,7 @@ func (b *Budget) readAccount(ctx context.Context, conn *natsapi.Conn) (*account,
 	if b.used != nil {
 		return b.account, nil
 	}
-	a, err := natsapi.Call[account](ctx, conn, "INFO", nil)
+	a, err := natsapi.Read[account](ctx, conn, "INFO", nil)
 	if err == nil {
 		b.account = &a
 		if a.Tiers != nil || a.Limits.Memory > 0 || a.Limits.Storage > 0 {

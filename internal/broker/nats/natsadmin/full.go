@@ -33,7 +33,7 @@ func (r *Refusals) Of(ctx context.Context, conn *natsapi.Conn, s natsapi.Stream)
 		return fmt.Sprintf("stream %q is full; consume its messages, or raise its limit", s.Name()), nil
 	}
 	if !r.cannotReadAccount.Load() {
-		a, err := natsapi.Call[account](ctx, conn, "INFO", nil)
+		a, err := natsapi.Read[account](ctx, conn, "INFO", nil)
 		r.cannotReadAccount.Store(natsapi.IsDenied(err))
 		if connerr.IsTransient(err) {
 			return "", err

@@ -136,7 +136,7 @@ func endsBefore(ctx context.Context, c *natsapi.Conn, stream, subject string, po
 // streamsWithSubject names the streams with a subject that overlaps the given subject.
 func streamsWithSubject(ctx context.Context, c *natsapi.Conn, subject string) ([]string, error) {
 	filter, _ := json.Marshal(subject) // a string always encodes
-	names, err := natsapi.Call[struct {
+	names, err := natsapi.Read[struct {
 		Streams []string `json:"streams"`
 	}](ctx, c, "STREAM.NAMES", fmt.Appendf(nil, `{"subject":%s}`, filter))
 	return names.Streams, err

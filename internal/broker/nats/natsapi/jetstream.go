@@ -132,7 +132,7 @@ func IsUnavailable(err error) bool {
 
 // Stream reads a stream. If it is missing, the error matches [jetstream.ErrStreamNotFound].
 func (c *Conn) Stream(ctx context.Context, name string) (Stream, error) {
-	s, err := Call[Stream](ctx, c, "STREAM.INFO."+name, nil)
+	s, err := Read[Stream](ctx, c, "STREAM.INFO."+name, nil)
 	if err != nil {
 		err = fmt.Errorf("stream %q: %w", name, err)
 	}
@@ -142,7 +142,7 @@ func (c *Conn) Stream(ctx context.Context, name string) (Stream, error) {
 // Consumer reads a consumer. If it is missing, the error matches [jetstream.ErrConsumerNotFound] or
 // [jetstream.ErrStreamNotFound].
 func (c *Conn) Consumer(ctx context.Context, stream, name string) (Consumer, error) {
-	consumer, err := Call[Consumer](ctx, c, "CONSUMER.INFO."+stream+"."+name, nil)
+	consumer, err := Read[Consumer](ctx, c, "CONSUMER.INFO."+stream+"."+name, nil)
 	if err != nil {
 		err = fmt.Errorf("consumer %q of stream %q: %w", name, stream, err)
 	}
@@ -167,7 +167,7 @@ func (c *Conn) HasAckingStream(ctx context.Context, subject string) (bool, error
 		return false, err
 	}
 
-	p, err := Call[page](ctx, c, "STREAM.LIST", filter)
+	p, err := Read[page](ctx, c, "STREAM.LIST", filter)
 	return len(p.Missing) > 0 || len(p.Streams) > 0 && string(p.Streams[0].Config["no_ack"]) != "true", err
 }
 
@@ -186,17 +186,25 @@ type page struct {
 func list[T Stream | Consumer](ctx context.Context, c *Conn, operation string, items func(page) []T) ([]T, error) {
 	var all []T
 	for {
-		p, err := Call[page](ctx, c, operation, fmt.Appendf(nil, `{"offset":%d}`, len(all)))
+		p, err := readPage(ctx, c, operation, len(all))
 		if err != nil {
 			return nil, err
-		}
-		if len(p.Missing) > 0 {
-			return nil, leaderlessError(fmt.Sprintf("the NATS cluster did not report on %s: try again when each has a leader",
-				topology.QuotedList(p.Missing)))
 		}
 		all = append(all, items(p)...)
 		if len(all) >= p.Total || len(items(p)) == 0 {
 			return all, nil
 		}
 	}
+}
+
+// readPage reads a page of a list. It fails if the leader of a stream or consumer has not reported.
+func readPage(ctx context.Context, c *Conn, operation string, offset int) (page, error) {
+	return repeatOnCluster(ctx, c, func(ctx context.Context) (page, error) {
+		p, err := Call[page](ctx, c, operation, fmt.Appendf(nil, `{"offset":%d}`, offset))
+		if err == nil && len(p.Missing) > 0 {
+			err = leaderlessError(fmt.Sprintf("the NATS cluster did not report on %s: try again when each has a leader",
+				topology.QuotedList(p.Missing)))
+		}
+		return p, err
+	})
 }
