@@ -69,7 +69,7 @@ func (g *guardedGroup) Handle(_ context.Context, msg *redeliver.Message) redeliv
 
 func (f *fixture) startGuarded(name string, m topology.Manifest) *guardedGroup {
 	f.T.Helper()
-	manifest, err := redeliver.ParseManifest([]byte(m.Encode()))
+	manifest, err := redeliver.ParseManifest(m.Encode())
 	f.Must(err)
 	guard, err := dedupe.New(dedupe.Config{Store: &dedupe.MemoryStore{}, Group: name})
 	f.Must(err)
