@@ -103,11 +103,15 @@ func (f *fixture) rotate(r rotation) {
 	name := f.manifest.Contract().Topic
 	exporter.AwaitBacklog(name, 0, 0)
 
-	// A message whose publishing has failed may arrive twice.
+	// A message whose publishing has failed or was interrupted may arrive twice.
 	var published atomic.Int64
+	var publishing atomic.Pointer[string]
 	var resent sync.Map
 	traffic := func() {
 		id := fmt.Sprint(published.Load())
+		publishing.Store(&id)
+		defer publishing.Store(nil)
+
 		if err := f.publisher.Publish(t.Context(), redeliver.Outgoing{ID: id, Body: []byte(id)}); err != nil {
 			resent.Store(id, err)
 			return
@@ -134,6 +138,11 @@ func (f *fixture) rotate(r rotation) {
 	replace := func() {
 		r.revoke()
 		time.Sleep(2 * time.Second) // the files lag behind the broker
+
+		// A call that still runs is resending its message, which the broker may have stored before it ended the login.
+		if id := publishing.Load(); id != nil {
+			resent.LoadOrStore(*id, "the rotation has interrupted it")
+		}
 		r.renew()
 	}
 	switch {
