@@ -24,7 +24,7 @@ func (c *Conn) Subjects(ctx context.Context, stream string, patterns []string) (
 	for _, pattern := range patterns {
 		filter, _ := json.Marshal(pattern) // a string always encodes
 		for offset, hasMore := 0, true; hasMore; {
-			p, err := Read[page](ctx, c, "STREAM.INFO."+stream,
+			p, err := Call[page](ctx, c, "STREAM.INFO."+stream,
 				fmt.Appendf(nil, `{"subjects_filter":%s,"offset":%d}`, filter, offset))
 			if err != nil {
 				return nil, fmt.Errorf("counting the subjects of stream %q: %w", stream, err)

@@ -10,8 +10,8 @@ import (
 // maxReads is how many times a read is sent. The last one starts before the first has reached [RequestTimeout].
 const maxReads = 5
 
-// Read is [Call] for a request that changes nothing. A cluster never answers a request that it has passed to a crashed
-// leader, so Read repeats the request until the next leader answers.
+// Read is [Call] for a cheap request that changes nothing. A cluster never answers a request that it has passed to a
+// crashed leader, so Read repeats the request until the next leader answers.
 func Read[T any](ctx context.Context, c *Conn, operation string, body []byte) (T, error) {
 	return repeatOnCluster(ctx, c, func(ctx context.Context) (T, error) {
 		return Call[T](ctx, c, operation, body)
