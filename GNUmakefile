@@ -53,6 +53,9 @@ TERRAFORM = $$(scripts/terraform.sh)
 unexport TF_CLI_CONFIG_FILE
 export CHECKPOINT_DISABLE := 1
 
+# These call go test themselves. scripts/test.sh and scripts/test-quick.sh name the tier of the other targets.
+test-image explore-consumer explore-commands: export REDELIVER_TEST_TIER := brokers
+
 FIRST := demo install build test test-brokers test-unit test-full fmt lint generate broker help-all
 describe = awk -F ':.*\#\# ' '/^$(1):.*\#\# / { printf "%-17s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 

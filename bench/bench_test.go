@@ -10,6 +10,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
+
 // TestSmoke measures everything once, with so few messages that the figures mean
 // nothing, so that the benchmark still works when somebody wants it.
 func TestSmoke(t *testing.T) {

@@ -22,7 +22,7 @@ const childVariable = "REDELIVER_TEST_SIGNAL_CHILD"
 func TestSignalChild(t *testing.T) {
 	role := os.Getenv(childVariable)
 	if role == "" {
-		t.Skip("only as a child of the tests of ShutdownSignals")
+		t.Skip("a child process of the tests of ShutdownSignals, which make test runs")
 	}
 	ctx, stop := redeliver.ShutdownSignals(context.Background())
 	defer fmt.Println("deferred") // which a second signal does not run

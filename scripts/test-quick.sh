@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # test-quick.sh [FLAG]...
 #
-# Runs go test with these flags: the quick tests, and on the broker that withbroker has started, the main job and the
-# tests of message loss. Like the demo, it needs only Go, RabbitMQ and Terraform. It uses the programs' versions of all
-# modules, so that it compiles nothing that the demo or make install has compiled.
+# Runs go test with these flags: the tier "quick" of internal/testkit/testtier, on the broker that withbroker has
+# started. Like the demo, it needs only Go, RabbitMQ and Terraform. It uses the programs' versions of all modules, so
+# that it compiles nothing that the demo or make install has compiled.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,17 +12,21 @@ export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$((RANDOM << 15 | RANDOM))}
 echo "REDELIVER_TEST_SEED=$REDELIVER_TEST_SEED"
 GOWORK=$(scripts/workspace.sh)
 export GOWORK
+export REDELIVER_TEST_TIER=quick TF_ACC_TERRAFORM_PATH=$terraform
 
-# Nearly all tests of these packages need a server. Compiling them for the few others is not worth the time.
-# internal/suites/nested/loss tests the main paths of the providers, the migration and the command in their place.
-on_servers='/(bench|examples/(consumer|demo-sqs)|internal/command|internal/ops/(nats|redis|opsb)'
-on_servers+='|internal/provider/[a-z]*provider$|internal/suites/((apply|command|drift)search|fields|following|interop)'
-on_servers+='|internal/suites/(hosted|language|mainjob|manual|nested|planreview|tutorial)'
-on_servers+='|internal/testkit/(kafkatest|testnet)'
-on_servers+='|internal/broker/(nats/natstransfer|redis/redis(admin|transfer)|rabbitmq/(migration|rmqverify))'
-on_servers+='|redeliver/(dedupe/redisstore|kafka|nats|rabbitmq|redis)$)'
-packages=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' work | grep -vE "$on_servers")
-with_broker=(./internal/suites/nested/loss ./internal/suites/mainjob)
+# Each line has a package and one of its test files.
+# shellcheck disable=SC2016 # a Go template
+each_file='{{$.ImportPath}} {{$.Dir}}/{{println .}}'
+files=$(go list -f "{{range .TestGoFiles}}$each_file{{end}}{{range .XTestGoFiles}}$each_file{{end}}" work)
+# calling MARK: prints the packages whose TestMain calls this function of testtier.
+calling() {
+	local package file
+	while read -r package file; do
+		! grep -q "^[[:space:]]*testtier\.$1()" "$file" || echo "$package"
+	done <<<"$files"
+}
+main_path=$(calling MainPath)
+others=$(cut -d ' ' -f 1 <<<"$files" | uniq | grep -vxF -e "$main_path" -e "$(calling OnServers)")
 
 echo "compiling the tests; that takes some minutes the first time ..."
 go build -ldflags=-s -o bin/test/ . ./cmd/redeliver ./internal/testkit/gotest
@@ -34,17 +38,16 @@ gotest() { bin/test/gotest "$results" -vet=off -ldflags=-s "$@"; }
 
 code=0
 # The tests on the broker mostly wait. They are compiled first, because two runs would both compile what they share.
-go list -export -test -deps "${with_broker[@]}" >/dev/null
-TF_ACC_TERRAFORM_PATH=$terraform gotest "$@" "${with_broker[@]}" &
-# shellcheck disable=SC2086 # a list of packages
-gotest -short "$@" $packages || code=1
+# shellcheck disable=SC2086 # lists of packages
+{
+	go list -export -test -deps $main_path >/dev/null
+	gotest "$@" $main_path &
+	gotest "$@" $others || code=1
+}
 wait $! || code=1
 
 # The tests that never started count as left out.
-# shellcheck disable=SC2016 # a Go template
-each_file='{{$.ImportPath}} {{$.Dir}}/{{println .}}'
-go list -f "{{range .TestGoFiles}}$each_file{{end}}{{range .XTestGoFiles}}$each_file{{end}}" work |
-	bin/test/gotest "$results" -rest
+bin/test/gotest "$results" -rest <<<"$files"
 
 echo "$(bin/test/gotest "$results"); make test-brokers runs the rest"
 exit "$code"

@@ -6,6 +6,7 @@
 #
 #   PACKAGES             selects directories, such as "./redeliver/... ./bench"
 #   EXCEPT               leaves directories out
+#   PASSED               leaves out the tests that have passed in this file of results, such as bin/test-quick.txt
 #   OLDEST               uses the versions in go.mod, instead of those in tools/newest.mod
 #   USING                selects the tests that use a helper, such as "testtier.Size": see internal/testkit/selecttests
 #   RACE                 turns the race detector on
@@ -32,8 +33,9 @@ for pattern in ${EXCEPT-}; do
 done
 GOWORK=off
 [ -n "${OLDEST-}" ] || GOWORK=$(scripts/workspace.sh)
-export GOWORK
+export GOWORK REDELIVER_TEST_TIER=brokers
 [ -z "${USING-}" ] || jobs=$(xargs go run ./internal/testkit/selecttests "$USING" <<<"$jobs")
+[ -z "${PASSED-}" ] || [ -n "${USING-}" ] || jobs=$(go run ./internal/testkit/gotest "$PASSED" -todo <<<"$jobs")
 packages=$(cut -d ' ' -f 1 <<<"$jobs")
 
 # list FLAG...: runs go list on the packages, each in its own module.

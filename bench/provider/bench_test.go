@@ -13,6 +13,7 @@ import (
 
 // TestMain serves the idle provider where terraform started this program.
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	if isPlugin() {
 		if err := serveIdle(); err != nil {
 			panic(err)
@@ -28,9 +29,7 @@ func TestSmoke(t *testing.T) {
 	t.Parallel()
 	testtier.Full(t)
 	rmqtest.Shared(t)
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test-brokers")
-	}
+	testtier.Require(t, testtier.Terraform)
 	dir := t.TempDir()
 	o := options{
 		provider: filepath.Join(dir, "terraform-provider-redeliver"), terraform: os.Getenv("TF_ACC_TERRAFORM_PATH"),

@@ -9,6 +9,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
+
 // TestSmoke plays every scene so fast that the figures mean nothing.
 func TestSmoke(t *testing.T) {
 	t.Parallel()

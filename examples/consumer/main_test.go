@@ -12,8 +12,14 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/exampletest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
+
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
 
 // TestBuilds: the program builds, and what it links is a broker client and
 // nothing of Terraform or of a management API.

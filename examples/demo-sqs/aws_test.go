@@ -12,6 +12,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
+
 func TestTheAWSCheckLeavesNoQueueOnAnEmulator(t *testing.T) {
 	testtier.Full(t) // it builds the provider twice, and make demo-sqs has the same steps
 	service := sqstest.Faux(t)

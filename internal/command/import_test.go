@@ -3,7 +3,6 @@ package command_test
 import (
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -33,9 +32,6 @@ func (b *bundle) planAt(block, config string) string {
 // terraform runs the command line on a configuration, with this provider block.
 func (b *bundle) terraform(block, config string, args ...string) string {
 	b.t.Helper()
-	if os.Getenv("TF_ACC") == "" {
-		b.t.Skip("no TF_ACC: run make test-brokers")
-	}
 	c := tftest.NewCLI(b.t, "")
 	c.Dir = b.dir // the state lasts from one call to the next
 	c.Env = slices.DeleteFunc(slices.Clone(b.env), func(v string) bool { return strings.HasPrefix(v, "TF_") })

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"html"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -260,10 +259,7 @@ func TestOtherBrokers(t *testing.T) {
 // TestPictureInABrowser looks at the picture as a browser draws it: it is not empty, and holds what it should.
 func TestPictureInABrowser(t *testing.T) {
 	testtier.Slow(t)
-	chromium, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("chromium is not installed: apt-get install chromium")
-	}
+	chromium := testtier.Program(t, "chromium", "chromium")
 	b := offline(t)
 	b.manifest(b.spec())
 	b.write("orders.svg", []byte(b.run("graph", "--format", "svg", "orders.json").exits(0).out))

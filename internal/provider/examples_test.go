@@ -187,9 +187,6 @@ func rabbitMQExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
 	broker := rmqtest.Shared(t)
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test-brokers")
-	}
 	if needs := needsBroker.FindStringSubmatch(text); needs != nil {
 		broker = rmqtest.AtLeast(t, needs[1])
 	}
@@ -274,9 +271,7 @@ func kafkaExampleLine(t *testing.T, text string) *tftest.CLI {
 func sqsExampleLine(t *testing.T, text string) *tftest.CLI {
 	t.Helper()
 	t.Parallel()
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test-brokers")
-	}
+	testtier.Require(t, testtier.Server)
 	if err := sqstest.Install(t.Context()); err != nil {
 		t.Fatal(err)
 	}

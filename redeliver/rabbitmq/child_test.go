@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -36,6 +37,7 @@ type childConfig struct {
 }
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	text := os.Getenv(envChild)
 	if text == "" {
 		testkit.SetDefaultParallelism(8) // most of their time they wait for delays

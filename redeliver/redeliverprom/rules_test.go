@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverprom"
 )
@@ -27,9 +28,7 @@ tests:
 // Every alert must fire for a broken topic, and none for a healthy topic.
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("promtool"); err != nil && os.Getenv("CI") == "" {
-		t.Skip("promtool is missing: install the package prometheus")
-	}
+	testtier.Program(t, "prometheus", "promtool")
 	rules, err := os.ReadFile("../../monitoring/prometheus.rules.yml")
 	testkit.Must(t, err)
 

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
 )
@@ -49,10 +50,7 @@ func TestAlertRulesUseExportedNames(t *testing.T) {
 
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
-	promtool, err := exec.LookPath("promtool")
-	if err != nil && os.Getenv("CI") == "" {
-		t.Skip("promtool is missing: install the package prometheus")
-	}
+	promtool := testtier.Program(t, "prometheus", "promtool")
 	if out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", monitoring+"prometheus.test.yml").CombinedOutput(); err != nil {
 		t.Fatalf("promtool: %v\n%s", err, out)
 	}

@@ -23,7 +23,7 @@ const ackedPrefix = "acked "
 // TestLedgerApplication answers at random until it is killed. Its arguments are its address and the command's flags.
 func TestLedgerApplication(t *testing.T) {
 	if flag.NArg() == 0 {
-		t.Skip("runs only as a process of TestLedger")
+		t.Skip("a child process of TestLedger, which make test-brokers runs")
 	}
 	answer := func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)

@@ -22,9 +22,7 @@ const monitoring = "../../../monitoring/"
 func needPrometheus(t *testing.T) {
 	t.Helper()
 	testtier.Slow(t)
-	if _, err := exec.LookPath("prometheus"); err != nil && os.Getenv("CI") == "" {
-		t.Skip("Prometheus is missing: install the package prometheus")
-	}
+	testtier.Program(t, "prometheus", "prometheus")
 }
 
 func TestStatusRules(t *testing.T) {

@@ -25,6 +25,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
 	commandtest.Main(m)
 }

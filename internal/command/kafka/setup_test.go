@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
@@ -26,6 +27,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
 	commandtest.Main(m)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -23,6 +24,7 @@ func (l *logCounter) Printf(context.Context, string, ...any) { l.Add(1) }
 var clientLog logCounter
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(4) // the tests mostly wait for the broker
 	redis.SetLogger(&clientLog)
 	tftest.Main(m)

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,11 +14,13 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 )
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
@@ -39,9 +40,7 @@ func setup(t *testing.T) *bundle {
 	t.Helper()
 	t.Parallel()
 	b := rmqtest.Shared(t)
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test-brokers")
-	}
+	testtier.Require(t, testtier.Terraform)
 	bundle := &bundle{t: t, broker: b, vhost: rmqtest.VHost(t, b)}
 	bundle.provider = bundle.block("amqp_endpoints = [" + fmt.Sprintf("%q", bundle.amqpEndpoint()) + "]")
 	return bundle

@@ -16,6 +16,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -58,9 +59,7 @@ func TestAuthenticationThatCannotWorkNamesTheAttribute(t *testing.T) {
 
 // TestTokenAuthenticatesAnApply is the whole way with a real issuer: an apply by a token in a file, a plan after it expired.
 func TestTokenAuthenticatesAnApply(t *testing.T) {
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test-brokers")
-	}
+	testtier.Require(t, testtier.Terraform)
 	t.Parallel()
 	issuer := rmqtest.NewIssuer(t)
 	broker := rmqtest.Dedicated(t, issuer.Options())

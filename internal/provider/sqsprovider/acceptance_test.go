@@ -2,7 +2,6 @@ package sqsprovider_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -13,12 +12,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest/tfsteps"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(6) // the tests mostly wait for the broker
 	tftest.Main(m)
 }
@@ -37,9 +38,7 @@ type sqsBundle struct {
 func setupSQS(t *testing.T) *sqsBundle {
 	t.Helper()
 	t.Parallel()
-	if os.Getenv("TF_ACC") == "" {
-		t.Skip("no TF_ACC: run make test-brokers")
-	}
+	testtier.Require(t, testtier.Terraform)
 	return sqsOn(t, sqstest.Local(t))
 }
 

@@ -159,9 +159,6 @@ func (b *sqsBundle) manifest(final topology.FinalMode) resource.TestCheckFunc {
 // TestSQSOnFaux checks on the other emulator what it knows: the queues of a topic, and a drift.
 func TestSQSOnFaux(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("short")
-	}
 	b := sqsOn(t, sqstest.Faux(t))
 	config := b.config(sqsOrders(`visibility_timeout = "45s"`))
 	c := b.commandLine(config)

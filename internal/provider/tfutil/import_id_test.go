@@ -65,7 +65,7 @@ func FuzzImportIDRoundTrip(f *testing.F) {
 	f.Add("\x00\xff", "%2F", "a+b")
 	f.Fuzz(func(t *testing.T, vhost, topic, name string) {
 		if vhost == "" || topic == "" {
-			t.Skip("empty parts are refused")
+			return // empty parts are refused
 		}
 		id := ImportID{Segments: []string{vhost, topic}, Params: map[string]string{"name": name}}
 		got, err := ParseImportID(id.String(), "VHOST/TOPIC", "name")

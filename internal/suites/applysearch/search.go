@@ -37,23 +37,23 @@ func Test(t *testing.T, d Driver) {
 	})
 	t.Run("cases", func(t *testing.T) {
 		t.Parallel()
-		needTerraform(t)
+		requireServers(t)
 		d.runCases(t)
 	})
 	t.Run("shifts", func(t *testing.T) {
 		t.Parallel()
-		needTerraform(t)
+		requireServers(t)
 		d.checkShifts(t)
 	})
 	t.Run("search", func(t *testing.T) {
 		t.Parallel()
-		needTerraform(t)
+		requireServers(t)
 		d.search(t, readOptions(t))
 	})
 	if d.Cluster != nil {
 		t.Run("cluster", func(t *testing.T) {
 			t.Parallel()
-			needTerraform(t)
+			requireServers(t)
 			d.testCluster(t)
 		})
 	}
@@ -212,4 +212,11 @@ func (d Driver) reportFailure(t *testing.T, f *failure, seed int, o options, cou
 		}
 	}
 	t.Logf("saved as %s.json", path)
+}
+
+// requireServers skips a test that cannot run Terraform or start a driver's broker.
+func requireServers(t *testing.T) {
+	t.Helper()
+	testtier.Require(t, testtier.Terraform)
+	testtier.Require(t, testtier.Server)
 }

@@ -23,18 +23,11 @@ const runTimeout = 4 * time.Minute
 
 // workspace is the directory in which one scenario runs Terraform.
 type workspace struct {
-	dir, config, commandPath string
-	env                      []string
+	dir, config                string
+	terraformPath, commandPath string
+	env                        []string
 	// transcript has the output of the current step.
 	transcript strings.Builder
-}
-
-// needTerraform skips the test if no Terraform was selected.
-func needTerraform(t *testing.T) {
-	t.Helper()
-	if testing.Short() || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test-brokers")
-	}
 }
 
 func newWorkspace(t *testing.T, b Broker) *workspace {
@@ -42,7 +35,8 @@ func newWorkspace(t *testing.T, b Broker) *workspace {
 	const header = "terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\n"
 	dir := t.TempDir()
 	return &workspace{
-		dir: dir, config: header + b.Config() + "\n", commandPath: tftest.CommandBinary(t),
+		dir: dir, config: header + b.Config() + "\n",
+		terraformPath: tftest.Terraform(t), commandPath: tftest.CommandBinary(t),
 		env: append(tftest.IsolatedEnv(t, dir), b.Env()...),
 	}
 }
@@ -61,7 +55,7 @@ func (w *workspace) command(ctx context.Context, program string, args ...string)
 }
 
 func (w *workspace) terraform(ctx context.Context, args ...string) *exec.Cmd {
-	return w.command(ctx, os.Getenv("TF_ACC_TERRAFORM_PATH"), args...)
+	return w.command(ctx, w.terraformPath, args...)
 }
 
 type diagnostic struct {

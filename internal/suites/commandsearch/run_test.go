@@ -23,6 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(6) // the tests mostly wait for long polls
 	commandtest.Main(m)
 }

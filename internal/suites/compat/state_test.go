@@ -197,9 +197,6 @@ func (r release) checkState(t *testing.T, name string, env []string) {
 // newWorkspace is a directory in which Terraform runs a release's configuration with this provider.
 func (r release) newWorkspace(t *testing.T, name string, env []string) *tftest.CLI {
 	t.Helper()
-	if os.Getenv("TF_ACC") == "" || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC or no TF_ACC_TERRAFORM_PATH: run make test-brokers")
-	}
 	c := tftest.NewCLI(t, "")
 	c.Write("main.tf", string(read(t, r.fixture(name, "main.tf"))))
 	c.Env = append(environment(), "CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "AWS_EC2_METADATA_DISABLED=true")

@@ -18,9 +18,7 @@ import (
 // Run makes a driver's changes, and prints the counts.
 func Run[B Broker](t *testing.T, d Driver[B]) {
 	t.Helper()
-	if testing.Short() || os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test-brokers")
-	}
+	testtier.Require(t, testtier.Terraform)
 	d.checkCoverage(t)
 
 	workspaces := map[string][]Change[B]{}

@@ -64,8 +64,11 @@ var rules = []rule{
 		deny: []string{"github.com/", "golang.org/", otel},
 	},
 	{
-		why:  "rmqtest is what the others are tested with",
-		dirs: []string{"internal/testkit/rmqtest", "internal/testkit/testproc", "internal/testkit/testnet"},
+		why: "rmqtest is what the others are tested with",
+		dirs: []string{
+			"internal/testkit/rmqtest", "internal/testkit/testproc", "internal/testkit/testnet",
+			"internal/testkit/testtier",
+		},
 		deny: []string{terraform, rabbitHole, aws, module},
 	},
 	{

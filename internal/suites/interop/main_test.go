@@ -10,12 +10,14 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 const envInterop = "REDELIVER_TEST_INTEROP"
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	testkit.SetDefaultParallelism(4)
 	tftest.Main(m)
 }

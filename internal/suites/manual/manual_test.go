@@ -10,7 +10,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
-func TestMain(m *testing.M) { tftest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	tftest.Main(m)
+}
 
 // runner is a test that takes blocks from a page and runs them.
 type runner struct {

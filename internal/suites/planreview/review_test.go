@@ -22,7 +22,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
-func TestMain(m *testing.M) { tftest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	tftest.Main(m)
+}
 
 // estate is testdata/estate with its brokers.
 type estate struct {

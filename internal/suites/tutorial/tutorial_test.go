@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // commandTimeout ends a command that never prints what the page shows.
@@ -60,10 +60,7 @@ type reader struct {
 
 func newReader(t *testing.T) *reader {
 	t.Helper()
-	terraform, err := testproc.Script(t.Context(), "terraform.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	terraform := tftest.Terraform(t)
 	home := t.TempDir()
 	r := &reader{t: t, home: home, seen: []string{"OpenTofu", "Terraform"}}
 	for _, variable := range os.Environ() {

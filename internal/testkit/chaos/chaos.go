@@ -160,7 +160,7 @@ type Open func(ctx context.Context, url string, m redeliver.Manifest, cfg redeli
 // Consume is a consumer process, which runs until it is killed. It skips the test unless [Run] started it.
 func Consume(t *testing.T, open Open) {
 	if flag.NArg() != 1 {
-		t.Skip("runs only as a process of the chaos test")
+		t.Skip("a child process of the chaos test, which make test-brokers runs")
 	}
 	url, err := os.ReadFile(filepath.Join(flag.Arg(0), "url"))
 	m, manifestErr := redeliver.LoadManifest(filepath.Join(flag.Arg(0), "manifest"))

@@ -7,7 +7,9 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -50,10 +52,15 @@ func summarize(resultsFile string, text io.Writer) error {
 	counts := map[string]int{}
 	skipsSubtest := map[testID]bool{}
 	passedInPart := 0
+	skipsByMissing := map[string]int{}
 	for line := range strings.Lines(string(results)) {
 		action, id := parseResult(line)
 		if action == "fail" {
 			fmt.Fprint(text, line)
+		}
+		if action == "missing" {
+			_, advice, _ := strings.Cut(line, " "+id.name+" ")
+			skipsByMissing[strings.TrimSpace(advice)]++
 		}
 
 		if function, _, isSubtest := strings.Cut(id.name, "/"); isSubtest {
@@ -67,6 +74,10 @@ func summarize(resultsFile string, text io.Writer) error {
 		if action == "pass" && skipsSubtest[id] {
 			passedInPart++
 		}
+	}
+
+	for _, advice := range slices.Sorted(maps.Keys(skipsByMissing)) {
+		fmt.Fprintf(text, "%d left out because %s\n", skipsByMissing[advice], advice)
 	}
 
 	_, err = fmt.Fprintf(text, "%d tests passed (%d of them in part), %d failed, %d left out",

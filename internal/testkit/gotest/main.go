@@ -2,11 +2,13 @@
 //
 //	gotest RESULTS [ARG]...   runs go test with the arguments, and appends "pass|fail|skip PACKAGE TEST TIME" to RESULTS
 //	gotest RESULTS -rest      reads "PACKAGE FILE" lines, and appends "skip" for their tests that have no result
-//	gotest RESULTS            prints the failed tests in RESULTS, and starts a line with the counts
+//	gotest RESULTS -todo      reads directories, and prints those with tests that have not passed, each with its -skip
+//	gotest RESULTS            prints the failed tests and missing tools in RESULTS, and starts a line with the counts
 //
 // Like go test, it prints a line for each package and the output of failed tests, or all output with -v. The result of
 // a failed test ends with its first line of output. Each run also appends "cpu SECONDS ELAPSED PACKAGE...". Those
-// seconds include the linker, and the servers and programs that the tests started, but no shared broker.
+// seconds include the linker, and the servers and programs that the tests started, but no shared broker. The
+// attributes that package testtier sets are appended as "KEY PACKAGE TEST VALUE".
 package main
 
 import (
@@ -33,6 +35,8 @@ func main() {
 		err = summarize(args[0], os.Stdout)
 	case len(args) == 2 && args[1] == "-rest":
 		err = skipUnstarted(args[0], os.Stdin)
+	case len(args) == 2 && args[1] == "-todo":
+		err = listTodo(args[0], os.Stdin, os.Stdout)
 	case len(args) > 1:
 		err = run(args[0], args[1:])
 	}
@@ -100,6 +104,7 @@ func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, 
 		}
 		var e struct {
 			Action, Package, Test, Output string
+			Key, Value                    string
 			Elapsed                       float64
 		}
 		if json.Unmarshal(line, &e) != nil {
@@ -116,6 +121,8 @@ func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, 
 			fmt.Fprint(text, e.Output)
 		case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 			output[e.Test] += e.Output
+		case e.Action == "attr":
+			fmt.Fprintln(results, e.Key, e.Package, e.Test, e.Value)
 		case e.Test != "" && (e.Action == "pass" || e.Action == "fail" || e.Action == "skip"):
 			var reason string
 			if e.Action == "fail" {

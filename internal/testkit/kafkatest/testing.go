@@ -13,12 +13,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
-// New starts a cluster that ends with the test. It skips the test under -short.
+// New starts a cluster that ends with the test.
 func New(t testing.TB, opts Options) *Cluster {
 	t.Helper()
-	skipShort(t)
+	testtier.Require(t, testtier.Server)
 	if opts.Partitionable {
 		opts.hosts = testnet.Hosts(t, opts.Nodes)
 	}
@@ -28,21 +29,14 @@ func New(t testing.TB, opts Options) *Cluster {
 	return c
 }
 
-// Shared returns the cluster that [EnvBrokers] names, or else one node for all tests of this process. It skips the test
-// under -short. Other tests use the cluster at the same time, so take topics and groups from [Cluster.Name].
+// Shared returns the cluster that [EnvBrokers] names, or else one node for all tests of this process. Other tests use
+// the cluster at the same time, so take topics and groups from [Cluster.Name].
 func Shared(t testing.TB) *Cluster {
 	t.Helper()
-	skipShort(t)
+	testtier.Require(t, testtier.Kafka)
 	c, err := sharedCluster()
 	testkit.Must(t, err)
 	return c
-}
-
-func skipShort(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Kafka")
-	}
 }
 
 // Name returns a unique prefix for topics and groups, of lowercase letters and digits. Unlike [Cluster.Name], it does

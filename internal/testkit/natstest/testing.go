@@ -13,16 +13,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// New starts a server that ends with the test. It skips the test under -short.
+// New starts a server that ends with the test.
 func New(t testing.TB, opts Options) *Server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a NATS server")
-	}
+	testtier.Require(t, testtier.Server)
 	if opts.Partitionable {
 		opts.hosts = testnet.Hosts(t, opts.Nodes)
 	}

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
@@ -17,16 +16,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// New starts a server that ends with the test. It skips the test under -short, or if the Redis or Valkey version in
-// opts.Build cannot be installed and CI is not set.
+// New starts a server that ends with the test.
 func New(t testing.TB, opts Options) *Server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a Redis server")
-	}
+	testtier.Require(t, testtier.Server)
 	s, err := Start(t.Context(), opts)
-	if errors.Is(err, ErrUnavailable) && os.Getenv("CI") == "" {
-		t.Skip(err)
+	if errors.Is(err, ErrUnavailable) {
+		testtier.Missing(t, opts.Build+" is missing: install micromamba")
 	}
 	testkit.Must(t, err)
 	t.Cleanup(s.Close)

@@ -82,7 +82,7 @@ func TestDedicatedNode(t *testing.T) {
 
 func TestStartSaysWhyTheNodeEnded(t *testing.T) {
 	t.Parallel()
-	rmqtest.Shared(t) // skips without brokers
+	testtier.Require(t, testtier.OwnRabbitMQ)
 	_, err := rmqtest.Start(t.Context(), rmqtest.Options{Config: []string{"no_such_setting = 1"}})
 	if err == nil {
 		t.Fatal("a node with a bad configuration started")

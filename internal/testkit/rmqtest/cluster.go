@@ -17,22 +17,21 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testnet"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // Nodes are the nodes of one cluster. Each is a [Broker] that can be killed, halted, frozen or partitioned separately.
 // Call Stop only at the end, because it also stops the cluster's epmd.
 type Nodes []*Broker
 
-// Cluster starts a cluster for this test alone, and stops it when the test ends. It skips the test if the
-// environment names neither a broker nor a series, or if the nodes would run in Docker, whose containers need their own
-// network to find one another. The options are the same as for [Dedicated].
+// Cluster starts a cluster for this test alone, and stops it when the test ends. It skips the test if the nodes would
+// run in Docker, whose containers need their own network to find one another. The options are the same as for
+// [Dedicated].
 //
 // A client connects to any node. A queue is led by the node through which it was declared.
 func Cluster(t testing.TB, size int, opts Options) Nodes {
 	t.Helper()
-	if testing.Short() || os.Getenv(EnvVersion) == "" {
-		skipWithoutBroker(t)
-	}
+	testtier.Require(t, testtier.OwnRabbitMQ)
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}
@@ -45,7 +44,7 @@ func Cluster(t testing.TB, size int, opts Options) Nodes {
 	}
 	native, ok := src.(native)
 	if !ok {
-		t.Skipf("a cluster is started from an installed RabbitMQ only, not from %s", src)
+		testtier.Optional(t, "a cluster cannot run in Docker: install the package rabbitmq-server")
 	}
 	hosts := make([]*testnet.Host, size)
 	if opts.Partitionable {

@@ -2,9 +2,8 @@
 //
 // A test that needs a broker calls [Shared] and then [VHost]: many tests use one node at the same time, and none sees
 // another's queues. A test that disturbs the broker (a crash, an alarm, a special setting) calls [Dedicated] for its
-// own node, or [Cluster] for several. These functions skip the test if the environment names no broker, so that a plain
-// "go test ./..." is quick and needs nothing. "make test-brokers" runs everything under the withbroker command, which
-// starts the shared node.
+// own node, or [Cluster] for several. Package testtier decides whether such a test runs. "make test-brokers" runs
+// everything under the withbroker command, which starts the shared node.
 //
 // A node is private in every respect: on loopback or in its own network namespace, on ports it picked itself, with its
 // own directory, cookie, password and epmd. It is stopped by its own process id, and it dies with the process that

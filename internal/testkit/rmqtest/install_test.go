@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // aptSourceScript builds two packages, and an apt configuration that has no other source.
@@ -32,9 +33,7 @@ END`
 // aptSource returns a directory with an apt source. Its program greeter needs a program of a second package.
 func aptSource(t *testing.T) string {
 	t.Helper()
-	if _, err := exec.LookPath("apt-get"); err != nil {
-		t.Skip("this machine has no apt-get")
-	}
+	testtier.Program(t, "apt", "apt-get")
 
 	const fields = "Version: 1\nArchitecture: all\nMaintainer: test\nDescription: test\n"
 	dir := t.TempDir()

@@ -15,7 +15,7 @@ import (
 func TestTakenPortsAreTold(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	skipWithoutBroker(t)
+	testtier.Require(t, testtier.OwnRabbitMQ)
 	src, isNative := mustFindSource(t).(native)
 	if !isNative {
 		t.Skip("Docker takes the ports itself")

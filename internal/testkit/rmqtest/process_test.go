@@ -39,7 +39,7 @@ func TestProcessDiesWithItsParent(t *testing.T) {
 func TestNodeDiesWithItsParent(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	skipWithoutBroker(t)
+	testtier.Require(t, testtier.OwnRabbitMQ)
 	helper, line := startHelper(t, "broker")
 	var server, epmd int
 	var dir string

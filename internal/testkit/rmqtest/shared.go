@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"os"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // These environment variables describe the shared broker to tests. The withbroker command sets all three.
@@ -19,19 +21,11 @@ const (
 	EnvVersion = "REDELIVER_TEST_BROKER_VERSION"
 )
 
-// skipWithoutBroker skips the test under -short, or if the environment names no broker.
-func skipWithoutBroker(t testing.TB) {
-	t.Helper()
-	if testing.Short() || os.Getenv(EnvAMQPURL) == "" || os.Getenv(EnvManagementURL) == "" {
-		t.Skip("no broker: run make test-brokers")
-	}
-}
-
-// Shared returns the broker that the environment names, and skips the test if there is none. All tests use it
-// concurrently: call [VHost] for isolation, and use [Dedicated] for anything that would affect other tests.
+// Shared returns the broker that the environment names. All tests use it concurrently: call [VHost] for isolation, and
+// use [Dedicated] for anything that would affect other tests.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
-	skipWithoutBroker(t)
+	testtier.Require(t, testtier.RabbitMQ)
 	b, err := brokerFromURLs(os.Getenv(EnvAMQPURL), os.Getenv(EnvManagementURL))
 	if err != nil {
 		t.Fatal(err)
@@ -69,11 +63,11 @@ func parseBrokerURL(name, raw, scheme string) (*url.URL, error) {
 	return u, nil
 }
 
-// Dedicated starts a node for this test alone, and stops it when the test ends. It skips the test if [Shared] would.
-// opts.Version defaults to the shared broker's series, so that one run tests one version.
+// Dedicated starts a node for this test alone, and stops it when the test ends. opts.Version defaults to the shared
+// broker's series, so that one run tests one version.
 func Dedicated(t testing.TB, opts Options) *Broker {
 	t.Helper()
-	skipWithoutBroker(t)
+	testtier.Require(t, testtier.OwnRabbitMQ)
 	if opts.Version == "" {
 		opts.Version = os.Getenv(EnvVersion)
 	}
@@ -93,7 +87,7 @@ func AtLeast(t testing.TB, series string) *Broker {
 		return b
 	}
 	if !isAvailableLocally(t.Context(), series) {
-		t.Skipf("no RabbitMQ %s on this machine: make test-brokers RABBITMQ=%[1]s gets one and runs this", series)
+		testtier.Optional(t, fmt.Sprintf("RabbitMQ %s is missing: set RABBITMQ=%[1]s", series))
 	}
 	return Dedicated(t, Options{Version: series})
 }

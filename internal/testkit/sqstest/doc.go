@@ -17,10 +17,9 @@
 // names from [UniqueName].
 //
 // local-aws-sqs and fauxqs are npm packages, pinned by npm/package-lock.json. scripts/npm-install.sh installs them
-// below npm/node_modules. "make test-brokers" runs that script, and so do the tests if TF_ACC is set. Without TF_ACC, a
-// test whose emulator is not installed is skipped, so that a plain "go test ./..." needs nothing.
+// below npm/node_modules. The first test that needs an emulator runs that script.
 //
-// This package must not import any other package of this module, because it is used to test them.
+// This package must not import the packages of the product, because it is used to test them.
 //
 // Start reading at [Start] in service.go.
 package sqstest

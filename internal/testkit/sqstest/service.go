@@ -11,6 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const (
@@ -94,7 +96,7 @@ const envMoto = "REDELIVER_TEST_MOTO"
 func Moto(t testing.TB) *Service {
 	t.Helper()
 	if os.Getenv(envMoto) == "" {
-		t.Skip("moto is not installed: run make test-full")
+		t.Skip("needs moto: run make test-full PARTS=emulators")
 	}
 	return sharedService(t, MotoServer)
 }
@@ -106,21 +108,14 @@ const envElasticMQ = "REDELIVER_TEST_ELASTICMQ"
 func ElasticMQ(t testing.TB) *Service {
 	t.Helper()
 	if os.Getenv(envElasticMQ) == "" {
-		t.Skip("ElasticMQ is not installed: run make test-full")
+		t.Skip("needs ElasticMQ: run make test-full PARTS=emulators")
 	}
 	return sharedService(t, ElasticMQServer)
 }
 
 func sharedService(t testing.TB, name Name) *Service {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("no emulator: run make test-brokers")
-	}
-	if os.Getenv("TF_ACC") == "" {
-		if err := checkInstalled(); err != nil {
-			t.Skipf("%s is not installed (%v): run make test-brokers", name, err)
-		}
-	}
+	testtier.Require(t, testtier.Server)
 	s, err := sharedServices[name]()
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 const (
@@ -35,20 +37,14 @@ type Host struct {
 	peers     []*Host
 }
 
-// Hosts creates up to 13 hosts that reach one another, and that this machine reaches. They end with the test. If
-// namespaces are not available, it skips the test, or fails it if the variable CI is set.
+// Hosts creates up to 13 hosts that reach one another, and that this machine reaches. They end with the test.
 func Hosts(t testing.TB, count int) []*Host {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs network namespaces")
-	}
+	testtier.Require(t, testtier.Server)
 	hub, err := newNamespace(t)
 	if err != nil {
-		const problem = "partitions need network namespaces: install iproute2, and run as root on Linux"
-		if os.Getenv("CI") != "" {
-			t.Fatalf("%s: %v", problem, err)
-		}
-		t.Skipf("%s: %v", problem, err)
+		t.Log(err)
+		testtier.Missing(t, "partitions need network namespaces: install iproute2, become root on Linux")
 	}
 	hosts, err := connect(t, hub, count)
 	if err != nil {

@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // envRole makes the test binary a helper process.
 const envRole = "TESTNET_ROLE"
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	switch role, address, _ := strings.Cut(os.Getenv(envRole), " "); role {
 	case "listen":
 		if _, err := net.Listen("tcp", address); err != nil {

@@ -1,116 +1,141 @@
-// Package testtier selects which tests a run includes. There are three tiers:
+// Package testtier decides which tests a run includes. A test says what it needs, usually through the helper that
+// gives it a server, and [Require] compares that with the run:
 //
-//   - make test, which runs go test -short: tests that need no broker or emulator, and take less than a second.
-//   - make test-brokers: every functional test, once, on real brokers. It runs only a sample of the seeds, of the
-//     naming conventions, of the loads, and of the points at which crash tests kill a process.
-//   - the full tier, which [EnvFull] selects: the long tests too, and all of each sample. make test-full runs only the
-//     tests that this changes.
+//	go test -short     what needs only Go, and less than a second
+//	go test            also slow tests, and the servers that the user's variables name
+//	make test          as -short, with Terraform; the packages of the [MainPath] also get RabbitMQ
+//	make test-brokers  everything but the long tests; it samples seeds, conventions, loads and kill points
+//	make test-full     also the long tests, and all of each sample
 //
-// It must not import any other package of this module.
+// A test that the run includes is never skipped for want of its server: the helper fails it.
+//
+// It must not import any other package of this module. Start reading at [Require].
 package testtier
 
 import (
-	"hash/fnv"
-	"maps"
-	"math/rand/v2"
+	"fmt"
 	"os"
 	"slices"
-	"strconv"
-	"sync"
 	"testing"
 )
 
 const (
-	// EnvFull is the variable that selects the full tier if it is "1".
+	// EnvTier is the variable in which a make target names its tier, "quick" or "brokers".
+	EnvTier = "REDELIVER_TEST_TIER"
+	// EnvFull is the variable that adds the long tests and all of each sample if it is "1".
 	EnvFull = "REDELIVER_TEST_FULL"
-	// EnvSeed is the variable that sets the random seed. To repeat a run, use the seed in its log.
-	EnvSeed = "REDELIVER_TEST_SEED"
+
+	tierQuick   = "quick"
+	tierBrokers = "brokers"
 )
 
-// IsFull reports whether this run is in the full tier.
-func IsFull() bool { return os.Getenv(EnvFull) == "1" }
+// Need is something that a test needs besides Go.
+type Need string
 
-// Full skips a test outside the full tier. It is for the few tests that wait for a broker's default timeout, or that
-// repeat another test at scale.
+// These are all needs.
+const (
+	// Time is more than a second.
+	Time Need = "more than a second"
+	// Terraform is the program terraform or tofu.
+	Terraform Need = "Terraform"
+	// RabbitMQ is the node that all tests share.
+	RabbitMQ Need = "RabbitMQ"
+	// OwnRabbitMQ is a node or a cluster that the test starts.
+	OwnRabbitMQ Need = "its own RabbitMQ"
+	// Kafka is the cluster that all tests share.
+	Kafka Need = "Kafka"
+	// Server is any other process that may have to be downloaded or built, such as NATS or an SQS emulator.
+	Server Need = "a server"
+)
+
+// Require skips the test unless this run provides the need.
+func Require(t testing.TB, need Need) {
+	t.Helper()
+	if !currentRun().provides(need) {
+		t.Skipf("needs %s: run make test-brokers", need)
+	}
+
+	// CI runs such a test again on another version.
+	if need == RabbitMQ {
+		t.Attr("needs", string(need))
+	}
+}
+
+// Slow is [Require] for a test that takes more than a second.
+func Slow(t testing.TB) {
+	t.Helper()
+	Require(t, Time)
+}
+
+// Full leaves a test to the release gate. It is for a test that waits for a broker's default timeout, that repeats
+// another test at scale, or that tests only our test kit, a demo, a benchmark or the page's appearance. The only test
+// of a way to lose messages never calls it.
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
-		t.Skip("long test: set " + EnvFull + "=1 to run it")
+		t.Skip("long test: run make test-long")
 	}
 }
 
-// Slow skips a test under -short. Call it in tests that take more than a second.
-func Slow(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("takes more than a second")
+// IsFull reports whether this run includes the long tests.
+func IsFull() bool { return os.Getenv(EnvFull) == "1" }
+
+var isMainPath bool //nolint:gochecknoglobals // TestMain sets it before any test starts
+
+// MainPath gives a package's tests RabbitMQ and time in make test. TestMain calls it.
+func MainPath() { isMainPath = true }
+
+// OnServers leaves a package to make test-brokers. TestMain calls it if nearly all tests need a server, so that make
+// test need not compile the package for the few others.
+func OnServers() {
+	if os.Getenv(EnvTier) == tierQuick {
+		fmt.Println("this package needs servers: run make test-brokers")
+		os.Exit(0)
 	}
 }
 
-// Size returns its second argument in the full tier, and its first argument otherwise.
-func Size(quick, full int) int {
-	if IsFull() {
-		return full
+// run has the facts that decide which tests are included.
+type run struct {
+	isShort    bool
+	isMainPath bool
+	getenv     func(string) string
+}
+
+func currentRun() run {
+	return run{isShort: testing.Short(), isMainPath: isMainPath, getenv: os.Getenv}
+}
+
+func (r run) provides(need Need) bool {
+	if r.isShort {
+		return false
 	}
-	return quick
-}
 
-// Sample returns all elements in the full tier, and otherwise n random elements in their original order. It logs the
-// seed.
-func Sample[T any](t testing.TB, n int, all []T) []T {
-	t.Helper()
-	if IsFull() || n >= len(all) {
-		return all
+	switch r.getenv(EnvTier) {
+	case tierBrokers:
+		return true
+	case tierQuick:
+		isForMainPath := need == RabbitMQ || need == Time
+		return need == Terraform || isForMainPath && r.isMainPath
+	default:
+		isExported := func(name string) bool { return r.getenv(name) != "" }
+		return need == Time || slices.ContainsFunc(need.variables(), isExported)
 	}
-	indexes := Rand(t).Perm(len(all))[:n]
-	slices.Sort(indexes)
-	sample := make([]T, n)
-	for i, index := range indexes {
-		sample[i] = all[index]
+}
+
+// variables returns the variables with which the user of a plain go test provides a need. One of them is enough.
+func (n Need) variables() []string {
+	switch n {
+	case Terraform:
+		return []string{"TF_ACC", "TF_ACC_TERRAFORM_PATH"}
+	case RabbitMQ:
+		return []string{"REDELIVER_TEST_AMQP_URL"}
+	case OwnRabbitMQ:
+		return []string{"REDELIVER_TEST_BROKER_VERSION"}
+	case Kafka:
+		return append(Server.variables(), "REDELIVER_TEST_KAFKA_BROKERS")
+	case Server:
+		return []string{"TF_ACC", EnvFull}
+	default:
+		return nil
 	}
-	return sample
-}
-
-// Cases is [Sample] for a table of named cases.
-func Cases[T any](t testing.TB, n int, all map[string]T) map[string]T {
-	t.Helper()
-	cases := make(map[string]T)
-	for _, name := range Sample(t, n, slices.Sorted(maps.Keys(all))) {
-		cases[name] = all[name]
-	}
-	return cases
-}
-
-// Rand returns a generator that is safe for concurrent use. It is seeded with the test's name and the run's seed, which
-// it logs.
-func Rand(t testing.TB) *rand.Rand {
-	t.Helper()
-	seed, err := strconv.ParseUint(os.Getenv(EnvSeed), 10, 64)
-	if err != nil {
-		seed = defaultSeed()
-	}
-	return RandWithSeed(t, seed)
-}
-
-// RandWithSeed is [Rand] with a fixed seed, such as that of a past failure.
-func RandWithSeed(t testing.TB, seed uint64) *rand.Rand {
-	t.Helper()
-	t.Logf("random choices by %s=%d", EnvSeed, seed)
-	name := fnv.New64a()
-	_, _ = name.Write([]byte(t.Name()))
-	return rand.New(&lockedSource{source: rand.NewPCG(seed, name.Sum64())})
-}
-
-// defaultSeed is the test binary's seed if EnvSeed is not set.
-var defaultSeed = sync.OnceValue(rand.Uint64)
-
-type lockedSource struct {
-	mu     sync.Mutex
-	source rand.Source
-}
-
-func (s *lockedSource) Uint64() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.source.Uint64()
 }

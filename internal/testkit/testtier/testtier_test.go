@@ -1,45 +1,36 @@
 package testtier
 
 import (
-	"maps"
 	"slices"
 	"testing"
 )
 
-func TestSample(t *testing.T) {
-	all := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
-	t.Setenv(EnvFull, "1")
-	if got := Sample(t, 3, all); !slices.Equal(got, all) {
-		t.Errorf("everything is %v", got)
-	}
-	t.Setenv(EnvFull, "")
-	t.Setenv(EnvSeed, "7")
-	got := Sample(t, 3, all)
-	if len(slices.Compact(slices.Clone(got))) != 3 || !slices.IsSorted(got) {
-		t.Errorf("a sample of 3 is %v", got)
-	}
-	if again := Sample(t, 3, all); !slices.Equal(got, again) {
-		t.Errorf("the same seed gave %v and %v", got, again)
-	}
-	if got := Sample(t, 20, all); !slices.Equal(got, all) {
-		t.Errorf("20 of 10 are %v", got)
-	}
-}
+func TestWhatEachRunProvides(t *testing.T) {
+	t.Parallel()
+	all := []Need{Time, Terraform, RabbitMQ, OwnRabbitMQ, Kafka, Server}
+	const amqpURL = "REDELIVER_TEST_AMQP_URL"
+	makeTest := map[string]string{EnvTier: tierQuick, amqpURL: "amqp://", "TF_ACC": "1"}
 
-func TestCases(t *testing.T) {
-	all := map[string]int{"a": 1, "b": 2, "c": 3}
-	t.Setenv(EnvFull, "1")
-	if got := Cases(t, 2, all); !maps.Equal(got, all) {
-		t.Errorf("a full run has the cases %v", got)
-	}
-	t.Setenv(EnvFull, "")
-	got := Cases(t, 2, all)
-	if len(got) != 2 {
-		t.Errorf("a sample of 2 is %v", got)
-	}
-	for name, value := range got {
-		if value != all[name] {
-			t.Errorf("case %q is %d, want %d", name, value, all[name])
+	for name, c := range map[string]struct {
+		run  run
+		env  map[string]string
+		want []Need
+	}{
+		"go test":           {want: []Need{Time}},
+		"another CI":        {env: map[string]string{"CI": "true"}, want: []Need{Time}},
+		"exported RabbitMQ": {env: map[string]string{amqpURL: "amqp://"}, want: []Need{Time, RabbitMQ}},
+		"exported Kafka":    {env: map[string]string{"REDELIVER_TEST_KAFKA_BROKERS": "k"}, want: []Need{Time, Kafka}},
+		"TF_ACC":            {env: map[string]string{"TF_ACC": "1"}, want: []Need{Time, Terraform, Kafka, Server}},
+		"make test":         {env: makeTest, want: []Need{Terraform}},
+		"main path":         {run: run{isMainPath: true}, env: makeTest, want: []Need{Time, Terraform, RabbitMQ}},
+		"make test-brokers": {env: map[string]string{EnvTier: tierBrokers}, want: all},
+		"-short":            {run: run{isShort: true}, env: map[string]string{EnvTier: tierBrokers}},
+	} {
+		c.run.getenv = func(name string) string { return c.env[name] }
+		got := slices.DeleteFunc(slices.Clone(all), func(need Need) bool { return !c.run.provides(need) })
+
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s provides %q, want %q", name, got, c.want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // CLI is a directory in which the real Terraform runs. Tests need it because terraform-plugin-testing exposes neither
@@ -29,19 +30,28 @@ type CLI struct {
 	usesProviderBinary bool
 }
 
-// NewCLI makes a directory with this configuration. It skips the test if Terraform is not installed.
-func NewCLI(t *testing.T, config string) *CLI {
+// Terraform returns the path of the terraform or tofu that the tests drive.
+func Terraform(t *testing.T) string {
 	t.Helper()
-	c := &CLI{t: t, Dir: t.TempDir(), bin: os.Getenv("TF_ACC_TERRAFORM_PATH")}
-	c.providerEnv = c.Getenv
+	testtier.Require(t, testtier.Terraform)
+	if path := os.Getenv("TF_ACC_TERRAFORM_PATH"); path != "" {
+		return path
+	}
+
 	for _, name := range []string{"terraform", "tofu"} {
-		if c.bin == "" {
-			c.bin, _ = exec.LookPath(name)
+		if path, err := exec.LookPath(name); err == nil {
+			return path
 		}
 	}
-	if c.bin == "" {
-		t.Skip("neither terraform nor tofu is on PATH")
-	}
+	t.Fatal("neither terraform nor tofu is on PATH: install one, or set TF_ACC_TERRAFORM_PATH")
+	return ""
+}
+
+// NewCLI makes a directory with this configuration.
+func NewCLI(t *testing.T, config string) *CLI {
+	t.Helper()
+	c := &CLI{t: t, Dir: t.TempDir(), bin: Terraform(t)}
+	c.providerEnv = c.Getenv
 	for _, variable := range os.Environ() {
 		// Drop inherited provider and Terraform variables, so that only the test configures the provider.
 		if !strings.HasPrefix(variable, "REDELIVER_") && !strings.HasPrefix(variable, "TF_") {
@@ -236,7 +246,7 @@ func (c *CLI) RequireNewerTerraform() *CLI {
 	if bin := os.Getenv(envNewerTerraform); bin != "" {
 		c.bin = bin
 	} else if _, err := c.Try("query", "-help"); err != nil {
-		c.t.Skipf("this command line knows neither queries nor actions: name terraform 1.14 or later in %s", envNewerTerraform)
+		testtier.Optional(c.t, "queries and actions need Terraform 1.14: name it in "+envNewerTerraform)
 	}
 	return c
 }

@@ -43,12 +43,9 @@ type Workspace struct {
 	cli *CLI
 }
 
-// New returns an empty workspace. It skips the test if Terraform is not installed.
+// New returns an empty workspace.
 func New(t *testing.T) *Workspace {
 	t.Helper()
-	if os.Getenv("TF_ACC_TERRAFORM_PATH") == "" {
-		t.Skip("no TF_ACC_TERRAFORM_PATH: run make test-brokers")
-	}
 	c := NewCLI(t, "")
 	c.Env = []string{"CHECKPOINT_DISABLE=1", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "HOME=" + c.Dir}
 	c.providerEnv = os.Getenv

@@ -182,7 +182,7 @@ func FuzzOwnPolicyMatchesOnlyItsQueue(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, name, other string) {
 		if ValidateName("queue", name) != nil || ValidateName("queue", other) != nil {
-			t.Skip()
+			return
 		}
 		p := Queue{Name: name, Type: Quorum, Arguments: topology.Arguments{ArgMaxLength: int64(1)}}.ViaPolicy().Policy
 		pattern, err := regexp.Compile(p.Pattern)

@@ -32,6 +32,7 @@ const envURL, envID = "REDELIVER_TEST_CHILD_URL", "REDELIVER_TEST_CHILD_ID"
 const aclRules = "~redeliver:dedupe:* +eval +evalsha +get +set +del"
 
 func TestMain(m *testing.M) {
+	testtier.OnServers()
 	if os.Getenv(envURL) == "" {
 		os.Exit(m.Run())
 	}

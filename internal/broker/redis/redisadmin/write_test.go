@@ -6,8 +6,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
+
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
 
 // TestWriteRefusesByItself calls Write without Check, as if another client had acted between the two.
 func TestWriteRefusesByItself(t *testing.T) {

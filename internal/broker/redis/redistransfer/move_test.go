@@ -14,9 +14,15 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redistransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
+
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
 
 const work, group = "orders", "redeliver"
 

@@ -12,7 +12,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
-func TestMain(m *testing.M) { tftest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	tftest.Main(m)
+}
 
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{

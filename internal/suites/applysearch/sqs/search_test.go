@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -20,7 +21,10 @@ const (
 	parked       = parkedQueue + ".orders"
 )
 
-func TestMain(m *testing.M) { tftest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	tftest.Main(m)
+}
 
 func TestApply(t *testing.T) {
 	search.Test(t, search.Driver{

@@ -11,11 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/suites/driftsearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
-func TestMain(m *testing.M) { tftest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	tftest.Main(m)
+}
 
 func TestDrift(t *testing.T) {
 	settings := configNames(t)

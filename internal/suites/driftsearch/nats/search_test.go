@@ -23,11 +23,14 @@ type (
 	topic  = driftsearch.Topic
 )
 
-func TestMain(m *testing.M) { os.Exit(tftest.Main(m)) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	os.Exit(tftest.Main(m))
+}
 
 func TestDrift(t *testing.T) {
 	t.Parallel()
-	testtier.Slow(t)
+	testtier.Require(t, testtier.Server) // before it downloads the server's source
 
 	const isInternal = "only the server sets it, for a mirror or a source"
 	driftsearch.Run(t, driftsearch.Driver[*broker]{

@@ -19,7 +19,10 @@ type (
 	topic  = driftsearch.Topic
 )
 
-func TestMain(m *testing.M) { tftest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	tftest.Main(m)
+}
 
 func TestDrift(t *testing.T) {
 	t.Parallel()

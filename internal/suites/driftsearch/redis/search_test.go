@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/suites/driftsearch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -18,7 +19,10 @@ type (
 	topic  = driftsearch.Topic
 )
 
-func TestMain(m *testing.M) { os.Exit(tftest.Main(m)) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	os.Exit(tftest.Main(m))
+}
 
 func TestDrift(t *testing.T) {
 	t.Parallel()

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,21 +15,14 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testcert"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // nginx serves locations with TLS. The file users has ana.
 func (b *bundle) nginx(port int, locations string) {
 	t := b.T
 	t.Helper()
-	path, err := exec.LookPath("nginx")
-	if err != nil {
-		path, err = exec.LookPath("/usr/sbin/nginx")
-	}
-	if missing := "nginx is not installed: apt-get install nginx"; err != nil && os.Getenv("CI") != "" {
-		t.Fatal(missing)
-	} else if err != nil {
-		t.Skip(missing)
-	}
+	path := testtier.Program(t, "nginx", "nginx", "/usr/sbin/nginx")
 	cert, address := testcert.New(t), fmt.Sprintf("127.0.0.1:%d", port)
 	b.Write("users", []byte("ana:{PLAIN}password\n"))
 	b.Write("nginx.conf", fmt.Appendf(nil, `daemon off; master_process off; pid pid; error_log stderr; events {}

@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // axeFile is axe-core, which is installed with the tests' other npm packages.
@@ -24,6 +25,7 @@ const screenFaults = `axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag2
 // fits checks the view on a dark phone and a light desktop. It saves pictures in REDELIVER_TEST_PICTURES.
 func (p tab) fits(name string) {
 	p.t.Helper()
+	testtier.Require(p.t, testtier.Server) // axe comes with the SQS emulators
 	if !must(chromedp.Run(p.ctx, chromedp.Evaluate[bool]("'axe' in window")))(p.t) {
 		if err := sqstest.Install(p.ctx); err != nil {
 			p.t.Fatal(err)

@@ -11,11 +11,15 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-func TestMain(m *testing.M) { commandtest.Main(m) }
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	commandtest.Main(m)
+}
 
 // bundle is a vhost with the topic "orders", and a shell whose directory has the manifest orders.json.
 type bundle struct {

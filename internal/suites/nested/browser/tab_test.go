@@ -3,13 +3,13 @@ package browser_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
 	"testing"
 	"time"
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // browserPatience is how long one step may take on a busy machine.
@@ -25,15 +25,7 @@ type tab struct {
 func (b *bundle) browser() tab {
 	t := b.T
 	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		path, err = exec.LookPath("google-chrome")
-	}
-	if missing := "chromium is not installed: apt-get install chromium"; err != nil && os.Getenv("CI") != "" {
-		t.Fatal(missing)
-	} else if err != nil {
-		t.Skip(missing)
-	}
+	path := testtier.Program(t, "chromium", "chromium", "google-chrome")
 	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(1280, 1200), chromedp.StartTimeout(browserPatience),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true),

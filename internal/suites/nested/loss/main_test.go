@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
 func TestMain(m *testing.M) {
+	testtier.MainPath()
 	testkit.SetDefaultParallelism(160) // the tests mostly wait
 	// The AWS SDK must find none of the user's settings, and no service beyond loopback.
 	noService := httptest.NewServer(http.NotFoundHandler())

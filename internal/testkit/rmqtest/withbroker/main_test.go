@@ -52,9 +52,7 @@ func TestRunCommandPassesSignalsToTheWholeGroup(t *testing.T) {
 func TestWithBroker(t *testing.T) {
 	testtier.Full(t)
 	t.Parallel()
-	if os.Getenv(rmqtest.EnvAMQPURL) == "" {
-		t.Skip("no broker: run make test-brokers")
-	}
+	testtier.Require(t, testtier.OwnRabbitMQ)
 	version := os.Getenv(rmqtest.EnvVersion)
 	var messages bytes.Buffer
 	code := withBroker(rmqtest.Options{Version: version}, []string{"sh", "-c", `

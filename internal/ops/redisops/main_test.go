@@ -1,0 +1,12 @@
+package redisops
+
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+)
+
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}

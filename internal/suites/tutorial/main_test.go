@@ -1,0 +1,12 @@
+package tutorial_test
+
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+)
+
+func TestMain(m *testing.M) {
+	testtier.OnServers()
+	m.Run()
+}
