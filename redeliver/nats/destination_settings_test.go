@@ -93,9 +93,6 @@ func TestDestinationWithOnlyASubscriber(t *testing.T) {
 	t.Parallel()
 	for name, reply := range map[string]string{"text": "ok", "error": `{"error":{"code":500}}`, "silent": ""} {
 		t.Run(name, func(t *testing.T) {
-			if reply == "" {
-				testtier.Full(t) // it waits for a request's timeout
-			}
 			t.Parallel()
 			o := newOtherTeam(t)
 			arrivals := o.subscribe("rpc", reply)
@@ -150,7 +147,6 @@ func TestDestinationWaitsForAKnownStream(t *testing.T) {
 }
 
 func TestDestinationWithoutAcks(t *testing.T) {
-	testtier.Full(t) // it waits for a request's timeout
 	t.Parallel()
 	o := newOtherTeam(t)
 	stream, p := o.create(jetstream.StreamConfig{Name: "events", NoAck: true, Duplicates: time.Second})
@@ -178,7 +174,7 @@ func TestDestinationFeatures(t *testing.T) {
 }
 
 func TestDestinationOnACluster(t *testing.T) {
-	testtier.Full(t) // it waits for an election
+	testtier.Full(t) // it waits for the server's election timeout
 	t.Parallel()
 	server := natstest.New(t, natstest.Options{Nodes: 3})
 	conn, js := server.Connect(t)

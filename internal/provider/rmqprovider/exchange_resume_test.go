@@ -2,7 +2,9 @@ package rmqprovider_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -89,12 +91,12 @@ func (r recreation) mustRoute() {
 
 func TestNextApplyFinishesARecreation(t *testing.T) {
 	t.Parallel()
-	for owner := range recreationOwners {
-		for write := int32(1); write <= recreationWrites; write++ {
+	owners := slices.Sorted(maps.Keys(recreationOwners))
+	for write := int32(1); write <= recreationWrites; write++ {
+		// Both owners run the same steps, so CI stops each write once, and the owners take turns.
+		for i := range testtier.Size(1, len(owners)) {
+			owner := owners[(int(write)+i)%len(owners)]
 			t.Run(fmt.Sprint(owner, write), func(t *testing.T) {
-				if write != writeDeclare {
-					testtier.Full(t)
-				}
 				r := newRecreation(t, owner)
 				r.stopAt(write)
 
@@ -116,7 +118,6 @@ func TestRecreationOutlastsOneFailedRequest(t *testing.T) {
 }
 
 func TestRecreationRestoresTheOldExchangeIfTheNewOneFails(t *testing.T) {
-	testtier.Full(t)
 	r := newRecreation(t, "resource")
 	r.failWrite(writeDeclare, false)
 
@@ -128,7 +129,6 @@ func TestRecreationRestoresTheOldExchangeIfTheNewOneFails(t *testing.T) {
 }
 
 func TestRecreationSkipsAQueueThatWasDeletedSince(t *testing.T) {
-	testtier.Full(t)
 	r := newRecreation(t, "convention")
 	r.stopAt(writeFirstBind)
 	r.b.request("DELETE", "queues/%s/audit", nil)
@@ -138,7 +138,6 @@ func TestRecreationSkipsAQueueThatWasDeletedSince(t *testing.T) {
 }
 
 func TestDestroyAfterAStoppedRecreationKeepsForeignBindings(t *testing.T) {
-	testtier.Full(t)
 	r := newRecreation(t, "convention")
 	r.stopAt(writeDeclare)
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -83,7 +82,6 @@ func TestRepairsKeepMessages(t *testing.T) {
 }
 
 func TestRepairsOfRoutesKeepMessages(t *testing.T) {
-	testtier.Full(t)
 	wrongLimit := topology.Arguments{"x-delivery-limit": 7}
 
 	repairAll(t, setup(t), map[string]repair{
@@ -121,7 +119,6 @@ func TestRepairsOfRoutesKeepMessages(t *testing.T) {
 }
 
 func TestRepairsOfQueuesKeepMessages(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	autoDelete := everyQueue(func(d *driftedTopic, queue string) { d.redeclare(queue, true, true) })
 
@@ -149,7 +146,6 @@ func TestRepairsOfQueuesKeepMessages(t *testing.T) {
 }
 
 func TestRepairOfShardsWaitsOnlyForTraffic(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + shards(2, `bindings = [{ exchange = "amq.topic", routing_key = "#" }]`))
 	c.Apply()
@@ -169,7 +165,6 @@ func TestRepairOfShardsWaitsOnlyForTraffic(t *testing.T) {
 }
 
 func TestExclusiveQueueIsRepairedOnceItsClientIsGone(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	c := b.commandLine(b.provider + pair(""))
 	c.Apply()

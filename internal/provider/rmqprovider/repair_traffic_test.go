@@ -12,7 +12,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -21,7 +20,6 @@ import (
 
 // Every message is deferred through the exchange that is being recreated. It waits in the hold queue or the consumer.
 func TestRepairUnderTrafficKeepsMessages(t *testing.T) {
-	testtier.Full(t)
 	b := setup(t)
 	const output = `output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }`
 	c := b.commandLine(b.provider + repair{}.config("orders") + output)

@@ -67,9 +67,9 @@ func Slow(t testing.TB) {
 	Require(t, Time)
 }
 
-// Full leaves a test to the release gate. It is for a test that waits for a broker's default timeout, that repeats
-// another test at scale, or that tests only our test kit, a demo, a benchmark or the page's appearance. The only test
-// of a way to lose messages never calls it.
+// Full leaves a test to the release gate. It is for a test that waits for a broker's timeout, that repeats another test
+// at scale or on another server, or that tests only our test kit, a demo, a benchmark or the page's views. The only
+// test of a way to lose messages never calls it.
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {

@@ -231,7 +231,7 @@ func TestCursorOfOtherRecordsHidesNothing(t *testing.T) {
 
 func TestCursorOutlivesTheRetentionOfOffsets(t *testing.T) {
 	t.Parallel()
-	testtier.Full(t)
+	testtier.Full(t) // it waits for Kafka's shortest retention of offsets
 	c := kafkatest.New(t, kafkatest.Options{Properties: map[string]string{
 		"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "500", "offset.metadata.max.bytes": "300",
 		"broker.session.timeout.ms": "30000",

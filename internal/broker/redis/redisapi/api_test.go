@@ -126,7 +126,7 @@ func TestDatabaseInTheURL(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if test.opts.Build != "" {
-				testtier.Full(t)
+				testtier.Full(t) // it repeats the other cases on another server
 			}
 			server := redistest.New(t, test.opts)
 			conn, err := redisapi.Dial(t.Context(), redisapi.Config{URL: server.URL() + "/" + test.database})
