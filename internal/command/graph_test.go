@@ -282,7 +282,12 @@ func TestGraphDrawsASharedQueueOnce(t *testing.T) {
 // TestGraphOfEveryBroker draws the topics of a release together.
 func TestGraphOfEveryBroker(t *testing.T) {
 	b := offline(t)
-	files := must(filepath.Glob(must(filepath.Abs("../suites/compat/testdata/19185e46/*/manifests/*.json"))(t)))(t)
+	releases := must(filepath.Abs("../suites/compat/testdata"))(t)
+	// The release shares its manifests of Kafka, NATS and Redis with these earlier ones.
+	var files []string
+	for _, dir := range []string{"19185e46/*", "0bee47da/kafka", "b90bff2/nats", "b90bff2/redis", "dc70f74c/[kn]*"} {
+		files = append(files, must(filepath.Glob(filepath.Join(releases, dir, "manifests", "*.json")))(t)...)
+	}
 	boxes, _ := boxesOf(t, b.run(append([]string{"graph", "--format", "svg"}, files...)...).exits(0).out)
 	checkBoxes(t, boxes)
 }

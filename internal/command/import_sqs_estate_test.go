@@ -96,7 +96,7 @@ func TestImportConfigSQSOfAnEstate(t *testing.T) {
 	}
 	b.imports(total, r.out)
 	t.Run("applied", func(t *testing.T) {
-		testtier.Full(t) // it repeats the apply of TestImportConfig at scale
+		testtier.Full(t) // it repeats TestImportConfigSQS at scale
 		b.t = t
 		live := func() (all []sqstopology.Attributes) {
 			for _, name := range names {

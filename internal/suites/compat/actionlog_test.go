@@ -32,7 +32,7 @@ func (r release) checkActionLog(t *testing.T, env []string) {
 	}
 	r.checkOutput(t, "actions.txt", env, commands)
 	if r.updating() {
-		write(t, r.fixture("actions.jsonl"), read(t, file))
+		r.keep(t, read(t, file), "actions.jsonl")
 	}
 	old := read(t, r.fixture("actions.jsonl"))
 	for _, line := range missing(logValues(t, old), logValues(t, read(t, file))) {

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 
 	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
@@ -18,6 +20,7 @@ import (
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverotel"
+	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverprom"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/redis"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/secrets"
@@ -42,23 +45,21 @@ func TestGoAPI(t *testing.T) {
 
 func (r release) checkAPI(t *testing.T, program string) {
 	t.Helper()
-	var args []string
+	// The program takes a directory with one file for each package.
+	dir := t.TempDir()
+	fileOf := func(pkg string) string { return path.Base(pkg) + ".txt" }
+	args := append([]string{dir}, r.packages()...)
+
 	if r.updating() {
-		if err := os.MkdirAll(r.fixture("api"), 0o755); err != nil {
-			t.Fatal(err)
+		testkit.Must(t, exec.CommandContext(t.Context(), program, append([]string{"-write"}, args...)...).Run())
+		for _, pkg := range r.packages() {
+			r.keep(t, read(t, filepath.Join(dir, fileOf(pkg))), "api", fileOf(pkg))
 		}
-		args = append(args, "-write")
 	}
-	args = append(args, r.fixture("api"), library, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
-	if r.since(b90bff2) {
-		args = append(args, library+"/nats", library+"/redis")
+	for _, pkg := range r.packages() {
+		write(t, filepath.Join(dir, fileOf(pkg)), read(t, r.fixture("api", fileOf(pkg))))
 	}
-	if r.since(r0bee47da) {
-		args = append(args, library+"/kafka", library+"/sqslambda", library+"/dedupe", library+"/dedupe/redisstore")
-	}
-	if r.since(fdf4b567) {
-		args = append(args, library+"/secrets")
-	}
+
 	out, err := exec.CommandContext(t.Context(), program, args...).Output()
 	for change := range strings.Lines(string(out)) {
 		r.broken(t, "the Go API of %s", strings.TrimSpace(change))
@@ -67,4 +68,23 @@ func (r release) checkAPI(t *testing.T, program string) {
 	if errors.As(err, &exit) && len(out) == 0 || err != nil && exit == nil {
 		t.Fatalf("comparing the API: %v\n%s", err, exit.Stderr)
 	}
+}
+
+// packages returns the import paths of the release's library.
+func (r release) packages() []string {
+	all := []string{library}
+	all = append(all, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
+	if r.since(b90bff2) {
+		all = append(all, library+"/nats", library+"/redis")
+	}
+	if r.since(r0bee47da) {
+		all = append(all, library+"/kafka", library+"/sqslambda", library+"/dedupe", library+"/dedupe/redisstore")
+	}
+	if r.since(fdf4b567) {
+		all = append(all, library+"/secrets")
+	}
+	if r.since(r5abc8bba) {
+		all = append(all, library+"/redeliverprom")
+	}
+	return all
 }

@@ -1,9 +1,11 @@
 package compat_test
 
 import (
+	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,11 +22,12 @@ const (
 	r19185e46 release = "19185e46"
 	fdf4b567  release = "fdf4b567"
 	r95c36910 release = "95c36910"
-	latest            = r95c36910
+	r5abc8bba release = "5abc8bba"
+	latest            = r5abc8bba
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910}
+var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910, r5abc8bba}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 
@@ -59,9 +62,31 @@ func (r release) broken(t *testing.T, format string, args ...any) {
 	t.Errorf("this breaks users of the release "+string(r)+": "+format, args...)
 }
 
-// fixture is the path of a file of the release.
+// fixture is the path of a file of the release. A file that has not changed is in an earlier release's directory.
 func (r release) fixture(name ...string) string {
+	for _, earlier := range slices.Backward(releases[:slices.Index(releases, r)+1]) {
+		if _, err := os.Stat(earlier.ownPath(name...)); err == nil {
+			return earlier.ownPath(name...)
+		}
+	}
+	return r.ownPath(name...)
+}
+
+func (r release) ownPath(name ...string) string {
 	return filepath.Join(append([]string{"testdata", string(r)}, name...)...)
+}
+
+// runOfState matches the fields of a state that differ after every run of Terraform.
+var runOfState = regexp.MustCompile(`(?m)^  "(serial|lineage)": .*`)
+
+// keep writes a file of the release, unless an earlier release has the same one.
+func (r release) keep(t *testing.T, text []byte, name ...string) {
+	t.Helper()
+	old, err := os.ReadFile(r.fixture(name...))
+	if err == nil && bytes.Equal(runOfState.ReplaceAll(old, nil), runOfState.ReplaceAll(text, nil)) {
+		return
+	}
+	write(t, r.ownPath(name...), text)
 }
 
 func (r release) manifest(dir, topic string) string {
@@ -72,7 +97,7 @@ func (r release) manifest(dir, topic string) string {
 func (r release) pinned(t *testing.T, now []string, name ...string) []string {
 	t.Helper()
 	if r.updating() {
-		write(t, r.fixture(name...), []byte(strings.Join(now, "\n")+"\n"))
+		r.keep(t, []byte(strings.Join(now, "\n")+"\n"), name...)
 	}
 	return lines(read(t, r.fixture(name...)))
 }

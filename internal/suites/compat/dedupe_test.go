@@ -47,7 +47,7 @@ func TestDedupeKeys(t *testing.T) {
 			handle(t.Context(), "running", func() {
 				text, err := json.MarshalIndent(redisValues(t, client), "", "  ")
 				testkit.Must(t, err)
-				write(t, r.fixture("dedupe.json"), append(text, '\n'))
+				r.keep(t, append(text, '\n'), "dedupe.json")
 			})
 		}
 		var old map[string]string

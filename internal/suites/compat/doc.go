@@ -1,7 +1,7 @@
 // Package compat holds no code: its tests check that what the releases promised still holds.
 //
 // Each release is a commit that testdata has a directory for. A change that takes something away from its users fails
-// these tests; additions pass. What is compared:
+// these tests; additions pass. A directory has only the files that differ from the previous release's. What is compared:
 //
 //	api_test.go        the Go API below redeliver/, with tools/apidiff
 //	output_test.go     the exit codes and the JSON output of redeliver
@@ -13,6 +13,8 @@
 //	kafka_test.go      the records, commits and dead-letter cursors that are stored in Kafka
 //	dedupe_test.go     the duplicate guard's keys and values in Redis
 //	migration_test.go  the journal and the migrations that killed applies leave on RabbitMQ
+//	recreation_test.go the backup of an exchange that a killed apply was recreating
+//	idtrail_test.go    the previous ids of dead letters on SQS
 //	actionlog_test.go  the action log
 //	monitoring_test.go the routes and metrics of the exporter and the sidecar, and the library's instruments
 //	manifest_test.go   the manifests of applications, and their policy digests
@@ -21,10 +23,10 @@
 //
 // The tests know few names of internal packages, so that those can change. Only the main.tf files and definitions.json
 // are written by hand. To add a release, append it to the list named releases, set the constant latest to it, add those
-// files, and generate the others with that release's code, in the environment of scripts/test.sh:
+// of these files that change or that contain its name, and generate the others with that release's code:
 //
-//	go test ./internal/suites/compat -update -run TestState
-//	go test ./internal/suites/compat -update -skip TestState
+//	make test PACKAGES=./internal/suites/compat TESTFLAGS='-run TestState -update'
+//	make test PACKAGES=./internal/suites/compat TESTFLAGS='-skip TestState -update'
 //
 // The first command writes the manifests, which the second reads.
 package compat

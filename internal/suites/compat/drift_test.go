@@ -34,7 +34,7 @@ func (r release) checkIgnoredDrift(t *testing.T, broker string, env []string) {
 	operator.Apply("-var=drifted=true")
 	if r.updating() {
 		then.Apply()
-		write(t, r.fixture(name, "state.json"), read(t, filepath.Join(then.Dir, "terraform.tfstate")))
+		r.keep(t, read(t, filepath.Join(then.Dir, "terraform.tfstate")), name, "state.json")
 	}
 	then.Write("terraform.tfstate", string(read(t, r.fixture(name, "state.json"))))
 	if out, err := then.Try("plan", "-no-color", "-detailed-exitcode"); err != nil {
@@ -42,9 +42,14 @@ func (r release) checkIgnoredDrift(t *testing.T, broker string, env []string) {
 	}
 	// Only the private data tells this from an edit of the configuration.
 	stopIgnoring(then)
-	out := then.Plan()
+	out := then.Plan("-out=plan")
 	isExplained := strings.Contains(out, "differs from the") || strings.Contains(out, "will be recreated")
 	if !strings.Contains(out, "1 to change") || !isExplained {
 		r.broken(t, "their drift on %s is not reported once it is no longer ignored:\n%s", broker, out)
+	}
+
+	if r.since(r5abc8bba) {
+		then.Write("plan.json", then.Must("show", "-json", "plan"))
+		r.checkOutput(t, name+".txt", nil, [][]string{{"plan", "summary", filepath.Join(then.Dir, "plan.json")}})
 	}
 }

@@ -96,12 +96,11 @@ type deadLetter struct {
 // checkStored resumes from the bytes that the release left in Kafka: see [kafkaTopic.work].
 func (k kafkaTopic) checkStored(t *testing.T) {
 	t.Helper()
-	file := k.fixture("kafka", "stored", k.name+".json")
 	if k.updating() {
 		k.work(t)
-		k.save(t, file)
+		k.save(t)
 	} else {
-		k.restore(t, file)
+		k.restore(t, k.fixture("kafka", "stored", k.name+".json"))
 	}
 	out, err := cli(t, k.env, "dlq", "inspect", k.manifest, "--output", "json").Output()
 	testkit.Must(t, err)
@@ -172,7 +171,7 @@ func (k kafkaTopic) consumeUntil(
 	return handled
 }
 
-func (k kafkaTopic) save(t *testing.T, file string) {
+func (k kafkaTopic) save(t *testing.T) {
 	t.Helper()
 	foreign := func(name string) bool { return !strings.HasPrefix(name, k.name) }
 	_, admin := k.cluster.Admin(t)
@@ -202,7 +201,7 @@ func (k kafkaTopic) save(t *testing.T, file string) {
 	}
 	text, err := json.MarshalIndent(s, "", "  ")
 	testkit.Must(t, err)
-	write(t, file, append(text, '\n'))
+	k.keep(t, append(text, '\n'), "kafka", "stored", k.name+".json")
 }
 
 // restore gives the records new timestamps, because retention would delete old records.

@@ -16,7 +16,7 @@ import (
 func TestManifests(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
-		files, err := filepath.Glob(r.fixture("*", "manifests", "*.json"))
+		files, err := filepath.Glob(r.ownPath("*", "manifests", "*.json"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no manifests: %v", err)
 		}
@@ -54,6 +54,12 @@ func TestPolicyDigests(t *testing.T) {
 	}
 	eachSince(t, dc70f74c, func(t *testing.T, r release) {
 		old := r.pinned(t, ofLibrary, "digests.txt")
+		for i, line := range old { // the release may share the manifest with an earlier one
+			owner, rest, _ := strings.Cut(line, "/")
+			name, digest, _ := strings.Cut(rest, " ")
+			old[i] = strings.TrimPrefix(filepath.ToSlash(release(owner).fixture(name)), "testdata/") + " " + digest
+		}
+
 		for _, line := range missing(old, ofLibrary) {
 			r.broken(t, "the library does not compute the digest %s", line)
 		}

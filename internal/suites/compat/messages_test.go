@@ -39,13 +39,13 @@ func bodies(broker string) []string {
 // them, and has a consumer handle a replayed one. The selector flags name the broker.
 func (r release) checkCommands(t *testing.T, broker string, env, selector []string, open opener) {
 	t.Helper()
-	topic, exported := r.manifest(broker, "payments"), r.fixture(broker, "dead-letters.jsonl")
 	if r.updating() {
 		r.exportDeadLetters(t, broker, env, open)
 	}
+	topic, exported := r.manifest(broker, "payments"), r.fixture(broker, "dead-letters.jsonl")
 	waitForStatus(t, env, r.manifest(broker, "billing"))
 	const limit = "--limit=2" // without it, each scan of an SQS queue waits for more messages
-	r.checkOutput(t, broker+".txt", env, [][]string{
+	commands := [][]string{
 		{"verify", r.manifest(broker, "billing")},
 		{"status", r.manifest(broker, "billing")},
 		append([]string{"audit"}, selector...),
@@ -56,10 +56,18 @@ func (r release) checkCommands(t *testing.T, broker string, env, selector []stri
 		{"dlq", "summary", topic, limit},
 		{"dlq", "export", topic, filepath.Join(t.TempDir(), fmt.Sprintf("%s-%s.jsonl", r, broker)), limit},
 		{"dlq", "replay", topic, "--dry-run", limit},
+	}
+	if r.since(r5abc8bba) {
+		commands = append(commands, [][]string{
+			{"dlq", "summary", "--all-topics", topic},
+			{"dlq", "replay", "--all-topics", topic, "--dry-run", limit},
+		}...)
+	}
+	r.checkOutput(t, broker+".txt", env, append(commands, [][]string{
 		{"dlq", "replay", topic, limit},
 		{"parked", "import", topic, exported},
 		{"parked", "purge", topic, "--yes"},
-	})
+	}...))
 	replayed := map[string]redeliver.Message{}
 	for _, msg := range consume(t, open, topic, len(bodies(broker)), redeliver.Ack()) {
 		replayed[string(msg.Body)] = msg
@@ -106,7 +114,7 @@ func (r release) exportDeadLetters(t *testing.T, broker string, env []string, op
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, r.fixture(broker, "dead-letters.jsonl"), out)
+	r.keep(t, out, broker, "dead-letters.jsonl")
 }
 
 // checkWaitingRetry has a consumer resume a second retry that the release left waiting. On NATS the server

@@ -45,31 +45,38 @@ func TestUnfinishedMigrations(t *testing.T) {
 		if r.updating() {
 			t.Run("kill", func(t *testing.T) { r.killApplies(vhost{t, v.broker, v.name}) })
 		}
-		c := r.newWorkspace(t, "migration", reach(t, v.broker, v.name))
-		c.Write("terraform.tfstate", string(read(t, r.fixture("migration", "state.json"))))
-		var left contents
-		testkit.Must(t, json.Unmarshal(read(t, r.fixture("migration", "broker.json")), &left))
-		v.restore(left)
-		if out, err := c.Try("apply", "-no-color", "-auto-approve"); err != nil {
-			r.broken(t, "their killed apply is not resumed: %v\n%s", err, out)
-			return
-		}
-		if out, err := c.Try("plan", "-no-color", "-detailed-exitcode"); err != nil {
-			r.broken(t, "their killed apply is not finished: %v\n%s", err, out)
-		}
-		finished := v.take()
-		if got, want := finished.messageCount(), left.messageCount(); got != want {
-			r.broken(t, "%d of their %d messages are left", got, want)
-		}
-		now := finished.describe()
-		old := r.pinned(t, now, "migration", "finished.txt")
-		for _, line := range missing(old, now) {
-			r.broken(t, "after their killed apply is resumed, there is no %s", line)
-		}
-		for _, line := range missing(now, old) {
-			r.broken(t, "after their killed apply is resumed, there is still the %s", line)
-		}
+		r.checkResumed(v, "migration")
 	})
+}
+
+// checkResumed restores the broker.json and state.json in a directory of the release, and applies its main.tf.
+func (r release) checkResumed(v vhost, dir string) {
+	t := v.t
+	t.Helper()
+	c := r.newWorkspace(t, dir, reach(t, v.broker, v.name))
+	c.Write("terraform.tfstate", string(read(t, r.fixture(dir, "state.json"))))
+	var left contents
+	testkit.Must(t, json.Unmarshal(read(t, r.fixture(dir, "broker.json")), &left))
+	v.restore(left)
+	if out, err := c.Try("apply", "-no-color", "-auto-approve"); err != nil {
+		r.broken(t, "their killed apply is not resumed: %v\n%s", err, out)
+		return
+	}
+	if out, err := c.Try("plan", "-no-color", "-detailed-exitcode"); err != nil {
+		r.broken(t, "their killed apply is not finished: %v\n%s", err, out)
+	}
+	finished := v.take()
+	if got, want := finished.messageCount(), left.messageCount(); got != want {
+		r.broken(t, "%d of their %d messages are left", got, want)
+	}
+	now := finished.describe()
+	old := r.pinned(t, now, dir, "finished.txt")
+	for _, line := range missing(old, now) {
+		r.broken(t, "after their killed apply is resumed, there is no %s", line)
+	}
+	for _, line := range missing(now, old) {
+		r.broken(t, "after their killed apply is resumed, there is still the %s", line)
+	}
 }
 
 // killApplies writes the release's state.json and broker.json.
@@ -101,8 +108,8 @@ func (r release) killApplies(v vhost) {
 			t.Errorf("the journal has no step %s", kind)
 		}
 	}
-	write(t, r.fixture("migration", "broker.json"), append(text, '\n'))
-	write(t, r.fixture("migration", "state.json"), []byte(c.Read("terraform.tfstate")))
+	r.keep(t, append(text, '\n'), "migration", "broker.json")
+	r.keep(t, []byte(c.Read("terraform.tfstate")), "migration", "state.json")
 }
 
 // vhost is a virtual host that belongs to one test.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -124,6 +125,8 @@ func waitForStatus(t *testing.T, env []string, manifest string) {
 	})
 }
 
+var releaseDirectory = regexp.MustCompile(`testdata/\w+/`)
+
 // checkOutput compares the exit code and the JSON keys of commands with a list. A key that is new is an addition.
 func (r release) checkOutput(t *testing.T, list string, env []string, commands [][]string) {
 	t.Helper()
@@ -136,7 +139,7 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 		if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
 			t.Fatal(err)
 		}
-		name := strings.ReplaceAll(strings.Join(args, " "), r.fixture()+"/", "")
+		name := releaseDirectory.ReplaceAllString(strings.Join(args, " "), "")
 		for _, arg := range args {
 			if filepath.IsAbs(arg) { // a temporary file
 				name = strings.ReplaceAll(name, arg, filepath.Base(arg))

@@ -68,11 +68,10 @@ func (r release) askAsRelease(t *testing.T, replica http.Handler) {
 		return response{answer.Code, answer.Header().Get("Content-Type"), answer.Body.Bytes()}
 	}
 	compare := func(name string, now response) {
-		file := r.fixture("retries", name+".json")
 		if r.updating() {
-			write(t, file, now.body)
+			r.keep(t, now.body, "retries", name+".json")
 		}
-		old := response{http.StatusOK, "application/json", read(t, file)}
+		old := response{http.StatusOK, "application/json", read(t, r.fixture("retries", name+".json"))}
 		for _, line := range missing(old.describe(t), now.describe(t)) {
 			r.broken(t, "the answer %q of /retries has no %q any more", name, line)
 		}

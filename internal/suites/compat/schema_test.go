@@ -30,7 +30,7 @@ func TestProviderSchema(t *testing.T) {
 func (r release) checkSchema(t *testing.T, text []byte) {
 	t.Helper()
 	if r.updating() {
-		write(t, r.fixture("schema.json"), withoutTexts(t, text))
+		r.keep(t, withoutTexts(t, text), "schema.json")
 	}
 	old, now := parseSchema(t, read(t, r.fixture("schema.json"))), parseSchema(t, text)
 	c := schemas{t, r}

@@ -121,6 +121,9 @@ func TestStateOnSQS(t *testing.T) {
 			prefix := load(t, r.manifest("sqs", "payments")).Topic()
 			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", prefix}, openSQS())
 		}
+		if r.since(r5abc8bba) {
+			r.checkIDTrails(t, env)
+		}
 		r.checkIgnoredDrift(t, "sqs", env)
 	})
 }
@@ -177,9 +180,9 @@ func (r release) checkState(t *testing.T, name string, env []string) {
 		t.Fatal("the configuration has no output manifests")
 	}
 	if r.updating() {
-		write(t, r.fixture(name, "state.json"), read(t, filepath.Join(now.Dir, "terraform.tfstate")))
+		r.keep(t, read(t, filepath.Join(now.Dir, "terraform.tfstate")), name, "state.json")
 		for topic, text := range manifests {
-			write(t, r.fixture(name, "manifests", topic+".json"), []byte(text))
+			r.keep(t, []byte(text), name, "manifests", topic+".json")
 		}
 	}
 	for topic, text := range manifests {
