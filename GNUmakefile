@@ -364,7 +364,7 @@ fmt-check: ## fail when fmt would change something
 generate: ## go.mod files, generated code, and docs/ from schemas, templates/ and examples/
 	for module in $$(scripts/modules.sh); do go mod tidy -C "$$module"; done
 	go mod tidy -modfile=tools/newest.mod
-	go generate ./...
+	$(WORKSPACE) go generate ./...
 	mkdir -p bin
 	go run $(NEWEST) ./internal/gen/schemajson/dumpschema >bin/schema.json
 	$(TOOL) tfplugindocs generate --provider-name redeliver --providers-schema bin/schema.json

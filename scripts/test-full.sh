@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 export REDELIVER_TEST_SEED=${REDELIVER_TEST_SEED:-$((RANDOM << 15 | RANDOM))}
 
 parts='long seeds-library seeds-rest seeds-apply race rabbitmq-3.10 rabbitmq-4.0 kafka emulators clients tofu interop install soak'
-parts+=' kubernetes drift'
+parts+=' kubernetes drift demos site'
 sampled='testtier.Size testtier.Sample testtier.Cases testtier.IsFull -testtier.Full'
 on_rabbitmq='rmqtest.Shared rmqtest.Dedicated rmqtest.Cluster'
 
@@ -78,6 +78,8 @@ part() {
 	interop) run test-interop ;;
 	install) run --keep-going lint-workflows test-install ;;
 	soak) run soak ;;
+	demos) run --keep-going demo-sqs demo-nats demo-redis demo-kafka ;;
+	site) run site ;;
 	kubernetes)
 		programs=${REDELIVER_TEST_KUBERNETES:-$(scripts/kubernetes.sh)} || result=FAILED
 		run test-interop REDELIVER_TEST_KUBERNETES="$programs" TESTFLAGS='-run TestKubernetes'

@@ -18,10 +18,12 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // TestUIInBrowser is one long session, because starting a browser is slow.
 func TestUIInBrowser(t *testing.T) {
+	testtier.Full(t) // it tests the page's views
 	b := setup(t)
 	page := b.browser()
 	const markup = `<img src=x onerror="document.title='run'"><script>document.title='run'</script>`

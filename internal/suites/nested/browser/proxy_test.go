@@ -43,6 +43,7 @@ func (b *bundle) nginx(port int, locations string) {
 }
 
 func TestUIBehindNginx(t *testing.T) {
+	testtier.Full(t) // it repeats the login and an action behind another server
 	b := setup(t)
 	page := b.browser()
 	for _, id := range []string{"m1", "m2", "<b>m3</b>"} {

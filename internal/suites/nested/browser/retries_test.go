@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -112,6 +113,7 @@ func TestUIRetriesInBrowser(t *testing.T) {
 
 // Three replicas are behind one address.
 func TestUIRetriesOfThreeReplicas(t *testing.T) {
+	testtier.Full(t) // it repeats TestUIRetriesInBrowser at scale
 	b := setup(t)
 	page := b.browser()
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -22,10 +22,14 @@ const screenFaults = `axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag2
 			.filter((el) => el.scrollWidth > el.clientWidth).map((el) => 'too wide: ' + el.outerHTML.slice(0, 60)),
 	])`
 
-// fits checks the view on a dark phone and a light desktop. It saves pictures in REDELIVER_TEST_PICTURES.
+// fits checks the view on a dark phone and a light desktop, in the release gate. It saves pictures in
+// REDELIVER_TEST_PICTURES.
 func (p tab) fits(name string) {
 	p.t.Helper()
-	testtier.Require(p.t, testtier.Server) // axe comes with the SQS emulators
+	if !testtier.IsFull() {
+		return
+	}
+
 	if !must(chromedp.Run(p.ctx, chromedp.Evaluate[bool]("'axe' in window")))(p.t) {
 		if err := sqstest.Install(p.ctx); err != nil {
 			p.t.Fatal(err)

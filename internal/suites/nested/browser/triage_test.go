@@ -9,6 +9,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 func (p tab) run(script string) {
@@ -29,6 +30,7 @@ func (p tab) has(selector, text string) {
 }
 
 func TestUITriageInBrowser(t *testing.T) {
+	testtier.Full(t) // it tests the page's views; TestUIActsOnWhatItShows has the actions
 	b := setup(t)
 	must(rmqtest.Channel(t, b.broker, b.vhost).QueueDeclare("review", true, false, false, false, nil))(t)
 	page := b.browser()
