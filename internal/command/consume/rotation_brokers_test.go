@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log"
@@ -98,10 +99,26 @@ func rabbitMQLogin(user, file string) func(context.Context) (rabbitmq.Credential
 	}
 }
 
+// rabbitMQAcks reads the work queue's count of acks. The count lags, so it never includes an ack in transit.
+func rabbitMQAcks(t *testing.T, b *rmqtest.Broker, m redeliver.Manifest) func() int {
+	t.Helper()
+	path := "/api/queues/" + url.PathEscape(m.VHost()) + "/" + m.Contract().WorkQueue.Name
+
+	return func() int {
+		var queue struct {
+			Stats struct{ Ack int } `json:"message_stats"`
+		}
+		_, body := rmqtest.Request(t, b, http.MethodGet, path, nil)
+		testkit.Must(t, json.Unmarshal(body, &queue))
+		return queue.Stats.Ack
+	}
+}
+
 func rabbitMQPassword(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	b := rmqtest.Shared(t)
 	r := rotation{topic: onNode(t, b, s), countsReconnects: true}
+	r.acked = rabbitMQAcks(t, b, r.manifest)
 	proxy, next := tcpproxy.New(t, b.Address(), nil), rand.Text()
 	user, password := rmqtest.User(t, b, r.manifest.VHost(), ".*", ".*", ".*", "monitoring")
 	file, address := v.write("password", password), "amqp://"+proxy.Address()
@@ -138,6 +155,7 @@ func rabbitMQTLS(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	b, first, next := rmqtest.Shared(t), testcert.New(t), testcert.New(t)
 	r := rotation{topic: onNode(t, b, s), countsReconnects: true}
+	r.acked = rabbitMQAcks(t, b, r.manifest)
 	var current atomic.Pointer[testcert.Pair]
 	current.Store(&first)
 	front := func(target string) *tcpproxy.Proxy {
@@ -297,7 +315,7 @@ const nextRedisPassword = "hunter2"
 // redisUser rotates the password of an ACL user.
 func redisUser(t *testing.T, v volume, s spec, server *redistest.Server, url string) rotation {
 	t.Helper()
-	r := rotation{topic: onServer(t, server, s)}
+	r := rotation{topic: onServer(t, server, s), cutsPublish: true}
 	_, err := server.SetUser(t.Context(), "service", "~* &* +@all")
 	testkit.Must(t, err)
 	file := v.write("password", server.Password())
@@ -353,7 +371,7 @@ func redisTLS(t *testing.T, v volume, s spec) rotation {
 	t.Helper()
 	first, next := testcert.New(t), testcert.New(t)
 	server := redistest.New(t, redistest.Options{TLS: &first})
-	r := rotation{topic: onServer(t, server, s)}
+	r := rotation{topic: onServer(t, server, s), cutsPublish: true}
 	url := "rediss://default:" + server.Password() + "@" + server.TLSAddress()
 	r.env = []string{"REDELIVER_REDIS_URL=" + url}
 	usePublisher(t, &r, redis.OpenPublisher,

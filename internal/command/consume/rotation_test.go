@@ -54,8 +54,12 @@ type rotation struct {
 	countsReconnects bool
 	// countsTransit says the same only of the deliveries that are in transit.
 	countsTransit bool
+	// acked counts the acks that the broker has received. It is set if left omits unacked messages.
+	acked func() int
 	// repeats says that the interruption makes messages run again, without using up an attempt.
 	repeats bool
+	// cutsPublish says that revoke can cut off the reply to a publish that the broker has stored.
+	cutsPublish bool
 }
 
 func TestSecretsRotateUnderTraffic(t *testing.T) {
@@ -103,17 +107,14 @@ func (f *fixture) rotate(r rotation) {
 	name := f.manifest.Contract().Topic
 	exporter.AwaitBacklog(name, 0, 0)
 
-	// A message whose publishing has failed or was interrupted may arrive twice.
 	var published atomic.Int64
-	var publishing atomic.Pointer[string]
-	var resent sync.Map
 	traffic := func() {
 		id := fmt.Sprint(published.Load())
-		publishing.Store(&id)
-		defer publishing.Store(nil)
-
 		if err := f.publisher.Publish(t.Context(), redeliver.Outgoing{ID: id, Body: []byte(id)}); err != nil {
-			resent.Store(id, err)
+			// A revoked secret fails calls until it is renewed. A secret that is renewed in time fails none.
+			if r.lifetime > 0 {
+				t.Errorf("publishing %s: %v", id, err)
+			}
 			return
 		}
 		published.Add(1)
@@ -138,11 +139,6 @@ func (f *fixture) rotate(r rotation) {
 	replace := func() {
 		r.revoke()
 		time.Sleep(2 * time.Second) // the files lag behind the broker
-
-		// A call that still runs is resending its message, which the broker may have stored before it ended the login.
-		if id := publishing.Load(); id != nil {
-			resent.LoadOrStore(*id, "the rotation has interrupted it")
-		}
 		r.renew()
 	}
 	switch {
@@ -162,7 +158,9 @@ func (f *fixture) rotate(r rotation) {
 	case r.countsReconnects, r.countsTransit:
 		stopTraffic()
 		drainTo(len(f.attempts("slow")))
-		time.Sleep(time.Second) // for the last ack
+		if r.acked != nil {
+			f.until("the broker has every ack", func() bool { return r.acked() >= int(published.Load()) })
+		}
 		replace()
 		stopTraffic = repeat(t, interval, traffic)
 	default:
@@ -171,21 +169,17 @@ func (f *fixture) rotate(r rotation) {
 	flow()
 	close(release)
 	stopTraffic()
+
+	// The traffic's last call may have failed although its message has arrived.
+	confirmed := published.Load()
+	f.until("the last message is confirmed", func() bool { traffic(); return published.Load() > confirmed })
 	drainTo(0)
 	f.stop()
 
 	if got := f.attempts("slow"); holdsJob && (slices.Max(got) > 1 || len(got) > 1 && !r.repeats) {
 		t.Errorf("the slow job had the attempts %v", got)
 	}
-	for _, id := range numbers(0, int(published.Load())) {
-		if err, wasResent := resent.Load(id); wasResent && r.lifetime == 0 || r.repeats {
-			if got := f.attempts(id); len(got) == 0 || slices.Max(got) > 1 {
-				t.Errorf("message %s had the attempts %v", id, got)
-			}
-		} else if f.wantAttempts(id, 1); wasResent {
-			t.Errorf("publishing %s: %v", id, err)
-		}
-	}
+	f.wantFirstAttempts(numbers(0, int(published.Load())), r.maxRepeats(int(published.Load())))
 	if r.lifetime > 0 && regexp.MustCompile("connection lost|no connection").MatchString(f.log()) {
 		t.Error("the sidecar has lost a connection that it could have renewed")
 	}
@@ -203,6 +197,38 @@ func (f *fixture) rotate(r rotation) {
 		_, body := getWith(t, address+"api/overview", "Authorization", "Bearer "+token)
 		return regexp.MustCompile(`"last":{[^}]*"work":[34],`).MatchString(body)
 	})
+}
+
+// maxRepeats returns how many of the published messages the rotation may deliver again.
+func (r *rotation) maxRepeats(published int) int {
+	switch {
+	case r.repeats:
+		// A consumer that loses its partitions runs its uncommitted messages again. No commit is certain before that.
+		return published
+	case r.cutsPublish:
+		// The traffic has one message in flight, which the publisher resends.
+		return 1
+	default:
+		return 0
+	}
+}
+
+// wantFirstAttempts expects the application to have received the traffic, and no message of it to have spent a retry.
+func (f *fixture) wantFirstAttempts(traffic []string, maxRepeats int) {
+	f.t.Helper()
+	var arrived []string
+	for _, r := range f.seen() {
+		if r.body == "slow" || strings.HasPrefix(r.body, "dead") {
+			continue
+		}
+
+		arrived = append(arrived, r.body)
+		if r.attempt != 1 {
+			f.t.Errorf("message %s had the attempt %d", r.body, r.attempt)
+		}
+	}
+
+	testkit.ExpectDelivered(f.t, traffic, arrived, maxRepeats)
 }
 
 // repeat calls do with pauses, until the test ends or stop is called.
