@@ -347,6 +347,7 @@ func TestHandleDeadBrokerKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.await(redeliver.EventDisconnected, 1)
+	maxRepeats := int(l.Stats().Delivered) // the killed broker may not have stored the ack of any of these
 	if err := w.broker.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -359,6 +360,12 @@ func TestHandleDeadBrokerKilled(t *testing.T) {
 	})
 	l.mustStop()
 	w.drained(w.spec.DeadLetterQueue)
+
+	var arrived []string
+	for id, copies := range handled.got {
+		arrived = append(arrived, slices.Repeat([]string{id}, len(copies))...)
+	}
+	testkit.ExpectDelivered(t, all, arrived, maxRepeats)
 }
 
 func TestHandleDeadErrors(t *testing.T) {

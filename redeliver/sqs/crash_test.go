@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -100,20 +99,23 @@ func TestConsumerKilled(t *testing.T) {
 	const n = 2000
 	all := ids(n)
 	w.publish(all...)
-	acked := make(map[string]bool)
+
+	var acks []string
+	acked, maxRepeats := make(map[string]bool), 0
 	for kill := range 5 {
 		w.child(func(body, outcome string) (enough bool) {
 			if outcome == redeliver.OutcomeAck.String() {
-				acked[body] = true
+				acks, acked[body] = append(acks, body), true
 			}
 			return len(acked) >= n*(kill+1)/8
 		})
+		maxRepeats += w.depth(w.doc.WorkQueue) // a kill repeats only messages that are not deleted yet
 	}
 	var mu sync.Mutex
 	l := w.consume(redeliver.Config{Workers: 32}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		mu.Lock()
 		defer mu.Unlock()
-		acked[string(m.Body)] = true
+		acks, acked[string(m.Body)] = append(acks, string(m.Body)), true
 		return redeliver.Ack()
 	})
 	// What the killed ones had comes when its visibility is over.
@@ -124,15 +126,10 @@ func TestConsumerKilled(t *testing.T) {
 		return s.InFlight == 0 && len(acked)+n/10 >= n && w.depth(w.doc.WorkQueue) == 0
 	}, "the work queue is empty")
 	l.mustStop()
-	ended := maps.Clone(acked)
+
 	dead := bodies(w.drained(w.doc.DeadLetter.ManifestQueue))
-	for _, body := range dead {
-		ended[body] = true
-	}
-	t.Logf("%d acknowledged, %d dead", len(acked), len(dead))
-	if got := slices.Sorted(maps.Keys(ended)); !slices.Equal(got, all) {
-		t.Errorf("%d messages ended, want %d", len(got), n)
-	}
+	t.Logf("%d acknowledged, %d dead", len(acks), len(dead))
+	testkit.ExpectDelivered(t, all, slices.Concat(acks, dead), maxRepeats)
 }
 
 // child runs a consumer in a process of its own, until enough says so; then it is killed.

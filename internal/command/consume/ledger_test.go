@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 const ackedPrefix = "acked "
@@ -98,16 +99,18 @@ func runLedger(t *testing.T, on broker, flags ...string) {
 	startApplication()
 	t.Cleanup(func() { app.Stop(os.Kill) })
 	f.start(flags...)
-	kills := 0
+	kills, maxRepeats := 0, 0
 	for round := range rounds {
 		amidWork()
 		app.Stop(os.Kill)
+		maxRepeats += redeliver.DefaultWorkers // the kill can cut off the answer to each worker's request
 		startApplication()
 		amidWork()
 		if killsCommand(round) {
 			testkit.Must(t, f.cmd.Process.Kill())
 			_ = f.cmd.Wait()
 			kills++
+			maxRepeats += published // the command may not have sent or committed any of its acks
 		} else {
 			f.stop()
 		}
@@ -120,9 +123,7 @@ func runLedger(t *testing.T, on broker, flags ...string) {
 		ends = slices.Concat(acked(), f.dead(), f.parked())
 		return len(distinct()) >= published && f.left() == 0
 	})
-	if !slices.Equal(distinct(), slices.Sorted(slices.Values(numbers(0, published)))) {
-		t.Errorf("other ids ended than were published: %v", distinct())
-	}
+	testkit.ExpectDelivered(t, numbers(0, published), ends, maxRepeats)
 	t.Logf("%d messages, %d kills of the application, %d of the command: %d dead letters, %d parked, %d duplicates",
 		published, rounds, kills, len(f.dead()), len(f.parked()), len(ends)-published)
 }

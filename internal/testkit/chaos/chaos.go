@@ -12,11 +12,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -56,7 +58,11 @@ func Run(t *testing.T, s Setup) {
 	}
 	faults, rounds := s.Faults, cmp.Or(s.Rounds, testtier.Size(8, 20))
 	messages := rounds * messagesPerRound
+	maxRepeats := 0
 	for round := range rounds {
+		// A fault can repeat only the messages that are unsettled, or that this round publishes.
+		exposed := f.unsettled(round*messagesPerRound) + messagesPerRound
+
 		acksBefore := len(f.ackedIDs())
 		publishErr := make(chan error, 1)
 		go func() { publishErr <- s.Publisher.Publish(t.Context(), batch(round)...) }()
@@ -65,35 +71,32 @@ func Run(t *testing.T, s Setup) {
 		if len(faults) > 0 && (round+1)%(rounds/(len(s.Faults)+1)) == 0 {
 			faults[0]()
 			faults = faults[1:]
+			maxRepeats += exposed
 		}
 		// Kill the oldest running consumer, and start a replacement.
 		f.processes[len(f.processes)-consumers].Stop(os.Kill)
+		maxRepeats += exposed
 		f.start()
 		f.check(<-publishErr)
 	}
 	f.await("the work queue is empty", func() bool { left, err := s.WorkQueueDepth(); return left == 0 && err == nil })
 
-	endCounts, acked, failed := map[string]int{}, f.ackedIDs(), s.FailedMessages()
-	for _, id := range acked {
-		endCounts[id]++
-	}
+	acked, failed := f.ackedIDs(), s.FailedMessages()
+	ended := slices.Clone(acked)
 	for _, m := range failed {
-		endCounts[m.ID]++
+		ended = append(ended, m.ID)
 		if string(m.Body) != m.ID {
 			t.Errorf("message %q has the body %q", m.ID, m.Body)
 		}
 	}
-	var lostIDs []int
-	for i := range messages {
-		if endCounts[strconv.Itoa(i)] == 0 {
-			lostIDs = append(lostIDs, i)
-		}
+
+	sent := make([]string, messages)
+	for i := range sent {
+		sent[i] = strconv.Itoa(i)
 	}
-	if len(lostIDs) > 0 || len(endCounts) != messages {
-		t.Errorf("%d ids ended, and %d are lost: %v", len(endCounts), len(lostIDs), lostIDs[:min(len(lostIDs), 50)])
-	}
-	t.Logf("%d messages, %d consumer kills, %d broker faults: %d acked, %d dead-lettered or parked, %d duplicates, %d lost",
-		messages, rounds, len(s.Faults), len(acked), len(failed), len(acked)+len(failed)-len(endCounts), len(lostIDs))
+	distinct := testkit.ExpectDelivered(t, sent, ended, maxRepeats)
+	t.Logf("%d messages, %d consumer kills, %d broker faults: %d acked, %d dead-lettered or parked, %d of %d repeats",
+		messages, rounds, len(s.Faults), len(acked), len(failed), len(ended)-len(distinct), maxRepeats)
 }
 
 func batch(round int) []redeliver.Outgoing {
@@ -128,6 +131,15 @@ func (f *fleet) start() {
 	f.check(err)
 	f.t.Cleanup(func() { p.Stop(os.Kill) })
 	f.processes = append(f.processes, p)
+}
+
+// unsettled counts the messages in the work queue. If the broker cannot count, it assumes all published messages.
+func (f *fleet) unsettled(published int) int {
+	depth, err := f.setup.WorkQueueDepth()
+	if err != nil {
+		return published
+	}
+	return depth
 }
 
 // ackedIDs lists the id of every ack.
