@@ -118,22 +118,16 @@ func TestInterruptedReplay(t *testing.T) {
 	b.run("dlq", "replay", "orders.json").exits(0).says("0 left")
 	b.waitDepth("orders-dlq", 0)
 
-	times := map[string]int{}
 	total := rmqtest.Depth(t, b.broker, b.vhost, "orders")
 	deliveries, err := ch.Consume("orders", "", true, false, false, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range total {
-		d := <-deliveries
-		times[d.MessageId]++
+	arrived := make([]string, total)
+	for i := range arrived {
+		arrived[i] = (<-deliveries).MessageId
 	}
-	duplicates := 0
-	for _, k := range times {
-		duplicates += k - 1
-	}
-	t.Logf("%d messages, %d of them twice", len(times), duplicates)
-	if len(times) != n || duplicates > rmqtransfer.DefaultPrefetch {
-		t.Errorf("%d of %d messages are there, %d of them twice", len(times), n, duplicates)
-	}
+
+	// The killed replay had copied at most one window of messages without acking them.
+	testkit.ExpectDelivered(t, numbered("m", n), arrived, rmqtransfer.DefaultPrefetch)
 }

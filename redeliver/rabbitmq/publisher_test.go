@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -222,15 +223,9 @@ func TestPublisherReconnects(t *testing.T) {
 		}
 	})})
 	w.mustPublish(p, outgoing(want)...)
-	var got []string
-	for _, d := range rmqtest.Drain(t, w.broker, w.vhost, "orders") {
-		got = append(got, d.MessageId)
-	}
-	slices.Sort(got)
-	t.Logf("%d duplicates", len(got)-len(want))
-	if got = slices.Compact(got); !slices.Equal(got, want) {
-		t.Errorf("%d of %d messages arrived", len(got), len(want))
-	}
+
+	// The publisher resends the messages that were unconfirmed at the cut, which are at most one window.
+	testkit.ExpectDelivered(t, want, w.drainIDs("orders"), amqp.DefaultWindow)
 }
 
 func TestPublisherOutlastsRestart(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -270,21 +271,10 @@ func TestReplayInterrupted(t *testing.T) {
 		t.Errorf("%s %v", r, err)
 	}
 	add(r)
-	counts := make(map[string]int)
-	for _, d := range rmqtest.Drain(t, w.broker, w.vhost, "orders") {
-		counts[d.MessageId]++
-	}
-	twice := 0
-	for _, id := range all {
-		twice += max(0, counts[id]-1)
-		if counts[id] == 0 {
-			t.Errorf("message %s is lost", id)
-		}
-	}
-	t.Logf("%d replayed, %d doubtful, %d there twice", replayed, doubtful, twice)
-	if twice > doubtful+transferWindow {
-		t.Errorf("%d messages are there twice, and %d are doubtful", twice, doubtful)
-	}
+	t.Logf("%d replayed, %d doubtful", replayed, doubtful)
+
+	// An unconfirmed copy may have arrived, and the closed connection can lose a window of acks.
+	testkit.ExpectDelivered(t, all, w.drainIDs("orders"), doubtful+transferWindow)
 }
 
 // transferWindow is how many acknowledgements may be on their way when a connection is closed.

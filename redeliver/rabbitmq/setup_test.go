@@ -150,6 +150,15 @@ func (w *world) waitDepth(queue string, want int) {
 	rmqtest.WaitDepth(w.t, w.broker, w.vhost, queue, want)
 }
 
+// drainIDs takes the ready messages out of a queue, and returns their ids.
+func (w *world) drainIDs(queue string) (ids []string) {
+	w.t.Helper()
+	for _, d := range rmqtest.Drain(w.t, w.broker, w.vhost, queue) {
+		ids = append(ids, d.MessageId)
+	}
+	return ids
+}
+
 // drained waits until the queue has exactly these messages, and takes them out.
 func (w *world) drained(queue string, ids ...string) []amqp091.Delivery {
 	w.t.Helper()

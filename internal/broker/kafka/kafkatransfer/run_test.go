@@ -6,6 +6,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -288,6 +290,15 @@ func TestLeadersChangeDuringAReplay(t *testing.T) {
 		return true
 	}})
 	f.must(err)
-	f.equal("copied", slices.Compact(slices.Sorted(slices.Values(f.copied()))), span(0, n))
+
+	var sent, copied []string
+	for i := range n {
+		sent = append(sent, strconv.Itoa(i))
+	}
+	for _, r := range f.copies() {
+		copied = append(copied, string(r.Value))
+	}
+	// The change of leaders and the kill each meet at most one window of copies.
+	testkit.ExpectDelivered(t, sent, copied, 2*Window)
 	f.equal("waiting", f.waiting(), nil)
 }

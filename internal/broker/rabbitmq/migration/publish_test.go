@@ -2,6 +2,7 @@ package migration
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -65,18 +66,18 @@ func TestNothingIsLostWhileMessagesArePublished(t *testing.T) {
 			}
 			t.Logf("%d published, %d of them meanwhile; moved out %d and back %d in %s", p.count(),
 				p.before(began.Add(took))-p.before(began), r.MovedOut, r.MovedBack, took.Round(time.Millisecond))
-			lost, doubled := 0, 0
+			if r.Unconfirmed > 0 {
+				t.Errorf("copies are unconfirmed: %+v", r)
+			}
+
+			var sent, arrived []string
 			for i := range p.count() {
-				switch n := seen[strconv.Itoa(i)]; {
-				case n == 0:
-					lost++
-				case n > 1:
-					doubled++
-				}
+				sent = append(sent, strconv.Itoa(i))
 			}
-			if lost+doubled+r.Unconfirmed > 0 || len(seen) != p.count() {
-				t.Errorf("of %d messages %d were lost and %d are there twice (%d different ones, %+v)", p.count(), lost, doubled, len(seen), r)
+			for id, times := range seen {
+				arrived = append(arrived, slices.Repeat([]string{id}, times)...)
 			}
+			testkit.ExpectDelivered(t, sent, arrived, 0) // a migration without a fault repeats nothing
 		})
 	}
 }

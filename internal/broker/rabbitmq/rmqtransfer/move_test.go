@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
@@ -74,6 +75,12 @@ func (y *yard) options(source, target string) Options {
 func (y *yard) ids(queue string, n int) []string {
 	y.t.Helper()
 	rmqtest.WaitDepth(y.t, y.b, y.vhost, queue, n)
+	return y.drain(queue)
+}
+
+// drain takes the ready messages out of a queue, and returns their ids in order.
+func (y *yard) drain(queue string) []string {
+	y.t.Helper()
 	var ids []string
 	for _, d := range rmqtest.Drain(y.t, y.b, y.vhost, queue) {
 		ids = append(ids, d.MessageId)
@@ -514,21 +521,9 @@ func TestConnectionsClosed(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s; %v", r, err)
 			}
-			counts := make(map[string]int)
-			for _, d := range rmqtest.Drain(t, y.b, y.vhost, "to") {
-				counts[d.MessageId]++
-			}
-			twice := 0
-			for _, id := range ids {
-				twice += max(0, counts[id]-1)
-				if counts[id] == 0 {
-					t.Errorf("message %s is lost", id)
-				}
-			}
-			t.Logf("%d there twice; %d doubtful", twice, unconfirmed)
-			if twice > unconfirmed+2*DefaultPrefetch { // plus the acks that were in flight
-				t.Errorf("%d messages are there twice and %d were doubtful", twice, unconfirmed)
-			}
+
+			// An unconfirmed copy may have arrived, and each of the two cuts can lose a window of acks.
+			testkit.ExpectDelivered(t, ids, y.drain("to"), unconfirmed+2*DefaultPrefetch)
 		})
 	}
 }
@@ -567,19 +562,7 @@ func TestBrokerKilled(t *testing.T) {
 		}
 		left = r.Left
 	}
-	counts := make(map[string]int)
-	for _, d := range rmqtest.Drain(t, b, y.vhost, "to") {
-		counts[d.MessageId]++
-	}
-	twice := 0
-	for _, id := range ids {
-		twice += max(0, counts[id]-1)
-		if counts[id] == 0 {
-			t.Errorf("message %s is lost", id)
-		}
-	}
-	if twice > 2*DefaultPrefetch {
-		t.Errorf("%d messages are there twice", twice)
-	}
-	t.Logf("%d messages are there twice", twice)
+
+	// The crash can meet a window of unacked originals, and a window of acks that the broker has not stored.
+	testkit.ExpectDelivered(t, ids, y.drain("to"), 2*DefaultPrefetch)
 }
