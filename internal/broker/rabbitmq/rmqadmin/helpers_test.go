@@ -121,6 +121,26 @@ func liveClient(t *testing.T, b *rmqtest.Broker, change func(*Config)) *Client {
 	return c
 }
 
+// beforeCountWait calls do each time that the client is about to wait for a queue's next count.
+func beforeCountWait(c *Client, do func(context.Context)) {
+	c.newCountInterval += time.Nanosecond // no other pause has this length
+
+	pause := c.pause
+	c.pause = func(ctx context.Context, d time.Duration) error {
+		if d == c.newCountInterval {
+			do(ctx)
+		}
+		return pause(ctx, d)
+	}
+}
+
+// forbidCountWaits fails the test if the client waits for a queue's next count.
+func forbidCountWaits(t *testing.T, c *Client) {
+	t.Helper()
+	report := sync.OnceFunc(func() { t.Error("the client waits for a new count") })
+	beforeCountWait(c, func(context.Context) { report() })
+}
+
 // makeQueue creates a queue with args and the arguments that its type needs.
 func makeQueue(t *testing.T, c *Client, vhost, name string, kind topology.QueueType, args topology.Arguments) {
 	t.Helper()

@@ -191,20 +191,20 @@ func TestLiveDelayThatChangesUnderMessages(t *testing.T) {
 				testkit.Must(t, c.CreateQueue(t.Context(), vhost, q))
 			}
 			hold(1500)
-			rmqtest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{Body: []byte("first")})
 			came := time.Now()
-			hold(600_000)
+			rmqtest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{Body: []byte("first")})
+			hold(600_000) // WaitDepth gives up long before a message with this TTL expires
 			rmqtest.WaitDepth(t, b, vhost, "home", 1)
-			if away := time.Since(came); away < time.Second || away > 10*time.Second {
+			if away := time.Since(came); away < time.Second {
 				t.Errorf("after the TTL was raised the message came home after %s and not after 1.5s", away)
 			}
 			hold(3000)
-			rmqtest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{Body: []byte("second")})
 			came = time.Now()
+			rmqtest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{Body: []byte("second")})
 			hold(100)
 			rmqtest.Publish(t, b, vhost, "", "hold", amqp091.Publishing{Body: []byte("third")})
 			rmqtest.WaitDepth(t, b, vhost, "home", 3)
-			if away := time.Since(came); away < 2500*time.Millisecond || away > 12*time.Second {
+			if away := time.Since(came); away < 2500*time.Millisecond {
 				t.Errorf("after the TTL was lowered the messages came home after %s and not after 3s", away)
 			}
 		})

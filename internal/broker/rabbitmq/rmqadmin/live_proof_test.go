@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -58,15 +59,13 @@ func deleteWithoutNewCounts(t *testing.T, b *rmqtest.Broker) {
 			makeQueue(t, c, vhost, "dlq", rmqtopology.Quorum, nil)
 			makeQueue(t, c, vhost, "work", rmqtopology.Quorum, keepsDeadLetters("dlq"))
 			makeQueue(t, c, vhost, "hold", rmqtopology.Quorum, keepsDeadLetters("work"))
-			start := time.Now()
+
+			forbidCountWaits(t, c)
 			testkit.Must(t, second(c.SafeDelete(t.Context(), SafeDelete{
 				VHost: vhost, Queues: []string{"work"}, AlsoEmpty: []string{"hold"},
 			})))
 			testkit.Must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"hold"}})))
 			testkit.Must(t, second(c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"dlq"}})))
-			if took := time.Since(start); took > 20*time.Second { // two counts take at least that
-				t.Errorf("it took %s", took)
-			}
 		})
 	}
 }
@@ -151,11 +150,11 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 	testkit.Must(t, err)
 	defer silent.Close()
 	c, _ := newClient(t, nil, "http://"+silent.Addr().String())
-	const timeout = time.Second
-	depths := c.newAMQPCounter([]*url.URL{{Scheme: "amqp", Host: silent.Addr().String()}})
-	depths.cfg.MaxRetries, depths.dialTimeout, depths.discovery = 0, timeout, &discoveredAMQP{}
+	port := tcpproxy.New(t, silent.Addr().String(), nil)
+	depths := c.newAMQPCounter([]*url.URL{{Scheme: "amqp", Host: port.Address()}})
+	depths.cfg.MaxRetries, depths.dialTimeout, depths.discovery = 0, time.Second, &discoveredAMQP{}
 	c.discovery.hasSearched, c.discovery.counter = true, depths
-	begun := time.Now()
+
 	var wg sync.WaitGroup
 	for range 10 {
 		wg.Go(func() {
@@ -165,8 +164,10 @@ func TestSilentPortIsGivenUpOnce(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if took := time.Since(begun); took > 5*timeout {
-		t.Errorf("it took %s", took)
+
+	testkit.WaitFor(t, func() (bool, string) { return port.Accepted() > 0, "no deletion has tried the port" })
+	if n := port.Accepted(); n != 1 {
+		t.Errorf("the port was tried %d times", n)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -267,14 +266,15 @@ func TestLiveSafeDeleteNonEmpty(t *testing.T) {
 	own := bindingTo("e", "q", "k")
 	bind(t, c, vhost, own)
 	rmqtest.Publish(t, b, vhost, "", "q", amqp091.Publishing{})
-	start := time.Now()
+
+	forbidCountWaits(t, c)
 	result, err := c.SafeDelete(t.Context(), SafeDelete{
 		VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}, RefuseDeadLetterTarget: true,
 		DeleteNonEmpty: true,
 	})
 	testkit.Must(t, err)
-	if !slices.EqualFunc(result.Bindings, []rmqtopology.Binding{own}, sameBinding) || exists(t, c, vhost, "q") || time.Since(start) > 3*time.Second {
-		t.Errorf("after %s: %+v", time.Since(start), result)
+	if !slices.EqualFunc(result.Bindings, []rmqtopology.Binding{own}, sameBinding) || exists(t, c, vhost, "q") {
+		t.Errorf("%+v", result)
 	}
 }
 
@@ -351,20 +351,21 @@ func TestLiveSafeDeleteRestoresAfterCancellation(t *testing.T) {
 	bind(t, c, vhost, own)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	done := make(chan error, 1)
-	go func() {
-		_, err := c.SafeDelete(ctx, SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}})
-		done <- err
-	}()
-	testkit.WaitFor(t, func() (bool, string) {
-		bindings, err := c.QueueBindings(t.Context(), vhost, "q")
-		testkit.Must(t, err)
-		return len(bindings) == 0, "the binding is still there"
+
+	waits := 0
+	beforeCountWait(c, func(waiting context.Context) {
+		waits++
+		wantBindings(t, c, vhost, "q")
+		cancel()
+		if waiting.Err() == nil {
+			t.Error("the cancellation does not end the wait")
+		}
 	})
-	start := time.Now()
-	cancel()
-	if err := <-done; !errors.Is(err, context.Canceled) || time.Since(start) > 2*time.Second {
-		t.Errorf("after %s: %v", time.Since(start), err)
+
+	request := SafeDelete{VHost: vhost, Queues: []string{"q"}, OwnBindings: []rmqtopology.Binding{own}}
+	_, err := c.SafeDelete(ctx, request)
+	if !errors.Is(err, context.Canceled) || waits != 1 {
+		t.Errorf("after %d waits: %v", waits, err)
 	}
 	wantBindings(t, c, vhost, "q", own)
 }

@@ -61,7 +61,21 @@ func deleteTogether(t *testing.T, c *Client, vhost string, n, exchanges int) {
 		bind(t, c, vhost, bindingTo(exchange(i), queue, queue))
 	}
 	waitKnown(t, c, vhost, fmt.Sprint("q", n-1))
-	start := time.Now()
+
+	// No deletion continues before all of them wait for a count, so deletions that wait in turn time out.
+	var waits atomic.Int64
+	allWait := make(chan struct{})
+	beforeCountWait(c, func(ctx context.Context) {
+		if waits.Add(1) == int64(n) {
+			close(allWait)
+		}
+		select {
+		case <-allWait:
+		case <-ctx.Done():
+			t.Error("the deletions did not wait together")
+		}
+	})
+
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -76,9 +90,6 @@ func deleteTogether(t *testing.T, c *Client, vhost string, n, exchanges int) {
 		})
 	}
 	wg.Wait()
-	if took := time.Since(start); took > 30*time.Second { // a single deletion waits 10 s at most
-		t.Errorf("they took %s: they did not wait together", took)
-	}
 }
 
 func TestLiveSafeDeletesOnOneExchange(t *testing.T) {

@@ -247,12 +247,17 @@ func TestCancellationIsPrompt(t *testing.T) {
 		}
 	})
 	failing := fake(t, func(w http.ResponseWriter, _ *http.Request) {
-		started <- struct{}{}
+		reply(w, http.StatusInternalServerError, "")
 		reply(w, http.StatusInternalServerError, "")
 	})
 	for name, server := range map[string]*fakeBroker{"while a request runs": f, "between tries": failing} {
-		c, _ := newClient(t, nil, server.URL, server.URL)
-		c.pause = sleep.For
+		// A request and a pause last for an hour, so only the cancellation can end the call.
+		c, _ := newClient(t, func(cfg *Config) { cfg.RequestTimeout = time.Hour }, server.URL, server.URL)
+		c.pause = func(ctx context.Context, _ time.Duration) error {
+			started <- struct{}{}
+			return sleep.For(ctx, time.Hour)
+		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() {
@@ -260,11 +265,12 @@ func TestCancellationIsPrompt(t *testing.T) {
 			done <- err
 		}()
 		<-started
-		begin := time.Now()
 		cancel()
+		testkit.WaitFor(t, func() (bool, string) { return len(done) > 0, name + ": the call continues" })
+
 		err := <-done
-		if !errors.Is(err, context.Canceled) || time.Since(begin) > 4*time.Second {
-			t.Errorf("%s: after %s: %v", name, time.Since(begin), err)
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: %v", name, err)
 		}
 		var e *Error
 		if !errors.As(err, &e) || e.Object != `queue "q"` {
