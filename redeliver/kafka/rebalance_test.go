@@ -35,6 +35,17 @@ func (w *joinWatch) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
+// heartbeatCounter counts the answers to a member's heartbeats.
+type heartbeatCounter struct{ atomic.Int32 }
+
+var _ kgo.HookBrokerRead = (*heartbeatCounter)(nil)
+
+func (c *heartbeatCounter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.Heartbeat.Int16() {
+		c.Add(1)
+	}
+}
+
 func (o *topic) members() int {
 	groups, _ := o.admin.DescribeGroups(o.t.Context(), o.group) // a failure shows no member
 	return len(groups[o.group].Members)
@@ -150,12 +161,13 @@ func TestRebalanceWaitsForACopyBetweenHoldTopics(t *testing.T) {
 	})
 	o.options = []kgo.Opt{kgo.Balancers(kgo.RangeBalancer())} // a rebalance revokes every partition
 	var (
-		seen   calls
-		copies atomic.Int32
+		seen       calls
+		copies     atomic.Int32
+		heartbeats heartbeatCounter
 	)
 	release := make(chan struct{})
 	handler := seen.acking(first("late", redeliver.RetryAfter(12*time.Second, errors.New("not yet"))))
-	o.consume(redeliver.Config{}, handler, kgo.WithHooks(copyWatch(func() {
+	o.consume(redeliver.Config{}, handler, kgo.WithHooks(&heartbeats, copyWatch(func() {
 		if copies.Add(1) == 2 {
 			<-release
 		}
@@ -164,7 +176,11 @@ func TestRebalanceWaitsForACopyBetweenHoldTopics(t *testing.T) {
 	testkit.WaitFor(t, func() (bool, string) { return copies.Load() == 2, "the record has not left its first hold" })
 	o.consume(redeliver.Config{}, handler)
 	testkit.WaitFor(t, func() (bool, string) { return o.members() == 2, "the second consumer has not joined" })
-	time.Sleep(2 * time.Second) // the first consumer learns of the rebalance with its next heartbeat
+
+	// The second answer at the latest announces the rebalance. During the others, a consumer that did not wait for its
+	// copy would hand the partition over.
+	atJoin := heartbeats.Load()
+	testkit.WaitFor(t, func() (bool, string) { return heartbeats.Load() >= atJoin+10, "the heartbeats have stopped" })
 	close(release)
 	seen.are(t, "late@0", "late@1")
 	o.untilEmpty()

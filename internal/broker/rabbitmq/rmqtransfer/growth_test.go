@@ -4,9 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -194,13 +196,28 @@ func TestNothingHidesADrop(t *testing.T) {
 				"x-max-length-bytes": 3*len("m00000") + 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dropped",
 			})
 			want := y.fill("from", 10)
-			var r transfer.Report
-			var run sync.WaitGroup
-			run.Go(func() { r, _ = y.open("from", nil, nil).Run(t.Context(), toWork, Selection{}) })
+			var counts atomic.Int64
+			y.watchFrames(func(_ net.Conn, payload []byte) {
+				if isDeclareOK(payload) {
+					counts.Add(1)
+				}
+			})
+
+			report := make(chan transfer.Report, 1)
+			go func() {
+				r, _ := y.open("from", nil, nil).Run(t.Context(), toWork, Selection{})
+				report <- r
+			}()
+
+			// The run starts to wait when a count after the drop shows no growth.
 			rmqtest.WaitDepth(t, y.b, y.vhost, "dropped", 1)
-			time.Sleep(countLag / 2)
+			atDrop := counts.Load()
+			testkit.WaitFor(t, func() (bool, string) {
+				return counts.Load() > atDrop || len(report) > 0, "the run does not count the queue"
+			})
 			event(y)
-			run.Wait()
+
+			r := <-report
 			left := y.ids("from", r.Left)
 			if r.Lost > 0 || !slices.Contains(left, want[0]) || r.Moved+len(left) != 10 || r.Moved > 3 {
 				t.Errorf("%+v, and %q are left", r, left)

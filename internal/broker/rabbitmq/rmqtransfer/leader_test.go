@@ -27,6 +27,20 @@ import (
 // onGet before it passes on a basic.get-ok.
 func (y *yard) endElectionAfterFirstCount(onGet func(client net.Conn)) {
 	var once sync.Once
+	y.watchFrames(func(client net.Conn, payload []byte) {
+		if isDeclareOK(payload) {
+			once.Do(func() { clear(payload[len(payload)-9 : len(payload)-1]) })
+		} else if bytes.HasPrefix(payload, []byte{0, 60, 0, 71}) {
+			onGet(client)
+		}
+	})
+}
+
+func isDeclareOK(payload []byte) bool { return bytes.HasPrefix(payload, []byte{0, 50, 0, 11}) }
+
+// watchFrames shows each frame from the broker to see, which may change it, before the run receives it. The payload
+// includes the frame's end marker.
+func (y *yard) watchFrames(see func(client net.Conn, payload []byte)) {
 	y.url = tcpproxy.New(y.t, y.b.Address(), func(client, server net.Conn) {
 		go func() { _, _ = io.Copy(server, client); _ = server.Close() }()
 		for prefix := make([]byte, 7); ; {
@@ -35,11 +49,7 @@ func (y *yard) endElectionAfterFirstCount(onGet func(client net.Conn)) {
 			}
 			rest := make([]byte, binary.BigEndian.Uint32(prefix[3:])+1)
 			_, _ = io.ReadFull(server, rest)
-			if bytes.HasPrefix(rest, []byte{0, 50, 0, 11}) {
-				once.Do(func() { clear(rest[len(rest)-9 : len(rest)-1]) })
-			} else if bytes.HasPrefix(rest, []byte{0, 60, 0, 71}) {
-				onGet(client)
-			}
+			see(client, rest)
 			_, _ = (&net.Buffers{prefix, rest}).WriteTo(client)
 		}
 	}).Rewrite(y.url)
