@@ -116,12 +116,13 @@ in_order() {
 	done
 }
 # Tests of time bounds and of clusters fail if Terraform starves them, so the packages that drive it run first. In
-# both phases the longest packages start first, and the short ones fill the gaps at the end.
+# both phases the longest packages start first, and the short ones fill the gaps at the end. Each package waits much of
+# its time, so there is one more than there are processors.
 heavy='provider|/compat|/manual|/tutorial|/imports|/language|/planreview|/browser|/(apply|drift)search/[a-z]*'
 processors=$(getconf _NPROCESSORS_ONLN)
-in_order '/rmqprovider|/applysearch/rabbitmq' '/sqsprovider|/applysearch/[a-z]*' \
-	'/browser|/language|/compat|/kafkaprovider' "$heavy" <<<"$jobs" |
-	run "$processors" "$@" || code=$?
+in_order '/rmqprovider|/applysearch/rabbitmq' '/(sqs|kafka)provider|/applysearch/[a-z]*' \
+	'/browser|/language|/compat|/tutorial' "$heavy" <<<"$jobs" |
+	run $((processors + 1)) "$@" || code=$?
 sed -E "\#^[^ ]*($heavy)( |\$)#d" <<<"$jobs" |
 	in_order '/redeliver/(kafka|rabbitmq|redis)' '/command(search|/consume|/kafka)?' \
 		'/redeliver/(nats|sqs)|/migration|/rmqadmin|/fields|/following|/command/(nats|redis)' '/amqp|transfer' '[^ ]' |

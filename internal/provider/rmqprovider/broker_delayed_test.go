@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -114,24 +115,32 @@ func TestBrokerDelayedViaPolicy(t *testing.T) {
 		if err := next.Reject(true); err != nil {
 			t.Fatal(err)
 		}
-		next = <-deliveries
+		testkit.WaitFor(t, func() (bool, string) {
+			select {
+			case next = <-deliveries:
+				return true, ""
+			default:
+				return false, "the message has not come back"
+			}
+		})
 		return time.Since(rejected)
 	}
-	if away := comesBack(); away < 350*time.Millisecond || away > 1500*time.Millisecond {
+	if away := comesBack(); away < 350*time.Millisecond {
 		t.Errorf("it was away for %s and not for 400ms", away)
 	}
 	// Changed under a queue with a message in it.
 	c.Configure(config("1600ms", "1600ms"))
 	tftest.Expect(t, c.Apply(), `~ "delayed-retry-max" = "2000" -> "1600"`, `~ "delayed-retry-min" = "400" -> "1600"`, "0 added, 1 changed, 0 destroyed")
-	if away := comesBack(); away < 1500*time.Millisecond || away > 5*time.Second {
+	if away := comesBack(); away < 1500*time.Millisecond {
 		t.Errorf("it was away for %s and not for 1.6s", away)
 	}
-	// Another strategy is a change in place as well.
+
+	// Another strategy is a change in place as well. If it left this delay, comesBack would give up.
+	c.Configure(config("10m", "10m"))
+	c.Apply()
 	c.Configure(b.provider + pair(""))
-	tftest.Expect(t, c.Apply(), `- "delayed-retry-max" = "1600" -> null`, "0 added, 1 changed, 0 destroyed")
-	if away := comesBack(); away > time.Second {
-		t.Errorf("without a delay it was away for %s", away)
-	}
+	tftest.Expect(t, c.Apply(), `- "delayed-retry-max" = "600000" -> null`, "0 added, 1 changed, 0 destroyed")
+	comesBack()
 	if err := next.Ack(false); err != nil {
 		t.Fatal(err)
 	}

@@ -248,7 +248,6 @@ func TestCancellationIsPrompt(t *testing.T) {
 	})
 	failing := fake(t, func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusInternalServerError, "")
-		reply(w, http.StatusInternalServerError, "")
 	})
 	for name, server := range map[string]*fakeBroker{"while a request runs": f, "between tries": failing} {
 		// A request and a pause last for an hour, so only the cancellation can end the call.
