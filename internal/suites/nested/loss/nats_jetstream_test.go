@@ -140,8 +140,14 @@ func (s *natsServer) call(tokens []string, body []byte) string {
 }
 
 func (st *stream) info() string {
-	return fmt.Sprintf(`{"config":%s,"state":{"messages":%d,"first_seq":1,"last_seq":%d,"consumer_count":%d}}`,
-		st.config, len(st.messages), st.lastSequence, min(1, len(st.consumerConfig)))
+	var oldest time.Time
+	if len(st.messages) > 0 {
+		oldest = st.messages[0].Time
+	}
+
+	return fmt.Sprintf(
+		`{"config":%s,"state":{"messages":%d,"first_seq":1,"first_ts":%q,"last_seq":%d,"consumer_count":%d}}`,
+		st.config, len(st.messages), oldest.Format(time.RFC3339Nano), st.lastSequence, min(1, len(st.consumerConfig)))
 }
 
 func (st *stream) consumerInfo(name string) string {

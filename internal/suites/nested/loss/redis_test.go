@@ -66,8 +66,8 @@ const luaPrelude = "local function isAllowed() return true end "
 
 var shebang = regexp.MustCompile(`^#!.*`)
 
-// intercept adapts HELLO and scripts to miniredis, and refuses entries. It also sees the commands that scripts
-// call. It reports whether it has answered.
+// intercept adapts HELLO, ids and scripts to miniredis, and refuses entries. It also sees the commands that
+// scripts call. It reports whether it has answered.
 func (d *redisDriver) intercept(peer *server.Peer, command string, args ...string) bool {
 	switch command {
 	case "HELLO":
@@ -87,6 +87,18 @@ func (d *redisDriver) intercept(peer *server.Peer, command string, args ...strin
 	case "EVALSHA":
 		source, isKnown := d.scripts.Load(args[0])
 		return isKnown && d.intercept(peer, "EVAL", append([]string{source.(string)}, args[1:]...)...)
+	case "XGROUP":
+		// Unlike Redis, miniredis does not complete the id "0".
+		if strings.EqualFold(args[0], "CREATE") && args[3] == "0" {
+			args[3] = "0-0"
+		}
+	case "XPENDING":
+		// The client takes this range from XINFO STREAM, where miniredis reports no ids.
+		if len(args) > 3 && args[3] == "" {
+			args[2], args[3] = "0-0", "0-0"
+		} else if len(args) > 3 && args[2] == "" {
+			args[2] = "-"
+		}
 	case "XADD":
 		_, refuses := d.refusing.Load(args[0])
 		isMarked := func(field string) bool { return strings.Contains(field, " "+refusedMark+" ") }
