@@ -1,5 +1,6 @@
 // Package loss tests that no broker's code acks, deletes, commits, trims or reports success before a message is safe.
-// On the same brokers, it tests the provider's main job and the command's filters.
+// On the same brokers, it tests the provider's main job, the command's filters, and the guards that prevent a loss or
+// fail a pipeline.
 // It is part of make test, so it needs no server but RabbitMQ.
 //
 // Each scenario drives the real clients through the public API, and then compares the messages that the broker has with
@@ -15,6 +16,9 @@
 //	lifecycle_test.go  create, import, drift and repair with real Terraform
 //	*_estate_test.go   each broker's configuration, settings and drifts for that test
 //	provider_test.go   the provider, called in process as Terraform calls it
+//	guard_*_test.go    the guards of the provider and of the command that all brokers share
+//	*_guard_test.go    each broker's own guards, and its hazard and drift for the shared guards
+//	site_test.go       the steps that the cases of guards share: refresh, plan and apply
 //	rabbitmq*_test.go  the shared RabbitMQ, with the provider's deletes and a migration
 //	sqs_test.go        the test double of Amazon SQS
 //	kafka_test.go      franz-go's kfake

@@ -1,6 +1,7 @@
 package loss_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -18,9 +19,11 @@ import (
 type resource struct {
 	t           *testing.T
 	environment map[string]string
-	typeName    string
-	state       *tfprotov6.DynamicValue
-	private     []byte
+	// providerConfig is the provider block as JSON. It may be empty.
+	providerConfig string
+	typeName       string
+	state          *tfprotov6.DynamicValue
+	private        []byte
 }
 
 func jsonValue(text string) *tfprotov6.DynamicValue {
@@ -41,7 +44,7 @@ func (r *resource) newProvider() tfprotov6.ProviderServer {
 	getenv := func(name string) string { return r.environment[name] }
 	server, err := provider.NewServerOf(provider.NewWithEnv("test", getenv))
 	testkit.Must(r.t, err)
-	request := &tfprotov6.ConfigureProviderRequest{Config: jsonValue("{}")}
+	request := &tfprotov6.ConfigureProviderRequest{Config: jsonValue(cmp.Or(r.providerConfig, "{}"))}
 	response, err := server.ConfigureProvider(r.t.Context(), request)
 	testkit.Must(r.t, err)
 	testkit.Must(r.t, errorOf(response.Diagnostics))
