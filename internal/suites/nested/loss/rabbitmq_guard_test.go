@@ -190,12 +190,20 @@ func policyThatDeletesNeedsDeleteNonEmpty(s *site) {
 	policy.mustPlan(lengthPolicy(2), deleteNonEmpty)
 }
 
+// awaitRequeuedDeadLetter follows a scan, because a quorum queue requeues after the channel has closed.
+func (s *site) awaitRequeuedDeadLetter() {
+	s.t.Helper()
+	v := s.vhost()
+	rmqtest.WaitDepth(s.t, v.broker, v.name, s.dead.Name, 1)
+}
+
 // A scan requeues each message, which counts against a quorum queue's delivery limit.
 func scanRefusesALowDeliveryLimit(s *site) {
 	s.createTopic()
 	s.deadLetter("reject 1")
 	c := s.command()
 	c.expectExit(0, "dlq inspect manifest.json", "reject 1")
+	s.awaitRequeuedDeadLetter()
 
 	// The limit in bytes keeps the scan from copying the message instead.
 	s.putPolicy(s.dead.Name, `{"delivery-limit":2,"max-length-bytes":1000000}`)
@@ -208,6 +216,7 @@ func transfersRefuseQueuesThatDrop(s *site) {
 	c := s.command()
 	c.expectExit(0, "dlq export manifest.json export.jsonl")
 	c.expectExit(0, "dlq import manifest.json export.jsonl --replay")
+	s.awaitRequeuedDeadLetter()
 
 	s.putPolicy(s.dead.Name, `{"max-length":1}`)
 	c.expectExit(2, "dlq import manifest.json export.jsonl", "max-length")
@@ -216,6 +225,7 @@ func transfersRefuseQueuesThatDrop(s *site) {
 	_, err := s.channel().QueueDeclare(target, true, false, false, false, amqp091.Table{"x-message-ttl": 600000})
 	testkit.Must(s.t, err)
 	c.expectExit(2, "dlq move manifest.json --to "+target, "--accept-loss")
+	s.awaitRequeuedDeadLetter()
 	c.expectExit(0, "dlq move manifest.json --accept-loss --to "+target, "1 moved")
 }
 
@@ -233,8 +243,12 @@ func topicNeedsARouteForDeadLetters(s *site) {
 }
 
 func destroyKeepsAVHostWithMessages(s *site) {
-	server, name := s.vhost().broker, s.vhost().name+"-own"
-	own := s.create("vhost", fmt.Sprintf(`{"name":%q}`, name))
+	// The test kit creates the vhost, because it retries if a busy broker times out.
+	server := s.vhost().broker
+	name := rmqtest.VHost(s.t, server)
+	own := s.declare("vhost", fmt.Sprintf(`{"name":%q}`, name))
+	own.state = jsonValue(fmt.Sprintf(`{"id":%q,"name":%[1]q}`, name))
+	testkit.Must(s.t, own.refresh(own.newProvider()))
 	testkit.Must(s.t, own.planDestroy())
 
 	_, err := rmqtest.Channel(s.t, server, name).QueueDeclare("foreign", true, false, false, false, nil)
