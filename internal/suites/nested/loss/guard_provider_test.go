@@ -46,9 +46,7 @@ func TestGuards(t *testing.T) {
 			cases := guardCases{
 				"strict":   strictFailsOnAHazard,
 				"discards": topicNeedsADeadLetterQueue,
-				"exists":   createRefusesAnExistingQueue,
 				"one-name": planRefusesTwoResourcesWithOneName,
-				"destroy":  destroyNeedsDeleteNonEmpty,
 				"accepted": deleteNonEmptyAllowsADestroy,
 				"in-use":   planKeepsADeadLetterQueueInUse,
 				"verify":   verifyFailsOnHazardsAndDrift,
@@ -66,6 +64,22 @@ func TestGuards(t *testing.T) {
 
 			maps.Copy(cases, guards.cases)
 			cases.run(t, b, guards)
+		})
+	}
+}
+
+// On Kafka and Redis, an apply repeats its checks for ten seconds before it refuses. These cases therefore run beside
+// the other tests.
+func TestGuardsOfAnApply(t *testing.T) {
+	t.Parallel()
+	for _, b := range brokers {
+		t.Run(b.name, func(t *testing.T) {
+			t.Parallel()
+			cases := guardCases{"exists": createRefusesAnExistingQueue, "destroy": destroyNeedsDeleteNonEmpty}
+			if b.name == redistopology.Name {
+				cases["other-group"] = redisDestroyKeepsOtherGroups
+			}
+			cases.run(t, b, guardsOf(b.name))
 		})
 	}
 }

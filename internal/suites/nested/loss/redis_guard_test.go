@@ -8,8 +8,7 @@ import (
 
 var redisGuards = brokerGuards{
 	cases: guardCases{
-		"other-group": redisDestroyKeepsOtherGroups,
-		"page":        pageIsReadOnlyByDefault,
+		"page": pageIsReadOnlyByDefault,
 	},
 	addHazard: func(s *site) string {
 		conn, group := s.driver.(*redisDriver).conn, s.work.Redis.Group
