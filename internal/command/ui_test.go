@@ -32,7 +32,7 @@ func TestUIListensOnLoopbackUnlessTold(t *testing.T) {
 
 func TestUIStopsOnHangup(t *testing.T) {
 	if signal.Ignored(syscall.SIGHUP) {
-		t.Skip("SIGHUP is ignored, as under nohup")
+		t.Skip("SIGHUP is ignored: run make test without nohup")
 	}
 	byName(t, nil).uiUntil(syscall.SIGHUP)
 }

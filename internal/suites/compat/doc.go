@@ -1,7 +1,9 @@
 // Package compat holds no code: its tests check that what the releases promised still holds.
 //
 // Each release is a commit that testdata has a directory for. A change that takes something away from its users fails
-// these tests; additions pass. A directory has only the files that differ from the previous release's. What is compared:
+// these tests; additions pass. A directory has only the files that differ from the previous release's.
+//
+// What is compared:
 //
 //	api_test.go        the Go API below redeliver/, with tools/apidiff
 //	output_test.go     the exit codes and the JSON output of redeliver

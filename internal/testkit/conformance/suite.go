@@ -75,7 +75,7 @@ func Run(t *testing.T, isAtLeast43 bool, open, openModel Open) {
 	for _, v := range all {
 		if v.needs43 && !isAtLeast43 {
 			t.Run(v.name, func(t *testing.T) {
-				t.Skip("the provider refuses such a topic before RabbitMQ 4.3: there is nothing that would have to work")
+				t.Skip("such a topic needs RabbitMQ 4.3: run make test-brokers RABBITMQ=4.3")
 			})
 			continue
 		}
