@@ -53,6 +53,9 @@ func reserve(port int) bool {
 		return false
 	}
 	time.AfterFunc(reservationTime, func() { _ = lock.Close() })
+
+	// A child that starts meanwhile would keep the listener open until its exec.
+	defer blockForks()()
 	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp4", address)
 	return err == nil && l.Close() == nil
 }

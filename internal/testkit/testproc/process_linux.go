@@ -13,6 +13,11 @@ func dieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setsid: true}
 }
 
+func blockForks() (unblock func()) {
+	syscall.ForkLock.RLock()
+	return syscall.ForkLock.RUnlock
+}
+
 // Signal sends a signal to a child. After SIGSTOP it waits until the child has stopped: the kernel gives the signal to
 // one thread, and the others keep serving until that one runs.
 func Signal(child *os.Process, s os.Signal) error {

@@ -1,10 +1,15 @@
 package testproc
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -26,5 +31,34 @@ func TestAProcessIsStoppedWhenSignalReturns(t *testing.T) {
 		if !strings.Contains(string(stat), ") T") {
 			t.Fatalf("the process still runs: %s, %v", stat, err)
 		}
+	}
+}
+
+func TestAStartingProcessKeepsNoPickedPortOpen(t *testing.T) {
+	t.Parallel()
+	ctx, stop := context.WithCancel(t.Context())
+	var starts sync.WaitGroup
+	defer starts.Wait()
+	defer stop()
+
+	for range 4 {
+		starts.Go(func() {
+			for ctx.Err() == nil {
+				_ = exec.CommandContext(ctx, "true").Run()
+			}
+		})
+	}
+
+	for range 300 {
+		ports, err := Ports(1)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp4", "127.0.0.1:"+strconv.Itoa(ports[0]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = l.Close()
 	}
 }
