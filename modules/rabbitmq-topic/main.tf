@@ -5,16 +5,31 @@ locals {
   # Unlike &&, the conditional is known without max_retries if the strategy needs no ladder.
   has_ladder = contains(["republish", "hybrid"], var.retry.strategy) ? var.retry.max_retries > 0 : false
 
-  # Each resource accepts only the ids of its own warnings.
-  acknowledged       = coalesce(var.acknowledge_warnings, [])
-  failure_queue_only = ["messages_dropped", "delivery_limit"]
-  failure_queue_ids  = setintersection(local.acknowledged, concat(local.failure_queue_only, ["policy", "dead_letter_cycle"]))
-  ladder_ids         = setintersection(local.acknowledged, ["policy", "dead_letter_route"])
-  warnings = {
-    topic         = var.acknowledge_warnings == null ? null : setsubtract(local.acknowledged, local.failure_queue_only)
-    failure_queue = length(local.failure_queue_ids) > 0 ? local.failure_queue_ids : null
-    ladder        = length(local.ladder_ids) > 0 ? local.ladder_ids : null
+  # A warning's name is RULE, RULE:CAUSE or RULE:CAUSE:SETTING. Each resource accepts only its own rules.
+  rule_of             = { for name in coalesce(var.acknowledge_warnings, []) : name => split(":", name)[0] }
+  not_topic_rules     = ["messages_dropped", "delivery_limit", "hold_consumers", "hold_without_ttl"]
+  failure_queue_rules = ["messages_dropped", "delivery_limit", "policy", "one_replica", "dead_letter_cycle"]
+  ladder_rules        = ["hold_consumers", "hold_without_ttl", "policy", "one_replica", "dead_letter_route"]
+
+  # The cause of one_replica is a queue, so the other queues do not need that name.
+  other_queues = {
+    dead_letter = { rules = local.failure_queue_rules, prefix = "${var.name}-dlq" }
+    parked      = { rules = local.failure_queue_rules, prefix = "${var.name}-parked" }
+    ladder      = { rules = local.ladder_rules, prefix = "${var.name}-hold-" }
   }
+  names = {
+    for key, queue in local.other_queues : key => [
+      for name, rule in local.rule_of : name if(
+        startswith(name, "one_replica:") ? startswith(name, "one_replica:${queue.prefix}") : contains(queue.rules, rule)
+      )
+    ]
+  }
+
+  # An empty set in place of null would be a diff.
+  warnings = { for key, names in local.names : key => length(names) > 0 ? toset(names) : null }
+  topic_warnings = var.acknowledge_warnings == null ? null : toset([
+    for name, rule in local.rule_of : name if !contains(local.not_topic_rules, rule)
+  ])
 }
 
 resource "redeliver_rabbitmq_dead_letter_queue" "this" {
@@ -22,7 +37,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "this" {
   topic = var.name
 
   on_argument_change          = var.on_argument_change
-  acknowledge_warnings        = local.warnings.failure_queue
+  acknowledge_warnings        = local.warnings.dead_letter
   timeouts                    = var.timeouts
   adopt_existing              = var.adopt_existing
   ignore_arguments            = var.ignore_arguments
@@ -37,7 +52,7 @@ resource "redeliver_rabbitmq_parked_queue" "this" {
   topic = var.name
 
   on_argument_change          = var.on_argument_change
-  acknowledge_warnings        = local.warnings.failure_queue
+  acknowledge_warnings        = local.warnings.parked
   timeouts                    = var.timeouts
   adopt_existing              = var.adopt_existing
   ignore_arguments            = var.ignore_arguments
@@ -78,7 +93,7 @@ resource "redeliver_rabbitmq_topic" "this" {
   merge_policy      = var.merge_policy
 
   on_argument_change          = var.on_argument_change
-  acknowledge_warnings        = local.warnings.topic
+  acknowledge_warnings        = local.topic_warnings
   timeouts                    = var.timeouts
   adopt_existing              = var.adopt_existing
   ignore_arguments            = var.ignore_arguments

@@ -1,3 +1,14 @@
+locals {
+  # A warning's name starts with its rule. The dead-letter and parked queues accept only the rules of access policies.
+  access_names = toset([
+    for name in coalesce(var.acknowledge_warnings, []) : name
+    if contains(["policy-denies", "managed-key-blocks-service"], split(":", name)[0])
+  ])
+
+  # An empty set in place of null would be a diff.
+  access_warnings = length(local.access_names) > 0 ? local.access_names : null
+}
+
 resource "redeliver_sqs_dead_letter_queue" "this" {
   topic   = var.name
   fifo    = var.fifo
@@ -19,7 +30,10 @@ resource "redeliver_sqs_dead_letter_queue" "this" {
   policy                      = var.dead_letter.policy
   allowed_sources             = var.dead_letter.allowed_sources
   source_queues               = var.dead_letter.source_queues
-  acknowledge_warnings        = var.dead_letter.acknowledge_warnings
+
+  acknowledge_warnings = (
+    var.dead_letter.acknowledge_warnings == null ? local.access_warnings : var.dead_letter.acknowledge_warnings
+  )
 
   adopt_existing   = var.adopt_existing
   delete_non_empty = var.delete_non_empty
@@ -35,6 +49,8 @@ resource "redeliver_sqs_parked_queue" "this" {
   tags               = var.tags
   adopt_existing     = var.adopt_existing
   delete_non_empty   = var.delete_non_empty
+
+  acknowledge_warnings = local.access_warnings
 }
 
 resource "redeliver_sqs_topic" "this" {

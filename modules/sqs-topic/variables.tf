@@ -139,7 +139,7 @@ variable "tags" {
 }
 
 variable "acknowledge_warnings" {
-  description = "The ids of the topic's warnings that plans no longer show."
+  description = "The ids of the warnings that plans no longer show."
   type        = set(string)
   default     = null
 }
