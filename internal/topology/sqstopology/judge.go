@@ -3,6 +3,7 @@ package sqstopology
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -117,18 +118,52 @@ func (j *Judgment) judgeAccess(s Subject) {
 		j.warn(h)
 	}
 
-	if texts := describeStatements(s.Live[AttrPolicy]); len(texts) > 0 && len(j.Risks) == 0 {
-		j.tolerate(s, "has an access policy that "+strings.Join(texts, ", and "))
+	if len(j.Risks) == 0 {
+		j.noteAccess(s)
 	}
 }
 
-// Denials reports the statements of an access policy that stop a queue's own clients.
+// noteAccess notes the statements of an access policy, and what the effect of its denials depends on.
+func (j *Judgment) noteAccess(s Subject) {
+	var texts, dependencies []string
+	for _, statement := range statementsOf(s.Live[AttrPolicy]) {
+		text := statement.describe()
+		if !statement.coversQueue(s.ARN) {
+			text += " on other queues"
+		}
+		texts = append(texts, text)
+
+		if dependency := statement.dependency(s.ARN); dependency != "" && !slices.Contains(dependencies, dependency) {
+			dependencies = append(dependencies, dependency)
+		}
+	}
+	if len(texts) == 0 {
+		return
+	}
+
+	note := fmt.Sprintf("Queue %q has an access policy that %s.", s.Name, strings.Join(texts, ", and "))
+	j.Tolerated = append(j.Tolerated, strings.Join(append([]string{note}, dependencies...), " "))
+}
+
+// Denials reports the statements of an access policy that stop all of a queue's clients.
 func Denials(name, arn, policy string) []drift.Hazard {
+	statements := statementsOf(policy)
+
+	// A queue may shut out its own account, so that only SNS sends to it, or only another account consumes it.
+	lacksOutsiders := func(action string) bool {
+		return !slices.ContainsFunc(statements, func(s policyStatement) bool { return s.allowsOutsiders(arn, action) })
+	}
+
 	var hazards []drift.Hazard
-	for _, s := range statementsOf(policy) {
+	for _, s := range statements {
+		stopsEveryone := s.namesEveryone() || slices.ContainsFunc(s.messageActions(), lacksOutsiders)
+		if !s.deniesClients(arn) || !stopsEveryone {
+			continue
+		}
+
 		var actions, consequences []string
 		for _, d := range denials {
-			if s.deniesClients(arn) && s.coversAction(d.action) {
+			if s.coversAction(d.action) {
 				actions = append(actions, strings.TrimPrefix(d.action, "sqs:"))
 				consequences = append(consequences, d.effect)
 			}
@@ -248,6 +283,12 @@ func (j *Judgment) judgeSize(s Subject) {
 		return
 	}
 
+	// A discovered manifest does not know whether consumers park messages.
+	if s.Role == topology.RoleParked && !s.receivesCopies() && s.Manifest.Discovery == nil {
+		j.tolerate(s, fmt.Sprintf("accepts messages of up to %d bytes, and consumers do not send to it", size))
+		return
+	}
+
 	j.warn(drift.Hazard{
 		Rule:  WarnSmallDeadSize,
 		Cause: strconv.Itoa(size),
@@ -294,7 +335,7 @@ const redriveEffect = "Each inspection is a receive, so inspected messages leave
 func (j *Judgment) judgeKey(s Subject) {
 	key := s.Live[AttrKMSKey]
 	namedKey := s.Manifest.QueueOf(s.Role).Attributes[AttrKMSKey]
-	if key == "" || key == namedKey || s.Live.HasManagedKey() {
+	if key == "" || keyARN(s.ARN, key) == keyARN(s.ARN, namedKey) || s.Live.HasManagedKey() {
 		return
 	}
 
@@ -316,7 +357,21 @@ func (j *Judgment) judgeKey(s Subject) {
 	})
 }
 
-const keyEffect = "The IAM policies that are built from the manifest allow neither sending nor receiving with that key."
+const keyEffect = "A client can send or receive there only if it has permission on that key. " +
+	"The IAM policies that are built from the manifest do not grant it for this queue."
+
+// keyARN expands a key's id or alias to the ARN that it means on a queue.
+func keyARN(queueARN, key string) string {
+	if key == "" || strings.HasPrefix(key, "arn:") {
+		return key
+	}
+	if !strings.HasPrefix(key, "alias/") {
+		key = "key/" + key
+	}
+
+	id, _, _ := ParseARN(queueARN)
+	return fmt.Sprintf("arn:%s:kms:%s:%s:%s", id.Partition, id.Region, id.Account, key)
+}
 
 func (j *Judgment) judgeDelay(s Subject) {
 	if delay := s.Live.Delay(); delay > 0 {

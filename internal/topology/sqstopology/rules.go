@@ -42,6 +42,8 @@ func DriftRules() []drift.Rule {
 	for _, name := range slices.Sorted(maps.Keys(effects)) {
 		add(drift.KindManaged, "`"+name+"`", effects[name].summary)
 	}
+	add(drift.KindManaged, "One of these attributes on a dead-letter or parked queue",
+		"The same effect. A manifest lacks their values, so `verify` reports only another type and the hazards below.")
 	add(drift.KindManaged, "Tags", "No message is affected, and `verify` does not compare them.")
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
 		add(drift.KindManaged, "A "+role.Text()+" is deleted", DeletionEffect(role))
@@ -49,8 +51,12 @@ func DriftRules() []drift.Rule {
 
 	rows = append(rows, hazardRows()...)
 
-	add(drift.KindTolerated, "An access policy allows, or denies only under a condition or to other accounts",
-		"The note lists its statements. Conditions are not evaluated.")
+	add(drift.KindTolerated, "An access policy allows, or denies only under a condition, with `NotPrincipal`, or to "+
+		"single roles, users or other accounts",
+		"The note lists its statements, and what their effect depends on. Conditions are not evaluated, and your "+
+			"clients' roles are not known.")
+	add(drift.KindTolerated, "An access policy denies an action to the queue's account, and allows it to an AWS "+
+		"service or another account", "Only that service or account can use the action.")
 	add(drift.KindTolerated, "A dead-letter or parked queue that is managed elsewhere gets a delay, or a key or "+
 		"retention that is no hazard", "Failed messages still arrive.")
 	add(drift.KindTolerated, "`"+AttrRedriveAllowPolicy+"` of a `custom` work queue", "Its own messages are not affected.")
@@ -70,7 +76,8 @@ func hazardRows() []drift.Rule {
 	}
 
 	for _, d := range denials {
-		add(HazardPolicyDenies, "An access policy denies `"+d.action+"` to clients of the account", d.effect)
+		add(HazardPolicyDenies, "An access policy denies `"+d.action+"` to everyone, or to the queue's account",
+			d.effect)
 	}
 	add(string(RuleManagedKey), "An access policy allows an AWS service, and the queue has the AWS managed key",
 		"The service's messages are refused.")
@@ -82,7 +89,8 @@ func hazardRows() []drift.Rule {
 	add(WarnShortDeadLife, queue+"has a shorter retention than the work queue (for a parked or FIFO queue, also "+
 		"below 4 days), or keeps dead letters for less than a day",
 		"SQS deletes failed messages early, and a standard queue's dead letters perhaps on arrival.")
-	add(WarnSmallDeadSize, queue+"accepts smaller messages than the work queue", sizeEffect)
+	add(WarnSmallDeadSize, "A dead-letter queue, or a parked queue that consumers send to, accepts smaller messages "+
+		"than the work queue", sizeEffect)
 	add(HazardRedrives, queue+"has a redrive policy", redriveEffect)
 	add(HazardOtherKey, queue+"has another key than the topic names, or gets one while consumers send to it", keyEffect)
 	return rows

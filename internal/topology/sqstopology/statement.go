@@ -54,14 +54,61 @@ func (s policyStatement) coversQueue(arn string) bool {
 	return matchesAny(s.Resource, arn)
 }
 
-// deniesClients reports whether the statement denies every request of some principals of the queue's own account. A
-// condition or a NotPrincipal is the ordinary way to keep strangers out.
+// deniesClients reports whether the statement denies every request of the queue's own account. A named role, a
+// condition or a NotPrincipal is the ordinary way to keep some callers out.
 func (s policyStatement) deniesClients(arn string) bool {
 	id, _, _ := ParseARN(arn)
-	isOwn := func(principal string) bool { return principal == "*" || strings.Contains(principal, id.Account) }
+	coversAccount := s.namesEveryone() || slices.Contains(s.Principal["AWS"], id.Account)
 
-	return s.Effect == "Deny" && s.coversQueue(arn) && s.isUnconditional() &&
-		slices.ContainsFunc(s.Principal["AWS"], isOwn)
+	return s.Effect == "Deny" && s.coversQueue(arn) && s.isUnconditional() && coversAccount
+}
+
+func (s policyStatement) namesEveryone() bool { return slices.Contains(s.Principal["AWS"], "*") }
+
+// allowsOutsiders reports whether the statement allows an action to an AWS service or to another account.
+func (s policyStatement) allowsOutsiders(arn, action string) bool {
+	if s.Effect != "Allow" || !s.coversQueue(arn) || !s.coversAction(action) {
+		return false
+	}
+
+	id, _, _ := ParseARN(arn)
+	isOutsider := func(principal string) bool {
+		return principal != id.Account && !strings.Contains(principal, "::"+id.Account+":")
+	}
+	return len(s.Principal["Service"]) > 0 || slices.ContainsFunc(s.Principal["AWS"], isOutsider)
+}
+
+// messageActions lists the statement's actions that messages need.
+func (s policyStatement) messageActions() (actions []string) {
+	for _, d := range denials {
+		if s.coversAction(d.action) {
+			actions = append(actions, d.action)
+		}
+	}
+	return actions
+}
+
+// dependency says what decides whether a denial that is no hazard stops messages. It returns "" for other statements.
+func (s policyStatement) dependency(arn string) string {
+	if s.Effect != "Deny" || !s.coversQueue(arn) || len(s.messageActions()) == 0 {
+		return ""
+	}
+
+	switch {
+	case !s.isUnconditional():
+		var keys []string
+		for _, byKey := range s.Condition {
+			keys = slices.AppendSeq(keys, maps.Keys(byKey))
+		}
+		slices.Sort(keys)
+		return "Whether a denial stops a client depends on " + strings.Join(slices.Compact(keys), ", ") + "."
+
+	case s.NotPrincipal != nil:
+		return "A denial stops messages only if a publisher, consumer or operator is not among the exceptions."
+
+	default:
+		return "A denial stops messages only if a publisher, consumer or operator uses " + s.principals() + "."
+	}
 }
 
 // isUnconditional reports whether the statement applies to every request that uses TLS.
@@ -88,7 +135,7 @@ func (s policyStatement) principals() string {
 		return "everyone except " + list(s.NotPrincipal)
 	case s.Principal == nil:
 		return "no principal"
-	case slices.Contains(s.Principal["AWS"], "*"):
+	case s.namesEveryone():
 		return "everyone"
 	}
 	return list(s.Principal)
@@ -98,21 +145,25 @@ func (s policyStatement) principals() string {
 func describeStatements(document string) []string {
 	var texts []string
 	for _, s := range statementsOf(document) {
-		verb := "allows "
-		if s.Effect == "Deny" {
-			verb = "denies "
-		}
-
-		actions := strings.Join(s.Action, ", ")
-		if s.NotAction != nil {
-			actions = "everything except " + strings.Join(s.NotAction, ", ")
-		}
-
-		text := verb + actions + " to " + s.principals()
-		if !s.isUnconditional() {
-			text += " under a condition"
-		}
-		texts = append(texts, text)
+		texts = append(texts, s.describe())
 	}
 	return texts
+}
+
+func (s policyStatement) describe() string {
+	verb := "allows "
+	if s.Effect == "Deny" {
+		verb = "denies "
+	}
+
+	actions := strings.Join(s.Action, ", ")
+	if s.NotAction != nil {
+		actions = "everything except " + strings.Join(s.NotAction, ", ")
+	}
+
+	text := verb + actions + " to " + s.principals()
+	if !s.isUnconditional() {
+		text += " under a condition"
+	}
+	return text
 }
