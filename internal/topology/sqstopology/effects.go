@@ -69,7 +69,9 @@ var effects = map[string]effect{
 		isSeconds: true,
 	},
 	AttrPolicy: {
-		summary: "Other clients may send or receive. The attribute is managed only if `policy` is set.",
+		summary: "Other clients may send or receive. The attribute is managed only if `policy` is set. " +
+			"A manifest lacks it, so only the plan shows an edited or removed policy. `verify` reports only the " +
+			"hazards below, also with `--strict`.",
 		explain: explainPolicy,
 	},
 	AttrRedrivePolicy: {

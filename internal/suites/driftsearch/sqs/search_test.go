@@ -135,8 +135,14 @@ func optionChanges() []change {
 		managed(work, "Policy", policy("Deny", "SendMessage", ""), "SendMessage to everyone"))
 	ownPolicy.Verify = driftsearch.Warns
 
+	// A manifest has no access policy.
+	removedPolicy := with("policy = "+tftest.Quote(policy("Allow", "SendMessage", "")),
+		managed(work, "Policy", "", "no longer allows sqs:SendMessage"))
+	removedPolicy.Verify = driftsearch.Passes
+	removedPolicy.VerifyEffect = `"status":"present"`
+
 	return []change{
-		ownPolicy,
+		ownPolicy, removedPolicy,
 		with(`kms_key = "alias/k"`, managed(work, "KmsDataKeyReusePeriodSeconds", "60", "reused for 1m")),
 		with("", managed(work, "RedrivePolicy", redrive(other, 1), "after 1 receive", fail(work, 2), holds(other, filled))),
 		with(isFIFO, managed(fifo, "ContentBasedDeduplication", "true", "drops",
@@ -203,6 +209,13 @@ func policyChanges() []change {
 	add(drift.KindTolerated, work, policy("Deny", "*", withoutTLS), "under a condition")
 	add(drift.KindTolerated, work, policy("Allow", "SendMessage", ""), "allows sqs:SendMessage")
 	add(drift.KindTolerated, dead, policy("Deny", "PurgeQueue", ""), "denies sqs:PurgeQueue")
+
+	account := strings.Split(fake.QueueARN("NAME"), ":")[4]
+	denyTo := func(principal string) string {
+		return strings.Replace(policy("Deny", "ReceiveMessage", ""), `"*"`, `{"AWS":"`+principal+`"}`, 1)
+	}
+	add(drift.KindTolerated, work, denyTo("arn:aws:iam::"+account+":role/people"), "stops messages only if")
+	add(drift.KindHazard, work, denyTo(account), "They receive nothing")
 	return changes
 }
 
