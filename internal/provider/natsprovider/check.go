@@ -40,6 +40,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 		hasPlan: !e.Destroys, isUnchanged: e.Unchanged, isApplying: e.Applying,
 	}
 	c.AcceptLoss = e.AcceptLoss
+	c.RemovesMirror = c.desired.removesMirror
 	if e.Destroys {
 		c.desired = desiredState{topic: c.desired.topic}
 	} else if c.desired.isKnown {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -55,6 +56,7 @@ func (rt *runtime) refresh(
 		return stream.CheckLeader()
 	case !q.Existing:
 		m.Stream, m.StreamSettings = types.StringValue(stream.Name()), tfutil.StringMap(stream.Settings())
+		noteRemovableMirror(ctx, private, stream.Config.HasRemovableMirror(), diags)
 	}
 	rt.seen.streams.Add(stream.Name(), stream)
 
@@ -71,6 +73,21 @@ func (rt *runtime) refresh(
 	m.ConsumerSettings = tfutil.StringMap(settings)
 	rt.NoteInState(ownedKey(*m.refreshedQueue(ctx)))
 	return nil
+}
+
+// removableMirrorKey is in the private state if the last refresh found a mirror that its server can remove. The apply
+// must reach the plan's decision, and does not refresh.
+const removableMirrorKey = "removable_mirror"
+
+func noteRemovableMirror(ctx context.Context, private tfutil.PrivateState, isRemovable bool, diags *diag.Diagnostics) {
+	if isRemovable != hasRemovableMirror(ctx, private) {
+		diags.Append(private.SetKey(ctx, removableMirrorKey, strconv.AppendBool(nil, isRemovable))...)
+	}
+}
+
+func hasRemovableMirror(ctx context.Context, private tfutil.PrivateState) bool {
+	value, _ := private.GetKey(ctx, removableMirrorKey)
+	return string(value) == "true"
 }
 
 // driftOf returns the drift of a refreshed state.
@@ -135,8 +152,15 @@ func plannedState(ctx context.Context, e edit, diags *diag.Diagnostics) desiredS
 	}
 
 	m := e.Plan.shared()
+	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
+	isRemovable := live.StreamSettings[natstopology.Mirror] != "" && hasRemovableMirror(ctx, e.Private)
+	if isRemovable && !natstopology.KeepsMirror(acknowledged) {
+		want.removesMirror = true
+		live.StreamSettings = natstopology.Promoted(live.StreamSettings)
+	}
+
 	for _, h := range natstopology.PermanentHazards(m.Role, want.Stream, want.configured, live.StreamSettings) {
-		if e.AcceptLoss && !h.IsAcknowledged(tfutil.StringsOf(ctx, m.AcknowledgeWarnings)) {
+		if e.AcceptLoss && !h.IsAcknowledged(acknowledged) {
 			return want
 		}
 	}

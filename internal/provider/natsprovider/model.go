@@ -46,6 +46,8 @@ type desiredState struct {
 	topology.JetStreamQueue
 	// configured has the stream's settings without the drift that [plannedState] keeps in StreamSettings.
 	configured topology.JetStreamSettings
+	// removesMirror is true if the stream has become a mirror, and an update makes it an ordinary stream again.
+	removesMirror bool
 	// isKnown is true if the queue depends on no unknown attribute.
 	isKnown bool
 	// topic is the topic that the queue belongs to. Only a topic has failureQueues and retry.

@@ -98,7 +98,15 @@ func (j *judge) judgeOwnStream() {
 			j.Differences = append(j.Differences, d)
 		}
 	}
-	j.add(PermanentHazards(j.Role, j.Want.Stream, j.Want.StreamSettings, j.live)...)
+	j.add(PermanentHazards(j.Role, j.Want.Stream, j.Want.StreamSettings, j.promoted())...)
+}
+
+// promoted returns the live settings without a mirror that an update can remove.
+func (j *judge) promoted() topology.JetStreamSettings {
+	if j.Stream.HasRemovableMirror() {
+		return Promoted(j.live)
+	}
+	return j.live
 }
 
 // blockingSettings keep a stream from storing or confirming a published message.

@@ -26,7 +26,12 @@ func (j *judge) judgeFailureQueue() {
 
 	// The stream may not be the provider's, so it only has to take messages and to let a replay remove them.
 	for _, d := range j.Differences {
-		j.add(settingHazard(RuleSetting, j.stream, d))
+		h := settingHazard(RuleSetting, j.stream, d)
+		if d.Key == Mirror && j.Stream.HasRemovableMirror() {
+			h.Fix = "Apply the configuration that manages the stream, or remove the mirror in an update that also " +
+				"sets the subjects. The stream keeps its messages."
+		}
+		j.add(h)
 	}
 	for _, d := range Stream.Diff(nil, j.live) {
 		if d.Key == DenyDelete || d.Key == AllowCounter {
@@ -133,7 +138,7 @@ func (j *judge) compareWithResource() {
 		want.ConsumerSettings[name] = consumer[name]
 	}
 
-	j.add(PermanentHazards(j.Role, j.Want.Stream, want.StreamSettings, j.live)...)
+	j.add(PermanentHazards(j.Role, j.Want.Stream, want.StreamSettings, j.promoted())...)
 	for _, d := range Stream.Diff(Reachable(want.StreamSettings, j.live), j.live) {
 		if !slices.Contains(j.Differences, d) {
 			j.add(settingHazard(RuleSetting, j.stream, d))

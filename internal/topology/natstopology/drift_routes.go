@@ -55,6 +55,9 @@ func (c Config) sources() (names []string) {
 	return names
 }
 
+// MirroredStream names the stream that a mirror copies; "" if the stream is no mirror.
+func (c Config) MirroredStream() string { return decode[string](decode[Config](c[Mirror])["name"]) }
+
 // stores reports whether a stream can store new messages under a subject.
 func (c Config) stores(subject string) bool {
 	settings := Stream.Read(c)

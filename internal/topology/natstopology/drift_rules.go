@@ -56,6 +56,11 @@ func settingRules() (rules []drift.Rule) {
 			rules = append(rules,
 				newRule(drift.KindTolerated, change+" on a topic", "Publishes, retries and acks work as before."),
 				newHazardRule(RulePermanent, change+" on a dead-letter or parked queue", s.consequence))
+		case name == Mirror:
+			rules = append(rules,
+				newRule(drift.KindManaged, change+", from NATS 2.12", s.consequence+" The apply removes it and keeps "+
+					"the stored messages, unless you acknowledge `"+string(RulePermanent)+":"+Mirror+"`."),
+				newHazardRule(RulePermanent, change+", before NATS 2.12", s.consequence))
 		case name == PersistMode:
 			rules = append(rules, newHazardRule(RuleMemoryStorage, change, s.consequence))
 		case s.isImmutable && name != Storage:

@@ -152,3 +152,30 @@ func TestEffectOfReplicas(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceForAMirrorFollowsTheServer(t *testing.T) {
+	t.Parallel()
+	work := natstopology.Spec{Names: topology.Names{Topic: "a"}}.Queue()
+	dead := *natstopology.Target("a-dlq").JetStream
+
+	// NATS 2.10 reports no API level, 2.11 reports 1, and 2.12 reports 2.
+	for level, isPermanent := range map[string]bool{"": true, "1": true, "2": false, "10": false} {
+		members := `"mirror":{"name":"b"},"subjects":null,"metadata":{"_nats.level":"` + level + `"}`
+		foreign := liveQueue(t, topology.RoleDeadLetter, dead, members)
+		foreign.Consumer = nil
+
+		for name, q := range map[string]natstopology.LiveQueue{
+			"topic":             liveQueue(t, topology.RoleWork, work, members),
+			"dead-letter queue": liveQueue(t, topology.RoleDeadLetter, dead, members),
+			"foreign stream":    foreign,
+		} {
+			j := natstopology.Judge(q)
+			advisesRecreating := slices.ContainsFunc(j.Hazards, func(h drift.Hazard) bool {
+				return strings.Contains(h.Fix, "recreate")
+			})
+			if advisesRecreating != isPermanent || len(j.Differences) != 2 {
+				t.Errorf("%s at level %q: got %+v", name, level, j)
+			}
+		}
+	}
+}

@@ -66,7 +66,7 @@ func ReplicaHazards(
 func settingHazard(rule topology.AuditRule, object string, d topology.Difference) drift.Hazard {
 	fix := "Apply the configuration that manages the stream, or change the setting back."
 	if Stream.IsImmutable(d.Key) {
-		fix = "NATS cannot change that back, so recreate the stream after you have saved its messages."
+		fix = cannotUndo(d.Key) + ", so recreate the stream after you have saved its messages."
 	}
 
 	return drift.Hazard{

@@ -3,6 +3,7 @@ package natstopology
 import (
 	"fmt"
 	"maps"
+	"strconv"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
@@ -15,6 +16,29 @@ var pinnedBy = map[string][]string{
 	PersistMode:    {Replicas},
 	AllowCounter:   {Discard},
 	AllowSchedules: {Discard, AllowRollup},
+}
+
+// mirrorRemovalLevel is the JetStream API level of NATS 2.12, the first server that removes a mirror in an update.
+const mirrorRemovalLevel = 2
+
+// HasRemovableMirror reports whether a stream is a mirror that an update can turn into an ordinary stream. Since 2.11,
+// the server reports its API level in each stream's metadata.
+func (c Config) HasRemovableMirror() bool {
+	level, _ := strconv.Atoi(decode[map[string]string](c["metadata"])["_nats.level"])
+	return level >= mirrorRemovalLevel && kindDocument.read(c[Mirror]) != ""
+}
+
+// Promoted returns a stream's settings after the removal of its mirror. The functions of this file take a mirror as
+// permanent, so pass them this result for a removable one.
+func Promoted(live topology.JetStreamSettings) topology.JetStreamSettings {
+	out := maps.Clone(live)
+	delete(out, Mirror)
+	return out
+}
+
+// KeepsMirror reports whether one of these names accepts a mirror as permanent. An apply then leaves it on any server.
+func KeepsMirror(acknowledged []string) bool {
+	return drift.Hazard{Rule: string(RulePermanent), Cause: Mirror}.IsAcknowledged(acknowledged)
 }
 
 // Reachable returns the settings closest to want that an update can give a live stream.
@@ -55,6 +79,14 @@ func isHarmless(role topology.Role, name string) bool {
 	return role == topology.RoleWork && (name == DenyDelete || name == DenyPurge)
 }
 
+// cannotUndo starts the advice for a permanent setting.
+func cannotUndo(name string) string {
+	if name == Mirror {
+		return "NATS before 2.12 cannot remove a mirror"
+	}
+	return "NATS cannot change that back"
+}
+
 // PermanentHazards reports the harmful differences of a queue's own stream that no update removes.
 func PermanentHazards(role topology.Role, stream string, want, live topology.JetStreamSettings) []drift.Hazard {
 	var hazards []drift.Hazard
@@ -64,7 +96,7 @@ func PermanentHazards(role topology.Role, stream string, want, live topology.Jet
 		}
 
 		h := settingHazard(RulePermanent, fmt.Sprintf("Stream %q", stream), d)
-		h.Fix = "NATS cannot change that back. To recreate the stream, stop its publishers, consume or export its " +
+		h.Fix = cannotUndo(d.Key) + ". To recreate the stream, stop its publishers, consume or export its " +
 			"messages, and apply once with delete_non_empty = true."
 		if d.Key == PersistMode {
 			h.Rule = string(RuleMemoryStorage)

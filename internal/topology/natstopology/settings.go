@@ -60,7 +60,8 @@ type Object map[string]setting
 
 type setting struct {
 	kind kind
-	// isImmutable is true if the server cannot change the setting, or cannot unset it.
+	// isImmutable is true if the server cannot change the setting, or cannot unset it. For a mirror, that
+	// depends on the server: see [Config.HasRemovableMirror].
 	isImmutable bool
 	// consequence tells the user how a different live value affects messages.
 	consequence string

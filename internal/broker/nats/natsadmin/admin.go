@@ -23,6 +23,8 @@ type Change struct {
 	Replace bool
 	// AcceptLoss lets Write delete a stream that has messages.
 	AcceptLoss bool
+	// RemovesMirror says that From is a mirror, and that the server can remove that setting in an update.
+	RemovesMirror bool
 	// FormerWait is how long the retries of a message can take with the retry policy from before the change.
 	FormerWait time.Duration
 	// Owner identifies the caller's resource. It is stored in the metadata of the streams and consumers that an update

@@ -98,6 +98,8 @@ func (c *checker) checkFrom(ctx context.Context) error {
 	if !c.To.Existing {
 		c.checkLimits(live)
 	}
+	appendIf(&c.Notes, c.RemovesMirror, "Stream %q stops copying stream %q, and keeps its messages. Messages that "+
+		"it has not copied yet are not delivered.", c.To.Stream, live.stream.Config.MirroredStream())
 	if live.consumer != nil {
 		var differences []topology.Difference
 		if differences, c.replacesConsumer, err = live.compareConsumer(ctx, c.conn, *c.To); err != nil {

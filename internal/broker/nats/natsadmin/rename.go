@@ -24,7 +24,12 @@ func (c Change) Obstacle() string {
 	)
 	from, to := c.From, c.To
 	if from.Stream == to.Stream {
-		reachable := natstopology.Reachable(to.StreamSettings, from.StreamSettings)
+		live := from.StreamSettings
+		if c.RemovesMirror {
+			live = natstopology.Promoted(live)
+		}
+
+		reachable := natstopology.Reachable(to.StreamSettings, live)
 		differences := natstopology.Stream.Diff(to.StreamSettings, reachable)
 		if len(differences) == 0 {
 			return ""

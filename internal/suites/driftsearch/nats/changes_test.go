@@ -152,6 +152,28 @@ func streamChanges() []change {
 	}
 }
 
+// mirrorChanges turn a stream into a mirror, which an update undoes since NATS 2.12.
+func mirrorChanges() []change {
+	const mirror, effect = `"mirror":{"name":"NAME-origin"},"subjects":null`, "takes no published"
+	copying := func(stream, members string) change {
+		c := newStream.set(stream, members, drift.KindManaged, effect, publishFails(stream))
+		c.Make = steps(createStream("NAME-origin", `"subjects":["NAME-origin"]`), publish("NAME-origin", 2), c.Make,
+			holds(stream, 2))
+		c.Check = steps(holds(stream, 2), publish(stream, 1), drains(stream, 3))
+		return c
+	}
+
+	besidePermanent := copying(work, mirror+`,"allow_msg_ttl":true`)
+	besidePermanent.Remains = true
+
+	return []change{
+		copying(work, mirror), copying(dlq, mirror), besidePermanent,
+		copying(work, mirror+`,"allow_direct":true,"mirror_direct":true`),
+		with(copying(work, mirror), change{Name: "ignored", Resources: resources("lifecycle { ignore_changes = all }")}),
+		with(copying(work, mirror), change{Name: "replaceable", Resources: resources("delete_non_empty = true")}),
+	}
+}
+
 // permanentChanges has the settings that NATS cannot change back.
 func permanentChanges() []change {
 	expiring := publishWith(work, 1, nats.Header{"Nats-TTL": {"1s"}})
@@ -166,7 +188,6 @@ func permanentChanges() []change {
 			updateConsumer(work, "", deleteConsumer(work), publish(work, 2)), holds(work, 0)),
 		newStream.hazard(`"allow_msg_counter":true,"retention":"limits","discard":"old"`, "refuses ordinary messages",
 			publishFails(work)),
-		newStream.hazard(`"mirror":{"name":"NAME-origin"},"subjects":null`, "takes no published", publishFails(work)),
 	)
 	changes := slices.Concat(hazards, []change{
 		ofStream.tolerated(`"deny_purge":true`, "deny_purge"),

@@ -44,7 +44,7 @@ func TestDrift(t *testing.T) {
 			"consumer sourcing":     isInternal,
 		},
 		Changes: slices.Concat(streamChanges(), permanentChanges(), consumerChanges(), deletions(), neighbours(),
-			failureQueueChanges(), existingStreamChanges(), importedChanges(), clusterChanges()),
+			failureQueueChanges(), existingStreamChanges(), importedChanges(), clusterChanges(), mirrorChanges()),
 	})
 }
 

@@ -129,7 +129,9 @@ func checkUnchanged(o natstopology.Object, want, live topology.JetStreamSettings
 	var changes []string
 	for _, d := range o.Diff(want, live) {
 		change := fmt.Sprintf("%s from %s to %s", d.Key, cmp.Or(d.Live, "unset"), cmp.Or(d.Want, "unset"))
-		if o.IsImmutable(d.Key) {
+		if d.Key == natstopology.Mirror {
+			change += " (before NATS 2.12, by recreating it)"
+		} else if o.IsImmutable(d.Key) {
 			change += " (by recreating it)"
 		}
 		changes = append(changes, change)
