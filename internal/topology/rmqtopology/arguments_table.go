@@ -71,6 +71,7 @@ var knownSettings = map[string]setting{
 			missing: "a full queue removes its oldest messages instead of using {want}{fallback}",
 			added:   "a full queue uses {live}; the default removes the oldest messages",
 			format:  showText,
+			special: unsupportedOverflow,
 		},
 	},
 	ArgExpires: {

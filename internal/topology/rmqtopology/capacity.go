@@ -22,8 +22,36 @@ type Capacity struct {
 // UnlimitedCapacity is the capacity of a queue without limits.
 func UnlimitedCapacity() Capacity { return Capacity{Messages: Unlimited, Bytes: Unlimited} }
 
-// Capacity returns the queue's capacity under a vhost's policies.
+// Capacity returns the queue's capacity under a vhost's policies. If they tie, it has the worst of each contender.
 func (q Queue) Capacity(policies []Policy) Capacity {
+	worst := q.capacityUnder(policies)
+
+	for _, isOperator := range []bool{false, true} {
+		contenders := q.Contenders(policies, "", isOperator)
+		for _, winner := range contenders[min(1, len(contenders)):] {
+			worst = worst.orWorse(q.capacityUnder(Winning(policies, contenders, winner)))
+		}
+	}
+	return worst
+}
+
+func (c Capacity) orWorse(other Capacity) Capacity {
+	isUnlimited := func(c Capacity) bool { return c.Messages == Unlimited && c.Bytes == Unlimited }
+	switch {
+	case isUnlimited(other):
+		return c
+	case isUnlimited(c):
+		return other
+	}
+
+	return Capacity{
+		Messages:        min(c.Messages, other.Messages),
+		Bytes:           min(c.Bytes, other.Bytes),
+		RejectsWhenFull: c.RejectsWhenFull && other.RejectsWhenFull,
+	}
+}
+
+func (q Queue) capacityUnder(policies []Policy) Capacity {
 	settings := q.EffectiveSettings(policies, "")
 	limit := func(key string) int64 {
 		if n, ok := settings[key].(int64); ok {

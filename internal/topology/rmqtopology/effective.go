@@ -31,6 +31,8 @@ type Policy struct {
 	assumesMatch bool
 	// version is the version of the policy's broker, or "".
 	version string
+	// reports is nil unless the broker was asked to which queues it applies the policy.
+	reports map[string]Report
 }
 
 // On returns the policy as this version of RabbitMQ applies it. An unknown version counts as 4.0 or later.
@@ -89,7 +91,8 @@ func (p Policy) String() string {
 func (p Policy) supports(kind topology.QueueType, key string) bool {
 	switch {
 	case kind == Classic && (key == "x-max-in-memory-length" || key == "x-max-in-memory-bytes"):
-		return p.isBeforeV4()
+		// Measured: the policy applies on 3.10.8, and not on 3.12.13.
+		return p.isBeforeV4() && !AtLeast(p.version, "3.12.7")
 	case kind == Classic && key == ArgLeaderLocator:
 		return !p.isBeforeV4()
 	}
@@ -140,32 +143,13 @@ func (p Policy) MayMatch(q Queue) bool {
 	return !known
 }
 
-// Policies returns the policy and the operator policy that apply to the queue. livePolicy names the policy that the
-// broker reports, or is "". Other policies whose match is unknown are left out: see [Queue.PossibleEffects].
-func (q Queue) Policies(policies []Policy, livePolicy string) []Policy {
-	var out []Policy
-	for _, operator := range []bool{false, true} {
-		var best *Policy
-		for i := range policies {
-			p := &policies[i]
-			matches, _ := p.matches(q)
-			isReported := livePolicy != "" && !operator && p.Name == livePolicy
-			if p.Operator == operator && (isReported || matches) && (best == nil || p.Priority > best.Priority) {
-				best = p
-			}
-		}
-		if best != nil {
-			out = append(out, *best)
-		}
-	}
-	return out
-}
-
 // precedenceOf returns a setting's precedence for a queue type, on the policy's broker.
 func (p Policy) precedenceOf(key string, kind topology.QueueType) precedence {
 	switch {
 	case key == ArgOverflow && kind == Classic:
 		return argumentApplies
+	case key == ArgConsumerTimeout && kind == Classic && AtLeast(p.version, "4.3"):
+		return policyIsIrrelevant
 	case key == ArgExpires && kind == Quorum && p.isBeforeV4():
 		return policyApplies
 	}
@@ -292,7 +276,9 @@ func (s Spec) CheckConsumerTimeout(effects []Effect) error {
 		workArgs := s.Extra[topology.RoleWork].Clone()
 		workArgs[ArgConsumerTimeout] = args[ArgConsumerTimeout]
 		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: workArgs}
-		if err := s.validateInPlaceWaits(); err != nil {
+
+		// The lower value applies, so a higher argument would not help.
+		if err := s.validateInPlaceWaits("raise consumer-timeout in that policy"); err != nil {
 			return fmt.Errorf("%s sets consumer-timeout to %s ms for queue %q: %w", e.Policy, e.Effective, s.WorkQueueName(), err)
 		}
 	}

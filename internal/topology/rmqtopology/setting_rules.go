@@ -80,6 +80,6 @@ func policyRules(key string, row setting) []drift.Rule {
 	return []drift.Rule{rule, {
 		Change: fmt.Sprintf("%s of %d or more, at which nothing is dropped", rule.Change, row.generousFrom),
 		Kind:   drift.KindTolerated,
-		Effect: "A work queue dead-letters messages at the limit, or a full queue rejects them.",
+		Effect: "A work queue dead-letters messages at the limit, or a full queue rejects them and their sender keeps them.",
 	}}
 }

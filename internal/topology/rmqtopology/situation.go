@@ -1,8 +1,6 @@
 package rmqtopology
 
-import (
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-)
+import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
 
 // situation has the facts of a live queue that decide what one of its settings does. An explanation names every
 // possibility only for a fact that is unknown.
@@ -125,6 +123,13 @@ func withoutDelayedRetry(s situation, d topology.Difference) string {
 	isOff := s.lacks(ArgDelayedRetryType) || s.lacks(ArgDelayedRetryMin) || s.settings[ArgDelayedRetryType] == "disabled"
 	if isOff && d.Live != "" {
 		return "returned messages are redelivered immediately, because delayed retry needs an enabled type and a minimum"
+	}
+	return ""
+}
+
+func unsupportedOverflow(s situation, d topology.Difference) string {
+	if s.kind == Quorum && d.Live == `"reject-publish-dlx"` {
+		return "a quorum queue does not support {live}, so a full queue removes its oldest messages{fallback}"
 	}
 	return ""
 }

@@ -41,7 +41,7 @@ func (s Spec) validateRetry() error {
 	if (strategy == topology.Republish || strategy == topology.Hybrid) && len(s.HoldDelays) == 0 && r.MaxRetries > 0 {
 		return fmt.Errorf("retry strategy %q needs hold queues, but topic %q has none; set hold_queues to the queues of a redeliver_rabbitmq_hold_ladder, or use %q", strategy, s.Topic, topology.InPlace)
 	}
-	return s.validateInPlaceWaits()
+	return s.validateInPlaceWaits("raise " + ArgConsumerTimeout + " in extra_arguments (RabbitMQ 3.12 and later)")
 }
 
 // ValidateHoldFrom checks an explicit hold_from: the shortest delay for which the hybrid strategy uses a hold queue
@@ -102,8 +102,8 @@ func (s Spec) validateBrokerDelayed() error {
 
 // validateInPlaceWaits refuses delays that are too long to wait in the consumer. The broker requeues a message at the
 // consumer timeout, which runs from its delivery. Each delay must fit, including jitter. If all retries of a message
-// share one delivery, their sum must fit too.
-func (s Spec) validateInPlaceWaits() error {
+// share one delivery, their sum must fit too. raiseAdvice says how to raise the timeout.
+func (s Spec) validateInPlaceWaits(raiseAdvice string) error {
 	timeout := s.ConsumerTimeout()
 	bound := topology.InPlaceBound(timeout)
 	strategyHint := fmt.Sprintf("use the strategy %q or %q with hold queues (for redeliver's consumer), ",
@@ -114,9 +114,9 @@ func (s Spec) validateInPlaceWaits() error {
 	for _, delay := range s.delays() {
 		if longest := float64(delay) * (1 + s.Retry.Jitter); s.waitsInPlace(delay) && longest > float64(bound) {
 			return fmt.Errorf("delay %s is too long for an in-place retry. With jitter it is up to %s, "+
-				"but RabbitMQ's consumer timeout of %s allows only %s. Shorten it, %sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
+				"but RabbitMQ's consumer timeout of %s allows only %s. Shorten it, %sor %s",
 				topology.FormatDuration(delay), topology.FormatWait(longest), topology.FormatDuration(timeout),
-				topology.FormatDuration(bound), strategyHint, ArgConsumerTimeout)
+				topology.FormatDuration(bound), strategyHint, raiseAdvice)
 		}
 	}
 	reason := "On a classic queue, which does not count deliveries,"
@@ -129,9 +129,9 @@ func (s Spec) validateInPlaceWaits() error {
 	if total := s.inPlaceTotal(); total > float64(bound) {
 		return fmt.Errorf("retry.max_retries %d is too high for in-place retries. %s all retries share one delivery. With jitter they take up to %s, "+
 			"but RabbitMQ's consumer timeout of %s allows only %s. Lower retry.max_retries or the delays, "+
-			"%sor raise %s in extra_arguments (RabbitMQ 3.12 and later)",
+			"%sor %s",
 			s.Retry.MaxRetries, reason, topology.FormatWait(total), topology.FormatDuration(timeout),
-			topology.FormatDuration(bound), strategyHint, ArgConsumerTimeout)
+			topology.FormatDuration(bound), strategyHint, raiseAdvice)
 	}
 	return nil
 }

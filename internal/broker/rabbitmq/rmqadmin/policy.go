@@ -69,6 +69,32 @@ func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
 // and a permission in the vhost may see both, so that a refusal is an error like any other. Treating it as "no
 // policies" would hide dead-letter routes.
 func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
+	return c.policiesWithReports(ctx, vhost, c.Queues)
+}
+
+// policiesWithReports lists the queues too if policies may tie. That list is current, while the statistics lag by some
+// seconds (measured on 3.10 and 4.3).
+func (c *Client) policiesWithReports(
+	ctx context.Context, vhost string, listQueues func(context.Context, string) ([]LiveQueue, error),
+) ([]rmqtopology.Policy, error) {
+	policies, err := c.listPolicies(ctx, vhost)
+	if err != nil || !rmqtopology.MayTie(policies) {
+		return policies, err
+	}
+
+	queues, _ := listQueues(ctx, vhost) // without the list, a tie stays undecided
+	reports := map[string]rmqtopology.Report{}
+	for _, q := range queues {
+		reports[q.Name] = rmqtopology.Report{Policy: q.Policy, OperatorPolicy: q.OperatorPolicy}
+	}
+
+	for i, p := range policies {
+		policies[i] = p.WithReports(reports)
+	}
+	return policies, nil
+}
+
+func (c *Client) listPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
 	var out []rmqtopology.Policy
 	for _, isOperator := range []bool{false, true} {
 		object, path := "the policies", "policies"

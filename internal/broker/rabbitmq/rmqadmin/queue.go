@@ -23,6 +23,8 @@ type LiveQueue struct {
 	// Policy is the name of the policy that applies, or "" if none does. [Client.Queue] has it from the statistics, up
 	// to 10 s old.
 	Policy string
+	// OperatorPolicy is the same for operator policies. Lists lack it on RabbitMQ 3.
+	OperatorPolicy string
 	// State is the state of the queue's process: "running" if it is healthy, "down" or "minority" if its messages are
 	// unavailable, and "" if the broker does not report it.
 	State string
@@ -53,6 +55,7 @@ type wireQueue struct {
 	Owner          connectionName     `json:"owner_pid_details"`
 	Arguments      topology.Arguments `json:"arguments"`
 	Policy         string             `json:"policy"`
+	OperatorPolicy string             `json:"operator_policy"`
 	State          string             `json:"state"`
 	Node           string             `json:"node"`
 	Members        lenientList        `json:"members"`
@@ -98,7 +101,8 @@ func (n *connectionName) UnmarshalJSON(text []byte) error {
 }
 
 const (
-	columnsList   = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,state,node,members,online"
+	columnsList = "name,vhost,type,durable,auto_delete,exclusive,arguments,policy,operator_policy," +
+		"state,node,members,online"
 	columnsSingle = columnsList + ",owner_pid_details,consumers,consumer_details,messages,messages_ready," +
 		"messages_unacknowledged,message_bytes,message_bytes_ready,reductions"
 )
@@ -107,7 +111,7 @@ func (w wireQueue) toLiveQueue() LiveQueue {
 	return LiveQueue{
 		Name: w.Name, VHost: w.VHost, Type: w.Type,
 		Durable: bool(w.Durable), AutoDelete: bool(w.AutoDelete), Exclusive: bool(w.Exclusive), Owner: string(w.Owner),
-		Arguments: w.Arguments, Policy: w.Policy, State: w.State, Consumers: w.Consumers,
+		Arguments: w.Arguments, Policy: w.Policy, OperatorPolicy: w.OperatorPolicy, State: w.State, Consumers: w.Consumers,
 		Node: w.Node, Members: w.Members, Online: w.Online,
 		Messages: w.Messages, Ready: w.Ready, Unacknowledged: w.Unacknowledged, Bytes: valueOrZero(w.Bytes),
 	}

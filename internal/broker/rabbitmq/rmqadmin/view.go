@@ -114,7 +114,9 @@ func (v *View) newVHostView(vhost string) *vhostView {
 				all, err := c.bindingsByEnd(ctx, vhost)
 				return all, v.logListFailure(ctx, err)
 			}),
-		policies: readOnce(func(ctx context.Context) ([]rmqtopology.Policy, error) { return c.Policies(ctx, vhost) }),
+		policies: readOnce(func(ctx context.Context) ([]rmqtopology.Policy, error) {
+			return c.policiesWithReports(ctx, vhost, v.Queues)
+		}),
 		consumers: readOnce(func(ctx context.Context) (map[string][]Consumer, error) {
 			return c.listConsumers(ctx, vhost)
 		}),

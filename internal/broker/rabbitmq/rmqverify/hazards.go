@@ -22,6 +22,9 @@ func (v *verification) judgeQueue(o *verify.Object, want rmqtopology.Queue, live
 	v.report.Tolerated = append(v.report.Tolerated, notes...)
 
 	_, q.Queue = want.Compare(v.convention, live, around.Policies, policy)
+	o.OverriddenBy = slices.DeleteFunc(o.OverriddenBy, q.IsUndecided)
+	v.report.AddHazards(q.Ties()...)
+
 	harmful, ordinary := q.PolicyEffects()
 	for _, e := range harmful {
 		if slices.ContainsFunc(o.OverriddenBy, func(override rmqtopology.Effect) bool { return override.Key == e.Key }) {
@@ -36,9 +39,12 @@ func (v *verification) judgeQueue(o *verify.Object, want rmqtopology.Queue, live
 	}
 
 	isFailureQueue := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
-	if isFailureQueue && q.EffectiveSettings(around.Policies, policy)[rmqtopology.ArgDeadLetterExchange] != nil {
+	settings := q.EffectiveSettings(around.Policies, policy)
+	if isFailureQueue && settings[rmqtopology.ArgDeadLetterExchange] != nil {
 		v.hasUnusualRoutes = true
 	}
+	v.hasRejectingLimit = v.hasRejectingLimit || len(judge.RejectingLimits(settings)) > 0
+	v.hasAtMostOnce = v.hasAtMostOnce || judge.DeadLettersAtMostOnce(settings)
 }
 
 // judgeRoutes lists the bindings that the manifest lacks, and reports the hazards of the topic's routes. It reads the
@@ -55,7 +61,8 @@ func (v *verification) judgeRoutes(m topology.Manifest, objects rmqtopology.Obje
 		isFromOwn := slices.ContainsFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool { return e.Name == b.Source })
 		return isFromOwn || b.Destination != m.WorkQueue.Name || m.Sequence != nil
 	}
-	if m.Convention != topology.Custom && !v.hasUnusualRoutes && !slices.ContainsFunc(extra, isUnusual) {
+	mayOverflow := v.hasRejectingLimit && v.hasAtMostOnce
+	if m.Convention != topology.Custom && !v.hasUnusualRoutes && !mayOverflow && !slices.ContainsFunc(extra, isUnusual) {
 		return nil
 	}
 
@@ -75,6 +82,7 @@ func (v *verification) judgeRoutes(m topology.Manifest, objects rmqtopology.Obje
 	t := judge.Topic{VHost: v.vhost, Objects: objects, Strategy: m.Retry.Strategy, Routes: routing, Settings: settings}
 	v.report.AddHazards(t.Cycles()...)
 	v.report.AddHazards(t.Archives()...)
+	v.report.AddHazards(t.Overflows()...)
 	v.report.AddHazards(t.Copies()...)
 	return nil
 }

@@ -54,7 +54,9 @@ type verification struct {
 	retries    rmqtopology.Spec
 	// hasUnusualRoutes is true if a dead-letter or parked queue has a dead-letter exchange.
 	hasUnusualRoutes bool
-	report           verify.Report
+	// hasRejectingLimit and hasAtMostOnce are true if some queue has that setting. Together they can lose messages.
+	hasRejectingLimit, hasAtMostOnce bool
+	report                           verify.Report
 }
 
 // recordDenial records a denied read in Report.Unseen, once for each kind of object, with the first reason. It returns

@@ -153,9 +153,23 @@ var cases = map[string]struct {
 		vhost: "queue a; queue b; queue failures; policy dlx ^[ab] 0" + toDLQ + "; policy cap . 1 expires=5",
 		want:  []string{`warning policy-shadowed:dlx dead-letter-exchange on queue "a" and 1 more, because only one policy applies and policy "cap" has a higher`},
 	},
-	"policies tie":       {vhost: "queue a auto_delete=true; policy p . 0 max-length=1; policy q . 0 message-ttl=1", want: []string{"warning policy-shadowed:q same priority"}},
-	"policy overrides":   {vhost: "queue a auto_delete=true; policy p . 0 max-length=1; policy q . 1 max-length=2"},
-	"policy exempts DLQ": {vhost: "queue a; queue failures; policy p . 0 max-length=1" + toDLQ + "; policy q ^failures 1 queue-mode=lazy"},
+	"policies tie": {
+		vhost: "queue a auto_delete=true; policy p . 0 max-length=1; policy q . 0 message-ttl=1",
+		want:  []string{"warning policy-shadowed:p same priority", "warning policy-shadowed:q same priority"},
+	},
+	"a TTL ties on a dead-letter queue": {
+		vhost: "queue work" + toDLQ + "; queue failures; policy all . 0 queue-mode=lazy; policy ttl ^fail 0 message-ttl=1000",
+		want:  []string{`warning policy-shadowed:ttl may or may not set message-ttl on queue "failures"`},
+	},
+	"tied values differ": {
+		vhost: "queue a auto_delete=true; policy p . 0 max-length=1; policy q . 0 max-length=2",
+		want:  []string{"warning policy-shadowed:p same priority", "warning policy-shadowed:q same priority"},
+	},
+	"tied policies agree": {vhost: "queue a auto_delete=true; policy p . 0 max-length=1; policy q ^a 0 max-length=1"},
+	"policy overrides":    {vhost: "queue a auto_delete=true; policy p . 0 max-length=1; policy q . 1 max-length=2"},
+	"policy exempts DLQ": {
+		vhost: "queue a; queue failures; policy p . 0 max-length=1" + toDLQ + "; policy q ^failures 1 queue-mode=lazy",
+	},
 	"shadowed on an exchange": {
 		vhost: "exchange in topic; policy ae ^in 0 alternate-exchange=amq.fanout; policy ha .* 1 ha-mode=all",
 		want:  []string{`warning policy-shadowed:ae alternate-exchange on exchange "in"`},

@@ -51,9 +51,26 @@ func (v *vhost) checkShadowed() {
 		}
 	}
 	for _, q := range v.queues {
-		if !q.isStream() {
-			compare(q.String(), v.matchingPolicies(q), q.lacks)
+		if q.isStream() {
+			continue
 		}
+
+		contenders := q.Topology().Contenders(v.routes.Policies(q.Name), q.Policy, false)
+		if len(contenders) < 2 {
+			compare(q.String(), v.matchingPolicies(q), q.lacks)
+			continue
+		}
+
+		// Any of them may lose.
+		for _, p := range contenders {
+			if rival, keys := q.contested(p, contenders); len(keys) > 0 {
+				shadowedByName[p.Name] = shadowedByName[p.Name].with(q.String(), rival, keys)
+			}
+		}
+		outranked := slices.DeleteFunc(v.matchingPolicies(q), func(p rmqtopology.Policy) bool {
+			return slices.ContainsFunc(contenders, p.Is)
+		})
+		compare(q.String(), append(contenders[:1:1], outranked...), q.lacks)
 	}
 	for _, e := range v.Exchanges {
 		policies := slices.DeleteFunc(v.routes.ExchangePolicies(e.Name), func(p rmqtopology.Policy) bool {
@@ -69,15 +86,50 @@ func (v *vhost) checkShadowed() {
 		if !found || p.Operator {
 			continue
 		}
-		reason := "has a higher priority"
+
 		if s.policy.Priority == p.Priority {
-			reason = "has the same priority and can win"
+			v.report(RulePolicyShadowed, topology.SeverityWarning, p.Name,
+				fmt.Sprintf("Policy %q may or may not set %s on %s, because only one policy applies and %s has the same "+
+					"priority.", p.Name, s.settings(), s.objects, s.policy),
+				"Give the policy that should apply a higher priority, or narrow one of the patterns.")
+			continue
 		}
 		v.report(RulePolicyShadowed, topology.SeverityWarning, p.Name,
-			fmt.Sprintf("Policy %q does not set %s on %s, because only one policy applies and %s %s.",
-				p.Name, s.settings(), s.objects, s.policy, reason),
+			fmt.Sprintf("Policy %q does not set %s on %s, because only one policy applies and %s has a higher priority.",
+				p.Name, s.settings(), s.objects, s.policy),
 			fmt.Sprintf("Copy these settings into %s, or narrow one of the patterns.", s.policy))
 	}
+}
+
+// keysForMessages are the policy keys that protect, route or remove messages.
+var keysForMessages = []string{
+	keyDeadLetterExchange, "dead-letter-routing-key", "dead-letter-strategy", "delivery-limit", "expires", "ha-mode",
+	"max-length", "max-length-bytes", "message-ttl", "overflow",
+}
+
+// contested returns a tied policy under which the queue's messages would be treated differently than under p, and p's
+// keys that make the difference.
+func (q *queue) contested(p rmqtopology.Policy, contenders []rmqtopology.Policy) (rmqtopology.Policy, []string) {
+	under := func(p rmqtopology.Policy) topology.Arguments {
+		return q.Topology().EffectiveSettings([]rmqtopology.Policy{p}, "")
+	}
+
+	own := under(p)
+	for _, rival := range contenders {
+		other := under(rival)
+		keys := slices.DeleteFunc(slices.Clone(keysForMessages), func(key string) bool {
+			isSame := topology.CanonicalJSON(own["x-"+key]) == topology.CanonicalJSON(other["x-"+key])
+			if key == "ha-mode" { // it has no argument
+				isSame = p.Definition[key] == rival.Definition[key]
+			}
+			return p.Definition[key] == nil || isSame
+		})
+
+		if len(keys) > 0 {
+			return rival, keys
+		}
+	}
+	return rmqtopology.Policy{}, nil
 }
 
 // matchingPolicies returns the policies that match a queue, starting with the one that applies.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
@@ -22,8 +23,14 @@ type Queue struct {
 	LivePolicy string
 }
 
-// PolicyEffects sorts the effects of other policies than the queue's own into harmful and ordinary ones.
+// PolicyEffects sorts the effects of other policies than the queue's own into harmful and ordinary ones. It leaves
+// those that depend on a tie to [Queue.Ties].
 func (q Queue) PolicyEffects() (harmful, ordinary []rmqtopology.Effect) {
+	harmful, ordinary = q.sortEffects()
+	return slices.DeleteFunc(harmful, q.IsUndecided), ordinary
+}
+
+func (q Queue) sortEffects() (harmful, ordinary []rmqtopology.Effect) {
 	harmful, others := q.JudgeEffects(q.Effects(q.Around.Policies, q.LivePolicy))
 	for _, e := range others {
 		if q.Spec != nil && q.Role == topology.RoleWork && q.Spec.EndsRetriesEarly(e) {
@@ -71,11 +78,25 @@ func (q Queue) Drops() (hazards []drift.Hazard) {
 	}
 
 	for _, key := range rmqtopology.LossyArguments(q.Convention, q.Settings()) {
+		if q.isRetention(key) {
+			continue
+		}
+
 		h := q.settingHazard(key)
 		h.Fix = "Remove the setting, or give the queue an x-dead-letter-exchange that routes to an archive."
 		hazards = append(hazards, h)
 	}
 	return hazards
+}
+
+// leastRetention is the shortest TTL that leaves time to find a dead letter after a long weekend.
+const leastRetention = 4 * 24 * time.Hour
+
+// isRetention reports whether one of the queue's own settings is a TTL for failed messages that its owner may choose.
+func (q Queue) isRetention(key string) bool {
+	isFailureQueue := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+	ttl, _ := q.Settings()[key].(int64)
+	return isFailureQueue && key == rmqtopology.ArgMessageTTL && ttl >= leastRetention.Milliseconds()
 }
 
 func (q Queue) settingHazard(key string) drift.Hazard {
@@ -88,7 +109,7 @@ func (q Queue) settingHazard(key string) drift.Hazard {
 		Rule:    RuleMessagesDropped,
 		Cause:   q.Name,
 		Setting: key + "=" + topology.CanonicalValue(q.Settings()[key]),
-		Title:   fmt.Sprintf("%s: queue %q", title, q.Name),
+		Title:   title + ": " + key,
 		Effect:  q.describeSetting(key),
 	}
 }
@@ -160,6 +181,10 @@ func (q Queue) isHarmful(key string) bool {
 		return true
 	}
 	if !isLimit(key) {
+		return false
+	}
+
+	if q.isRetention(key) {
 		return false
 	}
 

@@ -39,7 +39,15 @@ func DriftRules() []drift.Rule {
 			"Retries end early. A consumer timeout that is too short fails the plan."),
 		hazard(rmqtopology.RulePolicy, "A policy asks for more replicas than the cluster has nodes",
 			"The queue survives fewer failures than the policy says."),
-		hazard(RuleMessagesDropped, "A dead-letter or parked queue has its own TTL or length limit, and no archive",
+		hazard(rmqtopology.RulePolicy, "Policies of equal priority differ for messages, and no report decides the tie",
+			"Either applies."),
+		hazard(rmqtopology.RulePolicy, "A policy makes a classic queue reject messages below a million or 1 GiB, and a "+
+			"queue dead-letters to it at most once", "While it is full, retries or dead letters are lost. Classic queues "+
+			"always dead-letter at most once."),
+		hazard(RuleMessagesDropped, "The same limit is the queue's own",
+			"While it is full, retries or dead letters are lost."),
+		hazard(RuleMessagesDropped,
+			"A dead-letter or parked queue has its own length limit or a TTL below 4 days, and no archive",
 			"Failed messages are dropped."),
 		hazard(rmqtopology.RuleDeliveryLimit, "A dead-letter or parked queue has a low delivery limit",
 			"Peeking at failed messages drops them."),
