@@ -48,6 +48,7 @@ type redeliverProvider struct {
 	version string
 	// getenv reads the environment variables that provide defaults for the provider's attributes.
 	getenv func(string) string
+	waiter tfutil.Waiter
 }
 
 // services returns one entry for each supported broker. Register a new broker here.
@@ -94,7 +95,7 @@ func (p *redeliverProvider) Schema(_ context.Context, _ provider.SchemaRequest, 
 }
 
 func (p *redeliverProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	setup := tfutil.Setup{Version: p.version, Getenv: p.getenv, IsDestroy: p.runsDestroy}
+	setup := tfutil.Setup{Version: p.version, Getenv: p.getenv, IsDestroy: p.runsDestroy, Waiter: &p.waiter}
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("convention"), &setup.Convention)...)
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("consumer_group"), &setup.ConsumerGroup)...)
 

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
 // gcPercent trades memory for time. The plugin framework allocates much for each request and keeps little, so collecting
@@ -73,7 +76,12 @@ func NewServerOf(p provider.Provider) (tfprotov6.ProviderServer, error) {
 	if !ok {
 		return nil, fmt.Errorf("the plugin framework does not support lists or actions: this provider was built with an incompatible version of it")
 	}
-	return server{inner}, nil
+
+	waiter := &tfutil.Waiter{}
+	if own, isOwn := p.(*redeliverProvider); isOwn {
+		waiter = &own.waiter
+	}
+	return server{inner, waiter}, nil
 }
 
 // frameworkServer combines the interfaces that the plugin framework's server implements.
@@ -86,7 +94,12 @@ type frameworkServer interface {
 // server wraps the framework's server to limit a memory leak. terraform-plugin-framework 1.19.0 stores the cancel
 // function of every request until the process ends. That retains the request's context, with 10 to 20 KB of loggers
 // and connection state, and a plan of 4,000 resources makes 16,000 requests.
-type server struct{ frameworkServer }
+//
+// It also tells the waiter which of a plan's requests are in progress, and lets it fail a strict plan.
+type server struct {
+	frameworkServer
+	waiter *tfutil.Waiter
+}
 
 // The methods below wrap the requests that Terraform makes for every resource.
 
@@ -95,6 +108,8 @@ func (s server) ValidateResourceConfig(ctx context.Context, req *tfprotov6.Valid
 }
 
 func (s server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
+	ctx, done := s.waiter.Request(ctx, req.TypeName, nil)
+	defer done()
 	return callAndRelease(ctx, req, s.frameworkServer.UpgradeResourceState)
 }
 
@@ -103,11 +118,20 @@ func (s server) UpgradeResourceIdentity(ctx context.Context, req *tfprotov6.Upgr
 }
 
 func (s server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
+	ctx, done := s.waiter.Request(ctx, req.TypeName, nil)
+	defer done()
 	return callAndRelease(ctx, req, s.frameworkServer.ReadResource)
 }
 
 func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	return callAndRelease(ctx, req, s.frameworkServer.PlanResourceChange)
+	ctx, done := s.waiter.Request(ctx, req.TypeName, cmp.Or(req.Config, &tfprotov6.DynamicValue{}).MsgPack)
+	defer done()
+
+	resp, err := callAndRelease(ctx, req, s.frameworkServer.PlanResourceChange)
+	if err == nil {
+		resp.Diagnostics = s.waiter.FailForHazards(ctx, resp.Diagnostics)
+	}
+	return resp, err
 }
 
 func (s server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
@@ -115,10 +139,14 @@ func (s server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRes
 }
 
 func (s server) ImportResourceState(ctx context.Context, req *tfprotov6.ImportResourceStateRequest) (*tfprotov6.ImportResourceStateResponse, error) {
+	ctx, done := s.waiter.Request(ctx, req.TypeName, nil)
+	defer done()
 	return callAndRelease(ctx, req, s.frameworkServer.ImportResourceState)
 }
 
 func (s server) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSourceRequest) (*tfprotov6.ReadDataSourceResponse, error) {
+	ctx, done := s.waiter.Request(ctx, req.TypeName, nil)
+	defer done()
 	return callAndRelease(ctx, req, s.frameworkServer.ReadDataSource)
 }
 

@@ -90,10 +90,8 @@ func (rt *runtime) check(
 	}
 	c.To.Topics = report.Planned
 	rt.recordPlannedConfigs(report.Planned)
-	// Do not report a missing Kafka topic if another resource of this plan creates it.
-	if report.MissingTopic != "" && rt.await(ctx, c,
-		func() bool { return rt.plannedConfigs(c, report.MissingTopic) != nil }) {
-		report.MissingTopic = ""
+	if report.MissingTopic != "" {
+		rt.requireTopic(ctx, c, report.MissingTopic, objections)
 	}
 	rt.addReportDiagnostics(c, report, objections)
 	if !c.Applying {
@@ -119,13 +117,6 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 		}
 		diags.AddError(fmt.Sprintf("Topic %q already exists", name),
 			"This resource does not manage "+topology.QuotedList(report.ExistingTopics)+". "+tfutil.ExistsCause+"\n"+advice)
-	}
-	if report.MissingTopic != "" && len(c.From.Topics) == 0 && !c.Applying {
-		rt.WarnOfMissingStore(report.MissingTopic, diags)
-	} else if report.MissingTopic != "" {
-		diags.AddError(fmt.Sprintf("Topic %q does not exist", report.MissingTopic),
-			c.deletionEffect(report.MissingTopic)+"Create the Kafka topic first, correct name, "+
-				"or remove existing. If another provider creates it, apply that first.")
 	}
 	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
 	var remedy string

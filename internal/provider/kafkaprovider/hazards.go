@@ -62,9 +62,14 @@ func (rt *runtime) reportHazards(
 	for _, q := range c.To.Topics {
 		find := func() []drift.Hazard { return hazardsOf(rt.afterApply(c, q.Topic, live)) }
 		if q.Existing {
-			rt.awaitOwner(ctx, c, q.Topic, find())
+			// A resource of this plan may manage the Kafka topic, and repair it.
+			c.edit.Asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) {
+				isFinal := rt.plannedConfigs(c, q.Topic) != nil
+				return find(), isFinal
+			})
+		} else {
+			hazards = append(hazards, find()...)
 		}
-		hazards = append(hazards, find()...)
 
 		if t, exists := live[q.Topic]; exists && !c.Replace && slices.Contains(c.From.Owned(), q.Topic) {
 			hazards = append(hazards, c.unrepairable(q, t)...)
@@ -87,34 +92,22 @@ func hazardsOf(s kafkatopology.Subject) []drift.Hazard {
 	return hazards
 }
 
-// awaitOwner waits for a resource of this plan that manages a Kafka topic with hazards, because it may repair them.
-func (rt *runtime) awaitOwner(ctx context.Context, c change, name string, hazards []drift.Hazard) {
-	isOpen := func(h drift.Hazard) bool { return !h.IsAcknowledged(c.acknowledged(ctx)) }
-	if slices.ContainsFunc(hazards, isOpen) {
-		rt.await(ctx, c, func() bool { return rt.plannedConfigs(c, name) != nil })
-	}
-}
-
-// reportDependency reports the hazards of a Kafka topic that receives a topic's failed records.
-func (rt *runtime) reportDependency(ctx context.Context, c change, s kafkatopology.Subject, diags *diag.Diagnostics) {
+// dependencyHazards returns the hazards of a Kafka topic that receives a topic's failed records. It leaves those of a
+// planned one to its resource.
+func (rt *runtime) dependencyHazards(c change, s kafkatopology.Subject) (hazards []drift.Hazard) {
 	for _, r := range kafkatopology.Judge(s).Risks {
 		if r.Rule == warningSizeLimit && !c.desired.spec.Queue().AcceptsSizeLimits {
 			r.Cause = "" // the manifest records only the whole rule
 			r.Effect += " redeliver verify reports that as drift."
-			rt.ReportHazards([]drift.Hazard{r.Hazard}, c.acknowledged(ctx), diags)
+			hazards = append(hazards, r.Hazard)
 		}
 	}
 
 	// A run without a refresh may be an apply, which does not plan the unchanged resource that owns the Kafka topic.
-	if c.Applying || !rt.Refreshed.Load() {
-		return
+	if rt.Refreshed.Load() && s.Configured == nil {
+		hazards = append(hazards, hazardsOf(s)...)
 	}
-
-	hazards := hazardsOf(s)
-	rt.awaitOwner(ctx, c, s.Name, hazards)
-	if rt.plannedConfigs(c, s.Name) == nil {
-		rt.ReportHazards(hazards, c.acknowledged(ctx), diags)
-	}
+	return hazards
 }
 
 // unrepairable reports the partitions and replicas that no apply can restore.

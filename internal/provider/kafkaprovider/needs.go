@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
@@ -46,13 +47,21 @@ func (rt *runtime) plannedConfigs(c change, name string) map[string]string {
 	return rt.configsByTopic[name]
 }
 
-// await reports whether a condition becomes true while Terraform plans other resources. Terraform plans each resource
-// again during an apply. In that plan await returns true, because the write then checks the condition.
-func (rt *runtime) await(ctx context.Context, c change, condition func() bool) bool {
-	if c.Applying {
-		return condition()
-	}
-	return rt.Claims.Await(ctx, func() bool { return condition() || rt.Applying.Load() })
+// requireTopic objects to a missing Kafka topic with existing = true, unless another resource of the plan creates it.
+func (rt *runtime) requireTopic(ctx context.Context, c change, name string, objections *diag.Diagnostics) {
+	c.edit.Asker.Require(ctx, lifecycle.Prerequisite{
+		IsPlanned: func() bool { return rt.plannedConfigs(c, name) != nil },
+		Object: func(diags *diag.Diagnostics) {
+			if len(c.From.Topics) == 0 && !c.Applying {
+				rt.WarnOfMissingStore(name, diags)
+				return
+			}
+			diags.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+
+				"Create the Kafka topic first, correct name, or remove existing. If another provider creates it, "+
+				"apply that first.")
+		},
+		AsHazards: refusedRepairs,
+	}, objections)
 }
 
 // dependencies lists the Kafka topics that a topic's consumers use besides the work topic.
@@ -67,53 +76,93 @@ func (c change) dependencies() (names []string) {
 	return slices.DeleteFunc(append(names, s.DeadLetterQueue, s.ParkedQueue), func(name string) bool { return name == "" })
 }
 
+const destroyHint = "\nIf this blocks a destroy, add -refresh=false."
+
 // checkDependencies refuses a topic if a Kafka topic that it uses is missing, deletes records too early, or has too low
 // a size limit.
 func (rt *runtime) checkDependencies(
 	ctx context.Context, client *kgo.Client, c change, diags, objections *diag.Diagnostics,
 ) error {
-	const destroyHint = "\nIf this blocks a destroy, add -refresh=false."
 	s := *c.desired.spec
 	live, err := kafkaadmin.ReadSettings(ctx, client, append(c.dependencies(), s.Topic)...)
 	if err != nil {
 		return err
 	}
-	configs := func(name string) map[string]string {
-		if planned := rt.plannedConfigs(c, name); planned != nil {
-			return planned
-		}
-		return live[name].Configs
-	}
 	for _, name := range slices.Sorted(maps.Keys(live)) {
-		if configs(name) == nil {
+		if rt.configsAfterApply(c, name, live) == nil {
 			diags.AddWarning(fmt.Sprintf("The retention of topic %q was not checked", name),
 				tfutil.Sentence(kafkaadmin.ConfigsDenied(name)))
 		}
 	}
-	checkRetention := func() error { return s.CheckRetention(kafkatopology.RetentionOf(configs(s.Topic))) }
-	if !rt.await(ctx, c, func() bool { return checkRetention() == nil }) {
-		tfutil.AddError(diags, fmt.Sprintf("Topic %q deletes messages before their last retry", s.Topic),
-			checkRetention(), destroyHint)
-	}
-	for _, name := range c.dependencies() {
-		subject := func() kafkatopology.Subject {
-			queue := rt.afterApply(c, name, live)
-			queue.Source.Configs = configs(s.Topic)
-			return queue
-		}
-		problems := func() []string { return configProblems(subject(), s.AllowMessageLoss) }
 
-		if !rt.await(ctx, c, func() bool { return live[name].Name != "" || configs(name) != nil }) {
-			objections.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+
-				tfutil.Sentence(fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue)))
-		} else if !rt.await(ctx, c, func() bool { return len(problems()) == 0 }) {
-			diags.AddError(fmt.Sprintf("Topic %q cannot keep the messages of topic %q", name, s.Topic),
-				strings.Join(problems(), "\n")+destroyHint)
-		} else {
-			rt.reportDependency(ctx, c, subject(), diags)
-		}
+	checkRetention := func() error {
+		return s.CheckRetention(kafkatopology.RetentionOf(rt.configsAfterApply(c, s.Topic, live)))
+	}
+	isOpen := func() bool { return rt.plannedConfigs(c, s.Topic) == nil && checkRetention() != nil }
+	c.edit.Asker.Ask(ctx, diags, isOpen, func(_ context.Context, diags *diag.Diagnostics) {
+		title := fmt.Sprintf("Topic %q deletes messages before their last retry", s.Topic)
+		tfutil.AddError(diags, title, checkRetention(), destroyHint)
+	})
+
+	for _, name := range c.dependencies() {
+		rt.checkDependency(ctx, c, name, live, diags, objections)
 	}
 	return nil
+}
+
+// configsAfterApply returns a Kafka topic's planned configs, or else its live ones.
+func (rt *runtime) configsAfterApply(c change, name string, live map[string]kafkatopology.Topic) map[string]string {
+	if planned := rt.plannedConfigs(c, name); planned != nil {
+		return planned
+	}
+	return live[name].Configs
+}
+
+// checkDependency checks one of [change.dependencies].
+func (rt *runtime) checkDependency(
+	ctx context.Context, c change, name string, live map[string]kafkatopology.Topic, diags, objections *diag.Diagnostics,
+) {
+	s, asker := *c.desired.spec, c.edit.Asker
+	isPlanned := func(name string) bool { return rt.plannedConfigs(c, name) != nil }
+	exists := func() bool { return live[name].Name != "" || isPlanned(name) }
+
+	mayExist := asker.Require(ctx, lifecycle.Prerequisite{
+		IsPlanned: exists,
+		Object: func(diags *diag.Diagnostics) {
+			cause := fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue)
+			diags.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+tfutil.Sentence(cause))
+		},
+		AsHazards: refusedRepairs,
+	}, objections)
+	if !mayExist {
+		return
+	}
+
+	subject := func() kafkatopology.Subject {
+		queue := rt.afterApply(c, name, live)
+		queue.Source.Configs = rt.configsAfterApply(c, s.Topic, live)
+		return queue
+	}
+	problems := func() []string { return configProblems(subject(), s.AllowMessageLoss) }
+
+	isOpen := func() bool {
+		isFinal := isPlanned(name) && isPlanned(s.Topic)
+		return !isFinal && (!exists() || len(problems()) > 0)
+	}
+	asker.Ask(ctx, diags, isOpen, func(_ context.Context, diags *diag.Diagnostics) {
+		if lines := problems(); exists() && len(lines) > 0 {
+			diags.AddError(fmt.Sprintf("Topic %q cannot keep the messages of topic %q", name, s.Topic),
+				strings.Join(lines, "\n")+destroyHint)
+		}
+	})
+
+	asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) {
+		isFinal := isPlanned(name)
+		if !exists() || len(problems()) > 0 {
+			return nil, isFinal
+		}
+		return rt.dependencyHazards(c, subject()), isFinal
+	})
 }
 
 // configProblems describes each config that makes a hold, replay, dead-letter or parked queue lose or refuse the

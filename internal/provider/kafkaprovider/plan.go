@@ -35,7 +35,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		return
 	}
 	var objections diag.Diagnostics
-	u.Check(&objections)
+	u.Check(&objections, onlyRepairsDrift)
 	rt.explainDrift(ctx, c, !objections.HasError() && !diags.HasError(), diags)
 	if objections.HasError() && onlyRepairsDrift {
 		// The apply cannot repair this drift, so plan no change and turn the errors into hazards. An error would also

@@ -55,14 +55,19 @@ type Edit[M Modeler] struct {
 	// AcceptLoss is the value of the delete_non_empty attribute.
 	AcceptLoss bool
 	Private    tfutil.PrivateState
+	// Asker is set for [Driver.Check].
+	Asker Asker
+
+	onlyRepairs bool
 }
 
 // Update is the planned edit of a resource that exists.
 type Update[M Modeler] struct {
 	Edit[M]
 	Request resource.ModifyPlanRequest
-	// Check calls [Driver.Claim] and [Driver.Check].
-	Check func(objections *diag.Diagnostics)
+	// Check calls [Driver.Claim] and [Driver.Check]. onlyRepairs is true if an objection takes the update out of the
+	// plan, instead of failing it.
+	Check func(objections *diag.Diagnostics, onlyRepairs bool)
 }
 
 // ErrGone is returned by [Driver.Refresh] if the resource must be removed from the state.

@@ -34,17 +34,19 @@ func AwaitFailureQueues(ctx context.Context, names []string, check func(name str
 	return nil
 }
 
-// WarnOfMissingFailureQueues warns of dead-letter and parked queues that neither the plan nor the server has.
-func (r *Run) WarnOfMissingFailureQueues(
-	ctx context.Context, names []string, check func(name string) error, diags *diag.Diagnostics,
-) {
+// RefuseMissingFailureQueues refuses the dead-letter and parked queues that neither the plan nor the server has.
+func (r *Run) RefuseMissingFailureQueues(ctx context.Context, a Asker, names []string, check func(name string) error) {
 	for _, name := range names {
 		isPlanned := func() bool { return r.Claims.Has(name, tfutil.Creates|tfutil.Keeps) || r.IsInState(name) }
 		if isPlanned() {
 			continue
 		}
-		if err := check(name); errors.Is(err, ErrNoFailureQueue) && !r.Claims.Await(ctx, isPlanned) {
-			diags.AddWarning(fmt.Sprintf("Stream %q does not exist", name), tfutil.Sentence(err)+" Apply will refuse to write the topic without it.")
+
+		if err := check(name); errors.Is(err, ErrNoFailureQueue) {
+			r.Expect(ctx, a.diags, a.subject, isPlanned, func(_ context.Context, diags *diag.Diagnostics) {
+				diags.AddError(fmt.Sprintf("Stream %q does not exist", name),
+					tfutil.Sentence(err)+" Apply will refuse to write the topic without it.")
+			})
 		}
 	}
 }
@@ -53,10 +55,12 @@ func (r *Run) WarnOfMissingFailureQueues(
 // not in this Terraform state. The parameter key identifies the topic in r.Claims, which records the actions that each
 // resource plans.
 func (r *Run) WarnOfUnmanagedTopic(ctx context.Context, stream, topic, key string, diags *diag.Diagnostics) {
-	if !r.Claims.Await(ctx, func() bool { return r.IsInState(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }) {
+	isManaged := func() bool { return r.IsInState(key) || r.Claims.Has(key, tfutil.Keeps|tfutil.Destroys) }
+
+	subject := fmt.Sprintf("%s %q", r.Store, stream)
+	r.Expect(ctx, diags, subject, isManaged, func(_ context.Context, diags *diag.Diagnostics) {
 		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.capitalizedStore(), stream),
-			fmt.Sprintf("Topic %q exists on the "+
-				"server and is not part of this plan. If its consumers still send failed messages to this %s, those messages "+
-				"stay in the topic and are redelivered.", topic, r.Store))
-	}
+			fmt.Sprintf("Topic %q exists on the server and is not part of this plan. If its consumers still send failed "+
+				"messages to this %s, those messages stay in the topic and are redelivered.", topic, r.Store))
+	})
 }

@@ -44,7 +44,10 @@ func (r *lifecycle[M, C]) ModifyPlan(
 		return
 	}
 	e.Unchanged = tfutil.SameExceptPause(req.State.Raw, resp.Plan.Raw)
-	check := func(objections *diag.Diagnostics) { r.checkPlan(ctx, e, diags, objections) }
+	check := func(objections *diag.Diagnostics, onlyRepairs bool) {
+		e.onlyRepairs = onlyRepairs
+		r.checkPlan(ctx, e, diags, objections)
+	}
 	r.rt.Driver.PlanUpdate(ctx, Update[M]{Edit: e, Request: req, Check: check}, resp)
 	diags.Append(resp.Plan.Set(ctx, e.Plan)...)
 	// Drift that an apply cannot repair plans nothing. An apply must keep the update that its plan had.
@@ -66,6 +69,7 @@ func (r *lifecycle[M, C]) checkPlan(ctx context.Context, e Edit[M], diags, objec
 	}
 	conn, err := r.rt.connect(ctx)
 	if err == nil {
+		e.Asker = newAsker(ctx, run, e, diags)
 		err = r.rt.Driver.Check(ctx, conn, e, diags, objections)
 	}
 	if errors.As(err, new(SettingsError)) {

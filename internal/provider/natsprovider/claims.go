@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -62,20 +63,15 @@ func (rt *runtime) plannedSettingsOf(name string) topology.JetStreamSettings {
 
 // checkFailureQueues reports a topic whose dead-letter or parked queue is missing. It also warns if such a queue is
 // renamed, or is destroyed while its topic is managed outside this Terraform state.
-func (rt *runtime) checkFailureQueues(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) {
-	var missingQueues diag.Diagnostics
+func (rt *runtime) checkFailureQueues(
+	ctx context.Context, conn *natsapi.Conn, c change, a lifecycle.Asker, diags *diag.Diagnostics,
+) {
 	if !c.isUnchanged { // otherwise a missing queue is a hazard
-		rt.WarnOfMissingFailureQueues(ctx, c.failureQueues(), func(name string) error {
+		rt.RefuseMissingFailureQueues(ctx, a, c.failureQueues(), func(name string) error {
 			return rt.checkFailureQueue(ctx, conn, c.desired.topic, name)
-		}, &missingQueues)
+		})
 	}
-	for _, d := range missingQueues {
-		// During an apply it stays a warning, because Write waits for the queue to appear.
-		if !rt.Applying.Load() {
-			d = diag.NewErrorDiagnostic(d.Summary(), d.Detail())
-		}
-		diags.Append(d)
-	}
+
 	topic := c.desired.topic
 	if c.model.Role != topology.RoleWork && c.From != nil && c.To != nil && c.From.Stream != c.To.Stream {
 		diags.AddWarning(fmt.Sprintf("Stream %q may still be in use", c.From.Stream),

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
@@ -14,32 +15,67 @@ import (
 )
 
 // reportHazards reports the hazards that remain after a planned change.
-func (rt *runtime) reportHazards(ctx context.Context, conn *natsapi.Conn, c change, diags *diag.Diagnostics) error {
-	hazards := c.configuredHazards(ctx, diags)
+func (rt *runtime) reportHazards(
+	ctx context.Context, conn *natsapi.Conn, c change, a lifecycle.Asker, diags *diag.Diagnostics,
+) error {
+	acknowledged := tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings)
+	own := c.configuredHazards(ctx, diags)
+
+	if c.To.Existing || c.keepsStream() {
+		q, err := rt.queueAfterApply(ctx, conn, c)
+		switch {
+		case err == nil && !c.To.Existing:
+			own = append(own, natstopology.Judge(q).Hazards...)
+		case err == nil:
+		case !natsapi.IsMissing(err):
+			return err
+		case c.isUnchanged: // otherwise the check of the change has reported the missing stream
+			rt.reportMissingStream(ctx, c, a, acknowledged, diags)
+		}
+	}
+	rt.ReportHazards(own, acknowledged, diags)
+
+	a.ReportHazards(ctx, func(ctx context.Context) ([]drift.Hazard, bool) { return rt.sharedHazards(ctx, conn, c) })
+	return nil
+}
+
+// reportMissingStream reports that the existing stream of an unchanged topic is gone.
+func (rt *runtime) reportMissingStream(
+	ctx context.Context, c change, a lifecycle.Asker, acknowledged []string, diags *diag.Diagnostics,
+) {
+	missing := natstopology.MissingStreamHazard(c.model.Role, c.To.Stream)
+	isOpen := func() bool { return !rt.isManaged(c.To.Stream) }
+
+	a.Ask(ctx, diags, isOpen, func(_ context.Context, diags *diag.Diagnostics) {
+		if isOpen() {
+			rt.ReportHazards([]drift.Hazard{missing}, acknowledged, diags)
+			return
+		}
+		diags.AddWarning(missing.Title, missing.Effect+" This plan creates the stream. Apply again for the consumer.")
+	})
+}
+
+// sharedHazards returns the hazards that involve other resources' streams. isFinal is true once those are planned.
+func (rt *runtime) sharedHazards(
+	ctx context.Context, conn *natsapi.Conn, c change,
+) (hazards []drift.Hazard, isFinal bool) {
+	isFinal = !c.To.Existing || rt.plannedSettingsOf(c.To.Stream) != nil
 
 	var queues []natstopology.LiveQueue
 	settings := c.To.StreamSettings
 	if c.To.Existing || c.keepsStream() {
-		q, err := rt.queueAfterApply(ctx, conn, c)
-		switch {
-		case err == nil:
+		if q, err := rt.queueAfterApply(ctx, conn, c); err == nil { // reportHazards has handled an error
 			queues = append(queues, q)
 			settings = natstopology.Stream.Read(q.Stream)
-			hazards = append(hazards, natstopology.Judge(q).Hazards...)
-		case !natsapi.IsMissing(err):
-			return err
-		case c.isUnchanged: // otherwise the check of the change has reported the missing stream
-			missing := natstopology.MissingStreamHazard(c.model.Role, c.To.Stream)
-			if rt.isManaged(ctx, c.To.Stream) {
-				const advice = " This plan creates the stream. Apply again for the consumer."
-				diags.AddWarning(missing.Title, missing.Effect+advice)
-			} else {
-				hazards = append(hazards, missing)
-			}
 		}
+	}
+	if c.To.Existing && len(queues) > 0 {
+		hazards = natstopology.Judge(queues[0]).Hazards
 	}
 
 	for _, name := range c.failureQueues() {
+		isFinal = isFinal && rt.plannedSettingsOf(name) != nil
+
 		q, failureHazards := rt.judgeFailureQueue(ctx, conn, c, name, settings)
 		hazards = append(hazards, failureHazards...)
 		if q.Stream != nil {
@@ -48,10 +84,7 @@ func (rt *runtime) reportHazards(ctx context.Context, conn *natsapi.Conn, c chan
 			hazards = append(hazards, natstopology.ReplicaHazards(c.To.Stream, settings, name, live)...)
 		}
 	}
-
-	hazards = append(hazards, natstopology.CopyHazards(queues)...)
-	rt.ReportHazards(hazards, tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings), diags)
-	return nil
+	return append(hazards, natstopology.CopyHazards(queues)...), isFinal
 }
 
 // configuredHazards returns the hazards of the configuration itself. A queue's own max_age is its owner's decision, so
@@ -109,15 +142,13 @@ func (rt *runtime) judgeFailureQueue(
 	} else if natsapi.IsMissing(err) && c.isUnchanged {
 		hazards = append(hazards, natstopology.MissingStreamHazard(role, name))
 	}
-	if len(hazards) > 0 && rt.isManaged(ctx, name) {
+	if len(hazards) > 0 && rt.isManaged(name) {
 		return q, nil
 	}
 	return q, hazards
 }
 
-// isManaged reports whether a resource of this plan manages a stream. It waits briefly for that resource's plan.
-func (rt *runtime) isManaged(ctx context.Context, stream string) bool {
-	return rt.Claims.Await(ctx, func() bool {
-		return rt.IsInState(stream) || rt.Claims.Has(stream, tfutil.Creates|tfutil.Keeps)
-	})
+// isManaged reports whether a resource that is refreshed or planned so far manages a stream.
+func (rt *runtime) isManaged(stream string) bool {
+	return rt.IsInState(stream) || rt.Claims.Has(stream, tfutil.Creates|tfutil.Keeps)
 }

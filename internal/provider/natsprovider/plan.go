@@ -35,7 +35,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		// No update can make this change, so refuse it without querying the server.
 		rt.RefuseConflicts(c.stream(), []string{obstacle}, diags)
 	case rt.MayQueryBroker(true):
-		u.Check(diags)
+		u.Check(diags, false)
 	}
 	rt.explainDrift(c, u.State.desiredState(ctx, &diag.Diagnostics{}), diags)
 }
@@ -95,10 +95,10 @@ func (rt *runtime) Check(ctx context.Context, conn *natsapi.Conn, e edit, diags,
 		if err := rt.check(ctx, conn, c, objections); err != nil {
 			return err
 		}
-		rt.checkFailureQueues(ctx, conn, c, diags)
+		rt.checkFailureQueues(ctx, conn, c, e.Asker, diags)
 		if c.To == nil {
 			return nil
 		}
-		return rt.reportHazards(ctx, conn, c, diags)
+		return rt.reportHazards(ctx, conn, c, e.Asker, diags)
 	})
 }

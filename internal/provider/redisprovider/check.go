@@ -3,7 +3,6 @@ package redisprovider
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -22,6 +21,7 @@ type change struct {
 	redisadmin.Change
 	lifecycle.ResourceType
 	desired desiredState
+	asker   lifecycle.Asker
 	// model is the plan, or the state in a destroy.
 	model *queueModel
 	// refusesUse is true if the user replaces a stream without delete_non_empty.
@@ -41,6 +41,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 		Start: w.start, FailureQueue: m.Role != topology.RoleWork, AcceptLoss: e.AcceptLoss, Applying: e.Applying,
 	}}
 	c.isUnchanged = e.Unchanged
+	c.asker = e.Asker
 	if !m.Stream.IsUnknown() && !m.Group.IsUnknown() {
 		c.To = &w.RedisQueue
 	}
@@ -92,21 +93,14 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	if report.ExistingObject != "" {
 		rt.refuseExisting(c, report.ExistingObject, diags)
 	}
-	switch {
-	case !report.NoStream || rt.awaitStream(ctx, c):
-	case c.From == nil && c.Origin == nil && !c.Applying:
-		rt.WarnOfMissingStore(c.To.Stream, diags)
-	default:
-		lifecycle.RefuseNoStream(c.To.Stream, diags)
+	if report.NoStream {
+		rt.requireStream(ctx, c, diags)
 	}
 	if report.NothingToDelete && !c.hasPlan {
 		diags.AddWarning(fmt.Sprintf("Stream %q is already gone", stream), fmt.Sprintf("Redis at %s has no such stream, so the destroy only "+
 			"removes the resource from the state. If the stream should exist, check the server and the database in the URL first.", conn.Address))
 	}
-	if otherGroups := rt.remainingGroups(ctx, c, stream, report.OtherGroups); len(otherGroups) > 0 {
-		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Stream %q has other groups, which would be deleted with it: %s. "+
-			"Delete them first, or keep the stream with a removed block.", stream, topology.QuotedList(otherGroups)))
-	}
+	rt.requireDestroyedGroups(ctx, c, stream, report.OtherGroups, diags)
 	if conn.Cluster && c.To != nil {
 		if err := redistopology.CheckSlots(c.To.Stream, c.desired.failureQueues...); err != nil {
 			report.Conflicts = append(report.Conflicts, tfutil.Sentence(err))
@@ -143,44 +137,29 @@ func (rt *runtime) refuseExisting(c change, object string, diags *diag.Diagnosti
 	c.model.RefuseExisting(c.TypeName, object, cause, id.String(), diags)
 }
 
-// isPlannedElsewhere reports whether another resource of the plan has recorded an action, such as a create or a
-// destroy, for the object with this key. The parameter claim is the set of actions to look for. The result is false
-// during a write, which relies on the server alone. It is true when Terraform plans again during an apply, so that the
-// write decides.
-func (rt *runtime) isPlannedElsewhere(ctx context.Context, c change, key string, claim tfutil.Claim) bool {
-	return !c.Applying && rt.Claims.Await(ctx, func() bool { return rt.Applying.Load() || rt.Claims.Has(key, claim) })
-}
-
-// awaitStream reports whether another resource of the same plan creates or repairs the stream that existing_stream
-// names. It waits briefly for that resource to be planned.
-func (rt *runtime) awaitStream(ctx context.Context, c change) bool {
-	ownedBefore := c.From != nil && !c.From.Existing && c.From.Stream == c.To.Stream
-	return !ownedBefore && rt.isPlannedElsewhere(ctx, c, c.To.Stream, tfutil.Creates|tfutil.Keeps)
-}
-
-// remainingGroups lists the groups that the same plan does not destroy.
-func (rt *runtime) remainingGroups(ctx context.Context, c change, stream string, groups []string) []string {
-	return slices.DeleteFunc(groups, func(group string) bool {
-		return rt.isPlannedElsewhere(ctx, c, groupKey(stream, group), tfutil.Destroys)
-	})
-}
-
 // checkFailureQueue refuses a dead-letter or parked queue that is not a stream, unless the plan creates it.
 func (rt *runtime) checkFailureQueue(
 	ctx context.Context, conn *redisapi.Conn, c change, name string, diags *diag.Diagnostics,
 ) error {
 	key, err := rt.inspect(ctx, conn, name)
-	if err != nil || key.Type == redisapi.TypeStream ||
-		key.Type == redisapi.TypeNone && rt.isPlannedElsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
+	if err != nil || key.Type == redisapi.TypeStream {
 		return err
 	}
 
-	advice := lifecycle.ErrNoFailureQueue
-	if key.Type != redisapi.TypeNone {
-		advice = fmt.Errorf("rename or delete the %s that has the key", key.Type)
+	refuse := func(advice error, diags *diag.Diagnostics) {
+		tfutil.AddError(diags, fmt.Sprintf("Stream %q does not exist", name), fmt.Errorf(
+			"topic %q sends failed messages to %q, but no stream has that key, so they stay pending in the topic; %w",
+			c.desired.topic.Topic, name, advice))
 	}
-	tfutil.AddError(diags, fmt.Sprintf("Stream %q does not exist", name), fmt.Errorf(
-		"topic %q sends failed messages to %q, but no stream has that key, so they stay pending in the topic; %w",
-		c.desired.topic.Topic, name, advice))
+	if key.Type != redisapi.TypeNone {
+		refuse(fmt.Errorf("rename or delete the %s that has the key", key.Type), diags)
+		return nil
+	}
+
+	c.asker.Require(ctx, lifecycle.Prerequisite{
+		IsPlanned: func() bool { return rt.isPlannedElsewhere(c, name, tfutil.Creates|tfutil.Keeps) },
+		Object:    func(diags *diag.Diagnostics) { refuse(lifecycle.ErrNoFailureQueue, diags) },
+		AsHazards: unusableHazards,
+	}, diags)
 	return nil
 }

@@ -32,49 +32,63 @@ func (rt *runtime) reportHazards(ctx context.Context, conn *redisapi.Conn, c cha
 		return err
 	}
 
-	ofQueue, err := rt.queueHazards(ctx, conn, c)
-	hazards := slices.Concat(redistopology.HazardsOf(findings), ofQueue, rt.failureQueueHazards(ctx, c))
-	rt.ReportHazards(hazards, tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings), diags)
-	return err
+	rt.ReportHazards(redistopology.HazardsOf(findings), tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings), diags)
+
+	c.asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) { return rt.failureQueueHazards(c), false })
+	return rt.reportQueueHazards(ctx, conn, c)
 }
 
-// queueHazards judges the resource's stream and group, as the apply leaves them.
-func (rt *runtime) queueHazards(ctx context.Context, conn *redisapi.Conn, c change) ([]drift.Hazard, error) {
+// reportQueueHazards judges the resource's stream and group, as the apply leaves them.
+func (rt *runtime) reportQueueHazards(ctx context.Context, conn *redisapi.Conn, c change) error {
 	isNew := c.From == nil || c.Replace
 	if isNew && !c.To.Existing {
-		return nil, nil
+		return nil
 	}
 
 	key, err := rt.inspect(ctx, conn, c.To.Stream)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if isNew {
 		key.Groups = nil
 	}
-	if key.Expiry > 0 && c.To.Existing && rt.awaitStream(ctx, c) {
-		key.Expiry = 0 // the stream's resource removes it
-	}
-
 	live, err := redisadmin.ReadQueue(ctx, conn, key, *c.To)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	live.Groups = slices.DeleteFunc(slices.Clone(live.Groups), func(g redistopology.Group) bool {
-		return live.StopsTrimming(g, c.To.Group) &&
-			rt.isPlannedElsewhere(ctx, c, groupKey(live.Name, g.Name), tfutil.Destroys)
+
+	role := c.model.Role
+	c.asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) {
+		planned, isFinal := rt.streamAfterApply(c, live)
+		return redistopology.LiveQueue{Role: role, Want: *c.To, Live: planned}.Hazards(), isFinal
 	})
-	return redistopology.LiveQueue{Role: c.model.Role, Want: *c.To, Live: live}.Hazards(), nil
+	return nil
+}
+
+// streamAfterApply returns a live stream without the expiry and the groups that other resources remove. isFinal is
+// false if it has one of those that a resource may still remove.
+func (rt *runtime) streamAfterApply(c change, live redistopology.Stream) (_ redistopology.Stream, isFinal bool) {
+	mayHaveOwner := c.To.Existing && !c.ownedStreamBefore()
+	if mayHaveOwner && rt.isPlannedElsewhere(c, c.To.Stream, tfutil.Creates|tfutil.Keeps) {
+		live.Expiry = 0
+	}
+
+	stopsTrimming := func(g redistopology.Group) bool { return live.StopsTrimming(g, c.To.Group) }
+	live.Groups = slices.DeleteFunc(slices.Clone(live.Groups), func(g redistopology.Group) bool {
+		return stopsTrimming(g) && rt.isPlannedElsewhere(c, groupKey(live.Name, g.Name), tfutil.Destroys)
+	})
+
+	mayLoseExpiry := mayHaveOwner && live.Expiry > 0
+	return live, !mayLoseExpiry && !slices.ContainsFunc(live.Groups, stopsTrimming)
 }
 
 // failureQueueHazards judges a topic's dead-letter and parked queues that no resource of the plan manages.
 // [runtime.check] has read them.
-func (rt *runtime) failureQueueHazards(ctx context.Context, c change) (hazards []drift.Hazard) {
+func (rt *runtime) failureQueueHazards(c change) (hazards []drift.Hazard) {
 	for _, name := range c.desired.failureQueues {
-		live := redistopology.Stream{Name: name, Expiry: rt.seenKeys.Get(name).Expiry}
-		findings := redistopology.AuditStream(live, "")
-		if len(findings) > 0 && !rt.isPlannedElsewhere(ctx, c, name, tfutil.Creates|tfutil.Keeps) {
-			hazards = append(hazards, redistopology.HazardsOf(findings)...)
+		if !rt.isPlannedElsewhere(c, name, tfutil.Creates|tfutil.Keeps) {
+			live := redistopology.Stream{Name: name, Expiry: rt.seenKeys.Get(name).Expiry}
+			hazards = append(hazards, redistopology.HazardsOf(redistopology.AuditStream(live, ""))...)
 		}
 	}
 	return hazards

@@ -38,7 +38,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	}
 
 	var objections diag.Diagnostics
-	u.Check(&objections)
+	onlyRepairs := u.OnlyRepairs(ctx, "stream_settings", oldModel.StreamSettings)
+	u.Check(&objections, onlyRepairs)
 
 	if !changesStream {
 		lines := streamSettings(tfutil.MapOf(ctx, oldModel.StreamSettings)).describeDrift(c.model.Role, oldQueue)
@@ -49,7 +50,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		}
 	}
 
-	if objections.HasError() && u.OnlyRepairs(ctx, "stream_settings", oldModel.StreamSettings) {
+	if objections.HasError() && onlyRepairs {
 		// The apply cannot repair this drift, so plan no change and turn the errors into hazards. An error would also
 		// block a destroy, because Terraform makes a normal plan first.
 		c.model.StreamSettings = oldModel.StreamSettings

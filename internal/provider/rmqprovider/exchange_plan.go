@@ -208,19 +208,28 @@ var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
 func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (mayLeave bool) {
 	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
 	users := r.users(ctx, vhost, name, diags)
-	isUsed := func() bool {
-		users = slices.DeleteFunc(users, func(user rmqadmin.ExchangeUser) bool {
+	remaining := func() []rmqadmin.ExchangeUser {
+		return slices.DeleteFunc(slices.Clone(users), func(user rmqadmin.ExchangeUser) bool {
 			return r.Runtime.Claims.RemovesUser(vhost, name, user)
 		})
-		return len(users) > 0
 	}
-	isBlocked := r.Runtime.BlocksDestroy(ctx, isUsed)
-	if !isUsed() {
-		// Let Delete leave the exchange in place if the plan is not a full destroy. Delete may then still find the
-		// exchange in use: a binding that another resource drops is removed by that resource's update, which can run
-		// after the delete.
-		return r.Runtime.Claims.KeepsAny.Load()
+	isUsed := func() bool { return len(remaining()) > 0 }
+
+	var isLeft bool
+	report := func(blocksDestroy bool, diags *diag.Diagnostics) {
+		left := remaining()
+		if len(left) == 0 {
+			// Let Delete leave the exchange in place if the plan is not a full destroy. Delete may then still find the
+			// exchange in use: a binding that another resource drops is removed by that resource's update, which can run
+			// after the delete.
+			isLeft = r.Runtime.Claims.KeepsAny.Load()
+			return
+		}
+
+		rmqchange.AddFindings(diags, rmqplan.CheckUsedExchange(vhost, name, rmqchange.ListUsers(left), blocksDestroy))
+		isLeft = !blocksDestroy
 	}
-	rmqchange.AddFindings(diags, rmqplan.CheckUsedExchange(vhost, name, rmqchange.ListUsers(users), isBlocked))
-	return !isBlocked
+
+	o := rmqchange.Object{Kind: "exchange", VHost: vhost, Name: name}
+	return !r.Runtime.AskIfUsed(ctx, diags, o, isUsed, report) || isLeft
 }

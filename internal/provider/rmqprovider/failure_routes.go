@@ -94,8 +94,7 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 		}
 		isNewTarget := p.state == nil || !slices.Contains(p.state.referencedQueues(ctx), target.Name) ||
 			!p.state.Convention.Equal(plan.Convention)
-		q := r.readFailureQueue(ctx, view, m, target, isNewTarget && !plan.isCustom())
-		rmqchange.AddFindings(diags, q.Check()...)
+		r.checkFailureQueue(ctx, view, m, target, isNewTarget && !plan.isCustom(), diags)
 	}
 	for _, hold := range m.HoldQueues {
 		route := routeTo(m.HoldTarget(hold))
@@ -107,20 +106,29 @@ func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exis
 	}
 }
 
-// readFailureQueue gathers what the broker and the plan say about a topic's dead-letter or parked queue.
-func (r *topicResource) readFailureQueue(
+// checkFailureQueue checks a topic's dead-letter or parked queue, as the broker and the plan have it.
+func (r *topicResource) checkFailureQueue(
 	ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, isNew bool,
-) rmqplan.FailureQueue {
+	diags *diag.Diagnostics,
+) {
 	claims, key := &r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
-	isPlanned := func() bool { return claims.Has(key, rmqchange.Provides) }
 	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
-	q := rmqplan.FailureQueue{VHost: m.VHost, Topic: m.Topic, Target: *target, IsNew: isNew}
-	q.IsMissing = !isPlanned() &&
-		(claims.Has(key, rmqchange.RenamesFrom) || isNew && err == nil && !found && !claims.Await(ctx, isPlanned))
-	q.Live.Value, q.Live.Known = rmqtopology.Queue{Type: live.Type, Arguments: live.Arguments}, found
-	q.Planned.Value, q.Planned.Known = r.Runtime.RoutingOf(m.VHost).Queue(target.Name)
-	q.IsRecreated, q.IsUnbound = claims.Has(key, rmqchange.Recreates), r.unbinds(m.VHost, routeTo(target))
-	return q
+	isAbsent := isNew && err == nil && !found
+
+	isRenamed := func() bool { return claims.Has(key, rmqchange.RenamesFrom) }
+	isMissing := func() bool { return !claims.Has(key, rmqchange.Provides) && (isAbsent || isRenamed()) }
+
+	r.Runtime.Ask(ctx, diags, tfutil.Question{
+		Subject: fmt.Sprintf("topic %q", m.Topic),
+		IsOpen:  func(context.Context) bool { return isMissing() && !isRenamed() },
+		Report: func(_ context.Context, diags *diag.Diagnostics) {
+			q := rmqplan.FailureQueue{VHost: m.VHost, Topic: m.Topic, Target: *target, IsNew: isNew, IsMissing: isMissing()}
+			q.Live.Value, q.Live.Known = rmqtopology.Queue{Type: live.Type, Arguments: live.Arguments}, found
+			q.Planned.Value, q.Planned.Known = r.Runtime.RoutingOf(m.VHost).Queue(target.Name)
+			q.IsRecreated, q.IsUnbound = claims.Has(key, rmqchange.Recreates), r.unbinds(m.VHost, routeTo(target))
+			rmqchange.AddFindings(diags, q.Check()...)
+		},
+	})
 }
 
 // unbinds reports whether an update of this plan removes a binding.

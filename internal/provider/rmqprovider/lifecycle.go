@@ -110,9 +110,7 @@ func (l *lifecycle) planResource(
 	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
 		l.planQueues(ctx, plan, state, p.Objects.Queues, mergeErr, diags)
 	}
-	l.Runtime.ReportChecked(ctx, diags, func() rmqplan.Findings {
-		return p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))
-	})
+	l.Runtime.ReportFindings(diags, p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))...)
 	return p.Objects, ok
 }
 

@@ -55,8 +55,8 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	b.policy("operator-policies", "cap", "^orders$", map[string]any{"max-length": 10})
 	out := c.Apply()
 	tftest.Expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's argument is 50, but 5 applies`,
-		`queue "orders": policy "mean" sets overflow: the queue's argument is "reject-publish", but "drop-head" applies`,
-		`A policy contradicts the configuration: operator policy "cap"`,
+		`queue "orders": policy "mean" sets overflow: the queue's argument is "reject-publish", but "drop-head" applies`)
+	tftest.Expect(t, out, `A policy contradicts the configuration: operator policy "cap"`,
 		`queue "orders": operator policy "cap" sets max-length: the queue's argument is absent, but 10 applies:`,
 		"the queue holds at most 10 messages")
 	tftest.ExpectNot(t, out, "another-dlx") // the queue's own argument wins

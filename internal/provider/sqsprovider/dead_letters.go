@@ -9,11 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
@@ -84,32 +86,50 @@ func (p *resourcePlan) checkFailureQueues(ctx context.Context, spec sqstopology.
 			sources = append(sources, name)
 		}
 	}
-	check := newDeadLetterCheck(spec, sources)
-	var dlqAttributes sqstopology.Attributes
-	// A literal queue name creates no dependency, so Terraform may plan the dead-letter queue later. If the live queue
-	// fails the check, wait for that plan, which may fix it. Otherwise register the check for that plan to run.
-	p.rt.claims.Await(ctx, func() bool {
-		p.rt.mu.Lock()
-		defer p.rt.mu.Unlock()
-		var isPlanned bool
-		dlqAttributes, isPlanned = p.rt.plannedAttributes[arn]
+	p.checkDeadLetterQueue(ctx, spec, live, newDeadLetterCheck(spec, sources))
+	if !p.resp.Diagnostics.HasError() {
+		p.judgeFailureQueue(ctx, spec, key.role, live)
+	}
+}
+
+// checkDeadLetterQueue checks a topic's dead-letter queue as the apply leaves it. A literal queue name creates no
+// dependency, so Terraform may plan that queue later.
+func (p *resourcePlan) checkDeadLetterQueue(
+	ctx context.Context, spec sqstopology.Spec, live sqstopology.Attributes, check func(sqstopology.Attributes) error,
+) {
+	rt, arn := p.rt, spec.ARN(spec.DeadLetterQueue)
+	// The caller of problem holds the lock.
+	problem := func() (isPlanned bool, err error) {
+		attributes, isPlanned := rt.plannedAttributes[arn]
 		if !isPlanned {
-			dlqAttributes = live
+			attributes = live
 		}
-		isDecided := isPlanned || dlqAttributes == nil || check(dlqAttributes) == nil
-		if isDecided && !isPlanned {
-			p.rt.deadLetterChecks[arn] = append(p.rt.deadLetterChecks[arn], check)
+		if attributes == nil {
+			return isPlanned, nil
 		}
-		return isDecided
+		return isPlanned, check(attributes)
+	}
+
+	rt.Ask(ctx, &p.resp.Diagnostics, tfutil.Question{
+		Subject: topicSubject(spec),
+		IsOpen: func(context.Context) bool {
+			rt.mu.Lock()
+			defer rt.mu.Unlock()
+
+			isPlanned, err := problem()
+			return !isPlanned && err != nil
+		},
+		Report: func(_ context.Context, diags *diag.Diagnostics) {
+			rt.mu.Lock()
+			defer rt.mu.Unlock()
+
+			isPlanned, err := problem()
+			tfutil.AddError(diags, "Invalid topic", err)
+			if !isPlanned && err == nil { // the queue's own plan may still break it
+				rt.deadLetterChecks[arn] = append(rt.deadLetterChecks[arn], check)
+			}
+		},
 	})
-	if dlqAttributes == nil {
-		return
-	}
-	if err := check(dlqAttributes); err != nil {
-		tfutil.AddError(&p.resp.Diagnostics, "Invalid topic", err)
-		return
-	}
-	p.judgeFailureQueue(ctx, spec, key.role, live)
 }
 
 // recordPlannedAttributes records a queue's planned attributes, and runs the checks of the topics that were planned
@@ -178,16 +198,26 @@ func (p *resourcePlan) findFailureQueue(
 ) sqstopology.Attributes {
 	address, diags := p.loc.address(queue), &p.resp.Diagnostics
 	p.rt.claimUse(namedByTopic, address.ARN, tfutil.Uses, diags)
-	willExist := func() bool { return p.rt.Applying.Load() || p.rt.planProvides(address.ARN) }
 	if live := p.rt.liveAttributesOf(address.ARN); live != nil || !p.mayQuerySQS() ||
 		p.rt.claims.Has(queueKey(address.ARN), tfutil.Creates) {
 		return live
 	}
 	live, err := p.loc.client.Attributes(ctx, address)
 	p.rt.warnUnchecked(diags, err)
-	if !errors.Is(err, sqsadmin.ErrNotFound) || p.rt.claims.Await(ctx, willExist) {
-		return live.Attributes
+
+	if errors.Is(err, sqsadmin.ErrNotFound) {
+		willExist := func() bool { return p.rt.planProvides(address.ARN) }
+		p.rt.Expect(ctx, diags, topicSubject(spec), willExist, func(ctx context.Context, diags *diag.Diagnostics) {
+			p.reportMissingQueue(ctx, spec, attribute, queue, key, diags)
+		})
 	}
+	return live.Attributes
+}
+
+// reportMissingQueue reports a dead-letter or parked queue that neither SQS nor the plan has.
+func (p *resourcePlan) reportMissingQueue(
+	ctx context.Context, spec sqstopology.Spec, attribute, queue string, key failureQueueKey, diags *diag.Diagnostics,
+) {
 	p.rt.mu.Lock()
 	suggestion := p.rt.failureQueueNames[key]
 	p.rt.mu.Unlock()
@@ -199,24 +229,24 @@ func (p *resourcePlan) findFailureQueue(
 			fmt.Sprintf("That queue does not exist.%s Take %s from the name "+
 				"of the queue's resource. If another provider creates %q, apply that first (terraform apply -target=ADDRESS).",
 				suggestion, attribute, queue))
-		return nil
+		return
 	}
 	if p.state != nil && queue == spec.DeadLetterQueue && p.state.changesRedrive(ctx, spec) && !p.rt.isDestroy(ctx) {
 		diags.AddAttributeError(path.Root(attribute), fmt.Sprintf("Topic %q needs queue %q", key.workQueue, queue),
 			"That queue does not exist, so SQS would refuse the topic's redrive policy. "+
 				sqstopology.DeletionEffect(key.role)+" Create the queue again. "+
 				"If another provider creates it, apply that first (terraform apply -target=ADDRESS).")
-		return nil
+		return
 	}
 	if p.state != nil {
-		p.reportHazards(ctx, sqstopology.MissingQueue(queue, key.role))
-		return nil
+		hazards := []drift.Hazard{sqstopology.MissingQueue(queue, key.role)}
+		p.rt.ReportHazards(hazards, tfutil.StringsOf(ctx, p.plan.AcknowledgeWarnings), diags)
+		return
 	}
 	diags.AddAttributeWarning(path.Root(attribute), fmt.Sprintf("Queue %q does not exist", queue),
 		fmt.Sprintf("Queue %q does not exist in region %s of account %s, and this provider's plan does not create it. "+
 			"Apply will not write the topic without it. Take the name from the queue's resource, so that the queue is "+
 			"created first.", queue, p.loc.scope.Region, p.loc.scope.Account))
-	return nil
 }
 
 // changesRedrive reports whether a topic's spec has another redrive policy than its refreshed queue.

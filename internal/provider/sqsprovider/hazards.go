@@ -2,7 +2,7 @@ package sqsprovider
 
 import (
 	"context"
-	"slices"
+	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -35,8 +35,6 @@ func (p *resourcePlan) judgeFailureQueue(
 	}
 
 	queue := manifest.QueueOf(role)
-	acknowledged := tfutil.StringsOf(ctx, p.plan.AcknowledgeWarnings)
-	isOpen := func(h drift.Hazard) bool { return !h.IsAcknowledged(acknowledged) }
 	subject := sqstopology.Subject{
 		Name: queue.Name, ARN: queue.ARN, Role: role, Live: live, Manifest: manifest, HandlerTimeout: spec.HandlerTimeout,
 		// A run without a refresh may be an apply, which does not plan the unchanged resource that owns the queue.
@@ -44,8 +42,7 @@ func (p *resourcePlan) judgeFailureQueue(
 	}
 
 	// A literal name creates no dependency, so Terraform may plan the queue's repair later.
-	var hazards []drift.Hazard
-	p.rt.claims.Await(ctx, func() bool {
+	judge := func(context.Context) (hazards []drift.Hazard, isFinal bool) {
 		p.rt.mu.Lock()
 		defer p.rt.mu.Unlock()
 
@@ -53,12 +50,14 @@ func (p *resourcePlan) judgeFailureQueue(
 			subject.Live = planned
 			subject.IsConfigured = true
 		}
-
-		hazards = nil
 		if subject.Live != nil {
 			hazards = sqstopology.Judge(subject).Hazards()
 		}
-		return subject.IsConfigured || !slices.ContainsFunc(hazards, isOpen)
-	})
-	p.reportHazards(ctx, hazards...)
+		return hazards, subject.IsConfigured
+	}
+
+	acknowledged := tfutil.StringsOf(ctx, p.plan.AcknowledgeWarnings)
+	p.rt.ReportOpenHazards(ctx, &p.resp.Diagnostics, topicSubject(spec), acknowledged, judge)
 }
+
+func topicSubject(spec sqstopology.Spec) string { return fmt.Sprintf("topic %q", spec.Topic) }

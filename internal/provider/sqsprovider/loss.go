@@ -121,13 +121,15 @@ func (rt *runtime) checkRedriveSources(
 		// At most the queue's own topic redrives to it. That topic is destroyed too, or reports the error itself.
 		return
 	}
-	var remainingSources []string
-	if rt.claims.Await(ctx, func() bool {
-		remainingSources = slices.DeleteFunc(slices.Clone(sources), rt.planDeletes)
-		return len(remainingSources) == 0
-	}) {
-		return
-	}
+
+	isUnused := func() bool { return len(slices.DeleteFunc(slices.Clone(sources), rt.planDeletes)) == 0 }
+	rt.Expect(ctx, diags, fmt.Sprintf("queue %q", name), isUnused, func(_ context.Context, diags *diag.Diagnostics) {
+		rt.reportRedriveSources(name, sources, diags)
+	})
+}
+
+func (rt *runtime) reportRedriveSources(name string, sources []string, diags *diag.Diagnostics) {
+	remainingSources := slices.DeleteFunc(slices.Clone(sources), rt.planDeletes)
 	summary := fmt.Sprintf("Queue %q is still a redrive target", name)
 	detail := fmt.Sprintf("This plan destroys it, and these queues redrive to it: %s. ",
 		strings.Join(remainingSources, ", "))

@@ -1,7 +1,9 @@
 package tfutil
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -11,45 +13,67 @@ import (
 // ReportHazards adds a diagnostic for each hazard that acknowledge_warnings does not list. It is a warning, or an error
 // if the provider is strict. ModifyPlan calls it with the hazards that remain after the apply, and not for a destroy.
 func (rt *Run) ReportHazards(hazards []drift.Hazard, acknowledged []string, diags *diag.Diagnostics) {
+	rt.reportHazards(hazards, acknowledged, "", diags)
+}
+
+func (rt *Run) reportHazards(hazards []drift.Hazard, acknowledged []string, advice string, diags *diag.Diagnostics) {
 	for _, h := range hazards {
 		if h.IsAcknowledged(acknowledged) {
 			continue
 		}
 
-		detail := fmt.Sprintf("%s To accept this, add %q to acknowledge_warnings.", h, h.ID())
+		detail := fmt.Sprintf("%s To accept this, add %q to acknowledge_warnings.%s", h, h.ID(), advice)
 		diags.Append(rt.HazardDiagnostic(h.Title, detail))
 	}
 }
 
-// HazardDiagnostic returns the diagnostic for a hazard that is not acknowledged.
-func (rt *Run) HazardDiagnostic(title, detail string) diag.Diagnostic {
-	return rt.RemovableHazardDiagnostic(title, detail, func() bool { return false })
+// Judge returns the hazards that the apply leaves, as far as it is planned. isFinal is true if no other resource can
+// change them any more.
+type Judge func(context.Context) (hazards []drift.Hazard, isFinal bool)
+
+// UnseenResourceAdvice ends the diagnostic of a hazard that a resource could still settle. Terraform never plans that
+// resource first if it depends on the affected one, and only by chance if there is one worker.
+const UnseenResourceAdvice = "\nIf another resource of this configuration manages the cause, list it in depends_on " +
+	"of the affected resource, and remove its references to that resource."
+
+// ReportOpenHazards is [Run.ReportHazards] for hazards that another resource of the plan may remove.
+func (rt *Run) ReportOpenHazards(
+	ctx context.Context, diags *diag.Diagnostics, subject string, acknowledged []string, judge Judge,
+) {
+	isNews := func(h drift.Hazard) bool { return !h.IsAcknowledged(acknowledged) && !rt.HasReported(h.Title) }
+
+	rt.Ask(ctx, diags, Question{
+		Subject: subject,
+		IsOpen: func(ctx context.Context) bool {
+			hazards, isFinal := judge(ctx)
+			return !isFinal && slices.ContainsFunc(hazards, isNews)
+		},
+		Report: func(ctx context.Context, diags *diag.Diagnostics) {
+			hazards, isFinal := judge(ctx)
+			advice := UnseenResourceAdvice
+			if isFinal {
+				advice = ""
+			}
+			rt.reportHazards(hazards, acknowledged, advice, diags)
+		},
+	})
 }
 
-// RemovableHazardDiagnostic is [Run.HazardDiagnostic] for a hazard whose cause another resource of this plan may
-// remove. Only a strict run calls isRemoved, which may wait for the other resources. A removed hazard gives nil.
-//
-// Only the first hazard with a title fails a strict plan. Terraform does not fold errors, and it needs free workers to
-// plan the other resources.
-func (rt *Run) RemovableHazardDiagnostic(title, detail string, isRemoved func() bool) diag.Diagnostic {
-	warning := diag.NewWarningDiagnostic(title, detail)
-	if !rt.isStrict {
-		return warning
-	}
-	if _, isReported := rt.hazardTitles.LoadOrStore(title, true); isReported {
-		return warning
-	}
+// HasReported reports whether the run has reported a hazard with this title. Another one with the same cause then
+// needs no wait, because it cannot change the verdict.
+func (rt *Run) HasReported(title string) bool {
+	_, isReported := rt.hazardTitles.Load(title)
+	return isReported
+}
 
-	switch {
-	case isRemoved():
-		rt.hazardTitles.Delete(title)
-		return nil
-	case rt.Applying.Load():
-		return warning
-	default:
-		return diag.NewErrorDiagnostic(title, detail+"\nThis is an error because the provider is strict. If this run "+
-			"removes the cause, run it without strict and REDELIVER_STRICT.")
+// HazardDiagnostic returns the warning for a hazard that is not acknowledged. If the provider is strict,
+// [Waiter.FailForHazards] fails the plan for it.
+func (rt *Run) HazardDiagnostic(title, detail string) diag.Diagnostic {
+	rt.hazardTitles.Store(title, true)
+	if rt.isStrict && !rt.Applying.Load() {
+		rt.waiter.verdict.add(title)
 	}
+	return diag.NewWarningDiagnostic(title, detail)
 }
 
 // WarnOfDeletion reports in a Read that an object in the state no longer exists. The plan shows only an ordinary

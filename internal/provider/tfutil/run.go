@@ -18,8 +18,9 @@ type Run struct {
 	convention, consumerGroup types.String
 	// isStrict makes hazards fail a plan.
 	isStrict bool
-	// hazardTitles has the titles of the hazards that a strict run has reported.
+	// hazardTitles has the titles of the hazards that the run has reported.
 	hazardTitles sync.Map
+	waiter       *Waiter
 
 	Locks KeyedLocks
 
@@ -41,7 +42,7 @@ func NewRun(convention, consumerGroup types.String) *Run {
 	if convention.IsNull() {
 		convention = types.StringValue(string(topology.Redeliver))
 	}
-	return &Run{convention: convention, consumerGroup: consumerGroup}
+	return &Run{convention: convention, consumerGroup: consumerGroup, waiter: &Waiter{}}
 }
 
 // Names returns a topic's convention and consumer group. [ValueOrDefault] chooses each from the configuration, the

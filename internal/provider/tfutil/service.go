@@ -1,6 +1,7 @@
 package tfutil
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
@@ -34,6 +35,8 @@ type Setup struct {
 	Strict bool
 	// IsDestroy reports whether Terraform runs a destroy, which starts with an ordinary plan that it never applies.
 	IsDestroy func(context.Context) bool
+	// Waiter sees the requests for all brokers. It may be nil.
+	Waiter *Waiter
 	// Getenv reads the environment variables that provide defaults for the provider's attributes.
 	Getenv func(string) string
 }
@@ -42,5 +45,6 @@ type Setup struct {
 func (s Setup) NewRun() *Run {
 	run := NewRun(s.Convention, s.ConsumerGroup)
 	run.isStrict = s.Strict
+	run.waiter = cmp.Or(s.Waiter, run.waiter)
 	return run
 }

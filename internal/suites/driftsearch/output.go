@@ -32,6 +32,9 @@ type shown struct {
 func (o output) about(name string) (s shown) {
 	for _, e := range o.events {
 		d := e.Diagnostic
+		if strings.Contains(d.Detail, "not the resource that Terraform shows") {
+			d.Address = "another resource"
+		}
 		text := fmt.Sprintf("%s: %s (%s)\n%s\n", d.Severity, d.Summary, d.Address, d.Detail)
 
 		switch {

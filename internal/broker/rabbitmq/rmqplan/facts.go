@@ -40,10 +40,10 @@ type Facts struct {
 	IsUnbound func(rmqtopology.Binding) bool
 	// Sources has the exchanges of [Needs.Sources] that no resource of this run manages, by name.
 	Sources map[string]rmqtopology.ExchangeProperties
-	// ManagedPolicies names the policies that a resource of this run manages.
-	ManagedPolicies []string
-	DeadLetterType  topology.QueueType
-	QueueLimit      Fact[QueueLimit]
+	// IsManaged reports whether a resource manages a policy, as far as the run is planned. It may be nil.
+	IsManaged      func(policy string) bool
+	DeadLetterType topology.QueueType
+	QueueLimit     Fact[QueueLimit]
 }
 
 // LiveQueue is a queue on the broker.
@@ -84,8 +84,6 @@ type Needs struct {
 	HoldConsumers []string
 	// Sources names the exchanges that a topic stays bound to.
 	Sources []string
-	// ManagedPolicies names the policies whose effects are intended if a resource manages them.
-	ManagedPolicies []string
 	// DeadLetterType names the queue whose type is needed.
 	DeadLetterType string
 }
@@ -115,12 +113,6 @@ func (r Resource) Needs(f Facts) Needs {
 		live := f.Queues.Value[q.Name]
 		if len(live.Members) == 1 && r.keptQueue(q, live).HasOneReplica(live.Members) {
 			n.NodeNames = true
-		}
-		harmful, _ := r.judged(q, f).PolicyEffects()
-		for _, e := range harmful {
-			if r.mayBeIntended(e) && !e.Hazard(q.Name).IsAcknowledged(r.Acknowledged) {
-				n.ManagedPolicies = append(n.ManagedPolicies, e.Policy.Name)
-			}
 		}
 	}
 	return n

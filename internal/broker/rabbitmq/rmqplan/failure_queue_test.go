@@ -12,12 +12,17 @@ func TestDrops(t *testing.T) {
 	t.Parallel()
 	type args = topology.Arguments
 	const dead, drops = topology.RoleDeadLetter, "Warning[extra_arguments]: Dead-lettered or parked messages can be"
+	const fourDays = int64(4 * 24 * 60 * 60 * 1000)
 	for _, test := range []struct {
 		role               topology.Role
 		args               args
 		acknowledged, want string
 	}{
-		{dead, args{"x-max-length": 1, "x-message-ttl": 1}, "", drops + "|dead-letter queue|x-max-length|x-message-ttl"},
+		{dead, args{"x-max-length": 1}, "", drops + "|dead-letter queue|x-max-length"},
+		{dead, args{"x-message-ttl": fourDays - 1}, "", drops + "|dead-letter queue|x-message-ttl"},
+		{dead, args{"x-message-ttl": fourDays}, "", ""},
+		{topology.RoleParked, args{"x-message-ttl": fourDays}, "", ""},
+		{dead, args{"x-max-length": 1, "x-message-ttl": fourDays}, "", drops + "|x-max-length"},
 		{topology.RoleParked, args{"x-max-length-bytes": 1}, "", drops + "|parked queue|x-max-length-bytes = 1"},
 		{dead, args{"x-max-length": 1}, WarningMessagesDropped, ""},
 		{dead, args{"x-max-length": 1, "x-overflow": "reject-publish"}, "", ""},

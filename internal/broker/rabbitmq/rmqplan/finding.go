@@ -12,6 +12,8 @@ type Finding struct {
 	Refuses bool
 	// IsHazard marks a warning that fails a strict plan.
 	IsHazard bool
+	// IsProvisional is true if a resource that Terraform has not planned yet may remove the finding.
+	IsProvisional bool
 	// Attribute names the attribute to point at, or is "".
 	Attribute string
 	Summary   string
@@ -28,6 +30,14 @@ type Findings []Finding
 // Refuses reports whether any finding refuses the plan.
 func (fs Findings) Refuses() bool {
 	return slices.ContainsFunc(fs, func(f Finding) bool { return f.Refuses })
+}
+
+// provisional marks the findings of a check that depends on policies or routes.
+func (fs Findings) provisional() Findings {
+	for i := range fs {
+		fs[i].IsProvisional = true
+	}
+	return fs
 }
 
 func newRefusal(summary, detail string) Finding {

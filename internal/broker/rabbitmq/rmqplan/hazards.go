@@ -81,21 +81,27 @@ func (r Resource) checkPolicies(f Facts) Findings {
 		return nil
 	}
 
-	var hazards []drift.Hazard
+	// No resource manages an operator policy, so its hazards need no wait.
+	var hazards, ofOperators []drift.Hazard
 	for _, q := range r.Objects.Queues {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
 			if err := r.Spec.CheckConsumerTimeout(q.Effects(f.Policies.Value, judged.LivePolicy)); err != nil {
-				return Findings{newRefusal("A policy shortens the consumer timeout", "").because(err).at("retry")}
+				refusal := newRefusal("A policy shortens the consumer timeout", "").because(err).at("retry")
+				return Findings{refusal}.provisional()
 			}
 		}
 
 		harmful, _ := judged.PolicyEffects()
 		for _, e := range harmful {
-			if !r.mayBeIntended(e) || !slices.Contains(f.ManagedPolicies, e.Policy.Name) {
+			isIntended := r.mayBeIntended(e) && f.IsManaged != nil && f.IsManaged(e.Policy.Name)
+			if e.Policy.Operator {
+				ofOperators = append(ofOperators, e.Hazard(q.Name))
+			} else if !isIntended {
 				hazards = append(hazards, e.Hazard(q.Name))
 			}
 		}
+		hazards = append(hazards, judged.Ties()...)
 
 		if f.VHost.Known {
 			nodes := max(f.VHost.Value.Nodes, len(f.Queues.Value[q.Name].Members))
@@ -105,7 +111,7 @@ func (r Resource) checkPolicies(f Facts) Findings {
 			hazards = append(hazards, judged.DelayByPolicy()...)
 		}
 	}
-	return r.hazardFindings(hazards)
+	return append(r.hazardFindings(hazards).provisional(), r.hazardFindings(ofOperators)...)
 }
 
 // checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
@@ -116,7 +122,7 @@ func (r Resource) checkDeliveryLimit(f Facts) Findings {
 
 	q := r.kept(r.Objects.Queues[0], f)
 	deliveries := rmqtopology.Deliveries{Queue: q, Policies: f.Policies.Value, Policy: f.Queues.Value[q.Name].Policy}
-	return r.hazardFindings(deliveries.Hazards(f.Version.Value))
+	return r.hazardFindings(deliveries.Hazards(f.Version.Value)).provisional()
 }
 
 // CheckDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.
@@ -171,7 +177,8 @@ func (r Resource) needsRoutes(f Facts) bool {
 	policyDeadLetters := slices.ContainsFunc(f.Policies.Value, func(p rmqtopology.Policy) bool {
 		return p.Definition[rmqtopology.PolicyKey(rmqtopology.ArgDeadLetterExchange)] != nil
 	})
-	return r.Spec != nil && r.Exists || policyDeadLetters || q.Settings()[rmqtopology.ArgDeadLetterExchange] != nil
+	isOldOrHoldingTopic := r.Spec != nil && (r.Exists || len(r.Spec.HoldDelays) > 0)
+	return isOldOrHoldingTopic || policyDeadLetters || q.Settings()[rmqtopology.ArgDeadLetterExchange] != nil
 }
 
 // CheckRoutes warns of routes that loop, lose or copy the resource's messages. A topic judges the bindings of all its
@@ -193,13 +200,18 @@ func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf
 	if !r.isDeclared(r.Objects.Queues[0]) {
 		found = append(found, r.hazardFindings(t.Archives())...)
 	}
-	if r.Spec == nil || !r.Exists {
-		return found
+	if r.Spec == nil {
+		return found.provisional()
 	}
 
 	t.Objects, _ = r.Spec.Build() // the resource's own objects come from the same spec
+	found = append(found, r.hazardFindings(t.Overflows())...)
+	if !r.Exists {
+		return found.provisional()
+	}
+
 	t.IsLeaving = func(b rmqtopology.Binding) bool { return r.removes(b) || f.IsUnbound(b) }
-	return append(found, r.hazardFindings(t.Copies())...)
+	return append(found, r.hazardFindings(t.Copies())...).provisional()
 }
 
 // removes reports whether the apply removes a binding that the planned resource lacks.

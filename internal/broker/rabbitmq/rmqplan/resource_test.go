@@ -100,7 +100,7 @@ func TestResourceRules(t *testing.T) {
 		return func(_ *Resource, f *Facts) { f.VHost.Value.DefaultQueueType, f.DeadLetterType = kind, kind }
 	}
 	ignoreAll := func(r *Resource, _ *Facts) { r.Ignore = slices.Collect(maps.Keys(r.Objects.Queues[0].Arguments)) }
-	managed := func(_ *Resource, f *Facts) { f.ManagedPolicies = []string{"p"} }
+	managed := func(_ *Resource, f *Facts) { f.IsManaged = func(name string) bool { return name == "p" } }
 	viaPolicy := func(r *Resource, _ *Facts) { r.Objects.Queues[0] = r.Objects.Queues[0].ViaPolicy() }
 	priority := func(n int) edit { return func(_ *Resource, f *Facts) { f.Policies.Value[0].Priority = n } }
 	pattern := func(p string) edit { return func(_ *Resource, f *Facts) { f.Policies.Value[0].Pattern = p } }

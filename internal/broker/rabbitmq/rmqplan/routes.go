@@ -78,8 +78,9 @@ func CheckBreaks(spec rmqtopology.Spec, breaks []routes.Break, acknowledged []st
 					"dead_letter_via = %q. RabbitMQ then still drops the messages that other consumers reject. "+
 					"To accept the loss, set allow_message_loss = true.", problem, rmqtopology.ViaPublish)))
 		case !slices.Contains(acknowledged, WarningRoute):
-			found = append(found, newWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
-				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute)).asHazard())
+			warning := newWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
+				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute))
+			found = append(found, Findings{warning.asHazard()}.provisional()...)
 		}
 	}
 	return found

@@ -2,7 +2,6 @@ package rmqaccess
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,15 +27,7 @@ const (
 	// policyWriteTimeout bounds the requests that write the new policy and delete the old policy. Ctrl-C does not
 	// interrupt them.
 	policyWriteTimeout = 2 * time.Minute
-	// exemptQueuesKey is the private state key under which the plan of a delete lists the queues that are allowed to
-	// lose messages, such as the queues that the same plan destroys.
-	exemptQueuesKey = "excused_queues"
 )
-
-func storeExemptQueues(ctx context.Context, private tfutil.PrivateState, queues []string, diags *diag.Diagnostics) {
-	text, _ := json.Marshal(queues) // strings always encode
-	diags.Append(private.SetKey(ctx, exemptQueuesKey, text)...)
-}
 
 func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
@@ -45,7 +36,7 @@ func (r *policyResource) Create(ctx context.Context, req resource.CreateRequest,
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if err := r.apply(ctx, &plan, nil, nil); err != nil {
+	if err := r.apply(ctx, &plan, nil, exemptions{}); err != nil {
 		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not create the policy", err)
 		return
 	}
@@ -63,7 +54,7 @@ func (r *policyResource) Update(ctx context.Context, req resource.UpdateRequest,
 	}
 	err := r.checkReset(ctx, &plan, &state, &resp.Diagnostics)
 	if err == nil {
-		err = r.apply(ctx, &plan, &state, nil)
+		err = r.apply(ctx, &plan, &state, exemptions{})
 	}
 	if err != nil {
 		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not update the policy", err)
@@ -79,10 +70,8 @@ func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest,
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	var exemptQueues []string
-	text, _ := req.Private.GetKey(ctx, exemptQueuesKey)
-	_ = json.Unmarshal(text, &exemptQueues) // without the key, no queue is exempt
-	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", r.apply(ctx, nil, &state, exemptQueues))
+	err := r.apply(ctx, nil, &state, loadExemptions(ctx, req.Private))
+	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", err)
 	r.Runtime.FinishAll(ctx, state.VHost.ValueString(), &resp.Diagnostics)
 }
 
@@ -108,17 +97,22 @@ type riskError struct {
 func (e *riskError) Error() string { return e.text }
 
 // apply changes the policy from state to plan, either of which may be nil.
-func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, exemptQueues []string) error {
+func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, exempt exemptions) error {
 	client, err := r.Runtime.ClientForWrite()
 	steps := r.policySteps(ctx, plan, state)
 	if err != nil || len(steps) == 0 {
 		return err
 	}
 	for deadline := time.Now().Add(policyWait); ; {
-		err := r.checkAndWrite(ctx, client, plan, steps, exemptQueues)
+		isLastTry := time.Now().After(deadline)
+		current := exemptions{certain: exempt.certain}
+		if isLastTry {
+			current = exempt
+		}
+
+		err := r.checkAndWrite(ctx, client, plan, steps, current)
 		var riskErr *riskError
-		if !errors.As(err, &riskErr) || !riskErr.isTemporary || time.Now().After(deadline) ||
-			sleep.For(ctx, time.Second) != nil {
+		if !errors.As(err, &riskErr) || !riskErr.isTemporary || isLastTry || sleep.For(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -127,11 +121,11 @@ func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, ex
 // checkAndWrite repeats the plan's checks on fresh data, and then writes or deletes the policy. The parameter steps has
 // one entry for each affected vhost. No other policy resource writes until it is done.
 func (r *policyResource) checkAndWrite(
-	ctx context.Context, client *rmqadmin.Client, plan *policyModel, steps []policyStep, exemptQueues []string,
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, steps []policyStep, exempt exemptions,
 ) error {
 	defer r.Runtime.Locks.Lock("policies")()
 	for _, step := range steps {
-		if err := r.checkStep(ctx, client, plan, step, exemptQueues); err != nil {
+		if err := r.checkStep(ctx, client, plan, step, exempt); err != nil {
 			return err
 		}
 	}
@@ -153,7 +147,7 @@ func (r *policyResource) checkAndWrite(
 }
 
 func (r *policyResource) checkStep(
-	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, exemptQueues []string,
+	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, exempt exemptions,
 ) error {
 	live, err := client.Snapshot(ctx, step.vhost)
 	if err == nil && step.New != nil {
@@ -171,6 +165,7 @@ func (r *policyResource) checkStep(
 	for _, e := range live.Exchanges {
 		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
 	}
+	exemptQueues := exempt.of(live)
 	risks := slices.DeleteFunc(v.Risks(step.Change, nil), func(risk impact.Risk) bool {
 		// Ignore the risk that a queue discards messages if this apply created the queue, because the plan may not have
 		// seen that queue. Also ignore a tie between two policies' priorities, which lasts only until the other policy

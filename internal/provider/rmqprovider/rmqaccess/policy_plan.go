@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -17,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
 // policyStep is the part of a policy's change that concerns one vhost.
@@ -69,6 +66,9 @@ func (r *policyResource) ModifyPlan(
 		plan.ID = accessID(plan.VHost, plan.Name)
 		diags.Append(resp.Plan.Set(ctx, plan)...)
 		if plan.policy() == nil {
+			if state != nil {
+				r.Runtime.Claims.Add(state.key(), rmqchange.KeepsUnknown)
+			}
 			return // the apply checks it
 		}
 	}
@@ -95,11 +95,13 @@ func (r *policyResource) ModifyPlan(
 		if err != nil || diags.HasError() {
 			break
 		}
-		var exemptQueues []string
-		exemptQueues, err = r.checkRisks(ctx, client, step, plan == nil, diags)
+		exempt := r.checkRisks(ctx, client, step, plan == nil, diags)
 		r.Runtime.WarnOfFullQueues(ctx, rmqchange.PolicyWrite{VHost: step.vhost, Change: step.Change}, diags)
 		if plan == nil {
-			storeExemptQueues(ctx, resp.Private, exemptQueues, diags)
+			exempt.store(ctx, resp.Private, diags)
+		}
+		if !diags.HasError() {
+			r.Runtime.RecheckQueues(ctx, step.vhost, step.Change, diags)
 		}
 	}
 	r.Runtime.WarnUnchecked(diags, err)
@@ -169,129 +171,4 @@ const maxTrialVHosts = 3
 func (r *policyResource) checkName(plan *policyModel, step policyStep, live []rmqtopology.Policy) rmqplan.Findings {
 	return rmqplan.CheckPolicyName(plan.String(), r.importBlock(plan.ID), step.Old, step.New,
 		findPolicy(live, step.New.Name))
-}
-
-// checkRisks reports a step's risks to messages. It returns the queues that are allowed to lose messages, because this
-// plan destroys them, or because they are idle during a full destroy.
-func (r *policyResource) checkRisks(
-	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
-) (exemptQueues []string, err error) {
-	var risks []impact.Risk
-	// Recompute the risks for a short while, because Terraform may still plan a queue, binding or policy that removes
-	// them.
-	r.Runtime.Claims.Await(ctx, func() bool {
-		exemptQueues = nil
-		risks, err = r.plannedRisks(ctx, client.View(), step, diags)
-		risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
-			isRemoved := r.Runtime.Claims.DestroysQueue(step.vhost, risk.Queue) ||
-				r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange),
-					rmqchange.Destroys|rmqchange.RenamesFrom)
-			if isRemoved && risk.Kind == impact.Discards {
-				exemptQueues = append(exemptQueues, risk.Queue)
-			}
-			return isRemoved && risk.Kind != impact.Deletes
-		})
-		return err != nil || r.Runtime.Applying.Load() || !slices.ContainsFunc(risks, mayResolve)
-	})
-	if err != nil || r.Runtime.Applying.Load() {
-		return nil, err
-	}
-	if isDelete && !r.Runtime.IsUpdatePlan() {
-		// This is a full destroy. Terraform plans a policy before the queues that it refers to, so their destroys are
-		// not known yet. Assume that idle queues are destroyed too, and only warn that they would discard messages.
-		live, err := client.Snapshot(ctx, step.vhost)
-		if err != nil {
-			return nil, err
-		}
-		isBusy := map[string]bool{}
-		for _, q := range live.Queues {
-			isBusy[q.Name] = q.Messages != nil && *q.Messages > 0 || q.Consumers != nil && *q.Consumers > 0
-		}
-		for i, risk := range risks {
-			if risk.Kind == impact.Discards && !isBusy[risk.Queue] {
-				risks[i].Accepted, exemptQueues = true, append(exemptQueues, risk.Queue)
-			}
-		}
-	}
-	risks, err = filterByDepth(ctx, client, step.vhost, risks)
-	rmqchange.AddFindings(diags, rmqplan.CheckRisks(step.vhost, step.Change, risks, isDelete)...)
-	return exemptQueues, err
-}
-
-// plannedRisks compares the step with the vhost, and with the changes that this run has planned so far.
-func (r *policyResource) plannedRisks(
-	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
-) (risks []impact.Risk, err error) {
-	live, routesErr := view.Routes(ctx, step.vhost)
-	version, versionErr := view.Version(ctx)
-	if err := cmp.Or(routesErr, versionErr); err != nil {
-		return nil, err
-	}
-	routing := r.Runtime.RoutingOf(step.vhost)
-	// FollowRoutes holds routing's lock during the callback, so the callback may read its fields.
-	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) {
-		queues := maps.Clone(routing.Queues)
-		for _, q := range live.Queues {
-			// Prefer the live queue to the planned queue, because the policy may be written before the queue changes.
-			queues[q.Name] = q
-		}
-		v := impact.VHost{Version: version, Routes: m, Exchanges: live.Exchanges, Policies: live.Policies}
-		for _, name := range slices.Sorted(maps.Keys(queues)) {
-			v.Queues = append(v.Queues, queues[name])
-		}
-		otherChanges := slices.DeleteFunc(
-			slices.Clone(routing.Policies),
-			func(c impact.Change) bool { return c == step.Change },
-		)
-		risks = v.Risks(step.Change, otherChanges)
-	})
-	return risks, nil
-}
-
-// mayResolve reports whether a risk blocks the change, but could be removed by another resource of the same run.
-func mayResolve(risk impact.Risk) bool {
-	return rmqplan.IsBlocking(risk) && risk.Kind != impact.Deletes
-}
-
-// filterByDepth counts the messages of each queue that risks losing stored messages, and drops the risk if the
-// messages fit the new limit. A risk stays if the queue's depth is unknown.
-func filterByDepth(
-	ctx context.Context, client *rmqadmin.Client, vhost string, risks []impact.Risk,
-) ([]impact.Risk, error) {
-	// Count messages exactly over AMQP if possible. That fails for an exclusive queue, so use the management API's
-	// statistics for it.
-	var countableQueues, otherQueues []string
-	for _, risk := range risks {
-		if risk.Kind != impact.Deletes || slices.Contains(countableQueues, risk.Queue) ||
-			slices.Contains(otherQueues, risk.Queue) {
-			continue
-		}
-		if q, found, _ := client.View().FindQueue(ctx, vhost, risk.Queue); found && !q.Exclusive {
-			countableQueues = append(countableQueues, risk.Queue)
-		} else {
-			otherQueues = append(otherQueues, risk.Queue)
-		}
-	}
-	depths, err := client.Depths(ctx, vhost, otherQueues)
-	if err == nil && len(countableQueues) > 0 {
-		var exactDepths []rmqadmin.Depth
-		exactDepths, err = client.ExactDepths(ctx, vhost, countableQueues)
-		depths = append(depths, exactDepths...)
-	}
-	var out []impact.Risk
-	for _, risk := range risks {
-		if risk.Kind == impact.Deletes {
-			index := slices.IndexFunc(depths, func(d rmqadmin.Depth) bool { return d.Queue == risk.Queue })
-			if index < 0 || !depths[index].Exists || depths[index].Known && depths[index].Total <= risk.MaxMessages {
-				continue
-			}
-			if d := depths[index]; risk.MaxMessages == 0 && d.Known && d.Total == d.Unacknowledged {
-				// Drop the risk: all messages are unacked, and length limits apply only to ready messages.
-				continue
-			}
-			risk.Problem += ": " + depths[index].String()
-		}
-		out = append(out, risk)
-	}
-	return out, err
 }

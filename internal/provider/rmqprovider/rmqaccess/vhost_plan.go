@@ -95,23 +95,31 @@ func (r *vhostResource) checkDelete(
 		r.Runtime.WarnUnchecked(diags, err)
 		return
 	}
-	if !isRename && !v.IsProtected {
-		isDestroyed := func(q rmqadmin.LiveQueue) bool { return r.Runtime.Claims.DestroysQueue(name, q.Name) }
-		queues = slices.DeleteFunc(queues, isDestroyed)
-		var queuesInUse []rmqadmin.LiveQueue
-		if !state.DeleteNonEmpty.ValueBool() {
-			if queuesInUse, err = view.InUse(ctx, name, queues); err != nil {
-				r.Runtime.WarnUnchecked(diags, err)
-			}
-		}
-		v.BlocksDestroy = r.Runtime.BlocksDestroy(ctx, func() bool {
-			queuesInUse = slices.DeleteFunc(queuesInUse, isDestroyed)
-			return len(queuesInUse) > 0
-		})
-		v.InUse = queueNames(slices.DeleteFunc(queuesInUse, isDestroyed))
+	if isRename || v.IsProtected {
+		v.Queues = queueNames(queues)
+		rmqchange.AddFindings(diags, v.Check()...)
+		return
 	}
-	v.Queues = queueNames(queues)
-	rmqchange.AddFindings(diags, v.Check()...)
+
+	remaining := func(queues []rmqadmin.LiveQueue) []rmqadmin.LiveQueue {
+		return slices.DeleteFunc(slices.Clone(queues), func(q rmqadmin.LiveQueue) bool {
+			return r.Runtime.Claims.DestroysQueue(name, q.Name)
+		})
+	}
+	var queuesInUse []rmqadmin.LiveQueue
+	if !state.DeleteNonEmpty.ValueBool() {
+		queuesInUse, err = view.InUse(ctx, name, remaining(queues))
+		r.Runtime.WarnUnchecked(diags, err)
+	}
+
+	isUsed := func() bool { return len(remaining(queuesInUse)) > 0 }
+	o := rmqchange.Object{Kind: "vhost", Name: name}
+	r.Runtime.AskIfUsed(ctx, diags, o, isUsed, func(blocksDestroy bool, diags *diag.Diagnostics) {
+		v.BlocksDestroy = blocksDestroy
+		v.InUse = queueNames(remaining(queuesInUse))
+		v.Queues = queueNames(remaining(queues))
+		rmqchange.AddFindings(diags, v.Check()...)
+	})
 }
 
 func queueNames(queues []rmqadmin.LiveQueue) (names []string) {

@@ -1,7 +1,6 @@
 package rmqchange
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -30,6 +29,8 @@ const (
 	adoptable = tfutil.Uses << 1
 	// Recreates means that the queue is recreated with different arguments.
 	Recreates = adoptable << 1
+	// KeepsUnknown means that a resource has the policy in its state, and that its new values are unknown.
+	KeepsUnknown = Recreates << 1
 
 	// Provides combines the claims under which the object exists after the apply.
 	Provides = Creates | Keeps | ensures
@@ -46,8 +47,6 @@ type Claims struct {
 	KeepsAny atomic.Bool
 	// hasRefusedLoss is true once the plan has failed because queues hold messages.
 	hasRefusedLoss atomic.Bool
-	// awaitedPolicies has the policies that [Claims.managesPolicy] has waited for.
-	awaitedPolicies cache[bool]
 }
 
 // DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
@@ -56,12 +55,10 @@ func (c *Claims) DestroysQueue(vhost, name string) bool {
 	return c.Has(tfutil.ObjectKey("queue", vhost, rmqplan.MigratedFrom(name)), Destroys|RenamesFrom)
 }
 
-// managesPolicy reports whether a resource in the current plan manages the policy. That resource reports the policy's
-// risks when it changes. Only the first call for a policy waits for the plans of other resources.
-func (c *Claims) managesPolicy(ctx context.Context, vhost, name string) bool {
-	key := tfutil.ObjectKey("policy", vhost, name)
-	isManaged := func() bool { return c.Has(key, Keeps|Destroys) }
-	return c.awaitedPolicies.get(key, func() bool { return c.Await(ctx, isManaged) }) || isManaged()
+// managesPolicy reports whether a resource that is planned so far manages the policy. That resource reports the
+// policy's risks when it changes.
+func (c *Claims) managesPolicy(vhost, name string) bool {
+	return c.Has(tfutil.ObjectKey("policy", vhost, name), Keeps|Destroys|KeepsUnknown)
 }
 
 // Object identifies a queue, exchange or binding that one resource manages.

@@ -28,7 +28,7 @@ func (rt *Runtime) CheckRoutes(
 			found, arrives = rmqplan.CheckRoute(vhost, deadLetterQueue, q, acknowledged, m, settings)
 		})
 		if !arrives {
-			rt.ReportChecked(ctx, diags, func() rmqplan.Findings { return found })
+			rt.ReportFindings(diags, found...)
 			return // the other queues of the resource have the same route
 		}
 	}
@@ -51,10 +51,11 @@ func (rt *Runtime) CheckCustomRoutes(
 		return
 	}
 	rt.RoutingOf(spec.VHost).Plan(vhostWithPlannedQueue(work, plannedArgs))
-	rt.ReportChecked(ctx, diags, func() (found rmqplan.Findings) {
+	find := func(ctx context.Context, diags *diag.Diagnostics) (found rmqplan.Findings) {
 		rt.FollowRoutes(ctx, spec.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
 			found = rmqplan.CheckBreaks(spec, m.Breaks(manifest, settings), acknowledged)
 		})
 		return found
-	})
+	}
+	rt.checkQueues(ctx, diags, spec.VHost, []rmqtopology.Queue{work}, find)
 }

@@ -3,7 +3,6 @@ package rmqchange
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -59,13 +58,7 @@ func (rt *Runtime) gatherFacts(
 }
 
 // updatePolicies brings the facts up to date with the policy resources that Terraform has planned meanwhile.
-func (rt *Runtime) updatePolicies(
-	ctx context.Context, view *rmqadmin.View, vhost string, needs rmqplan.Needs, f *rmqplan.Facts,
-) {
-	f.ManagedPolicies = slices.DeleteFunc(slices.Clone(needs.ManagedPolicies), func(name string) bool {
-		return !rt.Claims.managesPolicy(ctx, vhost, name)
-	})
-
+func (rt *Runtime) updatePolicies(ctx context.Context, view *rmqadmin.View, vhost string, f *rmqplan.Facts) {
 	policies, err := rt.PlannedPolicies(ctx, view, vhost)
 	if err != nil {
 		return // gatherFacts has reported it

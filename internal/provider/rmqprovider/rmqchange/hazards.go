@@ -2,7 +2,6 @@ package rmqchange
 
 import (
 	"context"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -12,10 +11,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// ReportChecked reports the findings of a check that may find hazards. Terraform may plan the resource that removes a
-// hazard later, so a strict run repeats the check until the other resources are planned.
-func (rt *Runtime) ReportChecked(ctx context.Context, diags *diag.Diagnostics, check func() rmqplan.Findings) {
-	for _, f := range check() {
+// ReportFindings is [Runtime.Report] for findings that may be hazards.
+func (rt *Runtime) ReportFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
+	for _, f := range findings {
 		if !f.IsHazard {
 			rt.Report(diags, f)
 			continue
@@ -24,11 +22,8 @@ func (rt *Runtime) ReportChecked(ctx context.Context, diags *diag.Diagnostics, c
 			continue
 		}
 
-		isGone := func() bool {
-			return !slices.ContainsFunc(check(), func(other rmqplan.Finding) bool { return other.Summary == f.Summary })
-		}
-		d := rt.RemovableHazardDiagnostic(f.Summary, f.Detail, func() bool { return rt.Claims.Await(ctx, isGone) })
-		if d != nil && f.Attribute != "" {
+		d := rt.HazardDiagnostic(f.Summary, f.Detail)
+		if f.Attribute != "" {
 			d = diag.WithPath(path.Root(f.Attribute), d)
 		}
 		diags.Append(d)

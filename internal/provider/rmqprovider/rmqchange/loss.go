@@ -2,12 +2,14 @@ package rmqchange
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
 // QueuePlan lists the queues of one resource, for a plan that may destroy or replace it.
@@ -94,15 +96,23 @@ func (rt *Runtime) refuseUncountableQueues(
 	AddFindings(diags, rmqplan.CheckUncountable(vhost, names, reason, isReadOnly)...)
 }
 
-// BlocksDestroy reports whether the plan destroys everything and an object is still used after that. Terraform does
-// not tell a provider which kind of plan it makes. The plan of terraform destroy refreshes nothing and keeps nothing.
-// Other plans look the same at first: Terraform may plan a removed resource before it refreshes any, and
-// -refresh=false refreshes none. Only one of several concurrent callers gets true, but its error is enough to fail the
-// plan.
+// AskIfUsed reports an object that the plan destroys while it may be in use. report is told whether the plan destroys
+// everything and the object is still used after that. The result is that of [tfutil.Run.Ask].
 //
-// The result is a guess: see tfutil.Claims. It decides between an error and a warning.
-func (rt *Runtime) BlocksDestroy(ctx context.Context, isUsed func() bool) bool {
-	return rt.Claims.Persists(ctx, func() bool { return isUsed() && !rt.IsUpdatePlan() })
+// Terraform does not tell a provider which kind of plan it makes. The plan of terraform destroy refreshes nothing and
+// keeps nothing. Other plans look the same at first: Terraform may plan a removed resource before it refreshes any, and
+// -refresh=false refreshes none.
+func (rt *Runtime) AskIfUsed(
+	ctx context.Context, diags *diag.Diagnostics, o Object,
+	isUsed func() bool, report func(blocksDestroy bool, diags *diag.Diagnostics),
+) (isReported bool) {
+	blocksDestroy := func(context.Context) bool { return isUsed() && !rt.IsUpdatePlan() }
+
+	return rt.Ask(ctx, diags, tfutil.Question{
+		Subject: fmt.Sprintf("%s %q", o.Kind, o.Name),
+		IsOpen:  blocksDestroy,
+		Report:  func(ctx context.Context, diags *diag.Diagnostics) { report(blocksDestroy(ctx), diags) },
+	})
 }
 
 // CheckDeadLetterSources reports the queues that dead-letter to a queue that the plan destroys. In a full destroy
@@ -120,22 +130,28 @@ func (rt *Runtime) CheckDeadLetterSources(
 		rt.WarnUnchecked(diags, err)
 		return false
 	}
-	isUsed := func() bool {
-		sources = slices.DeleteFunc(sources, func(name string) bool { return rt.Claims.DestroysQueue(o.VHost, name) })
-		// Ignore the topic that the queue belongs to, because the two are usually destroyed together.
-		return slices.ContainsFunc(sources, func(name string) bool { return rmqplan.MigratedFrom(name) != topic })
+
+	remaining := func() []string {
+		return slices.DeleteFunc(slices.Clone(sources), func(name string) bool {
+			return rt.Claims.DestroysQueue(o.VHost, name)
+		})
 	}
-	isBlocked := rt.BlocksDestroy(ctx, isUsed)
-	// If only the queue's own topic remains as a source, wait briefly for other resources to be planned. Without a
-	// refresh, only their plans show whether the topic is updated or destroyed.
-	rt.Claims.Await(ctx, func() bool { return isBlocked || rt.IsUpdatePlan() || isUsed() || len(sources) == 0 })
-	hasOtherSources := isUsed()
-	found, mayLeave := rmqplan.Target{
-		VHost: o.VHost, Queue: o.Name, Sources: sources, HasOtherSources: hasOtherSources, BlocksDestroy: isBlocked,
-		IsUpdatePlan: rt.IsUpdatePlan(),
-	}.Check()
-	AddFindings(diags, found...)
-	return mayLeave
+	isOtherTopic := func(name string) bool { return rmqplan.MigratedFrom(name) != topic }
+
+	// The queue's own topic counts too. Without a refresh, only its plan shows whether it is updated or destroyed.
+	isUsed := func() bool { return len(remaining()) > 0 }
+
+	var isLeft bool
+	isReported := rt.AskIfUsed(ctx, diags, o, isUsed, func(blocksDestroy bool, diags *diag.Diagnostics) {
+		t := rmqplan.Target{VHost: o.VHost, Queue: o.Name, Sources: remaining(), IsUpdatePlan: rt.IsUpdatePlan()}
+		t.HasOtherSources = slices.ContainsFunc(t.Sources, isOtherTopic)
+		t.BlocksDestroy = blocksDestroy && t.HasOtherSources
+
+		var found rmqplan.Findings
+		found, isLeft = t.Check()
+		AddFindings(diags, found...)
+	})
+	return !isReported || isLeft
 }
 
 // DepthReader is a method of [rmqadmin.View] that counts the messages in queues. [rmqadmin.View.Depths] is quick but

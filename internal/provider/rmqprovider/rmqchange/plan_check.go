@@ -44,9 +44,12 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 		return true
 	}
 	facts, needs := rt.gatherFacts(ctx, client, p, diags)
-	facts.IsUnbound = func(b rmqtopology.Binding) bool { return rt.willUnbind(ctx, p.VHost, b) }
-	rt.ReportChecked(ctx, diags, func() rmqplan.Findings {
-		rt.updatePolicies(ctx, client.View(), p.VHost, needs, &facts)
+	facts.IsManaged = func(policy string) bool { return rt.Claims.managesPolicy(p.VHost, policy) }
+
+	find := func(ctx context.Context, diags *diag.Diagnostics) rmqplan.Findings {
+		rt.updatePolicies(ctx, client.View(), p.VHost, &facts)
+		facts.IsUnbound = func(b rmqtopology.Binding) bool { return rt.willUnbind(ctx, p.VHost, b) }
+
 		found := p.Check(facts)
 		if needs.Routes {
 			rt.FollowRoutes(ctx, p.VHost, diags, func(m *routes.Map, settings routes.SettingsOf) {
@@ -54,7 +57,8 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 			})
 		}
 		return found
-	})
+	}
+	rt.checkQueues(ctx, diags, p.VHost, p.Objects.Queues, find)
 	return !diags.HasError()
 }
 

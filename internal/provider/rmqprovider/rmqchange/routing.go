@@ -29,6 +29,7 @@ type Routing struct {
 	// Policies are the planned changes of policy resources.
 	Policies    []impact.Change
 	queueDemand rmqplan.QueueDemand
+	checks      []*queueCheck
 }
 
 // builtInExchanges exist in every vhost, including a vhost that this run creates.

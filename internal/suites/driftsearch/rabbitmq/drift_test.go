@@ -32,6 +32,7 @@ func TestDrift(t *testing.T) {
 	changes := slices.Concat(
 		argumentChanges(broker, settings), typeChanges(broker), policyChanges(settings), exchangeChanges(),
 		bindingChanges(), deletions(), consumerChanges(), wrongKeyChanges(), conventionChanges(), importChanges(),
+		tieChanges(), fullQueueChanges(),
 	)
 	if testtier.IsFull() {
 		const topicsAtOnce = 60 // a small node is slow with many hundreds of quorum queues

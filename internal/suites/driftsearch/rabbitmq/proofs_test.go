@@ -43,6 +43,17 @@ func overflows(q queue) {
 	}
 }
 
+// dropsHead shows that a full queue with reject-publish-dlx confirms new messages, and removes old ones.
+func dropsHead(q queue) {
+	arguments := table{"x-queue-type": "quorum", "x-max-length": 2, "x-overflow": "reject-publish-dlx"}
+	twin := q.twin(declaration{Durable: true, Arguments: arguments})
+
+	if confirmed := q.v.send(q.t, "", twin.name, order); confirmed != backlog {
+		q.t.Errorf("the full queue confirmed %d of %d messages", confirmed, backlog)
+	}
+	twin.awaitDepth(2)
+}
+
 // deadLetter empties a queue, and has it dead-letter a backlog.
 func (q queue) deadLetter() {
 	expiring := order

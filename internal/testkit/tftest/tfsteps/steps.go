@@ -3,7 +3,6 @@
 package tfsteps
 
 import (
-	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
@@ -15,7 +14,7 @@ import (
 func Factories(env map[string]string) map[string]func() (tfprotov6.ProviderServer, error) {
 	testProvider := provider.NewWithEnv("test", func(name string) string { return env[name] })
 	return map[string]func() (tfprotov6.ProviderServer, error){
-		"redeliver": providerserver.NewProtocol6WithError(testProvider),
+		"redeliver": func() (tfprotov6.ProviderServer, error) { return provider.NewServerOf(testProvider) },
 	}
 }
 

@@ -1,0 +1,181 @@
+package rmqaccess
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// checkRisks reports a step's risks to messages. Terraform may still plan a queue, binding or policy that removes them.
+func (r *policyResource) checkRisks(
+	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
+) exemptions {
+	var reported exemptions
+	isReported := r.Runtime.Ask(ctx, diags, tfutil.Question{
+		Subject: step.Change.String(),
+		IsOpen: func(ctx context.Context) bool {
+			risks, _, err := r.remainingRisks(ctx, client.View(), step, &diag.Diagnostics{})
+			return err == nil && slices.ContainsFunc(risks, mayResolve)
+		},
+		Report: func(ctx context.Context, diags *diag.Diagnostics) {
+			risks, exempt, err := r.finalRisks(ctx, client, step, isDelete, diags)
+			if err == nil {
+				risks, err = filterByDepth(ctx, client, step.vhost, risks)
+			}
+
+			reported.certain = exempt
+			rmqchange.AddFindings(diags, rmqplan.CheckRisks(step.vhost, step.Change, risks, isDelete)...)
+			r.Runtime.WarnUnchecked(diags, err)
+		},
+	})
+	switch {
+	case isReported:
+		return reported
+	case !isDelete:
+		return exemptions{}
+	}
+
+	// The plan fails unless another resource removes each risk. The resource that reports them also reports an error.
+	risks, exempt, _ := r.finalRisks(ctx, client, step, isDelete, &diag.Diagnostics{})
+	e := exemptions{certain: exempt}
+	for _, risk := range risks {
+		if risk.Kind == impact.Discards && rmqplan.IsBlocking(risk) {
+			e.presumed = append(e.presumed, risk.Queue)
+		}
+	}
+	return e
+}
+
+// remainingRisks returns a step's risks without those of the objects that the plan removes. exempt names the queues
+// among those objects that would discard messages.
+func (r *policyResource) remainingRisks(
+	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
+) (risks []impact.Risk, exempt []string, err error) {
+	const removes = rmqchange.Destroys | rmqchange.RenamesFrom
+	claims := &r.Runtime.Claims
+
+	risks, err = r.plannedRisks(ctx, view, step, diags)
+	risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
+		isRemoved := claims.DestroysQueue(step.vhost, risk.Queue) ||
+			claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), removes)
+		if isRemoved && risk.Kind == impact.Discards {
+			exempt = append(exempt, risk.Queue)
+		}
+		return isRemoved && risk.Kind != impact.Deletes
+	})
+	return risks, exempt, err
+}
+
+// finalRisks is [policyResource.remainingRisks] if no other resource follows.
+func (r *policyResource) finalRisks(
+	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
+) (risks []impact.Risk, exempt []string, err error) {
+	risks, exempt, err = r.remainingRisks(ctx, client.View(), step, diags)
+	if err != nil || !isDelete || r.Runtime.IsUpdatePlan() {
+		return risks, exempt, err
+	}
+
+	// This is a full destroy. Terraform plans a policy before the queues that it refers to, so their destroys are not
+	// known yet. Assume that idle queues are destroyed too, and only warn that they would discard messages.
+	live, err := client.Snapshot(ctx, step.vhost)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	isBusy := busyQueues(live)
+	for i, risk := range risks {
+		if risk.Kind == impact.Discards && !isBusy[risk.Queue] {
+			risks[i].Accepted = true
+			exempt = append(exempt, risk.Queue)
+		}
+	}
+	return risks, exempt, nil
+}
+
+// plannedRisks compares the step with the vhost, and with the changes that this run has planned so far.
+func (r *policyResource) plannedRisks(
+	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
+) (risks []impact.Risk, err error) {
+	live, routesErr := view.Routes(ctx, step.vhost)
+	version, versionErr := view.Version(ctx)
+	if err := cmp.Or(routesErr, versionErr); err != nil {
+		return nil, err
+	}
+	routing := r.Runtime.RoutingOf(step.vhost)
+	// FollowRoutes holds routing's lock during the callback, so the callback may read its fields.
+	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) {
+		queues := maps.Clone(routing.Queues)
+		for _, q := range live.Queues {
+			// Prefer the live queue to the planned queue, because the policy may be written before the queue changes.
+			queues[q.Name] = q
+		}
+		v := impact.VHost{Version: version, Routes: m, Exchanges: live.Exchanges, Policies: live.Policies}
+		for _, name := range slices.Sorted(maps.Keys(queues)) {
+			v.Queues = append(v.Queues, queues[name])
+		}
+		otherChanges := slices.DeleteFunc(
+			slices.Clone(routing.Policies),
+			func(c impact.Change) bool { return c == step.Change },
+		)
+		risks = v.Risks(step.Change, otherChanges)
+	})
+	return risks, nil
+}
+
+// mayResolve reports whether a risk blocks the change, but could be removed by another resource of the same run.
+func mayResolve(risk impact.Risk) bool {
+	return rmqplan.IsBlocking(risk) && risk.Kind != impact.Deletes
+}
+
+// filterByDepth counts the messages of each queue that risks losing stored messages, and drops the risk if the
+// messages fit the new limit. A risk stays if the queue's depth is unknown.
+func filterByDepth(
+	ctx context.Context, client *rmqadmin.Client, vhost string, risks []impact.Risk,
+) ([]impact.Risk, error) {
+	// Count messages exactly over AMQP if possible. That fails for an exclusive queue, so use the management API's
+	// statistics for it.
+	var countableQueues, otherQueues []string
+	for _, risk := range risks {
+		if risk.Kind != impact.Deletes || slices.Contains(countableQueues, risk.Queue) ||
+			slices.Contains(otherQueues, risk.Queue) {
+			continue
+		}
+		if q, found, _ := client.View().FindQueue(ctx, vhost, risk.Queue); found && !q.Exclusive {
+			countableQueues = append(countableQueues, risk.Queue)
+		} else {
+			otherQueues = append(otherQueues, risk.Queue)
+		}
+	}
+	depths, err := client.Depths(ctx, vhost, otherQueues)
+	if err == nil && len(countableQueues) > 0 {
+		var exactDepths []rmqadmin.Depth
+		exactDepths, err = client.ExactDepths(ctx, vhost, countableQueues)
+		depths = append(depths, exactDepths...)
+	}
+	var out []impact.Risk
+	for _, risk := range risks {
+		if risk.Kind == impact.Deletes {
+			index := slices.IndexFunc(depths, func(d rmqadmin.Depth) bool { return d.Queue == risk.Queue })
+			if index < 0 || !depths[index].Exists || depths[index].Known && depths[index].Total <= risk.MaxMessages {
+				continue
+			}
+			if d := depths[index]; risk.MaxMessages == 0 && d.Known && d.Total == d.Unacknowledged {
+				// Drop the risk: all messages are unacked, and length limits apply only to ready messages.
+				continue
+			}
+			risk.Problem += ": " + depths[index].String()
+		}
+		out = append(out, risk)
+	}
+	return out, err
+}
