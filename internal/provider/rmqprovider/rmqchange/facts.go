@@ -57,13 +57,10 @@ func (rt *Runtime) gatherFacts(
 	return g.Facts, needs
 }
 
-// updatePolicies brings the facts up to date with the policy resources that Terraform has planned meanwhile.
-func (rt *Runtime) updatePolicies(ctx context.Context, view *rmqadmin.View, vhost string, f *rmqplan.Facts) {
-	policies, err := rt.PlannedPolicies(ctx, view, vhost)
-	if err != nil {
-		return // gatherFacts has reported it
-	}
-	f.Policies.Value = policies
+// withPolicies returns the facts with the policies as far as Terraform has planned them.
+func (rt *Runtime) withPolicies(ctx context.Context, view *rmqadmin.View, vhost string, f rmqplan.Facts) rmqplan.Facts {
+	policies, err := rt.PlannedPolicies(ctx, view, vhost) // gatherFacts has reported an error
+	f.Policies.Value, f.Policies.Known = policies, err == nil
 
 	// The broker still reports a policy whose new pattern may miss the queue.
 	for name, q := range f.Queues.Value {
@@ -72,6 +69,7 @@ func (rt *Runtime) updatePolicies(ctx context.Context, view *rmqadmin.View, vhos
 			f.Queues.Value[name] = q
 		}
 	}
+	return f
 }
 
 // readSources reads the exchanges that no resource of this run manages.

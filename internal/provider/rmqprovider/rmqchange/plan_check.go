@@ -46,8 +46,11 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 	facts, needs := rt.gatherFacts(ctx, client, p, diags)
 	facts.IsManaged = func(policy string) bool { return rt.Claims.managesPolicy(p.VHost, policy) }
 
+	// The check is kept until the plan ends, so it must not hold a copy of all policies.
+	facts.Policies.Value = nil
+
 	find := func(ctx context.Context, diags *diag.Diagnostics) rmqplan.Findings {
-		rt.updatePolicies(ctx, client.View(), p.VHost, &facts)
+		facts := rt.withPolicies(ctx, client.View(), p.VHost, facts)
 		facts.IsUnbound = func(b rmqtopology.Binding) bool { return rt.willUnbind(ctx, p.VHost, b) }
 
 		found := p.Check(facts)
