@@ -18,7 +18,7 @@ fail() {
 	echo "cannot download $package: $1" >&2
 	exit 1
 }
-[ -z "${REDELIVER_NO_APT-}" ] || fail "REDELIVER_NO_APT is set"
+[ -z "${REDELIVER_NO_APT-}" ] || fail "REDELIVER_NO_APT is set, as under go test; make test-brokers downloads it"
 command -v apt-get >/dev/null || fail "this machine has no apt-get"
 
 echo "downloading $package into $dir, once; no system package is installed" >&2

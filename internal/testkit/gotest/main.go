@@ -128,8 +128,7 @@ func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, 
 			if e.Action == "fail" {
 				hasFailure[e.Package] = true
 				fmt.Fprint(text, output[e.Test])
-				firstLine, _, _ := strings.Cut(strings.TrimSpace(output[e.Test]), "\n")
-				reason = fmt.Sprintf(" %.300s", firstLine)
+				reason = fmt.Sprintf(" %.300s", firstMessage(output[e.Test]))
 			}
 			delete(output, e.Test)
 			action := subtests.result(testID{e.Package, e.Test}, e.Action)
@@ -144,4 +143,16 @@ func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, 
 			}
 		}
 	}
+}
+
+// firstMessage returns the first line that a test has written itself, or else the first line of its output.
+func firstMessage(output string) string {
+	for line := range strings.Lines(output) {
+		if strings.HasPrefix(line, " ") && strings.Contains(line, ".go:") {
+			return strings.TrimSpace(line)
+		}
+	}
+
+	first, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
+	return first
 }
