@@ -129,7 +129,7 @@ sed -E "\#^[^ ]*($heavy)( |\$)#d" <<<"$jobs" |
 	run $((processors + 1)) "$@" || code=$?
 
 echo "$("$work/gotest" "$results"); bin/test-brokers.txt has each result"
-if [[ $* = *-run* && $code = 0 && ! -s $results ]]; then
+if [[ $* = *-run* && $code = 0 ]] && ! grep -qv '^cpu ' "$results"; then
 	echo "test.sh: no test matches $*. Check the name in TESTFLAGS." >&2
 	exit 1
 fi

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 )
 
-const strictAdvice = "\nThis is an error because the provider is strict. Terraform skips the resources that depend on " +
-	"this one. To see their causes, or if this run removes the cause, run it without strict and REDELIVER_STRICT."
+const strictAdvice = "\nThis is an error because the provider is strict. Terraform skips the resources that depend " +
+	"on this one. To see their causes, or if this run removes the cause, run it without strict and REDELIVER_STRICT."
 
 // verdict has the hazards of a strict plan.
 type verdict struct {
@@ -37,7 +37,7 @@ func (w *Waiter) FailForHazards(ctx context.Context, diags []*tfprotov6.Diagnost
 	return diags
 }
 
-// waitForEnd makes some resource wait until the others are planned. It returns the reports that they left with this one.
+// waitForEnd makes some resource wait until the others are planned. It returns the reports that they left here.
 func (w *Waiter) waitForEnd(ctx context.Context) (reports []*tfprotov6.Diagnostic) {
 	end := &Question{
 		IsOpen: func(context.Context) bool { return true },

@@ -6,7 +6,7 @@
 //	gotest RESULTS            prints the failed tests and missing tools in RESULTS, and starts a line with the counts
 //
 // Like go test, it prints a line for each package and the output of failed tests, or all output with -v. The result of
-// a failed test ends with its first line of output. Each run also appends "cpu SECONDS ELAPSED PACKAGE...". Those
+// a failed test ends with its first message. Each run also appends "cpu SECONDS ELAPSED PACKAGE...". Those
 // seconds include the linker, and the servers and programs that the tests started, but no shared broker. The
 // attributes that package testtier sets are appended as "KEY PACKAGE TEST VALUE".
 package main
