@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 )
 
 type auditFlags struct {
@@ -30,7 +31,8 @@ func (a *app) auditCommand() *cobra.Command {
 messages or leaves them stuck. It needs no Terraform and no manifest, and changes nothing.
 
 Each finding has a severity, an id, a consequence and a fix. The id is RULE:OBJECT@SCOPE, and the
-scope is the vhost or the region, if any. --ignore takes a whole id, RULE:OBJECT or a RULE.
+scope is the vhost or the region, if any. --ignore takes a whole id, RULE:OBJECT or a RULE. Equal
+findings are printed once, with the names of the other objects.
 
 On RabbitMQ, audit needs the user tag "management" and any permission in the vhost.
 On Amazon SQS, it needs sqs:ListQueues and sqs:GetQueueAttributes.
@@ -107,15 +109,31 @@ func (a *app) printAudit(result ops.Audit) error {
 	return findingsIf(len(result.Findings) > 0)
 }
 
-var severityStyles = map[topology.Severity]style{topology.SeverityError: red, topology.SeverityWarning: yellow}
+var severityStyles = map[topology.Severity]style{
+	topology.SeverityError: red, topology.SeverityWarning: yellow, topology.SeverityNote: dim,
+}
+
+// findingPrinter prints findings for a terminal. Each starts with its severity and its subject.
+func (a *app) findingPrinter(subject func(topology.Finding) string) findings.Printer {
+	heading := func(f topology.Finding) string {
+		severity := a.styled(severityStyles[f.Severity], fmt.Sprintf("%-8s", f.Severity))
+		return severity + " " + a.styled(bold, sanitize(subject(f)))
+	}
+	return findings.Printer{Heading: heading, Name: sanitize, Prose: sanitize, Indent: "         ", Width: 100}
+}
 
 func (a *app) printFindings(result ops.Audit) {
 	counts := map[topology.Severity]int{}
+	var found []topology.Finding
 	for _, f := range result.Findings {
 		counts[f.Severity]++
-		a.printf("%s %s\n         %s\n         Fix: %s\n\n",
-			a.styled(severityStyles[f.Severity], fmt.Sprintf("%-8s", f.Severity)), a.styled(bold, f.ID),
-			sanitize(f.Consequence), sanitize(f.Fix))
+		f.Source.Fix = "Fix: " + f.Fix
+		found = append(found, f.Source)
+	}
+
+	printer := a.findingPrinter(topology.Finding.AuditID)
+	for _, group := range findings.Fold(found) {
+		a.printf("%s\n", printer.Group(group))
 	}
 	for _, text := range result.Unchecked {
 		a.printf("%s %s\n", a.styled(yellow, "not checked:"), sanitize(text))

@@ -269,7 +269,7 @@ func (a *app) unlinkedTopicError(name ops.Name) error {
 
 // logDiscoveryNotes names the queues that discovery could not read.
 func (a *app) logDiscoveryNotes() {
-	for _, note := range a.scope.latest.Notes {
+	for _, note := range a.scope.latest.AllNotes() {
 		a.logf("not checked: %s", sanitize(note))
 	}
 }

@@ -239,7 +239,7 @@ If consumers need the new manifest, diff says when to redeploy them. In JSON thi
 			if a.json() {
 				if needsRedeploy {
 					changes = append(changes, manifestdiff.Change{
-						What: "redeploy", New: string(redeploy.Order), Meaning: redeploy.Advice,
+						What: "redeploy", New: string(redeploy.Order), Meaning: redeploy.Advice(),
 					})
 				}
 				return cmp.Or(a.printJSON(changes), findingsIf(len(changes) > 0))
@@ -247,7 +247,7 @@ If consumers need the new manifest, diff says when to redeploy them. In JSON thi
 			a.printChanges(changes)
 			if needsRedeploy {
 				a.printf("\n%s\n", a.styled(yellow, "Consumers must be redeployed:"))
-				for line := range strings.SplitSeq(redeploy.Advice, "\n") {
+				for line := range strings.SplitSeq(redeploy.Advice(), "\n") {
 					a.printf("  %s\n", sanitize(line))
 				}
 			}

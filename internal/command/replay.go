@@ -224,7 +224,7 @@ func (a *app) printMove(v ops.MoveView, r ops.MoveResult, pastVerb string, accep
 			}
 			a.printf("  %s %s %s: %s\n", a.styled(red, kind), ops.MessageCount(f.Count), stay, sanitize(f.Err.Error()))
 		}
-		a.printf("%s", a.notes(r.Notes))
+		a.printf("%s", a.notes(r.AllNotes()))
 	}
 	if r.MissedAdvice != "" {
 		a.logf("queue %s: %s", sanitize(v.Queue), r.MissedAdvice)

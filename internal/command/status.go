@@ -128,7 +128,7 @@ func (a *app) topicsOf(ctx context.Context, args []string) (topicSource, error) 
 	return func(ctx context.Context) (ops.Discovered, error) {
 		discovery, err := discover(ctx)
 		if err == nil {
-			discovery.Notes = a.selector.notes(discovery)
+			discovery.Notes, discovery.Unreadable = a.selector.notes(discovery), nil
 			a.scope.latest = discovery
 			discovery.Manifests, err = a.filterByTopic(discovery.Manifests)
 		}

@@ -71,12 +71,12 @@ func (s topicSelector) notes(discovery ops.Discovered) []string {
 	if s.group == "" ||
 		!slices.ContainsFunc(discovery.Manifests, lacksQueue) ||
 		!slices.ContainsFunc(discovery.Manifests, isUnlinked) {
-		return discovery.Notes
+		return discovery.AllNotes()
 	}
 
 	note := fmt.Sprintf("the broker does not show which dead-letter queue belongs to group %q: "+
 		"pass its manifest, or remove --consumer-group to see every queue", s.group)
-	return append(slices.Clone(discovery.Notes), note)
+	return append(discovery.AllNotes(), note)
 }
 
 // matchesSource reports whether a manifest in a file is selected. An invalid manifest matches every group, so that its

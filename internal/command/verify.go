@@ -13,8 +13,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func (a *app) verifyCommand() *cobra.Command {
@@ -41,6 +39,8 @@ about lost or abandoned pending messages, and about eviction and persistence if 
 
 On Kafka, it reports missing topics, drifted partitions and configs, and hold, replay, dead-letter
 or parked topics that lose or refuse records. It needs the ACLs of the role operator.
+
+Each cause is explained once, with the objects that it affects. Losses come first.
 
 An object that the user cannot read is reported as unknown, with the reason, and never as missing.
 
@@ -108,68 +108,75 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 	if a.json() {
 		return cmp.Or(a.printJSON(views), findingsIf(!allMatch))
 	}
-	var notes []string
+
+	var found, hazards []topology.Finding
+	var unseen, notes []string
 	for i, r := range reports {
-		if i > 0 {
-			a.printf("\n")
-		}
-		a.printReport(brokers.All.Location(manifests[i]), r, options)
+		a.printVerdict(brokers.All.Location(manifests[i]), r, options)
+
+		found = append(found, r.Findings()...)
+		hazards = append(hazards, r.Hazards...)
+		unseen = topology.Union(unseen, r.Unseen)
 		notes = append(notes, r.Notes...)
+	}
+
+	a.printf("%s", a.findingPrinter(describeSubject).Print(found))
+	if options.isStrict && len(hazards) > 0 {
+		a.printf("\nTo accept these hazards, add %s\n", sanitize(acknowledgeFlags(hazards)))
+	}
+
+	if len(found) > 0 && len(unseen)+len(notes) > 0 {
+		a.printf("\n")
+	}
+	for _, text := range unseen {
+		a.printf("%s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
 	a.printf("%s", a.notes(notes))
 	return findingsIf(!allMatch)
+}
+
+// describeSubject names the object of a finding of verify, or else its topic.
+func describeSubject(f topology.Finding) string {
+	switch {
+	case f.Kind == "":
+		return "topic " + f.Topic
+	case strings.Contains(f.Object, f.Topic):
+		return f.Kind + " " + f.Object
+	}
+	return f.Kind + " " + f.Object + " of topic " + f.Topic
 }
 
 var statusStyles = map[verify.Status]style{
 	verify.Present: green, verify.Missing: red, verify.Drifted: red, verify.Unknown: yellow,
 }
 
-// printReport prints the objects that do not match the manifest, and the effect of each difference. With showAll, it
-// also lists the matching objects.
-func (a *app) printReport(location string, r verify.Report, options reportOptions) {
+// printVerdict prints a topic's result, its objects that could not be read, and its bindings that the manifest lacks.
+// With showAll, it lists all objects.
+func (a *app) printVerdict(location string, r verify.Report, options reportOptions) {
 	counts := map[verify.Status]int{}
 	t := table{indent: "  "}
-	var rowDetails []string // the text to print below each table row
 	for _, o := range r.Objects {
 		counts[o.Status]++
-		if o.Status == verify.Present && !options.showAll {
-			continue
+		if o.Status == verify.Unknown || options.showAll {
+			t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: sanitize(o.Name)},
+				cell{ops.RoleName(o.Role), dim})
 		}
-		t.add(cell{string(o.Status), statusStyles[o.Status]}, cell{text: string(o.Kind)}, cell{text: sanitize(o.Name)},
-			cell{ops.RoleName(o.Role), dim})
-		rowDetails = append(rowDetails, formatDifferences(o))
 	}
+
 	verdict := cell{"OK", green}
 	if !options.passes(r) {
 		verdict = cell{"failed verification", red}
 	}
-	a.printf("topic %s %s: %s (%s)\n", a.styled(bold, sanitize(r.Topic)), sanitize(location),
-		a.styled(verdict.style, verdict.text), formatStatusCounts(counts))
-	for i, line := range strings.SplitAfter(t.render(a), "\n") {
-		a.printf("%s", line)
-		if i < len(rowDetails) {
-			a.printf("%s", rowDetails[i])
-		}
-	}
+	a.printf("topic %s %s: %s (%s)\n%s", a.styled(bold, sanitize(r.Topic)), sanitize(location),
+		a.styled(verdict.style, verdict.text), formatStatusCounts(counts), t.render(a))
+
 	for _, b := range r.ExtraBindings {
 		a.printf("  %s binding %s\n", a.styled(yellow, "not in the manifest:"), sanitize(b.Describe()))
-	}
-	for _, text := range r.Warnings {
-		a.printf("  %s %s\n", a.styled(yellow, "warning:"), sanitize(text))
-	}
-	if options.isStrict && len(r.Hazards) > 0 {
-		a.printf("  To accept these hazards, add %s\n", sanitize(acknowledgeFlags(r.Hazards)))
-	}
-	for _, text := range r.Tolerated {
-		a.printf("  %s %s\n", a.styled(dim, "note:"), sanitize(text))
-	}
-	for _, text := range r.Unseen {
-		a.printf("  %s %s\n", a.styled(yellow, "not checked:"), sanitize(text))
 	}
 }
 
 // acknowledgeFlags returns the flags that accept these hazards, for a shell.
-func acknowledgeFlags(hazards []drift.Hazard) string {
+func acknowledgeFlags(hazards []topology.Finding) string {
 	var flags []string
 	for _, h := range hazards {
 		flags = append(flags, "--acknowledge "+ops.ShellQuote(h.ID()))
@@ -188,23 +195,4 @@ func formatStatusCounts(counts map[verify.Status]int) string {
 		}
 	}
 	return strings.Join(parts, ", ")
-}
-
-// formatDifferences returns a line for each difference of an object that changes message handling, and for each policy
-// override. SQS's policies are put into words.
-func formatDifferences(o verify.Object) string {
-	var b strings.Builder
-	if o.Effect != "" {
-		fmt.Fprintf(&b, "      %s\n", sanitize(o.Effect))
-	}
-	for _, d := range o.Differences {
-		if !topology.Breaking([]topology.Difference{d}) {
-			continue
-		}
-		fmt.Fprintf(&b, "      %s\n", sanitize(sqstopology.Describe(d)))
-	}
-	for _, e := range o.OverriddenBy {
-		fmt.Fprintf(&b, "      %s\n", sanitize(e.String()))
-	}
-	return b.String()
 }

@@ -33,7 +33,7 @@ func (s *snapshot) isFresh() bool { return s != nil && time.Now().Before(s.expir
 
 func newSnapshot(discovery ops.Discovered, statuses []ops.Status) *snapshot {
 	s := &snapshot{uncheckedReasons: map[string]bool{}}
-	for _, reason := range discovery.Notes {
+	for _, reason := range discovery.AllNotes() {
 		s.uncheckedReasons[reason] = true
 	}
 	manifestsByLabels := map[string][]*topology.Manifest{}

@@ -22,10 +22,19 @@ type Audit struct {
 	Unchecked []string `json:"unchecked"`
 }
 
-// Finding is a finding with its id.
+// Finding is a finding with the JSON form of an audit.
 type Finding struct {
-	ID string `json:"id"`
-	topology.Finding
+	ID       string            `json:"id"`
+	Rule     topology.Rule     `json:"rule"`
+	Severity topology.Severity `json:"severity"`
+	// Scope is the vhost or the region. It is "" if a file does not name its vhost.
+	Scope       string `json:"scope"`
+	Object      string `json:"object"`
+	Consequence string `json:"consequence"`
+	Fix         string `json:"fix"`
+
+	// Source is the finding itself.
+	Source topology.Finding `json:"-"`
 }
 
 // NewAudit returns the result of an audit. queues is the number of queues that were checked.
@@ -35,7 +44,7 @@ func NewAudit(queues int, findings []topology.Finding, notes, unchecked []string
 		Notes: append([]string{}, notes...), Unchecked: append([]string{}, unchecked...),
 	}
 	for i, f := range findings {
-		a.Findings[i] = Finding{f.ID(), f}
+		a.Findings[i] = Finding{f.AuditID(), f.Rule, f.Severity, f.Scope, f.Object, f.Problem(), f.Fix, f}
 	}
 	slices.SortFunc(a.Findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Object, b.Object), cmp.Compare(a.Rule, b.Rule))

@@ -38,8 +38,9 @@ type Discovered struct {
 	// Unlisted are queues without a known purpose. Lists omit them, but a user can select them by name, and a replay
 	// can return messages to them.
 	Unlisted []topology.Manifest
-	// Notes name the queues that could not be read, with the reasons.
-	Notes []string
+	// Unreadable has the queues that could not be read, and Notes say what else was left out.
+	Unreadable []UnreadableStream
+	Notes      []string
 	// Location describes the place, for use in output and errors.
 	Location string
 	// IsPartial is true for the result of [ListDeniedError.Find].
@@ -54,6 +55,9 @@ type ListDeniedError struct {
 }
 
 func (e *ListDeniedError) Error() string { return e.Err.Error() }
+
+// AllNotes says all that was left out, with the reasons.
+func (d Discovered) AllNotes() []string { return append(UnreadableNotes(d.Unreadable), d.Notes...) }
 
 // Topics returns the topics that have a queue of this name, or else the topic of this name.
 func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
@@ -77,11 +81,9 @@ func (d Discovered) Topics(name Name) ([]topology.Manifest, error) {
 	case d.findUnlisted(name.Text) != nil:
 		return d.findUnlisted(name.Text), nil
 	}
-	index := slices.IndexFunc(d.Notes, func(note string) bool {
-		return strings.HasPrefix(note, fmt.Sprintf("queue %q:", name.Text))
-	})
+	index := slices.IndexFunc(d.Unreadable, func(u UnreadableStream) bool { return u.Stream == name.Text })
 	if index >= 0 {
-		return nil, errors.New(d.Notes[index])
+		return nil, errors.New(d.Unreadable[index].String())
 	}
 	fix := "check the name and the flags that select the broker, or run redeliver status to list the topics"
 	if similarNames := d.similarNames(name.Text); len(similarNames) > 0 {

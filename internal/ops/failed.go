@@ -174,7 +174,7 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 	}
 	out := MoveResult{Report: r, Unacked: r.Unacked, Unknown: unknown}
 	out.Skipped -= out.Undecided
-	out.Notes = slices.Concat(OthersNote(r.Others), unknown.notes(), r.Warnings)
+	out.Notes = slices.Concat(unknown.notes(), r.Warnings)
 	if err == nil && r.Missed > 0 {
 		out.MissedAdvice = r.Advice
 	}

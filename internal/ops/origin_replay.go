@@ -21,7 +21,7 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 	r := &originReplay{
 		o: o, queue: queue, open: t.open, origins: newOriginIndex(t.m.Discovery.Topics, queue.Name), total: NotMoved(),
 		keysByTopic: map[*topology.Manifest]KeyCounts{}, movedByTopic: map[*topology.Manifest]int{},
-		plan: newTurnPlan(),
+		noteIndexes: map[*topology.Manifest]int{}, plan: newTurnPlan(),
 	}
 	r.total.Observer = o.Observer
 	if t.m.Discovery.InUse {
@@ -69,7 +69,9 @@ type originReplay struct {
 	keysByTopic   map[*topology.Manifest]KeyCounts
 	plan          *turnPlan
 	movedByTopic  map[*topology.Manifest]int
-	total         MoveResult
+	// noteIndexes has the place of each topic's count in total.Notes.
+	noteIndexes map[*topology.Manifest]int
+	total       MoveResult
 	// hasUnknownOrigin says that no origin topic was found for some messages. The usual advice for them is to replay
 	// with --to. If that would be refused too, targetErr is the reason, and is reported instead.
 	hasUnknownOrigin bool
@@ -204,13 +206,14 @@ func (r *originReplay) noteMoved(origin *topology.Manifest, n int) {
 	if origin.ConsumerGroup != "" {
 		topic += fmt.Sprintf(", group %q", origin.ConsumerGroup)
 	}
-	note := func() string { return fmt.Sprintf("%s: %s.", topic, MessageCount(r.movedByTopic[origin])) }
 
-	earlier := slices.Index(r.total.Notes, note())
-	r.movedByTopic[origin] += n
-	if earlier < 0 {
-		r.total.Notes = append(r.total.Notes, note())
-	} else {
-		r.total.Notes[earlier] = note()
+	index, hasNote := r.noteIndexes[origin]
+	if !hasNote {
+		index = len(r.total.Notes)
+		r.noteIndexes[origin] = index
+		r.total.Notes = append(r.total.Notes, "")
 	}
+
+	r.movedByTopic[origin] += n
+	r.total.Notes[index] = fmt.Sprintf("%s: %s.", topic, MessageCount(r.movedByTopic[origin]))
 }

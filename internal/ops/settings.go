@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // URLSetting returns the settings that a broker's URL flag gives. envName returns the environment variable of a
@@ -34,10 +36,9 @@ func (l Login) AddTo(settings map[string]string) map[string]string {
 // UnreadableStream is a stream that discovery could not read, with the reason.
 type UnreadableStream struct{ Stream, Reason string }
 
-// UnreadableNotes formats unreadable streams for [Discovered.Notes].
-func UnreadableNotes(unread []UnreadableStream) (notes []string) {
-	for _, u := range unread {
-		notes = append(notes, fmt.Sprintf("queue %q: %s", u.Stream, u.Reason))
-	}
-	return notes
+func (u UnreadableStream) String() string { return fmt.Sprintf("queue %q: %s", u.Stream, u.Reason) }
+
+// UnreadableNotes formats unreadable streams.
+func UnreadableNotes(unread []UnreadableStream) []string {
+	return each.Map(unread, UnreadableStream.String)
 }

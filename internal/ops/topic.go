@@ -132,6 +132,9 @@ type MoveResult struct {
 	Notes []string
 }
 
+// AllNotes returns Notes, after a note on the messages of other topics.
+func (r MoveResult) AllNotes() []string { return append(OthersNote(r.Others), r.Notes...) }
+
 // NotMoved returns the result of a move that was refused before it began. Its Left is -1, which means unknown.
 func NotMoved() MoveResult { return MoveResult{Report: transfer.Report{Left: -1}} }
 

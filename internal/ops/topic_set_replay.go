@@ -196,9 +196,7 @@ func (r *SetReport) addReplay(c *TopicCount, result MoveResult, err error) {
 	r.Unconfirmed += result.Doubtful
 	r.Lost += result.Lost
 
-	// The other topics of a shared queue get their own turn.
-	isAboutOthers := func(note string) bool { return slices.Contains(OthersNote(result.Others), note) }
-	r.note(*c, slices.DeleteFunc(result.Notes, isAboutOthers)...)
+	r.note(*c, result.Notes...)
 	for _, f := range result.Failures {
 		r.note(*c, fmt.Sprintf("%s, such as %q: %v", MessageCount(f.Count), f.MessageID, f.Err))
 	}

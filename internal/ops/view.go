@@ -3,6 +3,7 @@ package ops
 import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // PeekView is the result of a peek as JSON.
@@ -65,7 +66,7 @@ func NewMoveView(
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, DryRun: o.DryRun,
 		Found: r.Found, Moved: r.Moved, Skipped: r.Skipped, Failed: r.Failed, Unconfirmed: r.Doubtful, Unacked: r.Unacked,
 		Failures: []failureView{}, Unknown: r.Unknown,
-		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.Notes...), EvalErrorsView: evalErrors,
+		Missed: r.Report.Missed, Lost: r.Lost, Notes: append([]string{}, r.AllNotes()...), EvalErrorsView: evalErrors,
 	}
 	if r.Left >= 0 {
 		v.Left = &r.Left
@@ -180,10 +181,10 @@ func NewVerifyView(r verify.Report) VerifyView {
 		VHost: r.VHost, Topic: r.Topic, InOrder: r.AllPresent(), Objects: make([]objectView, len(r.Objects)),
 		Unseen: append([]string{}, r.Unseen...), Notes: append([]string{}, r.Notes...),
 	}
-	view.Warnings = r.Warnings
-	view.Tolerated = r.Tolerated
+	view.Warnings = r.Warnings()
+	view.Tolerated = each.Map(r.Tolerated, topology.Finding.String)
 	for _, h := range r.Hazards {
-		view.Hazards = append(view.Hazards, hazardView{h.ID(), h.Rule, h.Title, h.Effect, h.Fix})
+		view.Hazards = append(view.Hazards, hazardView{h.ID(), string(h.Rule), h.Title, h.Problem(), h.Fix})
 	}
 	for _, b := range r.ExtraBindings {
 		view.ExtraBindings = append(view.ExtraBindings, bindingView(b))
@@ -191,17 +192,17 @@ func NewVerifyView(r verify.Report) VerifyView {
 	for i, o := range r.Objects {
 		v := objectView{
 			Kind: o.Kind, Name: o.Name, Role: o.Role, Status: o.Status, Differences: []differenceView{},
-			OverriddenBy: []policyEffectView{}, Consumers: o.Consumers, Effect: o.Effect,
+			OverriddenBy: []policyEffectView{}, Consumers: o.Consumers, Effect: o.Absence.Effect,
 		}
 		if o.Messages != nil {
 			v.Messages = &o.Messages.Total
 		}
 		for _, d := range o.Differences {
-			v.Differences = append(v.Differences, differenceView(d))
+			v.Differences = append(v.Differences, differenceView{d.Key, d.Want, d.Live, d.Meaning, d.Explanation})
 		}
 		for _, e := range o.OverriddenBy {
 			v.OverriddenBy = append(v.OverriddenBy, policyEffectView{
-				e.Policy.Name, e.Policy.Operator, e.Key, e.Argument, e.Effective, e.String(),
+				e.Policy.Name, e.Policy.Operator, e.Key, e.Argument, e.Effective, e.Note(o.Name).String(),
 			})
 		}
 		view.Objects[i] = v

@@ -97,10 +97,19 @@ func (r *resource) edits() []Change {
 
 		isOff := r.applied.isNull() && !a.isSensitive() && slices.Contains([]string{"false", "{}"}, show(a.planned))
 		if a.isEdited() && !isOff {
-			edits = append(edits, a.changeTo(a.planned))
+			edits = append(edits, r.editOf(a))
 		}
 	}
 	return edits
+}
+
+func (r *resource) editOf(a attribute) Change {
+	change := a.changeTo(a.planned)
+	if !r.live.isNull() {
+		f := r.editEffects[a.path].on(r, a.path)
+		change.Effect, change.Loss = f.Effect, f.Loss
+	}
+	return change
 }
 
 // attributeDrift returns the drift that the objects do not show. A refresh writes a drifted setting into the attribute
@@ -148,7 +157,7 @@ func (r *resource) manifestEdits() []Change {
 	}
 
 	return each.Map(manifestdiff.Between(before, after), func(c manifestdiff.Change) Change {
-		return Change{Setting: "manifest." + c.What, Old: c.Old, New: c.New, Effect: sentence(c.Meaning)}
+		return Change{Setting: "manifest." + c.What, Old: c.Old, New: c.New, Effect: c.Meaning}
 	})
 }
 

@@ -2,9 +2,11 @@ package plansummary
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -29,8 +31,31 @@ type planFile struct {
 		Value value `json:"value"`
 	} `json:"variables"`
 	Configuration struct {
-		Root configModule `json:"root_module"`
+		Root      configModule              `json:"root_module"`
+		Providers map[string]providerConfig `json:"provider_config"`
 	} `json:"configuration"`
+	Checks []struct {
+		Instances []checkResult `json:"instances"`
+	} `json:"checks"`
+}
+
+type providerConfig struct {
+	Name        string           `json:"name"`
+	FullName    string           `json:"full_name"`
+	Module      string           `json:"module_address"`
+	Expressions map[string]value `json:"expressions"`
+}
+
+func (c providerConfig) isOurs() bool { return path.Base(cmp.Or(c.FullName, c.Name)) == "redeliver" }
+
+type checkResult struct {
+	Address struct {
+		Display string `json:"to_display"`
+	} `json:"address"`
+	Status   string `json:"status"`
+	Problems []struct {
+		Message string `json:"message"`
+	} `json:"problems"`
 }
 
 type identity struct {

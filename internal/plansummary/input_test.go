@@ -2,6 +2,7 @@ package plansummary_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"unicode"
@@ -56,12 +57,18 @@ func outsideCode(line string) string {
 	return out.String() + strings.Repeat("`", fence)
 }
 
+var ownMarkup = regexp.MustCompile(`^(<details><summary>[\w ]+</summary>|</details>)\n$`)
+
 func checkIsInert(t *testing.T, s plansummary.Summary) {
 	if strings.ContainsFunc(s.Text()+s.Markdown(), func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }) {
 		t.Errorf("a control character: %q", s.Text())
 	}
 
 	for line := range strings.Lines(s.Markdown()) {
+		if ownMarkup.MatchString(line) {
+			continue
+		}
+
 		prose := outsideCode(strings.TrimPrefix(line, "### "))
 		if strings.ContainsAny(prose, "`*_[]<&@#|~$!/\\") || strings.Contains(prose, "www.") {
 			t.Errorf("markup in %q", line)

@@ -12,10 +12,12 @@ var kafkaLayout = layout{
 			kind: "Kafka topic", from: []string{"topic_settings"},
 			read: func(v value) objects { return byName(v.get("topic_settings")) },
 			diff: diffKafka, isMain: true, isMirror: true,
-			deleted: missingKafkaTopic, removed: retiredQueue, destroyed: destroyedQueue,
+			deleted: missingKafkaTopic, removed: removedKafkaTopic,
+			destroyed: destroyedQueue("publishes fail, unless the broker creates topics automatically"),
 		},
 		retired,
 	},
+	editEffects: map[string]effect{"dead_letter_queue": removedDeadLetterQueue},
 }
 
 func diffKafka(_ *resource, name string, from, to settings) []topology.Difference {
@@ -30,10 +32,17 @@ func diffKafka(_ *resource, name string, from, to settings) []topology.Differenc
 	return differences
 }
 
-func missingKafkaTopic(r *resource, name string) string {
+func missingKafkaTopic(r *resource, name string) topology.Finding {
 	use := kafkatopology.Use{Role: r.role}
 	if workTopic := r.applied.get("name").text; r.role == topology.RoleWork && name != workTopic {
 		use.Source.Name = workTopic
 	}
-	return kafkatopology.DeletionEffect(use)
+	return topology.Finding{Loss: topology.LossCertain, Effect: kafkatopology.DeletionEffect(use)}
+}
+
+func removedKafkaTopic(r *resource, name string) topology.Finding {
+	if r.planned.get("existing").isTrue() && r.planned.get("name").text == name {
+		return released
+	}
+	return retiredQueue(r, name)
 }

@@ -13,10 +13,12 @@ type markup struct {
 	heading, bullet, gap string
 	// name formats a name or a value, and prose formats sentences that may contain some.
 	name, prose func(string) string
+	// width is the column at which lists wrap, or 0.
+	width int
 }
 
 var (
-	plainText = markup{bullet: "  ", name: printable, prose: printable}
+	plainText = markup{bullet: "  ", name: printable, prose: printable, width: 100}
 	markdown  = markup{heading: "### ", bullet: "- ", gap: "\n", name: codeSpan, prose: markdownProse}
 )
 

@@ -118,44 +118,72 @@ func (s secrets) mask(texts ...*string) {
 	}
 }
 
-func (s secrets) maskSummary(summary *Summary) {
+// masks has the secrets of a plan.
+type masks struct {
+	// everywhere has the names, from which other names derive.
+	everywhere secrets
+	// supplied has the values of the provider block. They are masked only in the texts that can show them.
+	supplied secrets
+}
+
+func (m masks) maskSummary(summary *Summary) {
 	for i := range summary.Topics {
 		t := &summary.Topics[i]
-		s.mask(&t.Name, &t.Location, &t.ConsumerGroup)
-		s.maskResources(t.Resources)
+		m.everywhere.mask(&t.Name, &t.Location, &t.ConsumerGroup)
+		m.supplied.mask(&t.Location)
+		m.maskResources(t.Resources)
 		if t.Redeploy != nil {
-			s.mask(&t.Redeploy.Advice)
+			m.everywhere.mask(&t.Redeploy.Advice)
 		}
 	}
 
-	s.maskResources(summary.Others)
+	m.maskResources(summary.Others)
+
+	for i := range summary.Checks {
+		c := &summary.Checks[i]
+		m.maskAddress(&c.Address)
+		for j := range c.Messages {
+			m.everywhere.mask(&c.Messages[j])
+			m.supplied.mask(&c.Messages[j])
+		}
+	}
 }
 
-func (s secrets) maskResources(resources []Resource) {
+func (m masks) maskAddress(address *string) {
+	*address = instanceKey.ReplaceAllStringFunc(*address, m.everywhere.masked)
+}
+
+func (m masks) maskResources(resources []Resource) {
 	for i := range resources {
 		r := &resources[i]
-		r.Address = instanceKey.ReplaceAllStringFunc(r.Address, s.masked)
-		r.MovedFrom = instanceKey.ReplaceAllStringFunc(r.MovedFrom, s.masked)
-		s.maskChanges(r.Edits)
+		m.maskAddress(&r.Address)
+		m.maskAddress(&r.MovedFrom)
+		m.maskChanges(r.Edits)
 
 		for j := range r.SharedBy {
-			s.mask(&r.SharedBy[j])
+			m.everywhere.mask(&r.SharedBy[j])
 		}
 		for j := range r.Drift {
-			d := &r.Drift[j]
-			s.mask(&d.Name, &d.Setting, &d.Old, &d.New, &d.Effect)
+			m.everywhere.mask(&r.Drift[j].Name)
+			m.maskChange(&r.Drift[j].Change)
 		}
 		for j := range r.Objects {
 			o := &r.Objects[j]
-			s.mask(&o.Name, &o.Successor, &o.Effect)
-			s.maskChanges(o.Settings)
+			m.everywhere.mask(&o.Name, &o.Successor, &o.Effect)
+			m.maskChanges(o.Settings)
 		}
 	}
 }
 
-func (s secrets) maskChanges(changes []Change) {
+func (m masks) maskChanges(changes []Change) {
 	for i := range changes {
-		c := &changes[i]
-		s.mask(&c.Setting, &c.Old, &c.New, &c.Effect)
+		m.maskChange(&changes[i])
 	}
+}
+
+func (m masks) maskChange(c *Change) {
+	if c.showsSupplied() {
+		m.supplied.mask(&c.Setting, &c.Old, &c.New, &c.Effect)
+	}
+	m.everywhere.mask(&c.Setting, &c.Old, &c.New, &c.Effect)
 }

@@ -3,7 +3,6 @@ package plansummary
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -38,18 +37,20 @@ func (c comparison) drift() []Drift {
 		case c.applied[name] != nil && c.live[name] != nil:
 			found = append(found, c.driftedSettings(name)...)
 		case c.live[name] == nil && c.omitsChanged:
-			found = append(found, c.driftedObject(name, eventUnfit, "If it was deleted, "+c.deleted(c.r, name)))
+			f := c.deleted(c.r, name)
+			f.Effect = "A deletion has this effect. " + f.Effect
+			found = append(found, c.driftedObject(name, eventUnfit, f))
 		case c.live[name] == nil && c.deleted != nil:
 			found = append(found, c.driftedObject(name, eventDeleted, c.deleted(c.r, name)))
 		case c.applied[name] == nil && c.added != "":
-			found = append(found, c.driftedObject(name, eventAdded, c.added))
+			found = append(found, c.driftedObject(name, eventAdded, topology.Finding{Effect: c.added}))
 		}
 	}
 	return found
 }
 
-func (c comparison) driftedObject(name string, event Event, effect string) Drift {
-	d := Drift{Object: Object{c.kind, name}, Change: Change{Effect: sentence(effect)}, Event: event}
+func (c comparison) driftedObject(name string, event Event, f topology.Finding) Drift {
+	d := Drift{Object: Object{c.kind, name}, Change: Change{Effect: f.Effect, Loss: f.Loss}, Event: event}
 	switch {
 	case c.isUnknown:
 		d.Outcome = outcomeUnknown
@@ -72,7 +73,7 @@ func (c comparison) driftedSettings(name string) []Drift {
 			outcome = outcomeSuperseded
 		}
 
-		found = append(found, Drift{Object{c.kind, name}, c.r.settingChange(d), eventChanged, outcome})
+		found = append(found, Drift{Object{c.kind, name}, c.r.settingChange(d, d.Drift()), eventChanged, outcome})
 	}
 	return found
 }
@@ -83,17 +84,27 @@ func (c comparison) differences(name string, from, to settings) []topology.Diffe
 		return nil
 	}
 
-	explained := map[string]topology.Difference{}
+	var explained []topology.Difference
 	if c.diff != nil {
-		for _, d := range c.diff(c.r, name, from, to) {
-			explained[d.Key] = d
-		}
+		explained = c.diff(c.r, name, from, to)
 	}
+	return withUnexplained(explained, from, to)
+}
 
+// edits is differences from a live object to a planned one.
+func (c comparison) edits(live, planned string) []topology.Difference {
+	if c.edit == nil {
+		return c.differences(planned, c.live[live], c.planned[planned])
+	}
+	return withUnexplained(c.edit(c.r, live, planned), c.live[live], c.planned[planned])
+}
+
+// withUnexplained returns a difference for each key that differs, and takes it from explained if it is there.
+func withUnexplained(explained []topology.Difference, from, to settings) []topology.Difference {
 	var found []topology.Difference
 	for _, key := range sortedKeys(from, to) {
-		if d, ok := explained[key]; ok {
-			found = append(found, d)
+		if i := slices.IndexFunc(explained, func(d topology.Difference) bool { return d.Key == key }); i >= 0 {
+			found = append(found, explained[i])
 		} else if from[key] != to[key] {
 			found = append(found, topology.Difference{Key: key, Want: from[key], Live: to[key]})
 		}
@@ -120,18 +131,31 @@ func (c comparison) changes() []ObjectChange {
 			updated = append(updated, c.update(name)...)
 		case c.isImplied != nil && c.isImplied(c.r):
 		case c.planned[name] == nil:
-			removed = append(removed, ObjectChange{Object: object, Action: actionRemove, Effect: c.removed.on(c.r, name)})
+			removed = append(removed, ObjectChange{Object: object, Action: actionRemove}.with(c.removed.on(c.r, name)))
 		case c.applied[name] == nil: // otherwise the drift says that it returns
 			created = append(created, ObjectChange{Object: object, Action: actionCreate})
 		}
 	}
 
 	if c.isMain && len(created) == 1 && len(removed) == 1 {
-		removed[0].Action = actionReplace
-		removed[0].Successor = created[0].Name
+		removed[0] = c.rename(removed[0], created[0].Name)
 		created = nil
 	}
 	return slices.Concat(created, removed, updated)
+}
+
+// rename turns a removal into a replacement. It lists only the new settings that lose messages, because many settings
+// follow from the name.
+func (c comparison) rename(change ObjectChange, successor string) ObjectChange {
+	change.Action = actionReplace
+	change.Successor = successor
+
+	for _, d := range c.edits(change.Name, successor) {
+		if d.Loses() {
+			change.Settings = append(change.Settings, c.r.settingChange(d, d.Edit()))
+		}
+	}
+	return change
 }
 
 // destructions returns what Terraform's delete or replacement does. Neither moves any messages.
@@ -142,11 +166,10 @@ func (c comparison) destructions() []ObjectChange {
 
 	var changes []ObjectChange
 	for _, name := range sortedKeys(c.live, c.planned) {
-		change := ObjectChange{Object: Object{c.kind, name}, Action: actionDelete, Effect: c.destroyed.on(c.r, name)}
+		change := ObjectChange{Object: Object{c.kind, name}, Action: actionDelete}.with(c.destroyed(c.r, name))
 		switch {
 		case c.live[name] == nil:
-			change.Action = actionCreate
-			change.Effect = ""
+			change = ObjectChange{Object: change.Object, Action: actionCreate}
 		case c.planned[name] != nil:
 			change.Action = actionRecreate
 			change.Settings = c.editedSettings(name)
@@ -162,39 +185,21 @@ func (c comparison) update(name string) []ObjectChange {
 
 	if c.needsRecreate != nil && c.needsRecreate(c.r, c.differences(name, c.planned[name], c.live[name])) {
 		change.Action = actionRecreate
-		change.Effect = c.recreated.on(c.r, name)
+		change = change.with(c.recreated.on(c.r, name))
 	} else if len(change.Settings) == 0 {
 		return nil
 	}
 	return []ObjectChange{change}
 }
 
+// editedSettings leaves out a repair of drift, unless the restored value loses messages.
 func (c comparison) editedSettings(name string) []Change {
 	var changes []Change
-	for _, d := range c.differences(name, c.live[name], c.planned[name]) {
-		if c.applied[name] == nil || c.applied[name][d.Key] != c.planned[name][d.Key] {
-			d.Explanation = effectOfEdit(d.Explanation)
-			changes = append(changes, c.r.settingChange(d))
+	for _, d := range c.edits(name, name) {
+		isRepair := c.applied[name] != nil && c.applied[name][d.Key] == c.planned[name][d.Key]
+		if !isRepair || d.Loses() {
+			changes = append(changes, c.r.settingChange(d, d.Edit()))
 		}
 	}
 	return changes
-}
-
-// effectOfEdit drops the sentences that contrast the broker with the configuration, which are true only of drift.
-func effectOfEdit(explanation string) string {
-	sentences := slices.DeleteFunc(strings.SplitAfter(explanation, ". "), func(s string) bool {
-		return strings.Contains(s, " configur") || strings.Contains(s, " the live ")
-	})
-	return strings.TrimSpace(strings.Join(sentences, ""))
-}
-
-// sentence gives a clause its capital and its full stop.
-func sentence(text string) string {
-	if text == "" {
-		return ""
-	}
-
-	runes := []rune(strings.TrimSuffix(text, "."))
-	first := min(1, len(runes))
-	return strings.ToUpper(string(runes[:first])) + string(runes[first:]) + "."
 }

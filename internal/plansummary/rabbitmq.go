@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
@@ -34,12 +33,13 @@ var rabbitMQQueues = layout{
 	parts: []part{
 		{
 			kind: "queue", from: []string{"name", "arguments", "shard_arguments"}, read: queueArguments, diff: diffQueue,
-			isMain: true, isMirror: true, needsRecreate: hasBreakingArguments,
-			deleted: missingQueue, removed: removedQueue, recreated: recreatedQueue, destroyed: destroyedQueue,
+			edit: editArguments, isMain: true, isMirror: true, needsRecreate: hasBreakingArguments,
+			deleted: missingQueue, removed: movedBacklog, recreated: movedBacklog,
+			destroyed: destroyedQueue("RabbitMQ drops new messages that no other queue is bound for"),
 		},
 		{
 			kind: "policy of queue", from: []string{"name", "arguments", "policy", "policies", "shard_policies"},
-			read: ownPolicies, diff: diffPolicy, isMirror: true, isImplied: alwaysImplied,
+			read: ownPolicies, diff: diffOwnPolicy, edit: editOwnPolicy, isMirror: true, isImplied: alwaysImplied,
 		},
 		{
 			kind: "exchange", from: []string{"exchanges"}, read: declaredExchanges,
@@ -55,9 +55,10 @@ var rabbitMQQueues = layout{
 		},
 		{
 			kind: "unmanaged binding", from: []string{"unmanaged_bindings"}, read: bindingsIn("unmanaged_bindings"),
-			added: "It routes further messages to the work queue", removed: removedBinding,
+			added: "It routes further messages to the work queue.", removed: removedBinding,
 		},
 	},
+	setLive: setLiveQueue,
 }
 
 func (r *resource) convention() topology.Convention {
@@ -95,70 +96,12 @@ func ownPolicies(v value) objects {
 	return found
 }
 
-func diffQueue(r *resource, name string, from, to settings) []topology.Difference {
-	old := rmqplan.ParseStateArguments(name, from)
-	want := rmqtopology.Queue{Role: r.role, Name: name, Type: old.Type, Arguments: old.Arguments}
-	return r.unlessSettingsMove(rmqtopology.DiffQueue(want, rmqplan.ParseStateArguments(name, to)))
-}
-
-func diffPolicy(r *resource, _ string, from, to settings) []topology.Difference {
-	old, err := rmqtopology.ParsePolicy(from)
-	if err != nil {
-		return nil
-	}
-
-	want := &old
-	if len(from) == 0 {
-		want = nil
-	}
-	return r.unlessSettingsMove(rmqtopology.DiffPolicy(want, to))
-}
-
-// unlessSettingsMove drops the explanations of settings that only move between the arguments and the policy.
-func (r *resource) unlessSettingsMove(differences []topology.Difference) []topology.Difference {
-	isMoving := r.get("settings_via").isEdited() && !r.planned.isNull()
-	return slices.DeleteFunc(differences, func(d topology.Difference) bool {
-		isEdited := r.get("extra_arguments").get("x-" + rmqtopology.PolicyKey(d.Key)).isEdited()
-		return isMoving && !isEdited && (d.Want == "" || d.Live == "")
-	})
-}
-
 func hasBreakingArguments(r *resource, differences []topology.Difference) bool {
 	return topology.Breaking(differences, each.Map(r.planned.get("ignore_arguments").items, value.name)...)
 }
 
-func missingQueue(r *resource, _ string) string {
+func missingQueue(r *resource, _ string) topology.Finding {
 	return rmqtopology.MissingQueueEffect(r.convention(), r.role)
-}
-
-func removedQueue(r *resource, _ string) string {
-	if r.role == topology.RoleHold {
-		return r.backlogEffect("Waiting retries move to another tier, and wait its full delay")
-	}
-	return r.backlogEffect("Its messages and bindings move to the new queue")
-}
-
-func recreatedQueue(r *resource, _ string) string {
-	if r.role == topology.RoleHold {
-		return r.backlogEffect("Waiting retries are kept, and wait the full delay again")
-	}
-	return r.backlogEffect("Its messages are kept, but not their order, and its consumers pause briefly")
-}
-
-// backlogEffect says what an update does to the messages of an old queue. The parameter kept is the usual effect.
-func (r *resource) backlogEffect(kept string) string {
-	mode := r.planned.get("on_argument_change")
-	switch {
-	case mode.isUnknown, r.planned.get("delete_non_empty").isUnknown:
-		return unknownBacklog
-	case mode.text == rmqplan.OnChangeReplace:
-		return destroyedQueue(r, "")
-	case mode.isNull() && r.acceptsLoss():
-		return kept + ". If they cannot be moved they are lost, because delete_non_empty is set"
-	case r.planned.get("allow_default_exchange_loss").isTrue():
-		return kept + ". Messages that are sent to it by name meanwhile can be lost"
-	}
-	return kept
 }
 
 func declaredExchanges(v value) objects {
@@ -169,7 +112,7 @@ func declaredExchanges(v value) objects {
 	return found
 }
 
-func missingExchange(r *resource, _ string) string {
+func missingExchange(r *resource, _ string) topology.Finding {
 	return rmqtopology.MissingExchangeEffect(r.convention())
 }
 
@@ -191,9 +134,10 @@ func bindingsIn(attribute string) func(value) objects {
 	}
 }
 
-var removedBinding = always("Messages that only this binding routes are no longer delivered")
+var removedBinding = alwaysLoses(topology.LossPossible,
+	"Messages that only this binding routes will no longer be delivered.")
 
-func missingQueueBinding(r *resource, name string) string {
+func missingQueueBinding(r *resource, name string) topology.Finding {
 	queues := sortedKeys(queueArguments(r.applied))
 	binding := rmqtopology.Binding{Destination: queueName(r.applied)}
 	if len(queues) == 1 {

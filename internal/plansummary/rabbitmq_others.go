@@ -1,9 +1,9 @@
 package plansummary
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -26,9 +26,19 @@ var exchangePart = part{
 	needsRecreate: func(_ *resource, differences []topology.Difference) bool { return len(differences) > 0 },
 
 	deleted:   missingExchange,
-	removed:   always("Its bindings are copied to the new exchange, and publishers need the new name"),
-	recreated: always("RabbitMQ refuses messages for it until it exists again"),
+	removed:   always("Its bindings are copied to the new exchange, and publishers need the new name."),
+	recreated: recreatedExchange,
 	destroyed: missingExchange,
+}
+
+func recreatedExchange(r *resource, _ string) topology.Finding {
+	if r.planned.get("delete_in_use").isTrue() {
+		return topology.Finding{
+			Loss:   topology.LossPossible,
+			Effect: "RabbitMQ refuses messages for it until it exists again, and drops those that are dead-lettered to it.",
+		}
+	}
+	return topology.Finding{Effect: "The provider refuses this while it is in use."}
 }
 
 func diffExchange(_ *resource, _ string, from, to settings) []topology.Difference {
@@ -67,7 +77,7 @@ var bindingPart = part{
 	},
 	isMain: true, isImplied: isNew,
 
-	deleted: func(r *resource, _ string) string {
+	deleted: func(r *resource, _ string) topology.Finding {
 		binding := rmqtopology.Binding{Destination: r.applied.get("destination").text}
 		return rmqtopology.Objects{}.MissingBindingEffect(topology.Custom, binding)
 	},
@@ -96,14 +106,24 @@ func policySettings(v value) settings {
 	return s
 }
 
-func missingPolicy(r *resource, name string) string {
-	sentences := []string{"Its queues and exchanges lose the settings that only this policy gives them."}
-	for _, d := range diffPolicy(r, name, policySettings(r.applied), nil) {
-		if effect := r.settingChange(d).Effect; effect != "" {
-			sentences = append(sentences, effect)
-		}
+func diffPolicy(_ *resource, _ string, from, to settings) []topology.Difference {
+	old, err := rmqtopology.ParsePolicy(from)
+	if err != nil {
+		return nil
 	}
-	return strings.Join(sentences, " ")
+	return rmqtopology.DiffPolicy(&old, to)
+}
+
+const policyIsMissing = "Its queues and exchanges lose the settings that only this policy gives them."
+
+func missingPolicy(r *resource, name string) topology.Finding {
+	f := topology.Finding{Effect: policyIsMissing}
+	for _, d := range diffPolicy(r, name, policySettings(r.applied), nil) {
+		change := r.settingChange(d, d.Drift())
+		f.Effect = topology.Sentences(f.Effect, change.Effect)
+		f.Loss = cmp.Or(f.Loss, change.Loss)
+	}
+	return f
 }
 
 var permissionKinds = []string{"configure", "read", "write"}
@@ -127,10 +147,10 @@ var (
 	}
 	vhostPart = part{
 		kind: "vhost", from: []string{"name"}, read: named, isMain: true, isImplied: isNew,
-		deleted: always("All its queues and messages are lost"), destroyed: destroyedQueue,
+		deleted: alwaysLoses(topology.LossCertain, "All its queues and messages are lost."), destroyed: deletedBacklog,
 	}
 
-	lockedOut = always("Without it, the user's clients can neither publish nor consume")
+	lockedOut = always("Without it, the user's clients can neither publish nor consume.")
 )
 
 func named(v value) objects { return objects{v.get("name").text: {}} }

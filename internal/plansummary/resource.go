@@ -56,7 +56,11 @@ type resource struct {
 	isDeposed  bool
 	// isUnplanned says that the plan failed before it had planned the resource, or has deferred it.
 	isUnplanned bool
-	sharedBy    []string
+	// createsFirst says that a replacement has create_before_destroy.
+	createsFirst bool
+	sharedBy     []string
+	// estate has all resources of the plan.
+	estate estate
 }
 
 // resourceSet has resources by their address and deposed key.
@@ -112,7 +116,13 @@ func (p planFile) resources() []*resource {
 			r.applied = r.live
 		}
 	}
-	return each.Map(sortedKeys(set), func(key string) *resource { return set[key] })
+
+	resources := each.Map(sortedKeys(set), func(key string) *resource { return set[key] })
+	all := newEstate(resources)
+	for _, r := range resources {
+		r.estate = all
+	}
+	return resources
 }
 
 // addState adds the refreshed state. A refresh-only or targeted plan lists unchanged resources nowhere else.
@@ -156,6 +166,7 @@ func (set resourceSet) addChange(c resourceChange) *resource {
 	r.action = c.action()
 	r.isImported = c.Change.Importing != nil
 	r.isUnplanned = false
+	r.createsFirst = r.action == actionReplace && c.Change.Actions[0] == string(actionCreate)
 	r.live = decodeValue(c.Change.Before)
 	r.planned = decodeValue(c.Change.After).withUnknown(decodeValue(c.Change.AfterUnknown))
 
@@ -196,7 +207,7 @@ func summarizeAll(resources []*resource) []Resource {
 func (r *resource) summarize() Resource {
 	s := Resource{
 		Address: r.address, Action: r.action, MovedFrom: r.movedFrom, Imported: r.isImported, Deposed: r.isDeposed,
-		SharedBy: r.sharedBy, Edits: r.edits(),
+		SharedBy: r.sharedBy, Edits: r.edits(), typeName: r.typeName,
 	}
 
 	isGone := false // a deleted queue takes its bindings or its consumer with it
@@ -212,11 +223,53 @@ func (r *resource) summarize() Resource {
 	s.Drift = append(s.Drift, r.attributeDrift(s.Drift)...)
 	s.Notes = r.notes()
 
+	if r.isPolicy() {
+		r.addAffectedQueues(&s)
+	}
+	if r.createsFirst && r.keepsAName() {
+		r.collide(&s)
+	}
+
 	if r.action == actionUpdate && len(s.Edits)+len(s.Drift)+len(s.Objects)+len(s.Notes) == 0 {
 		s.Edits = r.manifestEdits()
 		s.Notes = []string{r.describeQuietUpdate()}
 	}
 	return s
+}
+
+// keepsAName reports whether the resource has an object of the same name before and after the apply.
+func (r *resource) keepsAName() bool {
+	if r.get("vhost").isEdited() || len(r.parts) == 0 {
+		return false
+	}
+
+	main := r.parts[0]
+	if main.objectsIn(r.live) == nil && len(r.parts) > 1 { // a consumer or a group on an existing stream
+		if r.get("stream").isEdited() {
+			return false
+		}
+		main = r.parts[1]
+	}
+
+	live, planned := main.objectsIn(r.live), main.objectsIn(r.planned)
+	return len(sortedKeys(live, planned)) < len(live)+len(planned)
+}
+
+// collide corrects the summary of a replacement whose new resource meets the objects of the old one.
+func (r *resource) collide(s *Resource) {
+	if !r.planned.get("adopt_existing").isTrue() {
+		s.Objects = nil
+		s.Failure = "The apply will fail, because the new resource's objects exist already. The resource has " +
+			"create_before_destroy, or inherits it from a dependent resource. Remove that setting."
+		return
+	}
+
+	const adopted = "It is not recreated, because the resource has create_before_destroy and adopt_existing."
+	for i, o := range s.Objects {
+		if o.Action == actionRecreate {
+			s.Objects[i] = ObjectChange{Object: o.Object, Action: actionAdopt, Settings: o.Settings, Effect: adopted}
+		}
+	}
 }
 
 func (r *resource) notes() []string {

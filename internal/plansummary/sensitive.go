@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // Terraform marks a sensitive attribute, but nothing that the provider computes from it. What else must be hidden
@@ -44,12 +45,13 @@ func (r *resource) hasSensitiveSettings() bool {
 }
 
 // settingChange describes a difference, without the values if they may come from a sensitive attribute.
-func (r *resource) settingChange(d topology.Difference) Change {
-	change := Change{Setting: d.Key, Old: d.Want, New: d.Live, Effect: sentence(d.Explanation)}
+func (r *resource) settingChange(d topology.Difference, f topology.Finding) Change {
+	change := Change{Setting: d.Key, Old: d.Want, New: d.Live, Effect: f.Effect, Loss: f.Loss}
 
 	for _, name := range mapAttributes {
 		entries := r.get(name)
-		for _, key := range []string{d.Key, "x-" + d.Key} { // a policy has an argument without its prefix
+		// A policy has an argument without its prefix.
+		for _, key := range []string{d.Key, "x-" + d.Key, rmqtopology.PolicyKey(d.Key)} {
 			if !slices.Contains(entries.fieldNames(), key) || !entries.get(key).isSensitive() {
 				continue
 			}
@@ -75,20 +77,17 @@ func (c Change) hidden() Change {
 		}
 		return sensitiveText
 	}
-	return Change{Setting: c.Setting, Old: hide(c.Old), New: hide(c.New)}
+
+	change := Change{Setting: c.Setting, Old: hide(c.Old), New: hide(c.New), Loss: c.Loss}
+	if c.Loss != "" {
+		change.Effect = "The new value can lose messages."
+	}
+	return change
 }
 
 // findSecrets returns the texts to mask. It also marks what a topic takes from a ladder with sensitive delays.
-func findSecrets(plan planFile, resources []*resource, topics []*topic) secrets {
+func findSecrets(plan planFile, resources []*resource, topics []*topic) masks {
 	found := secrets{}
-
-	// A variable reaches resources without its mark through the provider block, such as in the default vhost.
-	for name, variable := range plan.Configuration.Root.Variables {
-		if variable.Sensitive {
-			found.addAll(plan.Variables[name].Value)
-		}
-	}
-
 	for _, r := range resources {
 		for _, name := range nameAttributes {
 			if attribute := r.get(name); attribute.isSensitive() {
@@ -108,7 +107,10 @@ func findSecrets(plan planFile, resources []*resource, topics []*topic) secrets 
 			t.head.marks = append(t.head.marks, decodeValue([]byte(`{"hold_queues": true, "retry": {"delays": true}}`)))
 		}
 	}
-	return found
+
+	m := masks{everywhere: found, supplied: secrets{}}
+	m.addSupplied(plan.providerSecrets(), resources)
+	return m
 }
 
 func (r *resource) hasSensitiveDelays() bool {

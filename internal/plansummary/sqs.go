@@ -19,11 +19,16 @@ var sqsLayout = layout{
 			},
 			diff: diffSQS, isMain: true, isMirror: true,
 
-			deleted:   func(r *resource, _ string) string { return sqstopology.DeletionEffect(r.role) },
+			deleted:   lostWith(sqstopology.DeletionEffect),
 			removed:   retiredQueue,
-			destroyed: destroyedQueue,
+			destroyed: destroyedQueue("SQS refuses new messages"),
 		},
 		retired,
+	},
+	setLive: func(m *topology.Manifest, v value) {
+		if attributes := v.get("attributes"); len(attributes.fields) > 0 && !attributes.hasUnknown() {
+			sqstopology.SetLiveWorkQueue(m, attributes.settings())
+		}
 	},
 }
 

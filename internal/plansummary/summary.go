@@ -3,6 +3,7 @@ package plansummary
 import (
 	"fmt"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
@@ -14,6 +15,8 @@ type Summary struct {
 	Topics []Topic `json:"topics"`
 	// Others has the resources that belong to no topic, or to several.
 	Others []Resource `json:"other_resources"`
+	// Checks has the check blocks and conditions that failed.
+	Checks []Check `json:"failed_checks,omitempty"`
 	// Notes say what the summary cannot show.
 	Notes []string `json:"notes"`
 }
@@ -28,6 +31,15 @@ type Topic struct {
 	Resources     []Resource `json:"resources"`
 	// Redeploy is nil unless the topic's resource exists both before and after the apply.
 	Redeploy *Redeploy `json:"redeploy,omitempty"`
+
+	// ownNames has the names of the objects that are named after the topic.
+	ownNames []string
+}
+
+// Check is a check block or a condition that failed.
+type Check struct {
+	Address  string   `json:"address"`
+	Messages []string `json:"messages,omitempty"`
 }
 
 // Redeploy says when consumers need the new manifest.
@@ -52,6 +64,9 @@ const (
 	// Only objects have these actions.
 	actionRecreate Action = "recreate"
 	actionRemove   Action = "remove"
+	actionAdopt    Action = "adopt"
+	// actionAffect is for a queue to which a changed policy applies.
+	actionAffect Action = "affect"
 )
 
 // Resource is a resource that changes or has drifted.
@@ -70,6 +85,10 @@ type Resource struct {
 	// Objects says what the apply does on the broker.
 	Objects []ObjectChange `json:"objects,omitempty"`
 	Notes   []string       `json:"notes,omitempty"`
+	// Failure says why the apply will fail, and what to do.
+	Failure string `json:"failure,omitempty"`
+
+	typeName string
 }
 
 // Change is a changed attribute or setting. A value is "" if it is not set, and may be "(unknown)" or "(sensitive)".
@@ -78,7 +97,8 @@ type Change struct {
 	Old     string `json:"old,omitempty"`
 	New     string `json:"new,omitempty"`
 	// Effect says what the new value means for messages.
-	Effect string `json:"effect,omitempty"`
+	Effect string        `json:"effect,omitempty"`
+	Loss   topology.Loss `json:"loss,omitempty"`
 }
 
 // Object is something on a broker, such as a queue or a binding.
@@ -92,9 +112,15 @@ type ObjectChange struct {
 	Object
 	Action Action `json:"action"`
 	// Successor names the object that replaces this object.
-	Successor string   `json:"successor,omitempty"`
-	Settings  []Change `json:"settings,omitempty"`
-	Effect    string   `json:"effect,omitempty"`
+	Successor string        `json:"successor,omitempty"`
+	Settings  []Change      `json:"settings,omitempty"`
+	Effect    string        `json:"effect,omitempty"`
+	Loss      topology.Loss `json:"loss,omitempty"`
+}
+
+func (o ObjectChange) with(f topology.Finding) ObjectChange {
+	o.Effect, o.Loss = f.Effect, f.Loss
+	return o
 }
 
 // Drift is a change that was made outside Terraform. Without an object, it concerns an attribute.
@@ -139,7 +165,10 @@ func Read(raw []byte) (Summary, error) {
 	topics, others := groupByTopic(resources)
 	hidden := findSecrets(plan, resources, topics)
 
-	s := Summary{Errored: plan.Errored, Topics: []Topic{}, Others: summarizeAll(others), Notes: plan.notes()}
+	s := Summary{
+		Errored: plan.Errored, Topics: []Topic{}, Others: summarizeAll(others), Checks: plan.failedChecks(),
+		Notes: plan.notes(),
+	}
 	for _, t := range topics {
 		if summary := t.summarize(); len(summary.Resources) > 0 {
 			s.Topics = append(s.Topics, summary)
@@ -167,5 +196,22 @@ func (p planFile) notes() []string {
 		notes = append(notes, fmt.Sprintf("The plan also changes %d %s.", foreign, noun))
 	}
 
-	return append(notes, "Warnings are not in a plan's JSON: read them in the output of the plan.")
+	return append(notes, "Warnings are not in a plan's JSON. Read them in the output of the plan.")
+}
+
+func (p planFile) failedChecks() (failed []Check) {
+	for _, check := range p.Checks {
+		for _, instance := range check.Instances {
+			if instance.Status != "fail" && instance.Status != "error" {
+				continue
+			}
+
+			c := Check{Address: instance.Address.Display}
+			for _, problem := range instance.Problems {
+				c.Messages = append(c.Messages, problem.Message)
+			}
+			failed = append(failed, c)
+		}
+	}
+	return failed
 }

@@ -71,7 +71,7 @@ func TestActions(t *testing.T) {
 		},
 		"an argument": {
 			"rabbitmq", func(p *plan) { p.edit(payments, limit("70")...) },
-			[]string{"delivery_limit unset -> 70", "recreates queue payments. Its messages are kept", "70 redeliveries"},
+			[]string{"delivery_limit unset -> 70", "recreates queue payments. Its stored messages are moved", "70 redeliveries"},
 			[]string{"drift"},
 		},
 		"a backlog that is deleted": {
@@ -79,8 +79,8 @@ func TestActions(t *testing.T) {
 				p.edit(payments, limit("70")...)
 				p.edit(payments, `change":null`, `change":"replace"`, `empty":false`, `empty":true`)
 			},
-			[]string{"Its messages are lost"},
-			[]string{"kept"},
+			[]string{"Loss: queue payments", "Its stored messages are deleted"},
+			[]string{"moved"},
 		},
 		"a queue's own policy": {
 			"rabbitmq", func(p *plan) {
@@ -92,7 +92,7 @@ func TestActions(t *testing.T) {
 		},
 		"a binding": {
 			"rabbitmq", func(p *plan) { p.edit("topic.refunds", `"refund.*"`, `"credit.*"`) },
-			[]string{"creates binding amq.topic (credit.*)", "removes binding amq.topic (refund.*). Messages"},
+			[]string{"creates binding amq.topic (credit.*)", "removes binding amq.topic (refund.*)", "no longer be delivered"},
 			[]string{"drift"},
 		},
 		"a rename": {
@@ -153,7 +153,7 @@ func TestActions(t *testing.T) {
 				p.edit("parked_queue.payments", "-parked", "-unread")
 				p.set("parked_queue.payments", "after_unknown", `{"delete_non_empty":true}`)
 			},
-			[]string{"are kept is unknown"},
+			[]string{"unknown until the apply"},
 			[]string{"keeps its messages"},
 		},
 		"a replacement with another binding": {
@@ -231,7 +231,7 @@ func TestDrift(t *testing.T) {
 		},
 		"a retention": {
 			"kafka", func(p *plan) { p.drift(payments, `"1209600000"`, `"1000"`) },
-			[]string{"of Kafka topic payments is 1000 on the broker, 1209600000 in the configuration. Kafka"},
+			[]string{"of Kafka topic payments is 1000 on the broker, 1209600000 in the configuration", "Kafka deletes"},
 			nil,
 		},
 	})

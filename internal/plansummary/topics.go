@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
@@ -118,10 +117,17 @@ func (r *resource) namesIn(attributes ...string) []string {
 // location returns a resource's vhost, or the region and the account in its ARN.
 func (r *resource) location() string {
 	arn := r.get("arn").name()
-	if fields := strings.Split(arn, ":"); len(fields) > 4 {
-		return fields[3] + "/" + fields[4]
+	if region, account := placeOf(arn); region+account != "" {
+		return region + "/" + account
 	}
 	return cmp.Or(r.get("vhost").name(), arn)
+}
+
+func placeOf(arn string) (region, account string) {
+	if fields := strings.Split(arn, ":"); len(fields) > 4 {
+		return fields[3], fields[4]
+	}
+	return "", ""
 }
 
 // isBeside reports whether a name means the same queue to two resources. If a location is unknown, the addresses tell.
@@ -158,49 +164,17 @@ func (t *topic) summarize() Topic {
 
 	if len(s.Resources) > 0 {
 		s.Redeploy = t.head.redeploy()
+		s.ownNames = t.ownNames()
 	}
 	return s
 }
 
-func (r *resource) manifests() (before, after topology.Manifest, err error) {
-	before, beforeErr := brokers.All.Decode([]byte(r.applied.get("manifest").text))
-	after, afterErr := brokers.All.Decode([]byte(r.planned.get("manifest").text))
-	return before, after, cmp.Or(beforeErr, afterErr)
-}
-
-// steps has advice without figures, for a topic with sensitive settings.
-var steps = map[topology.RedeployOrder]string{
-	topology.RedeployAfterApply:  "Apply first, then redeploy the consumers with the new manifest.",
-	topology.RedeployBeforeApply: "Redeploy the consumers with the new manifest first, then apply.",
-	topology.RedeployStopFirst:   "Stop the consumers, apply, then start them with the new manifest.",
-}
-
-func (r *resource) redeploy() *Redeploy {
-	manifest := r.get("manifest")
-	notNeeded := &Redeploy{"not_needed", "Consumers need no redeploy."}
-
-	switch {
-	case manifest.applied.isNull(), manifest.planned.isNull(), r.isImported, r.isForgotten():
-		return nil
-	case r.isUnplanned, manifest.planned.isUnknown:
-		return &Redeploy{"unknown", "The new manifest is unknown, so consumers may need a redeploy."}
-	case manifest.applied.text == manifest.planned.text:
-		return notNeeded
+func (t *topic) ownNames() (names []string) {
+	for _, r := range t.members {
+		names = append(names, r.namesIn("name", "queues", "dead_letter_queue", "parked_queue", "hold_queues")...)
+		for _, v := range r.all() {
+			names = append(names, each.Map(v.get("exchanges").items, value.name)...)
+		}
 	}
-
-	before, after, err := r.manifests()
-	if err != nil {
-		return &Redeploy{"unknown", "This version of redeliver cannot read the manifest: use the provider's version."}
-	}
-
-	redeploy := brokers.All.Redeploy(before, after)
-	switch {
-	case redeploy.Order == topology.RedeployNotNeeded:
-		return notNeeded
-	case r.hasSensitiveSettings():
-		redeploy.Advice = steps[redeploy.Order]
-	case redeploy.Order == topology.RedeployAfterApply: // the usual order needs no reasons
-		redeploy.Advice = redeploy.Advice[max(0, strings.Index(redeploy.Advice, steps[redeploy.Order])):]
-	}
-	return &Redeploy{string(redeploy.Order), strings.ReplaceAll(redeploy.Advice, "\n", " ")}
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, t.name) })
 }

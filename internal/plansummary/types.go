@@ -18,6 +18,10 @@ type layout struct {
 	// computed lists the attributes that are not edits, because only the provider sets them.
 	computed []string
 	parts    []part
+	// editEffects has the effects of the attributes whose edits change no object.
+	editEffects map[string]effect
+	// setLive gives a topic's manifest the settings that one version of its resource has on the broker. It may be nil.
+	setLive func(m *topology.Manifest, resource value)
 }
 
 // layouts has the types by broker, and by the rest of their names.
@@ -70,18 +74,6 @@ type (
 	objects map[string]settings
 )
 
-// effect says what happens to the messages of a resource's named object.
-type effect func(r *resource, name string) string
-
-func always(text string) effect { return func(*resource, string) string { return text } }
-
-func (e effect) on(r *resource, name string) string {
-	if e == nil {
-		return ""
-	}
-	return sentence(e(r, name))
-}
-
 // part describes a resource's objects of one kind.
 type part struct {
 	kind string
@@ -90,6 +82,8 @@ type part struct {
 	read func(resource value) objects
 	// diff explains the settings in which "to" differs from "from".
 	diff func(r *resource, name string, from, to settings) []topology.Difference
+	// edit replaces diff for the change from a live object to a planned one. It may be nil.
+	edit func(r *resource, live, planned string) []topology.Difference
 
 	// isMain marks the objects that the resource stands for.
 	isMain bool
@@ -139,34 +133,6 @@ func byName(mirror value) objects {
 	return found
 }
 
-// acceptsLoss reports whether delete_non_empty is set. A delete has only the state's value.
-func (r *resource) acceptsLoss() bool { return r.get("delete_non_empty").name() == "true" }
-
-func destroyedQueue(r *resource, _ string) string {
-	effect := "The provider refuses this unless it is empty"
-	if r.acceptsLoss() {
-		effect = "Its messages are lost, because delete_non_empty is set"
-	}
-
-	if r.action == actionReplace {
-		effect += ". It takes no messages during the replacement"
-	}
-	return effect
-}
-
-const unknownBacklog = "Whether its messages are kept is unknown until the apply"
-
-// retiredQueue is the effect of a rename on SQS, Redis and Kafka.
-func retiredQueue(r *resource, _ string) string {
-	if r.planned.get("delete_non_empty").isUnknown {
-		return unknownBacklog
-	}
-	if r.acceptsLoss() {
-		return "The old one is deleted with its messages, because delete_non_empty is set"
-	}
-	return "No message moves: the old one is retired, and keeps its messages"
-}
-
 // retired describes the queues that a resource keeps after a rename.
 var retired = part{
 	kind: "retired queue",
@@ -179,6 +145,6 @@ var retired = part{
 	},
 	from:      []string{"retired"},
 	isImplied: func(r *resource) bool { return !r.acceptsLoss() },
-	removed:   destroyedQueue,
-	destroyed: destroyedQueue,
+	removed:   deletedBacklog,
+	destroyed: deletedBacklog,
 }

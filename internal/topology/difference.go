@@ -3,7 +3,10 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // Meaning classifies a difference between the topology computed from configuration and the live broker.
@@ -32,18 +35,86 @@ type Difference struct {
 	Want, Live string
 	// Meaning says whether the difference matters.
 	Meaning Meaning
-	// Explanation says in one sentence what it means for messages.
+	// Explanation says in whole sentences what the live value does to messages.
 	Explanation string
+	// Forecast is Explanation for an edit from Want to Live. It is "" if the tense makes no difference.
+	Forecast string
+	// Loss says whether the live value deletes messages that the wanted value keeps.
+	Loss Loss
+	// Cause replaces the sentence with the two values, if those are hard to read or are no setting.
+	Cause string
 }
 
-// String writes the difference on one line, for logs and diagnostics.
-func (d Difference) String() string {
-	return fmt.Sprintf("%s: want %s, live %s: %s", d.Key, OrAbsent(d.Want), OrAbsent(d.Live), d.Explanation)
+// tenses matches "[PRESENT|FUTURE]".
+var tenses = regexp.MustCompile(`\[([^[|]*)\|([^]]*)]`)
+
+// Explained returns the difference with its explanation and its forecast. The template writes a verb as
+// "[holds|will hold]". The parameter values has pairs of a placeholder and its text.
+func (d Difference) Explained(template string, values ...string) Difference {
+	replacer := strings.NewReplacer(values...)
+	d.Explanation = replacer.Replace(tenses.ReplaceAllString(template, "$1"))
+	d.Forecast = replacer.Replace(tenses.ReplaceAllString(template, "$2"))
+	return d
 }
 
-// OrAbsent is the text, or "absent" if there is none.
-func OrAbsent(text string) string {
-	return cmp.Or(text, "absent")
+// Drift describes the difference as a change that was made on the broker.
+func (d Difference) Drift() Finding {
+	values := fmt.Sprintf("%s is %s on the broker, and %s in the configuration.", d.Key, OrUnset(d.Live), OrUnset(d.Want))
+	return Finding{Severity: SeverityError, Loss: d.Loss, Effect: d.Explanation, Cause: cmp.Or(d.Cause, values)}
+}
+
+// Edit describes the difference as an edit from the wanted value to the live value.
+func (d Difference) Edit() Finding {
+	f := Finding{Severity: SeverityNote, Loss: d.Loss, Effect: cmp.Or(d.Forecast, d.Explanation)}
+	switch {
+	case d.Want == "":
+		f.Cause = fmt.Sprintf("The plan sets %s to %s.", d.Key, d.Live)
+	case d.Live == "":
+		f.Cause = fmt.Sprintf("The plan removes %s, which is %s.", d.Key, d.Want)
+	default:
+		f.Cause = fmt.Sprintf("The plan changes %s from %s to %s.", d.Key, d.Want, d.Live)
+	}
+	return f
+}
+
+// Loses reports whether the live value can delete messages that the wanted value keeps.
+func (d Difference) Loses() bool { return d.Loss != "" }
+
+// String describes the difference as drift.
+func (d Difference) String() string { return d.Drift().String() }
+
+// maxTitleValue is the length from which a value, such as a policy, is too long for a title.
+const maxTitleValue = 40
+
+// TitleOf lists the live values of an object's differences, for a [Finding.Title]. It names the object in place of a
+// long value.
+func TitleOf(object string, differences []Difference) string {
+	var parts []string
+	for _, d := range differences {
+		switch {
+		case d.Live == "":
+			parts = append(parts, "no "+d.Key)
+		case len(d.Live) > maxTitleValue:
+			parts = append(parts, fmt.Sprintf("%s of %q", d.Key, object))
+		default:
+			parts = append(parts, d.Key+"="+d.Live)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// OrUnset is the text, or "not set" if there is none.
+func OrUnset(text string) string { return cmp.Or(text, "not set") }
+
+// IsLowerLimit reports whether the live value is a stricter limit than the wanted value. A value that is no number, or
+// is negative, is no limit.
+func (d Difference) IsLowerLimit() bool {
+	live, liveErr := strconv.ParseInt(d.Live, 10, 64)
+	want, wantErr := strconv.ParseInt(d.Want, 10, 64)
+
+	hasLimit := liveErr == nil && live >= 0
+	hadLimit := wantErr == nil && want >= 0
+	return hasLimit && (!hadLimit || live < want)
 }
 
 // Breaking reports whether any difference requires replacing the queue. That is the case for [ChangesBehaviour] and

@@ -3,6 +3,7 @@ package topology
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -43,6 +44,20 @@ func FormatDuration(d time.Duration) string {
 	return b.String()
 }
 
+// ShowDuration is [FormatDuration] for a sentence. It writes "1.5s" instead of "1s500ms".
+func ShowDuration(d time.Duration) string {
+	seconds := (d % time.Minute).Truncate(time.Millisecond)
+	if d < time.Second || seconds%time.Second == 0 {
+		return FormatDuration(d)
+	}
+
+	text := strconv.FormatFloat(float64(seconds.Milliseconds())/1000, 'f', -1, 64) + "s"
+	if d < time.Minute {
+		return text
+	}
+	return FormatDuration(d.Truncate(time.Minute)) + text
+}
+
 // Duration is a time.Duration that is written in JSON in the canonical form of
 // [FormatDuration].
 type Duration time.Duration
@@ -75,7 +90,7 @@ func JoinDurations[D Duration | time.Duration](delays []D) string {
 // FormatWait formats ns nanoseconds, rounded up to milliseconds and capped at the largest [time.Duration].
 func FormatWait(ns float64) string {
 	if ns >= math.MaxInt64 {
-		return FormatDuration(time.Duration(math.MaxInt64).Truncate(time.Millisecond))
+		return ShowDuration(time.Duration(math.MaxInt64).Truncate(time.Millisecond))
 	}
-	return FormatDuration(RoundUp(time.Duration(math.Ceil(ns)), time.Millisecond))
+	return ShowDuration(RoundUp(time.Duration(math.Ceil(ns)), time.Millisecond))
 }

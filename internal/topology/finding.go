@@ -2,39 +2,116 @@ package topology
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 )
 
-// AuditRule is the stable name of an audit rule. Users ignore findings by it, so it never changes.
-type AuditRule string
+// Rule is the stable name of a kind of finding. Users acknowledge and ignore findings by it, so it never changes.
+type Rule string
 
-// Severity says how certain a finding is.
+// Severity says whether a finding needs an action.
 type Severity string
 
 // The severities of findings.
 const (
-	// SeverityError means that the topology loses messages or leaves them stuck.
+	// SeverityError means that the topology cannot do its job, or loses messages.
 	SeverityError Severity = "error"
-	// SeverityWarning means that the loss may be intended, or depends on how applications behave.
+	// SeverityWarning means that the effect may be intended, or depends on how applications behave.
 	SeverityWarning Severity = "warning"
+	// SeverityNote means that the effect is ordinary.
+	SeverityNote Severity = "note"
 )
 
-// Finding is a place where a broker can lose messages or leave them stuck.
-type Finding struct {
-	Rule     AuditRule `json:"rule"`
-	Severity Severity  `json:"severity"`
-	// Scope is the vhost or the region. It is "" if a file does not name its vhost.
-	Scope string `json:"scope"`
-	// Object is the name of the queue or policy. A rule has at most one finding for an object.
-	Object string `json:"object"`
-	// Consequence and Fix are one sentence each.
-	Consequence string `json:"consequence"`
-	Fix         string `json:"fix"`
+// Loss says whether an effect deletes messages. It is "" if it deletes none.
+type Loss string
+
+// The kinds of losses.
+const (
+	// LossPossible means that messages are lost under a condition, which the effect states.
+	LossPossible Loss = "possible"
+	// LossCertain means that the stored messages are lost.
+	LossCertain Loss = "certain"
+)
+
+// LossIf returns [LossPossible] if the condition is true.
+func LossIf(condition bool) Loss {
+	if condition {
+		return LossPossible
+	}
+	return ""
 }
 
-// ID is "RULE:OBJECT@SCOPE", or "RULE:OBJECT" without a scope. Names are percent-encoded, so an id is printable ASCII
-// without spaces, commas or quotes.
+// Or returns the worse of two losses.
+func (l Loss) Or(other Loss) Loss {
+	if l == "" || other == LossCertain {
+		return other
+	}
+	return l
+}
+
+// Finding is one thing that a report says: a plan, its summary, verify or an audit. Package findings prints them.
+type Finding struct {
+	Severity Severity
+	Loss     Loss
+
+	// Object names the queue or policy that the finding is about, and Kind may say what it is.
+	Kind, Object string
+	// Topic is the object's topic, and Scope is its vhost or region. Both are "" if they are not known.
+	Topic, Scope string
+	// Related lists the other names in the sentences that differ from topic to topic. Findings that differ only in the
+	// names of their subjects are printed once.
+	Related []string
+
+	// Effect says what happens to messages, Cause says why, and Fix says what to do. Each has whole sentences. Cause is
+	// "" if the effect includes it.
+	Effect, Cause, Fix string
+	// Title is the summary of a diagnostic. Terraform prints only the first warning with a title, so findings must
+	// share a title if they have the same cause and effect, and only then.
+	Title string
+
+	Rule Rule
+	// Key tells the findings of one rule apart, such as by a policy's name, and Setting those of one key, such as by
+	// "max-length=10". Both may be "".
+	Key, Setting string
+}
+
+// String returns the effect, the cause and the fix.
+func (f Finding) String() string { return Sentences(f.Effect, f.Cause, f.Fix) }
+
+// Problem returns the effect and the cause.
+func (f Finding) Problem() string { return Sentences(f.Effect, f.Cause) }
+
+// Sentences joins the texts that are not empty.
+func Sentences(texts ...string) string {
+	isEmpty := func(text string) bool { return text == "" }
+	return strings.Join(slices.DeleteFunc(slices.Clone(texts), isEmpty), " ")
+}
+
+// ID is the name that acknowledges this finding and no other: "RULE:KEY:SETTING", without the parts that it lacks.
 func (f Finding) ID() string {
+	names := f.names()
+	return names[len(names)-1]
+}
+
+// IsAcknowledged reports whether acknowledged has the finding's id, its whole key or its whole rule.
+func (f Finding) IsAcknowledged(acknowledged []string) bool {
+	return slices.ContainsFunc(f.names(), func(name string) bool { return slices.Contains(acknowledged, name) })
+}
+
+// names returns the names that acknowledge the finding, from the widest to the narrowest.
+func (f Finding) names() []string {
+	names := []string{string(f.Rule)}
+	for _, part := range []string{f.Key, f.Setting} {
+		if part != "" {
+			names = append(names, names[len(names)-1]+":"+part)
+		}
+	}
+	return names
+}
+
+// AuditID is "RULE:OBJECT@SCOPE", or "RULE:OBJECT" without a scope. Names are percent-encoded, so an id is printable
+// ASCII without spaces, commas or quotes. An audit has at most one finding for a rule and an object.
+func (f Finding) AuditID() string {
 	id := string(f.Rule) + ":" + escapeID(f.Object)
 	if f.Scope != "" {
 		id += "@" + escapeID(f.Scope)
@@ -46,15 +123,18 @@ var idEscapes = strings.NewReplacer("%2F", "/", "@", "%40", "$", "%24", "&", "%2
 
 func escapeID(name string) string { return idEscapes.Replace(url.PathEscape(name)) }
 
-// Findings collects findings without a scope. Object is the subject of those that are added next.
+// Findings collects findings without a scope. Object and Related are the subjects of those that are added next.
 type Findings struct {
-	Object string
-	List   []Finding
+	Object  string
+	Related []string
+	List    []Finding
 }
 
 // Add adds a finding if its rule applies.
-func (f *Findings) Add(applies bool, rule AuditRule, severity Severity, consequence, fix string) {
+func (f *Findings) Add(applies bool, rule Rule, severity Severity, effect, fix string) {
 	if applies {
-		f.List = append(f.List, Finding{Rule: rule, Severity: severity, Object: f.Object, Consequence: consequence, Fix: fix})
+		f.List = append(f.List, Finding{
+			Rule: rule, Severity: severity, Object: f.Object, Related: f.Related, Effect: effect, Fix: fix,
+		})
 	}
 }

@@ -29,6 +29,8 @@ type Broker struct {
 	AssignsIDs bool
 	// TakesAnyKey says that a named destination accepts messages both with and without an ordering key.
 	TakesAnyKey bool
+	// RetiresQueues says that a rename moves no messages, and leaves the old queue on the broker.
+	RetiresQueues bool
 	// OwnConventions are naming conventions that no other broker has.
 	OwnConventions []Convention
 	// Names validates a topic's names and computes those of its queues. It is nil if the provider computes them.

@@ -94,7 +94,7 @@ func (n Names) ValidateFailureQueues(deadLetter, parked, defaultName string, all
 		return fmt.Errorf("topic %q has no dead-letter queue: rejected and exhausted messages would be discarded; "+
 			"set dead_letter_queue%s, or accept the loss with allow_message_loss = true", n.Topic, nameHint)
 	case parked != "" && !n.Convention.HasParkedQueue():
-		return fmt.Errorf("parked_queue %q: the %s convention has no parked queue; leave it out, "+
+		return Attribute("parked_queue").Errorf("%q: the %s convention has no parked queue; leave it out, "+
 			"and unreadable messages go to the dead-letter queue", parked, n.Convention)
 	case deadLetter != "" && deadLetter == parked:
 		return fmt.Errorf("topic %q: %q is both the dead-letter queue and the parked queue; "+

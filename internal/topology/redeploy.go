@@ -1,11 +1,9 @@
 package topology
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
 // RedeployOrder says when consumers must get a new manifest, relative to the apply that changes their topic.
@@ -23,90 +21,202 @@ const (
 	RedeployStopFirst RedeployOrder = "stop_first"
 )
 
-// Redeploy describes the steps that a manifest change requires of the topic's consumers.
+// Redeploy describes the steps that a manifest change requires of the topic's consumers. Its texts are sentences.
 type Redeploy struct {
 	Order RedeployOrder
-	// Advice gives the reasons and the steps, one sentence per line.
-	Advice string
+	// Title is the same for all topics that have the same order and effects.
+	Title string
+	// Effects say what consumers with the old manifest do, and Reasons why the new manifest must wait for the apply.
+	Effects, Reasons []string
+	// Steps have no figures from the manifests.
+	Steps []string
+	// Pause is set if the new manifest pauses the topic.
+	Pause []string
 }
 
-// Redeploy compares a topic's manifests before and after a change. Both must have been decoded or built from a
-// spec.
+// Advice gives the reasons and the steps, one sentence per line.
+func (r Redeploy) Advice() string {
+	return strings.Join(slices.Concat(r.Effects, r.Reasons, r.Steps, r.Pause), "\n")
+}
+
+// Rollout is the change of a topic from one manifest to another. Both must have been decoded or built from a spec.
+type Rollout struct {
+	Before, After Manifest
+	// LiveBefore and LiveAfter have the broker's settings before and after the apply, which may differ from the
+	// manifests.
+	LiveBefore, LiveAfter Manifest
+	// DeletesOldQueue is the topic's delete_non_empty. A rename then retires no queue.
+	DeletesOldQueue bool
+}
+
+// Redeploy is [Brokers.RedeployFor] for a caller that has only the manifests.
 func (b Brokers) Redeploy(before, after Manifest) Redeploy {
-	return b.RedeployOn(before, after, before, after)
+	return b.RedeployFor(Rollout{Before: before, After: after, LiveBefore: before, LiveAfter: after})
 }
 
-// RedeployOn is [Brokers.Redeploy] for a broker whose settings may differ from the manifests. liveBefore and liveAfter
-// have the broker's settings before and after the apply.
-func (b Brokers) RedeployOn(before, after, liveBefore, liveAfter Manifest) Redeploy {
-	oldView, newView := b.consumerView(before), b.consumerView(after)
-	oldBroker, newBroker := b.consumerView(liveBefore), b.consumerView(liveAfter)
+// RedeployFor says when a topic's consumers need the new manifest. The plan, its summary and "manifest diff" call it.
+func (b Brokers) RedeployFor(c Rollout) Redeploy {
+	var r Redeploy
+	if b.retiresWorkQueue(c) {
+		r = Redeploy{
+			Order: RedeployAfterApply, Title: "Consumers must be redeployed after they have drained the old queue",
+			Effects: []string{"No message moves to the new queue, so the backlog needs the old consumers."},
+			Steps:   []string{RetiredSteps(RoleWork)},
+		}
+	} else {
+		r = b.orderFor(c)
+	}
+	if r.Order == RedeployNotNeeded {
+		return Redeploy{}
+	}
+
+	oldView, newView := b.consumerView(c.Before), b.consumerView(c.After)
+	if !slices.Equal(oldView.writeTargets(), newView.writeTargets()) && len(newView.targets()) > 0 {
+		r.Title += ", with other permissions"
+		r.Steps = append(r.Steps, "Check the consumers' write permissions before you redeploy, with `redeliver permissions`.")
+	}
+	if c.After.repeatsDelay() && !c.Before.repeatsDelay() {
+		r.Title += ", with a current library"
+		r.Steps = append(r.Steps, "Upgrade the redeliver library first, because older releases refuse a repeated delay.")
+	}
+
+	isSameTopic := b.Location(c.Before) == b.Location(c.After) && c.Before.Topic == c.After.Topic
+	if isSameTopic && !b.retiresWorkQueue(c) {
+		r.Steps = append(r.Steps, "Consumers that follow their manifest need only the new manifest.")
+	}
+	if c.After.Paused && !c.Before.Paused {
+		r.Pause = b.PauseEffects(c.LiveAfter)
+	}
+	return r
+}
+
+// RetiredSteps says how to leave a queue that a rename has retired.
+func RetiredSteps(role Role) string {
+	switch role {
+	case RoleWork:
+		return "After the apply, redeploy the publishers, let the consumers drain the old queue, and then redeploy them."
+	case RoleHold:
+		return "After the apply, let the consumers drain the old queue, and then redeploy them."
+	default:
+		return "After the apply, redeploy the consumers, and replay the old queue's messages with the old manifest."
+	}
+}
+
+// retiresQueues reports whether a renamed queue stays on the broker, beside the new one.
+func (b Brokers) retiresQueues(c Rollout) bool {
+	broker, _ := b.Find(c.Before.Broker) // a decoded manifest has a known broker
+	return broker.RetiresQueues && b.Location(c.Before) == b.Location(c.After)
+}
+
+func (b Brokers) retiresWorkQueue(c Rollout) bool {
+	store := func(q ManifestQueue) string {
+		if s := q.Stream(); s != nil {
+			stream, _ := s.Address()
+			return stream
+		}
+		return q.Name
+	}
+
+	return b.retiresQueues(c) && !c.DeletesOldQueue && store(c.Before.WorkQueue) != store(c.After.WorkQueue)
+}
+
+// orderFor finds the order in which consumers work both before and after the apply.
+func (b Brokers) orderFor(c Rollout) Redeploy {
+	oldView, newView := b.consumerView(c.Before), b.consumerView(c.After)
+	oldBroker, newBroker := b.consumerView(c.LiveBefore), b.consumerView(c.LiveAfter)
+	if b.retiresQueues(c) {
+		newBroker.retired = oldView.failureQueuesReplacedIn(newView)
+	}
+
 	// A problem that consumers have already, or that no redeploy ends, says nothing about the order.
 	present, lasting := oldView.problemsOn(oldBroker), newView.problemsOn(newBroker)
 	problemsAfter := oldView.problemsOn(newBroker).without(present).without(lasting)
 	problemsBefore := newView.problemsOn(oldBroker).without(present).without(lasting)
-	var lines []string
+
+	var r Redeploy
+	var qualifiers string
 	for _, p := range oldView.problemsOn(newBroker).without(problemsAfter).without(lasting) {
-		lines = append(lines, "Consumers with the old manifest already "+p.text+".")
+		qualifiers += ", and already " + p.kind
+		r.Effects = append(r.Effects, "Consumers with the old manifest already "+p.text+".")
 	}
+	if len(newBroker.retired) > 0 {
+		qualifiers += ", and use an old queue until then"
+		r.Effects = append(r.Effects, "Consumers with the old manifest can still send failed messages to the old queue.",
+			"If the plan deletes that queue, those messages stay in the topic until the redeploy.")
+	}
+
 	// If neither manifest works both before and after the apply, consumers would have to stop. Avoid the stop if the
 	// old manifest's only problem is its hold queues, because consumers can then keep their retries in memory.
 	withoutHolds := oldView
 	withoutHolds.HoldQueues = nil
-	if len(problemsAfter) > 0 && len(problemsBefore) > 0 &&
-		len(withoutHolds.problemsOn(newBroker).without(present).without(lasting)) == 0 {
-		problemsAfter, lines = nil, append(lines,
+	needsOnlyHolds := len(withoutHolds.problemsOn(newBroker).without(present).without(lasting)) == 0
+	if len(problemsAfter) > 0 && len(problemsBefore) > 0 && needsOnlyHolds {
+		problemsAfter = nil
+		qualifiers += ", and keep retries in memory until then"
+		r.Effects = append(r.Effects,
 			"After the apply, consumers with the old manifest keep a retry in memory if its hold queue is gone.",
 			"With older releases of the library, such a retry waits for the redeploy.")
 	}
-	for _, problem := range problemsAfter {
-		lines = append(lines, "After the apply, consumers with the old manifest "+problem.text+".")
+
+	for _, p := range problemsAfter {
+		qualifiers += ", or they " + p.kind
+		r.Effects = append(r.Effects, "After the apply, consumers with the old manifest "+p.text+".")
 	}
-	for _, problem := range problemsBefore {
-		lines = append(lines, "Before the apply, consumers with the new manifest "+problem.text+".")
+	for _, p := range problemsBefore {
+		r.Reasons = append(r.Reasons, "Before the apply, consumers with the new manifest "+p.text+".")
 	}
-	if before.WorkQueue.URL != after.WorkQueue.URL && slices.Equal(oldView.sources(), newView.sources()) {
-		lines = append(lines, "The new manifest names the same work queue at another endpoint.")
+
+	hasMoved := c.Before.WorkQueue.URL != c.After.WorkQueue.URL
+	if hasMoved && slices.Equal(oldView.sources(), newView.sources()) {
+		r.Reasons = append(r.Reasons, "The new manifest names the same work queue at another endpoint.")
 	}
-	var order RedeployOrder
+
 	switch {
 	case len(problemsAfter) > 0 && len(problemsBefore) > 0:
-		order = RedeployStopFirst
-		lines = append(lines, "Stop the consumers, apply, then start them with the new manifest.",
-			"To avoid the stop, split the change: first add, then redeploy, then remove.")
+		r.Order, r.Title = RedeployStopFirst, "Consumers must be redeployed with a stop"
+		r.Steps = []string{
+			"Stop the consumers, apply, then start them with the new manifest.",
+			"To avoid the stop, split the change. First add, then redeploy, then remove.",
+		}
 	case len(problemsAfter) > 0:
-		order = RedeployBeforeApply
-		lines = append(lines, "Redeploy the consumers with the new manifest first, then apply.")
-	case len(problemsBefore) > 0 || oldView.settings() != newView.settings() || before.Paused != after.Paused:
-		order = RedeployAfterApply
-		lines = append(lines, "Running consumers keep their old settings.", "Apply first, then redeploy the consumers with the new manifest.")
-	default:
-		return Redeploy{}
+		r.Order, r.Title = RedeployBeforeApply, "Consumers must be redeployed before the apply"
+		r.Steps = []string{"Redeploy the consumers with the new manifest first, then apply."}
+	case len(problemsBefore) > 0, oldView.settings() != newView.settings(), c.Before.Paused != c.After.Paused:
+		r.Order, r.Title = RedeployAfterApply, "Consumers must be redeployed after the apply"
+		r.Effects = append(r.Effects, "Running consumers keep their old settings.")
+		r.Steps = []string{"Apply first, then redeploy the consumers with the new manifest."}
 	}
-	if !slices.Equal(oldView.writeTargets(), newView.writeTargets()) && len(newView.targets()) > 0 {
-		lines = append(lines, "Check the consumers' write permissions before you redeploy: see `redeliver permissions`.")
-	}
-	if after.repeatsDelay() && !before.repeatsDelay() {
-		lines = append(lines, "Upgrade the redeliver library first: older releases refuse a repeated delay.")
-	}
-	if b.Location(before) == b.Location(after) && before.Topic == after.Topic {
-		lines = append(lines, "Consumers that follow their manifest need no redeploy: give them the new manifest instead.")
-	}
-	if after.Paused && !before.Paused {
-		lines = append(lines, b.PauseAdvice(liveAfter))
-	}
-	return Redeploy{order, strings.Join(lines, "\n")}
+
+	r.Title += qualifiers
+	return r
 }
 
-// PauseAdvice gives the effects of a paused manifest, one sentence per line.
-func (b Brokers) PauseAdvice(m Manifest) string {
+// PauseLimits ends the title of a pause with the settings that [Brokers.PauseEffects] warns of. It may be "".
+func (b Brokers) PauseLimits(m Manifest) string {
+	v := b.consumerView(m)
+	limits := slices.Clone(v.Bounds)
+	if v.Retention > 0 {
+		limits = append(limits, "a retention of "+ShowDuration(v.Retention))
+	}
+	if m.Retry.GiveUpAfter > 0 {
+		limits = append(limits, "give_up_after")
+	}
+
+	if len(limits) == 0 {
+		return ""
+	}
+	return ", and has " + strings.Join(limits, ", ")
+}
+
+// PauseEffects gives the effects of a paused manifest, in sentences.
+func (b Brokers) PauseEffects(m Manifest) []string {
 	lines := []string{
 		"Consumers pause if they follow the manifest or start with it, and publishers continue.",
 		"Older releases of the library and the command refuse a paused manifest, so upgrade them first.",
 	}
 	v := b.consumerView(m)
 	if v.Retention > 0 {
-		lines = append(lines, "The broker still deletes messages at the age of "+FormatDuration(v.Retention)+".")
+		lines = append(lines, "The broker still deletes messages at the age of "+ShowDuration(v.Retention)+".")
 	}
 	if len(v.Bounds) > 0 {
 		lines = append(lines, "A long pause can lose or block messages because of "+strings.Join(v.Bounds, ", ")+".")
@@ -114,199 +224,5 @@ func (b Brokers) PauseAdvice(m Manifest) string {
 	if m.Retry.GiveUpAfter > 0 {
 		lines = append(lines, fmt.Sprintf("The pause counts towards give_up_after, which is %s.", m.Retry.GiveUpAfter))
 	}
-	return strings.Join(lines, "\n")
-}
-
-// BoundsAmong lists the given settings that are set and not -1, for [Limits.Bounds].
-func BoundsAmong(settings map[string]string, keys ...string) (bounds []string) {
-	for _, key := range keys {
-		if value := settings[key]; value != "" && value != "-1" {
-			bounds = append(bounds, key+" = "+value)
-		}
-	}
-	return bounds
-}
-
-// SameSubscription reports whether a consumer can change between two manifests without subscribing again. They may
-// differ in delays and retry limits, and in settings that consumers do not act on.
-func (b Brokers) SameSubscription(before, after Manifest) bool {
-	subscriptionKey := func(m Manifest) string {
-		v := b.consumerView(m)
-		v.Retry, v.DeliveryLimit, v.Redeliveries = ManifestRetry{Strategy: m.Retry.Strategy}, 0, 0
-		// With the DeadLetterLoop strategy, a consumer retries a message by rejecting it, and the work queue's
-		// arguments route it to the hold queue. So compare the fingerprint, which covers those arguments.
-		if m.Retry.Strategy == DeadLetterLoop {
-			return fmt.Sprint(m.Fingerprint, v.settings())
-		}
-		return fmt.Sprint(m.Topic, m.Convention, v.sources(), v.settings())
-	}
-	return subscriptionKey(before) == subscriptionKey(after)
-}
-
-// repeatsDelay reports whether consecutive retry delays are equal, in a convention that names hold queues by delay.
-func (m Manifest) repeatsDelay() bool {
-	return !m.Convention.naming().numbersHoldQueues &&
-		len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
-}
-
-// Limits are the settings of a work queue that matter to consumers besides its [Capabilities].
-type Limits struct {
-	// Redeliveries is the maximum number of times that the queue redelivers a message. It applies only if Limited is
-	// true.
-	Redeliveries int64
-	Limited      bool
-	// Lease is how long a consumer asks the broker to hide a received message; 0 if the broker needs no lease.
-	Lease time.Duration
-	// Trims says that consumers delete acked messages from the stream.
-	Trims bool
-	// Bounds names the settings that limit the backlog while no consumer reads the queue, besides
-	// [Capabilities.Retention].
-	Bounds []string
-	// Other has any further settings that consumers act on, in a comparable form.
-	Other string
-}
-
-// consumerView combines a manifest with its broker's capabilities and limits.
-type consumerView struct {
-	Manifest
-	Capabilities
-	Limits
-}
-
-func (b Brokers) consumerView(m Manifest) consumerView {
-	capabilities := b.Capabilities(m, RoleWork)
-	broker, _ := b.Find(m.Broker) // Capabilities found it
-	return consumerView{m, capabilities, broker.Limits(m)}
-}
-
-// problem is a way in which consumers fail. Problems of one kind differ only in their figures.
-type problem struct{ kind, text string }
-
-type problems []problem
-
-// without leaves out the kinds that others has.
-func (ps problems) without(others problems) problems {
-	return slices.DeleteFunc(slices.Clone(ps), func(p problem) bool {
-		return slices.ContainsFunc(others, func(other problem) bool { return other.kind == p.kind })
-	})
-}
-
-// problemsOn lists the problems that occur if consumers with this manifest run on another version of the topic's
-// queues. The parameter live describes that version.
-func (v consumerView) problemsOn(live consumerView) (found problems) {
-	if !slices.Equal(v.sources(), live.sources()) {
-		return problems{{"sources", "consume from the wrong queues"}}
-	}
-	add := func(applies bool, format string, args ...any) {
-		if applies {
-			found = append(found, problem{format, fmt.Sprintf(format, args...)})
-		}
-	}
-	var missing []string
-	for _, t := range v.targets() {
-		if !slices.ContainsFunc(live.queues(), func(q target) bool { return q.route == t.route && q.delay >= t.delay }) {
-			missing = append(missing, t.route.queue)
-		}
-	}
-	add(len(missing) > 0, "publish to queues that the topic lacks or that have a shorter delay: %s", QuotedList(missing))
-	add(v.Retry.Strategy == BrokerDelayed && live.Retry.Strategy != BrokerDelayed, "expect the broker to delay retries, and it does not")
-	add(v.Retry.Strategy == DeadLetterLoop && live.Retry.Strategy != DeadLetterLoop, "reject messages to retry them, and rejected messages no longer come back")
-	brokerCounts := v.Counts == CountsDeliveries || v.Counts == CountsRequeues && v.Sequence == nil && v.Retry.Strategy != Republish
-	add(brokerCounts && live.Counts == CountsNothing, "expect the queue to count retries, and it does not")
-	add(brokerCounts && live.Limited && live.Redeliveries < int64(v.Retry.MaxRetries),
-		"expect %d retries, and the queue allows %d", v.Retry.MaxRetries, live.Redeliveries)
-	add(v.NativeDeadLetter && v.Final == FinalBroker && !live.NativeDeadLetter, "expect the queue to dead-letter failed messages, and it does not")
-	add(live.MaxUnacked < v.MaxUnacked, "can hold messages beyond the consumer timeout of %s", live.Retry.ConsumerTimeout)
-	add(live.Retention > 0 && (live.Retention < v.Retention || v.Retention == 0), "can delay messages beyond the retention of %s", FormatDuration(live.Retention))
-	add(v.Trims && !live.Trims, "trim a stream that is managed elsewhere")
-	return found
-}
-
-// settings returns all settings that consumers act on, in a comparable form. It leaves out bindings and most
-// arguments.
-func (v consumerView) settings() string {
-	var redeliveryLimit int64 // consumers act on the limit only if every delivery counts
-	if v.Counts == CountsDeliveries {
-		redeliveryLimit = v.Redeliveries
-	}
-	// Ignore NativeLimit, the broker's own delivery limit: a change affects only messages that are about to reach that
-	// limit.
-	v.NativeLimit = 0
-	return fmt.Sprint(CanonicalJSON(v.Retry), v.Headers, v.Capabilities, redeliveryLimit, v.Lease,
-		v.Sequence != nil, v.targets(), v.deadLetter(), v.Trims, v.Other, v.WorkQueue.URL)
-}
-
-// route is the address of a queue.
-type route struct{ queue, address, exchange, key string }
-
-// target is a queue that consumers can publish to. Only hold queues have a delay.
-type target struct {
-	route route
-	delay time.Duration
-}
-
-// sources identifies the queues that are consumed. An SQS queue has one ARN, but a URL for each endpoint.
-func (v consumerView) sources() []string {
-	sources := []string{v.Broker, v.VHost}
-	for _, q := range v.WorkQueues() {
-		sources = append(sources, q.Name, cmp.Or(q.ARN, q.URL))
-		if s := q.Stream(); s != nil {
-			stream, reader := s.Address()
-			sources = append(sources, stream, reader)
-		}
-	}
-	return sources
-}
-
-// queues are the topic's hold, dead-letter and parked queues.
-func (v consumerView) queues() []target {
-	return slices.Concat(v.holdQueues(), v.deadLetter(), targetOf(v.Parked))
-}
-
-// targets are the queues that consumers publish to.
-func (v consumerView) targets() []target {
-	var targets []target
-	if v.Retry.Strategy == Republish || v.Retry.Strategy == Hybrid {
-		targets = v.holdQueues()
-	}
-	if v.Final == FinalPublish {
-		targets = append(targets, v.deadLetter()...)
-	}
-	if v.Park == ParkPublish {
-		targets = append(targets, targetOf(v.Parked)...)
-	}
-	return targets
-}
-
-// writeTargets lists the objects that consumers need write permission for: exchanges or, if the broker has none,
-// queues.
-func (v consumerView) writeTargets() []string {
-	var writeTargets []string
-	for _, t := range v.targets() {
-		writeTargets = append(writeTargets, t.route.exchange+t.route.address)
-	}
-	slices.Sort(writeTargets)
-	return slices.Compact(writeTargets)
-}
-
-func (v consumerView) holdQueues() []target {
-	holdQueues := make([]target, len(v.HoldQueues))
-	for i, q := range v.HoldQueues {
-		to := v.HoldTarget(q)
-		holdQueues[i] = target{route{queue: q.Name, exchange: to.Exchange, key: to.RoutingKey}, time.Duration(q.Delay)}
-	}
-	return holdQueues
-}
-
-func (v consumerView) deadLetter() []target { return targetOf(v.DeadLetter) }
-
-func targetOf(t *ManifestTarget) []target {
-	if t == nil {
-		return nil
-	}
-	address := cmp.Or(t.ARN, t.URL)
-	if s := t.Stream(); s != nil {
-		address, _ = s.Address()
-	}
-	return []target{{route: route{t.Name, address, t.Exchange, t.RoutingKey}}}
+	return lines
 }

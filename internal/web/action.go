@@ -253,7 +253,7 @@ func move(
 	r := result{
 		Found: report.Found, Scanned: report.Scanned(), Count: report.Moved, Failed: report.Failed,
 		Unconfirmed: report.Doubtful, Patch: patch,
-		Missed: report.Report.Missed, Lost: report.Lost, Notes: report.Notes,
+		Missed: report.Report.Missed, Lost: report.Lost, Notes: report.AllNotes(),
 	}.with(report.Unknown)
 	if report.Unacked != nil {
 		r.Found += int(*report.Unacked)

@@ -4,21 +4,20 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // Acknowledge turns the named hazards into notes. A queue whose only drift is an acknowledged policy becomes [Present].
 func (r *Report) Acknowledge(names []string) {
-	var remaining []drift.Hazard
+	var remaining []topology.Finding
 	for _, h := range r.Hazards {
 		if !h.IsAcknowledged(names) {
 			remaining = append(remaining, h)
 			continue
 		}
 
-		r.Warnings = slices.DeleteFunc(r.Warnings, func(text string) bool { return text == h.String() })
-		r.Tolerated = append(r.Tolerated, "Acknowledged: "+h.Effect)
+		h.Fix = "This hazard is acknowledged."
+		r.Tolerated = append(r.Tolerated, h)
 	}
 	r.Hazards = remaining
 

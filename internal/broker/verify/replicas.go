@@ -13,8 +13,7 @@ func (r *Report) AcceptOneReplica(o *Object, settings ...string) {
 	o.Differences = slices.DeleteFunc(o.Differences, func(d topology.Difference) bool {
 		isAccepted := d.Live == "1" && d.Want != "" && slices.Contains(settings, d.Key)
 		if isAccepted {
-			r.Warnings = append(r.Warnings,
-				fmt.Sprintf("The broker has one node, so %s %q has %s=1 instead of %s.", o.Kind, o.Name, d.Key, d.Want))
+			r.Caution(fmt.Sprintf("The broker has one node, so %s %q has %s=1 instead of %s.", o.Kind, o.Name, d.Key, d.Want))
 		}
 		return isAccepted
 	})

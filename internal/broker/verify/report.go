@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -58,8 +57,8 @@ type Object struct {
 	// Binding is set only if the object is a binding.
 	Binding *rmqtopology.Binding
 	Status  Status
-	// Effect says what happens to messages while the object is [Missing]. It may be "".
-	Effect string
+	// Absence says what happens to messages while the object is [Missing]. It may be empty.
+	Absence topology.Finding
 	// Differences lists how the object differs from the manifest. A difference that has no effect is not drift.
 	Differences []topology.Difference
 	// OverriddenBy lists the policies that override the queue's arguments in a way that the topic's configuration does
@@ -83,21 +82,26 @@ type Report struct {
 	Unseen []string
 	// Notes describe the information that the broker does not expose to any user, one sentence each.
 	Notes []string
-	// Warnings describe risks that are not drift. They do not affect [Report.AllPresent].
-	Warnings []string
-	// Hazards are the findings that fail a strict verification. [Report.AddHazards] lists each in Warnings too.
-	Hazards []drift.Hazard
-	// Tolerated describes ordinary settings and objects that the topic does not own, one sentence each.
-	Tolerated []string
+	// Hazards fail a strict verification. Cautions are the other risks. Neither affects [Report.AllPresent].
+	Hazards, Cautions []topology.Finding
+	// Tolerated describes ordinary settings and objects that the topic does not own.
+	Tolerated []topology.Finding
 }
 
-// AddHazards adds each new hazard to Hazards and to Warnings.
-func (r *Report) AddHazards(hazards ...drift.Hazard) {
+// AddHazards adds the hazards that are new.
+func (r *Report) AddHazards(hazards ...topology.Finding) {
 	for _, h := range hazards {
-		if !slices.Contains(r.Hazards, h) {
+		isSame := func(other topology.Finding) bool { return other.ID() == h.ID() && other.String() == h.String() }
+		if !slices.ContainsFunc(r.Hazards, isSame) {
 			r.Hazards = append(r.Hazards, h)
-			r.Warnings = append(r.Warnings, h.String())
 		}
+	}
+}
+
+// Caution adds a risk that is no hazard, for each of the texts.
+func (r *Report) Caution(texts ...string) {
+	for _, text := range texts {
+		r.Cautions = append(r.Cautions, topology.Finding{Effect: text})
 	}
 }
 

@@ -275,7 +275,7 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 		"It is full at %s messages or 64 MiB, which blocks other messages; if its health says so, %s",
 		ops.FormatCount(redeliver.DefaultMaxWaiting), brokers.RetryBacklogAdvice(m))
 	for _, f := range b.findings() {
-		work.Problems = append(work.Problems, f.Consequence+" "+f.Fix)
+		work.Problems = append(work.Problems, f.Effect+" "+f.Fix)
 	}
 	switch {
 	case q.Messages == nil:

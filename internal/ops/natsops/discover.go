@@ -97,7 +97,7 @@ func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (n
 // Discover reads the topics of the account.
 func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error) {
 	a, err := b.Read(ctx)
-	return ops.Discovered{Manifests: a.Manifests(), Notes: ops.UnreadableNotes(a.Unreadable), Location: a.Location}, err
+	return ops.Discovered{Manifests: a.Manifests(), Unreadable: a.Unreadable, Location: a.Location}, err
 }
 
 // AuditScope audits the streams that discovery covers.

@@ -94,7 +94,7 @@ type Kind struct {
 	FindsCredentials bool
 	// New must not connect, or read the environment.
 	New          func(Settings) Broker
-	AuditRules   []topology.AuditRule
+	AuditRules   []topology.Rule
 	ImportConfig Importer
 	// Locate, if set, parses a queue address that is specific to this broker, such as an ARN.
 	Locate func(string) (ops.Name, bool)
@@ -136,7 +136,7 @@ func KindOf(name string) Kind {
 }
 
 // AuditRules lists the audit rules of all brokers.
-func AuditRules() []topology.AuditRule {
+func AuditRules() []topology.Rule {
 	rules := slices.Clone(audit.Rules())
 	for _, k := range Kinds {
 		rules = append(rules, k.AuditRules...)

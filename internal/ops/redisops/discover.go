@@ -99,7 +99,7 @@ func (b *Broker) keys(ctx context.Context, conn *redisapi.Conn) (keys []string, 
 // Discover reads the topics of the database.
 func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error) {
 	d, err := b.Read(ctx)
-	return ops.Discovered{Manifests: d.Manifests(), Notes: ops.UnreadableNotes(d.Unreadable), Location: d.Location}, err
+	return ops.Discovered{Manifests: d.Manifests(), Unreadable: d.Unreadable, Location: d.Location}, err
 }
 
 // AuditScope audits the servers, and the streams that discovery covers.

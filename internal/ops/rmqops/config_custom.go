@@ -91,7 +91,7 @@ func (w *configWriter) writeAcknowledged(body *hclwrite.Body, q adopt.Queue) {
 	var ids []cty.Value
 	for _, h := range q.Hazards {
 		ids = append(ids, importconfig.Text(h.ID()))
-		w.Notes = append(w.Notes, h.Effect+" The configuration accepts this in acknowledge_warnings")
+		w.Notes = append(w.Notes, h.Problem()+" The configuration accepts this in acknowledge_warnings")
 	}
 
 	if len(ids) > 0 {

@@ -10,7 +10,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
@@ -133,7 +132,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 		q.Due = countDue(m, *q)
 	}
 	reportFlow(queues, histories)
-	s := ops.NewStatus(m, queues, each.Map(hazards, drift.Hazard.String)...)
+	s := ops.NewStatus(m, queues, each.Map(hazards, topology.Finding.String)...)
 	s.DueIncludesRunning, s.ConsumerUnit = retriesWaitOnBroker(m), "subscription"
 	return s, nil
 }

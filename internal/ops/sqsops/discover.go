@@ -67,7 +67,8 @@ func discovered(region *Region, queues *sqsdiscover.Region) ops.Discovered {
 		found.Location += " of account " + account
 	}
 	for _, queue := range slices.Sorted(maps.Keys(queues.Unreadable)) {
-		found.Notes = append(found.Notes, fmt.Sprintf("queue %q: %s", queue, queues.Unreadable[queue]))
+		unreadable := ops.UnreadableStream{Stream: queue, Reason: fmt.Sprint(queues.Unreadable[queue])}
+		found.Unreadable = append(found.Unreadable, unreadable)
 	}
 	return found
 }

@@ -133,18 +133,13 @@ func (rt *runtime) explainDrift(ctx context.Context, c change, willRepair bool, 
 			tfutil.WarnOfDeletion(fmt.Sprintf("Topic %q", topic), effect, diags)
 		}
 
-		var lines []string
+		var drift lifecycle.Drift
 		for _, key := range slices.Sorted(maps.Keys(live[topic])) {
 			if want := planned[topic][key]; want == applied[topic][key] && want != live[topic][key] {
-				lines = append(lines, "  "+rt.refreshedTopics[topic].Difference(key, want, live[topic][key]).String())
+				drift.Add("The Kafka topic", rt.refreshedTopics[topic].Difference(key, want, live[topic][key]))
 			}
 		}
-
-		if willRepair {
-			lifecycle.WarnOfDrift(topic, lines, diags)
-		} else {
-			lifecycle.Warn(fmt.Sprintf("Topic %q differs in a way that apply cannot repair", topic), lines, diags)
-		}
+		drift.Warn(c.useOf(topic).Role, topic, willRepair, diags)
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
@@ -58,12 +57,12 @@ func (rt *runtime) afterApply(c change, name string, live map[string]kafkatopolo
 func (rt *runtime) reportHazards(
 	ctx context.Context, c change, live map[string]kafkatopology.Topic, diags *diag.Diagnostics,
 ) {
-	var hazards []drift.Hazard
+	var hazards []topology.Finding
 	for _, q := range c.To.Topics {
-		find := func() []drift.Hazard { return hazardsOf(rt.afterApply(c, q.Topic, live)) }
+		find := func() []topology.Finding { return hazardsOf(rt.afterApply(c, q.Topic, live)) }
 		if q.Existing {
 			// A resource of this plan may manage the Kafka topic, and repair it.
-			c.edit.Asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) {
+			c.edit.Asker.ReportHazards(ctx, func(context.Context) ([]topology.Finding, bool) {
 				isFinal := rt.plannedConfigs(c, q.Topic) != nil
 				return find(), isFinal
 			})
@@ -80,13 +79,13 @@ func (rt *runtime) reportHazards(
 }
 
 // hazardsOf returns the risks that only warn. checkDependencies refuses the others.
-func hazardsOf(s kafkatopology.Subject) []drift.Hazard {
-	var hazards []drift.Hazard
+func hazardsOf(s kafkatopology.Subject) []topology.Finding {
+	var hazards []topology.Finding
 	for _, r := range kafkatopology.Judge(s).Risks {
 		// allow_message_loss accepts the retention of another owner, unless it leaves no time to read a record.
 		isTooBrief := r.Difference.Key == kafkatopology.RetentionMs && s.Configured == nil && s.ExpiresSoon()
 		if !r.IsFault && (!r.IsOptionalLimit || isTooBrief) {
-			hazards = append(hazards, r.Hazard)
+			hazards = append(hazards, r.Finding)
 		}
 	}
 	return hazards
@@ -94,12 +93,12 @@ func hazardsOf(s kafkatopology.Subject) []drift.Hazard {
 
 // dependencyHazards returns the hazards of a Kafka topic that receives a topic's failed records. It leaves those of a
 // planned one to its resource.
-func (rt *runtime) dependencyHazards(c change, s kafkatopology.Subject) (hazards []drift.Hazard) {
+func (rt *runtime) dependencyHazards(c change, s kafkatopology.Subject) (hazards []topology.Finding) {
 	for _, r := range kafkatopology.Judge(s).Risks {
-		if r.Rule == warningSizeLimit && !c.desired.spec.Queue().AcceptsSizeLimits {
-			r.Cause = "" // the manifest records only the whole rule
-			r.Effect += " redeliver verify reports that as drift."
-			hazards = append(hazards, r.Hazard)
+		if r.Rule == kafkatopology.RuleSizeLimit && !c.desired.spec.Queue().AcceptsSizeLimits {
+			r.Key = "" // the manifest records only the whole rule
+			r.Cause += " redeliver verify reports that as drift."
+			hazards = append(hazards, r.Finding)
 		}
 	}
 
@@ -111,14 +110,15 @@ func (rt *runtime) dependencyHazards(c change, s kafkatopology.Subject) (hazards
 }
 
 // unrepairable reports the partitions and replicas that no apply can restore.
-func (c change) unrepairable(q topology.KafkaQueue, live kafkatopology.Topic) []drift.Hazard {
-	var hazards []drift.Hazard
+func (c change) unrepairable(q topology.KafkaQueue, live kafkatopology.Topic) []topology.Finding {
+	var hazards []topology.Finding
 	for _, d := range slices.DeleteFunc(kafkatopology.Diff(q, live), isRepairable) {
-		h := drift.Hazard{
+		h := topology.Finding{
 			Rule:   kafkatopology.HazardUnrepaired,
-			Cause:  d.Key + "=" + d.Live,
-			Title:  fmt.Sprintf("Topic %q has %s=%s, which apply cannot repair", q.Topic, d.Key, d.Live),
-			Effect: d.String(),
+			Key:    d.Key + "=" + d.Live,
+			Title:  fmt.Sprintf("A Kafka topic has %s=%s, which apply cannot repair", d.Key, d.Live),
+			Effect: d.Explanation,
+			Cause:  fmt.Sprintf("Topic %q has %s=%s, and the configuration has %s.", q.Topic, d.Key, d.Live, d.Want),
 		}
 
 		isReplayTopic := c.useOf(q.Topic).Source.Name != ""
@@ -136,12 +136,12 @@ func (c change) unrepairable(q topology.KafkaQueue, live kafkatopology.Topic) []
 }
 
 // refusedRepairs turns the errors that keep an apply from repairing drift into hazards.
-func refusedRepairs(objections diag.Diagnostics) []drift.Hazard {
-	var hazards []drift.Hazard
+func refusedRepairs(objections diag.Diagnostics) []topology.Finding {
+	var hazards []topology.Finding
 	for _, d := range objections.Errors() {
-		hazards = append(hazards, drift.Hazard{
+		hazards = append(hazards, topology.Finding{
 			Rule:   kafkatopology.HazardUnrepaired,
-			Cause:  strings.NewReplacer(`"`, "", " ", "-").Replace(strings.ToLower(d.Summary())),
+			Key:    strings.NewReplacer(`"`, "", " ", "-").Replace(strings.ToLower(d.Summary())),
 			Title:  d.Summary(),
 			Effect: d.Detail() + " The plan leaves this resource unchanged.",
 		})

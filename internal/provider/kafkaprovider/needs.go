@@ -14,7 +14,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
@@ -156,7 +155,7 @@ func (rt *runtime) checkDependency(
 		}
 	})
 
-	asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) {
+	asker.ReportHazards(ctx, func(context.Context) ([]topology.Finding, bool) {
 		isFinal := isPlanned(name)
 		if !exists() || len(problems()) > 0 {
 			return nil, isFinal

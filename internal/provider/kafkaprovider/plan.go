@@ -27,7 +27,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	}
 	if oldState, ok := u.State.(*topicModel); ok {
 		tfutil.WarnOfRedeploy(ctx, u.Private, kafkatopology.Broker, tfutil.Deployment{Manifest: oldState.Manifest},
-			tfutil.Deployment{Manifest: u.Plan.(*topicModel).Manifest}, diags)
+			tfutil.Deployment{Manifest: u.Plan.(*topicModel).Manifest, DeleteNonEmpty: u.AcceptLoss}, diags)
 	}
 	live := u.State.shared().TopicSettings
 	onlyRepairsDrift := u.OnlyRepairs(ctx, "topic_settings", live)

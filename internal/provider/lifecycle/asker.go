@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Asker asks one edit's questions about the other resources of the plan: see [tfutil.Question]. The zero value belongs
@@ -63,7 +63,7 @@ type Prerequisite struct {
 	// Object adds the objections to an edit without the prerequisite.
 	Object func(objections *diag.Diagnostics)
 	// AsHazards converts them for a resource that does not change. An error would also block its destroy.
-	AsHazards func(objections diag.Diagnostics) []drift.Hazard
+	AsHazards func(objections diag.Diagnostics) []topology.Finding
 }
 
 // Require objects to the edit unless the plan has a prerequisite. It returns false if it has objected already.

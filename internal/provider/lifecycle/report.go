@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // RefuseExisting adds the error for creating an object that already exists. id is the object's import id, and cause is
@@ -65,7 +65,7 @@ func (w Terms) ReportLosses(
 
 // WarnOfChoice warns of a risk that the configuration chooses, unless acknowledge_warnings lists it. That is no drift,
 // so it does not fail a strict plan.
-func (m *Model) WarnOfChoice(ctx context.Context, h drift.Hazard, diags *diag.Diagnostics) {
+func (m *Model) WarnOfChoice(ctx context.Context, h topology.Finding, diags *diag.Diagnostics) {
 	if !h.IsAcknowledged(tfutil.StringsOf(ctx, m.AcknowledgeWarnings)) {
 		diags.AddWarning(h.Title, fmt.Sprintf("%s To accept this, add %q to acknowledge_warnings.", h, h.Rule))
 	}
@@ -78,20 +78,42 @@ func Warn(summary string, lines []string, diags *diag.Diagnostics) {
 	}
 }
 
-// WarnOfDrift reports differences, one on each line, if there are any.
-func WarnOfDrift(queue string, lines []string, diags *diag.Diagnostics) {
-	if len(lines) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", queue),
-			"The server has other settings than this configuration, and apply will repair them:\n"+strings.Join(lines, "\n"))
-	}
+// Drift collects the changes that were made to a queue outside Terraform.
+type Drift struct {
+	titles, lines []string
 }
 
-// WarnOfBlockedDrift is [WarnOfDrift] for a plan that does not repair all differences.
-func WarnOfBlockedDrift(queue string, lines []string, diags *diag.Diagnostics) {
-	if len(lines) > 0 {
-		diags.AddWarning(fmt.Sprintf("Queue %q differs from the configuration", queue),
-			"The server has other settings than this configuration:\n"+strings.Join(lines, "\n"))
+// Add adds a difference of one of the queue's objects. The parameter object starts a sentence.
+func (d *Drift) Add(object string, difference topology.Difference) {
+	d.titles = append(d.titles, topology.TitleOf(object, []topology.Difference{difference}))
+	d.lines = append(d.lines, fmt.Sprintf("  %s has drifted. %s", object, difference))
+}
+
+// AddMissing adds a missing object.
+func (d *Drift) AddMissing(kind, name string, absence topology.Finding) {
+	title := "no " + strings.ToLower(kind)
+	if absence.Loss != "" {
+		title += ", and loses messages"
 	}
+
+	d.titles = append(d.titles, title)
+	d.lines = append(d.lines, fmt.Sprintf("  %s %q is missing. %s", kind, name, absence.Effect))
+}
+
+// Warn reports the drift, if there is any. willRepair is false if the plan leaves some of it.
+func (d *Drift) Warn(role topology.Role, queue string, willRepair bool, diags *diag.Diagnostics) {
+	if len(d.lines) == 0 {
+		return
+	}
+
+	title := fmt.Sprintf("A %s differs from the configuration, with %s", role.Text(), strings.Join(d.titles, ", "))
+	detail := fmt.Sprintf("Queue %q differs from the configuration", queue)
+	if willRepair {
+		detail += ", and apply will repair it"
+	} else {
+		title += ", which the plan leaves"
+	}
+	diags.AddWarning(title, detail+".\n"+strings.Join(d.lines, "\n"))
 }
 
 // ReportUse warns that a queue is deleted while clients use it, or refuses its replacement under traffic. usage is a

@@ -187,7 +187,7 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 	stored := rt.seen.stored.Get(ownedKey(*c.From))
 	isBlocked := diags.HasError()
 
-	var lines []string
+	var drift lifecycle.Drift
 	explain := func(noun string, object natstopology.Object, old, before, want, live topology.JetStreamSettings) {
 		for _, d := range object.Diff(want, live) {
 			if d.Key == natstopology.MaxAckPending && stream.Config.LimitsPending(want) {
@@ -203,25 +203,21 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 				if d.Key == natstopology.FilterSubjects && retention != natstopology.RetentionWorkQueue {
 					d.Explanation += " The repaired consumer does not go back to the messages that it has passed."
 				}
-				lines = append(lines, "  "+noun+" "+d.String())
+				drift.Add(noun, d)
 			}
 		}
 	}
 	if !c.To.Existing && !c.From.Existing {
-		explain("stream", natstopology.Stream, lastApplied.StreamSettings, stored.StreamSettings,
+		explain("The stream", natstopology.Stream, lastApplied.StreamSettings, stored.StreamSettings,
 			c.To.StreamSettings, c.From.StreamSettings)
 	}
 	if len(c.From.ConsumerSettings) == 0 {
-		effect := natstopology.DeletedConsumerEffect(retention)
-		lines = append(lines, fmt.Sprintf("  consumer %q is missing: %s", c.From.Consumer, effect))
+		effect := natstopology.DeletedConsumerEffect(retention, c.To.ConsumerSettings[natstopology.DeliverPolicy])
+		drift.AddMissing("Consumer", c.From.Consumer, effect)
 	} else {
-		explain("consumer", natstopology.Consumer, lastApplied.ConsumerSettings, stored.ConsumerSettings,
+		explain("The consumer", natstopology.Consumer, lastApplied.ConsumerSettings, stored.ConsumerSettings,
 			c.To.ConsumerSettings, c.From.ConsumerSettings)
 	}
 
-	if isBlocked {
-		lifecycle.WarnOfBlockedDrift(c.model.Name.ValueString(), lines, diags)
-		return
-	}
-	lifecycle.WarnOfDrift(c.model.Name.ValueString(), lines, diags)
+	drift.Warn(c.model.Role, c.model.Name.ValueString(), !isBlocked, diags)
 }

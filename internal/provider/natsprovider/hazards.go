@@ -10,7 +10,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
@@ -35,7 +34,7 @@ func (rt *runtime) reportHazards(
 	}
 	rt.ReportHazards(own, acknowledged, diags)
 
-	a.ReportHazards(ctx, func(ctx context.Context) ([]drift.Hazard, bool) { return rt.sharedHazards(ctx, conn, c) })
+	a.ReportHazards(ctx, func(ctx context.Context) ([]topology.Finding, bool) { return rt.sharedHazards(ctx, conn, c) })
 	return nil
 }
 
@@ -48,7 +47,7 @@ func (rt *runtime) reportMissingStream(
 
 	a.Ask(ctx, diags, isOpen, func(_ context.Context, diags *diag.Diagnostics) {
 		if isOpen() {
-			rt.ReportHazards([]drift.Hazard{missing}, acknowledged, diags)
+			rt.ReportHazards([]topology.Finding{missing}, acknowledged, diags)
 			return
 		}
 		diags.AddWarning(missing.Title, missing.Effect+" This plan creates the stream. Apply again for the consumer.")
@@ -58,7 +57,7 @@ func (rt *runtime) reportMissingStream(
 // sharedHazards returns the hazards that involve other resources' streams. isFinal is true once those are planned.
 func (rt *runtime) sharedHazards(
 	ctx context.Context, conn *natsapi.Conn, c change,
-) (hazards []drift.Hazard, isFinal bool) {
+) (hazards []topology.Finding, isFinal bool) {
 	isFinal = !c.To.Existing || rt.plannedSettingsOf(c.To.Stream) != nil
 
 	var queues []natstopology.LiveQueue
@@ -89,10 +88,10 @@ func (rt *runtime) sharedHazards(
 
 // configuredHazards returns the hazards of the configuration itself. A queue's own max_age is its owner's decision, so
 // it only adds a warning to a plan that changes the queue.
-func (c change) configuredHazards(ctx context.Context, diags *diag.Diagnostics) []drift.Hazard {
+func (c change) configuredHazards(ctx context.Context, diags *diag.Diagnostics) []topology.Finding {
 	hazards := natstopology.ConsumerHazards(c.To.Stream, c.To.Consumer, c.To.ConsumerSettings)
 	for _, h := range natstopology.StreamHazards(c.To.Stream, c.desired.configured, 1) {
-		if h.Rule != string(natstopology.RuleMaxAge) {
+		if h.Rule != natstopology.RuleMaxAge {
 			hazards = append(hazards, h)
 		} else if !c.isUnchanged {
 			c.model.WarnOfChoice(ctx, h, diags)
@@ -123,7 +122,7 @@ func (rt *runtime) queueAfterApply(ctx context.Context, conn *natsapi.Conn, c ch
 // cannot be read. It returns the queue's hazards only if no resource of the plan reports them.
 func (rt *runtime) judgeFailureQueue(
 	ctx context.Context, conn *natsapi.Conn, c change, name string, work topology.JetStreamSettings,
-) (natstopology.LiveQueue, []drift.Hazard) {
+) (natstopology.LiveQueue, []topology.Finding) {
 	const role = topology.RoleDeadLetter // the judgment is the same for a parked queue
 	want := *natstopology.Target(name).JetStream
 
@@ -136,7 +135,7 @@ func (rt *runtime) judgeFailureQueue(
 	q := natsadmin.NewLiveQueue(role, want, stream, natsapi.Consumer{})
 	q.Work = work
 
-	var hazards []drift.Hazard
+	var hazards []topology.Finding
 	if err == nil {
 		hazards = natstopology.Judge(q).Hazards
 	} else if natsapi.IsMissing(err) && c.isUnchanged {

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -67,18 +68,24 @@ func liveSettings(q topology.RedisQueue, key redisapi.Key) streamSettings {
 
 // describeDrift explains the effect of each difference that an apply repairs. [runtime.check] refuses other
 // differences.
-func (settings streamSettings) describeDrift(role topology.Role, q topology.RedisQueue) (lines []string) {
+func (settings streamSettings) describeDrift(role topology.Role, q topology.RedisQueue) *lifecycle.Drift {
+	drift := &lifecycle.Drift{}
 	if settings[keyType] == redisapi.TypeNone && !q.Existing {
-		return []string{fmt.Sprintf("  stream %q is missing: %s", q.Stream, redistopology.DeletedStreamEffect(role))}
+		effect := redistopology.DeletedStreamEffect(role)
+		drift.AddMissing("Stream", q.Stream, topology.Finding{Loss: topology.LossCertain, Effect: effect})
 	}
 	if settings[keyType] != redisapi.TypeStream {
-		return nil
+		return drift
 	}
+
 	if settings[keyGroup] == absent {
-		lines = append(lines, fmt.Sprintf("  group %q is missing: %s", q.Group, redistopology.DeletedGroupEffect))
+		drift.AddMissing("Group", q.Group, topology.Finding{Effect: redistopology.DeletedGroupEffect})
 	}
 	if settings[keyExpiry] == present {
-		lines = append(lines, fmt.Sprintf("  stream %q has an expiry: %s", q.Stream, redistopology.ExpiryEffect))
+		drift.Add("The stream", topology.Difference{
+			Key: keyExpiry, Live: present, Explanation: redistopology.ExpiryEffect,
+			Cause: fmt.Sprintf("Stream %q has an expiry.", q.Stream),
+		})
 	}
-	return lines
+	return drift
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
@@ -34,7 +33,7 @@ func (rt *runtime) reportHazards(ctx context.Context, conn *redisapi.Conn, c cha
 
 	rt.ReportHazards(redistopology.HazardsOf(findings), tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings), diags)
 
-	c.asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) { return rt.failureQueueHazards(c), false })
+	c.asker.ReportHazards(ctx, func(context.Context) ([]topology.Finding, bool) { return rt.failureQueueHazards(c), false })
 	return rt.reportQueueHazards(ctx, conn, c)
 }
 
@@ -58,7 +57,7 @@ func (rt *runtime) reportQueueHazards(ctx context.Context, conn *redisapi.Conn, 
 	}
 
 	role := c.model.Role
-	c.asker.ReportHazards(ctx, func(context.Context) ([]drift.Hazard, bool) {
+	c.asker.ReportHazards(ctx, func(context.Context) ([]topology.Finding, bool) {
 		planned, isFinal := rt.streamAfterApply(c, live)
 		return redistopology.LiveQueue{Role: role, Want: *c.To, Live: planned}.Hazards(), isFinal
 	})
@@ -84,7 +83,7 @@ func (rt *runtime) streamAfterApply(c change, live redistopology.Stream) (_ redi
 
 // failureQueueHazards judges a topic's dead-letter and parked queues that no resource of the plan manages.
 // [runtime.check] has read them.
-func (rt *runtime) failureQueueHazards(c change) (hazards []drift.Hazard) {
+func (rt *runtime) failureQueueHazards(c change) (hazards []topology.Finding) {
 	for _, name := range c.desired.failureQueues {
 		if !rt.isPlannedElsewhere(c, name, tfutil.Creates|tfutil.Keeps) {
 			live := redistopology.Stream{Name: name, Expiry: rt.seenKeys.Get(name).Expiry}
@@ -95,19 +94,19 @@ func (rt *runtime) failureQueueHazards(c change) (hazards []drift.Hazard) {
 }
 
 // unusableHazards converts the reasons for which a plan cannot repair a queue.
-func unusableHazards(objections diag.Diagnostics) (hazards []drift.Hazard) {
+func unusableHazards(objections diag.Diagnostics) (hazards []topology.Finding) {
 	for _, d := range objections.Errors() {
-		hazard := drift.Hazard{Rule: string(redistopology.RuleUnusable), Title: d.Summary(), Effect: d.Detail()}
+		hazard := topology.Finding{Rule: redistopology.RuleUnusable, Title: d.Summary(), Effect: d.Detail()}
 		hazards = append(hazards, hazard)
 	}
 	return hazards
 }
 
-func sharedGroupHazard(group string) drift.Hazard {
-	return drift.Hazard{
+func sharedGroupHazard(group string) topology.Finding {
+	return topology.Finding{
 		Rule:  ruleSharedGroup,
 		Title: fmt.Sprintf("Group %q must not be shared with shove", group),
-		Effect: fmt.Sprintf("Consumers that use shove must not share group %q with redeliver's: they claim waiting "+
+		Effect: fmt.Sprintf("Consumers that use shove must not share group %q with redeliver's, because they claim waiting "+
 			"retries early and do not see their counts.", group),
 		Fix: "Stop all shove consumers of the group before you start redeliver's. Check that shove's sorted sets " +
 			"TOPIC-hold-*:pending are empty, because only shove delivers those retries.",

@@ -28,7 +28,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	// warnOfRetired reports that case.
 	if !changesStream || c.AcceptLoss {
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, tfutil.Deployment{Manifest: state.manifest()},
-			tfutil.Deployment{Manifest: plan.manifest()}, diags)
+			tfutil.Deployment{Manifest: plan.manifest(), DeleteNonEmpty: c.AcceptLoss}, diags)
 		if !tfutil.WasImported(ctx, u.Private) { // an import guesses the lease
 			warnOfLease(state.manifest(), plan.manifest(), diags)
 		}
@@ -42,12 +42,8 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	u.Check(&objections, onlyRepairs)
 
 	if !changesStream {
-		lines := streamSettings(tfutil.MapOf(ctx, oldModel.StreamSettings)).describeDrift(c.model.Role, oldQueue)
-		if objections.HasError() || diags.HasError() {
-			lifecycle.WarnOfBlockedDrift(c.model.Name.ValueString(), lines, diags)
-		} else {
-			lifecycle.WarnOfDrift(c.model.Name.ValueString(), lines, diags)
-		}
+		drift := streamSettings(tfutil.MapOf(ctx, oldModel.StreamSettings)).describeDrift(c.model.Role, oldQueue)
+		drift.Warn(c.model.Role, c.model.Name.ValueString(), !objections.HasError() && !diags.HasError(), diags)
 	}
 
 	if objections.HasError() && onlyRepairs {
@@ -69,8 +65,8 @@ func warnOfLease(state, plan types.String, diags *diag.Diagnostics) {
 	if beforeErr != nil || afterErr != nil || before.WorkQueue.Redis.Lease == after.WorkQueue.Redis.Lease {
 		return
 	}
-	diags.AddAttributeWarning(path.Root("lease"), fmt.Sprintf("The lease of topic %q changes", after.Topic),
-		"Consumers with different leases can run side by side if XINFO CONSUMERS shows names that end in a dash and a "+
+	diags.AddAttributeWarning(path.Root("lease"), "The lease of a topic changes",
+		fmt.Sprintf("Topic %q gets another lease. ", after.Topic)+"Consumers with different leases can run side by side if XINFO CONSUMERS shows names that end in a dash and a "+
 			"number. Other consumers have an earlier library, and can claim a message that is still being handled, "+
 			"so that it runs twice at once. Upgrade them first, or stop them before you start the new ones.")
 }

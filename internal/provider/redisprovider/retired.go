@@ -145,10 +145,7 @@ func describeQueue(q topology.RedisQueue) string {
 
 // warnOfRetired warns of each retired queue, with its contents and the steps to remove it.
 func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *diag.Diagnostics) error {
-	steps := "After the apply, redeploy the publishers, let the consumers drain it, and redeploy them."
-	if c.FailureQueue {
-		steps = "After the apply, redeploy the consumers, and replay its messages with the old manifest."
-	}
+	steps := topology.RetiredSteps(c.model.Role)
 	for _, q := range c.queuesToRetire {
 		report, err := redisadmin.Check(ctx, conn, redisadmin.Change{From: &q, FailureQueue: c.FailureQueue})
 		if err != nil {

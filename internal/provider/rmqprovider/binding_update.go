@@ -125,7 +125,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	case j.Has(func(s rmqplan.Step) bool { return s.Changes(objects) }):
 		resp.Diagnostics.AddWarning(fmt.Sprintf("A binding of %q was left in place", b.Destination),
 			fmt.Sprintf("In vhost %q dead letters still need this binding:\n%s\nIt is removed if this apply changes or deletes "+
-				"their queues. Otherwise Terraform no longer manages it: remove it by hand when nothing dead-letters that way.",
+				"their queues. Otherwise Terraform no longer manages it. Remove it by hand when nothing dead-letters that way.",
 				vhost, rmqplan.ListBindings(objects.Bindings)))
 	default:
 		r.Runtime.Deletions.Add(state.objects()[0], nil)

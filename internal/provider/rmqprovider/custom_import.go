@@ -8,7 +8,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
@@ -39,7 +38,7 @@ func importCustomQueue(
 		part.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 	}
 	if len(q.Hazards) > 0 {
-		state.changes().AcknowledgeWarnings = tfutil.StringSet(each.Map(q.Hazards, drift.Hazard.ID))
+		state.changes().AcknowledgeWarnings = tfutil.StringSet(each.Map(q.Hazards, topology.Finding.ID))
 	}
 	return vhost, q, nil
 }

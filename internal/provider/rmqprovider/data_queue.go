@@ -155,7 +155,7 @@ func (m *queueDataModel) setComputed(ctx context.Context, view *rmqadmin.View, l
 
 	explained := slices.Concat(queue.JudgeEffects(effects))
 	slices.SortFunc(explained, func(a, b rmqtopology.Effect) int { return strings.Compare(a.Key, b.Key) })
-	m.OverriddenBy = overridesOf(explained)
+	m.OverriddenBy = overridesOf(queue.Name, explained)
 	m.Messages = messagesOf(&depths[0])
 	return nil
 }

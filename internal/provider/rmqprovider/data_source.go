@@ -87,13 +87,13 @@ func overridesAttribute(text string) schema.Attribute {
 	}
 }
 
-func overridesOf(effects []rmqtopology.Effect) types.List {
+func overridesOf(queue string, effects []rmqtopology.Effect) types.List {
 	elements := make([]attr.Value, len(effects))
 	for i, e := range effects {
 		elements[i] = types.ObjectValueMust(overrideType.AttrTypes, map[string]attr.Value{
 			"key": types.StringValue(e.Key), "argument": tfutil.OptionalText(e.Argument), "effective": types.StringValue(e.Effective),
 			"policy": types.StringValue(e.Policy.Name), "operator": types.BoolValue(e.Policy.Operator),
-			"explanation": types.StringValue(e.String()),
+			"explanation": types.StringValue(e.Note(queue).String()),
 		})
 	}
 	return types.ListValueMust(overrideType, elements)

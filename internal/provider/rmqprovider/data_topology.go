@@ -87,7 +87,7 @@ func (*topologyDataSource) Schema(_ context.Context, _ datasource.SchemaRequest,
 							"live": text("The broker's value as canonical JSON, or null if it has none."),
 							"meaning": text("`changes_behaviour`, `unknown_argument` (the effect is unknown), " +
 								"`equal_in_effect` or `not_stated` (the manifest leaves it to the queue's resource). The last two are not drift."),
-							"explanation": text("The effect on messages, in one sentence."),
+							"explanation": text("The effect on messages."),
 						}},
 					},
 					"overridden_by": overridesAttribute("The policies that override the queue's arguments in a way that the manifest does not allow."),
@@ -138,13 +138,13 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	for i, o := range report.Objects {
 		m.Objects[i] = objectModel{
 			Kind: string(o.Kind), Name: o.Name, Role: tfutil.OptionalText(string(o.Role)), Status: string(o.Status),
-			Differences: tfutil.DifferencesOf(o.Differences), OverriddenBy: overridesOf(o.OverriddenBy),
+			Differences: tfutil.DifferencesOf(o.Differences), OverriddenBy: overridesOf(o.Name, o.OverriddenBy),
 			Messages: messagesOf((*rmqadmin.Depth)(o.Messages)),
 		}
 		if o.Consumers != nil {
 			m.Objects[i].Consumers = types.Int64Value(int64(*o.Consumers))
 		}
 	}
-	m.Unseen, m.Warnings = tfutil.StringList(report.Unseen...), tfutil.StringList(report.Warnings...)
+	m.Unseen, m.Warnings = tfutil.StringList(report.Unseen...), tfutil.StringList(report.Warnings()...)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 }

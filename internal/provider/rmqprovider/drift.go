@@ -152,8 +152,7 @@ func (m *topicModel) liveWorkQueue(ctx context.Context) func(*topology.Manifest)
 		if live.Type == "" || err != nil || m.Policy.IsUnknown() || m.ShardPolicies.IsUnknown() {
 			return
 		}
-		manifest.WorkQueue.Type, manifest.WorkQueue.Arguments = live.Type, policy.MergeWithArguments(live.Arguments)
-		manifest.Retry.ConsumerTimeout = topology.Duration(rmqtopology.ConsumerTimeoutOf(manifest.WorkQueue.Arguments))
+		rmqtopology.SetLiveWorkQueue(manifest, live, policy)
 	}
 }
 

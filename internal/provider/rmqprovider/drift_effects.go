@@ -15,8 +15,8 @@ import (
 // A plan shows a deleted object like a new one, and a changed exchange like an edit. Only a refresh can tell them
 // apart, so it states the effect.
 
-func warnOfDeleted(kind, name, vhost, effect string, diags *diag.Diagnostics) {
-	detail := fmt.Sprintf("In vhost %q %s %q is missing: %s.", vhost, strings.ToLower(kind), name, effect)
+func warnOfDeleted(kind, name, vhost string, absence topology.Finding, diags *diag.Diagnostics) {
+	detail := fmt.Sprintf("%s In vhost %q %s %q is missing.", absence.Effect, vhost, strings.ToLower(kind), name)
 	tfutil.WarnOfDeletion(fmt.Sprintf("%s %q", kind, name), detail, diags)
 }
 

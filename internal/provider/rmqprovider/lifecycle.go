@@ -108,16 +108,17 @@ func (l *lifecycle) planResource(
 	var mergeErr error
 	p.Objects, mergeErr = withPolicies(ctx, l.Runtime, m, p.Acknowledged, p.Objects, diags)
 	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
-		l.planQueues(ctx, plan, state, p.Objects.Queues, mergeErr, diags)
+		l.planQueues(ctx, plan, state, p.Objects.Queues, p.StateQueues, mergeErr, diags)
 	}
 	l.Runtime.ReportFindings(diags, p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))...)
 	return p.Objects, ok
 }
 
 // planQueues plans the queues' arguments and policies. mergeErr is set if the policies to merge could not be read,
-// which leaves the planned policies unknown.
+// which leaves the planned policies unknown. applied has the queues of the last apply.
 func (l *lifecycle) planQueues(
-	ctx context.Context, plan, state queueModel, queues []rmqtopology.Queue, mergeErr error, diags *diag.Diagnostics,
+	ctx context.Context, plan, state queueModel, queues, applied []rmqtopology.Queue, mergeErr error,
+	diags *diag.Diagnostics,
 ) {
 	m := plan.part()
 	ignore := tfutil.StringsOf(ctx, m.IgnoreArguments)
@@ -138,7 +139,7 @@ func (l *lifecycle) planQueues(
 		l.Runtime.WarnUnchecked(diags, mergeErr)
 		return
 	}
-	plan.setQueuePolicies(planPolicies(ctx, l.Runtime, m, queues, statePolicies, diags))
+	plan.setQueuePolicies(planPolicies(ctx, l.Runtime, m, queues, applied, statePolicies, diags))
 }
 
 // checkQueues claims the resource's queues, and checks those that the plan deletes. The parameter state is nil for a

@@ -132,11 +132,11 @@ func (m *partModel) mergesAtApply(
 // planPolicies plans the queues' own policies. The parameter statePolicies holds the policies in the state, or is nil
 // if there is nothing to compare with.
 func planPolicies(
-	ctx context.Context, rt *Runtime, m *partModel, queues []rmqtopology.Queue, statePolicies map[string]map[string]string,
-	diags *diag.Diagnostics,
+	ctx context.Context, rt *Runtime, m *partModel, queues, applied []rmqtopology.Queue,
+	statePolicies map[string]map[string]string, diags *diag.Diagnostics,
 ) map[string]map[string]string {
 	policies := plannedPolicies(queues)
-	changed, found := rmqplan.CheckOwnPolicies(queues, statePolicies, m.usesPolicy())
+	changed, found := rmqplan.CheckOwnPolicies(queues, applied, statePolicies, m.usesPolicy())
 	for _, q := range changed {
 		refuseLossyPolicy(ctx, rt, m, q, diags)
 		rt.WarnOfFullQueues(ctx, rmqchange.OwnPolicyWrite(m.VHost.ValueString(), q), diags)

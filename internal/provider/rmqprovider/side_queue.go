@@ -56,8 +56,16 @@ func (l *sideLifecycle) change(
 ) rmqplan.Change {
 	before, _ := state.objects(ctx, l.role, nil)
 	c := newChange(ctx, plan, state, before, after, private)
+	c.Applied = l.configuredQueues(ctx, state)
 	plan.setOptions(state, &c.Options)
 	return c
+}
+
+// configuredQueues returns a state's queues with all their settings. It returns none if the state is invalid.
+func (l *sideLifecycle) configuredQueues(ctx context.Context, state sideQueue) []rmqtopology.Queue {
+	extra, _ := state.part().extraArguments(&diag.Diagnostics{})
+	objects, _ := state.objects(ctx, l.role, extra)
+	return objects.Queues
 }
 
 // planObjects plans a resource whose configuration is known. The parameter state is nil if the resource is created, or
@@ -68,6 +76,9 @@ func (l *sideLifecycle) planObjects(
 ) {
 	m, diags := plan.part(), &resp.Diagnostics
 	objects, ok := l.setComputed(ctx, plan, p.Extra, diags)
+	if state != nil {
+		p.StateQueues = l.configuredQueues(ctx, state)
+	}
 	if ok {
 		p.Objects = objects
 		objects, ok = l.planResource(ctx, plan, state, p, diags)

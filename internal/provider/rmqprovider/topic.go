@@ -242,6 +242,7 @@ func (m *topicModel) change(
 ) rmqplan.Change {
 	before, _ := state.baseObjects(ctx)
 	c := newChange(ctx, m, state, before, after, private)
+	c.Applied = state.configuredQueues(ctx)
 	c.ReferencedQueues = slices.Concat(m.referencedQueues(ctx), state.referencedQueues(ctx))
 	// A switch to convention = "custom" keeps the convention's routes, but can still remove configured bindings.
 	if m.isCustom() && !state.isCustom() && !tfutil.WasImported(ctx, private) {

@@ -251,6 +251,17 @@ func (m *topicModel) baseObjects(ctx context.Context) (rmqtopology.Objects, erro
 	return spec.BuildWorkQueue()
 }
 
+// configuredQueues returns the work queues with all their settings. It returns none for a nil or invalid topic.
+func (m *topicModel) configuredQueues(ctx context.Context) []rmqtopology.Queue {
+	if m == nil {
+		return nil
+	}
+
+	spec, _ := m.workQueueSpec(ctx)
+	objects, _ := spec.BuildWorkQueue()
+	return objects.Queues
+}
+
 // maxPriority returns nil if the convention's default applies.
 func (m *topicModel) maxPriority() *int {
 	if m.MaxPriority.IsNull() {

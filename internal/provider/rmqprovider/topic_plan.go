@@ -130,6 +130,7 @@ func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopo
 	}
 	if p.state != nil {
 		planned.StateBindings = p.state.bindings()
+		planned.StateQueues = p.state.configuredQueues(ctx)
 	}
 	objects, ok = r.planResource(ctx, plan, orNil(p.state), planned, diags)
 	if !ok {
@@ -253,7 +254,8 @@ func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *reso
 			return
 		}
 		objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, plan.acknowledged(ctx), objects, &resp.Diagnostics)
-		r.planQueues(ctx, plan, orNil(p.state), objects.Queues, mergeErr, &resp.Diagnostics)
+		r.planQueues(ctx, plan, orNil(p.state), objects.Queues, p.state.configuredQueues(ctx), mergeErr,
+			&resp.Diagnostics)
 		r.planChange(ctx, p, objects, resp)
 	case p.state != nil:
 		inputs := map[string]attr.Value{

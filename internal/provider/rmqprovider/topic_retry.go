@@ -173,7 +173,7 @@ func retryDuration(at path.Path, text types.String, zeroReason string, diags *di
 
 	duration, err := topology.ParseDuration(text.ValueString())
 	if err == nil && duration == 0 {
-		err = fmt.Errorf("%s is 0s%s", at, advice)
+		err = topology.Attribute(fmt.Sprint(at)).Errorf("is 0s%s", advice)
 	}
 	if err != nil {
 		diags.AddAttributeError(at, "Invalid retry policy", tfutil.Sentence(err))

@@ -12,29 +12,27 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // TestErrorsPointAtTheirAttribute, which the command line then shows with its line.
 func TestErrorsPointAtTheirAttribute(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]path.Path{
-		"max_priority 5: leave it out":                  path.Root("max_priority"),
-		"retry.max_retries -1: use 0":                   path.Root("retry").AtName("max_retries"),
-		"retry.delays: delay 2 repeats 5s":              path.Root("retry").AtName("delays"),
-		`topic "orders" has no dead-letter queue`:       path.Empty(),
-		"x-message-ttl is wrong":                        path.Empty(),
-		"refusing to delete queue \"max_priority 5\"":   path.Empty(),
-		"amqp://127.0.0.1:5672/: connection refused":    path.Empty(),
-		"retry strategy \"in_place\" waits in delivery": path.Empty(),
+	retries := topology.Attribute("retry.max_retries").Errorf("%d: use 0", -1)
+	for err, want := range map[error]path.Path{
+		topology.Attribute("max_priority").Problemf("leave it out"): path.Root("max_priority"),
+		retries: path.Root("retry").AtName("max_retries"),
+		fmt.Errorf("topic %q: %w", "orders", retries): path.Root("retry").AtName("max_retries"),
+		errors.New("max_priority 5 is only a text"):   path.Empty(),
 	} {
 		var diags diag.Diagnostics
-		rmqchange.AddBrokerError(&diags, "Invalid topic", errors.New(text))
+		rmqchange.AddBrokerError(&diags, "Invalid topic", err)
 		at := path.Empty()
 		if d, ok := diags[0].(diag.DiagnosticWithPath); ok {
 			at = d.Path()
 		}
 		if !at.Equal(want) {
-			t.Errorf("%s: at %q, want %q", text, at, want)
+			t.Errorf("%s: at %q, want %q", err, at, want)
 		}
 	}
 }

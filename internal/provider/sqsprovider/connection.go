@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 const webIdentityKey = "assume_role_with_web_identity"
@@ -172,7 +173,7 @@ func (s settings) metadata() (sqsadmin.Metadata, error) {
 	text := cmp.Or(s.text("skip_metadata_api_check"), "false")
 	skips, err := strconv.ParseBool(text)
 	if err != nil {
-		return metadata, fmt.Errorf("skip_metadata_api_check is %q: set true or false", text)
+		return metadata, topology.Attribute("skip_metadata_api_check").Errorf("is %q: set true or false", text)
 	}
 	if skips {
 		metadata.State = imds.ClientDisabled
@@ -185,6 +186,6 @@ func (s settings) retryMode() (aws.RetryMode, error) {
 	case "", aws.RetryModeStandard, aws.RetryModeAdaptive:
 		return mode, nil
 	default:
-		return "", fmt.Errorf("retry_mode is %q: set standard or adaptive", mode)
+		return "", topology.Attribute("retry_mode").Errorf("is %q: set standard or adaptive", mode)
 	}
 }

@@ -117,7 +117,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 
 	report.Acknowledge(tfutil.StringsOf(ctx, m.AcknowledgeWarnings))
 	m.Topic, m.InOrder = types.StringValue(report.Topic), types.BoolValue(report.AllPresent())
-	m.Unseen, m.Warnings = append([]string{}, report.Unseen...), append([]string{}, report.Warnings...)
+	m.Unseen, m.Warnings = append([]string{}, report.Unseen...), append([]string{}, report.Warnings()...)
 	for _, o := range report.Objects {
 		m.Objects = append(m.Objects, objectOf(o))
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
@@ -239,7 +238,7 @@ func (p *resourcePlan) reportMissingQueue(
 		return
 	}
 	if p.state != nil {
-		hazards := []drift.Hazard{sqstopology.MissingQueue(queue, key.role)}
+		hazards := []topology.Finding{sqstopology.MissingQueue(queue, key.role)}
 		p.rt.ReportHazards(hazards, tfutil.StringsOf(ctx, p.plan.AcknowledgeWarnings), diags)
 		return
 	}

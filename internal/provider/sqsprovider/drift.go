@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -133,26 +134,29 @@ func (p *resourcePlan) explainDrift(ctx context.Context, planned, lastApplied sq
 	stored := p.rt.storedAttributesOf(p.state.ARN.ValueString())
 
 	var lines []string
+	var drifted []topology.Difference
 	for _, d := range sqstopology.DiffAttributes(planned, live) {
 		// Adopting drift takes no update, so only the stored attributes show it.
 		wasInPlace := len(stored) > 0 && stored[d.Key] == newValues[d.Key]
 		if oldValues[d.Key] == newValues[d.Key] || wasInPlace {
-			lines = append(lines, "  "+sqstopology.Describe(d))
+			drifted = append(drifted, d)
+			lines = append(lines, "  "+d.String())
 		}
 	}
 	if len(lines) == 0 {
 		return
 	}
 
+	name := p.state.queueName()
+	title := "A queue differs from the configuration, with " + topology.TitleOf(name, drifted)
 	outcome := "apply will change them"
 	if p.resp.Diagnostics.HasError() {
+		title += ", which the plan leaves"
 		outcome = "this plan cannot change them"
 	}
 
-	name := p.state.queueName()
-	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"),
-		fmt.Sprintf("Queue %q differs from the configuration", name),
-		"SQS has other attributes than this configuration, and "+outcome+":\n"+strings.Join(lines, "\n"))
+	p.resp.Diagnostics.AddAttributeWarning(path.Root("attributes"), title, fmt.Sprintf(
+		"Queue %q differs from the configuration in these attributes, and %s.\n%s", name, outcome, strings.Join(lines, "\n")))
 }
 
 // describeDifferences compares a live queue with its configuration.
@@ -163,7 +167,7 @@ func describeDifferences(want, live sqstopology.Attributes) string {
 	}
 	lines := []string{"Its attributes differ from the configuration:"}
 	for _, d := range differences {
-		lines = append(lines, "  "+sqstopology.Describe(d))
+		lines = append(lines, "  "+d.String())
 	}
 	return strings.Join(lines, "\n")
 }

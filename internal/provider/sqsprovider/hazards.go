@@ -6,11 +6,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-func (p *resourcePlan) reportHazards(ctx context.Context, hazards ...drift.Hazard) {
+func (p *resourcePlan) reportHazards(ctx context.Context, hazards ...topology.Finding) {
 	p.rt.ReportHazards(hazards, tfutil.StringsOf(ctx, p.plan.AcknowledgeWarnings), &p.resp.Diagnostics)
 }
 
@@ -42,7 +41,7 @@ func (p *resourcePlan) judgeFailureQueue(
 	}
 
 	// A literal name creates no dependency, so Terraform may plan the queue's repair later.
-	judge := func(context.Context) (hazards []drift.Hazard, isFinal bool) {
+	judge := func(context.Context) (hazards []topology.Finding, isFinal bool) {
 		p.rt.mu.Lock()
 		defer p.rt.mu.Unlock()
 

@@ -66,10 +66,10 @@ func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name
 	detail := fmt.Sprintf("It holds %s, and this plan %s it. ", depth, deletion.verb)
 	switch {
 	case deletion.acceptsLoss:
-		diags.AddWarning(summary, detail+"delete_non_empty is true: they will be lost.")
+		diags.AddWarning(summary, detail+"delete_non_empty is true, so they will be lost.")
 	case deletion.isAdopted:
 		diags.AddWarning(summary, detail+"With create_before_destroy the new resource adopts the queue and its messages. "+
-			"Without it apply refuses: drain the queue first.")
+			"Without it apply refuses, so drain the queue first.")
 	case deletion.verb == verbDestroys:
 		diags.AddError(summary, detail+"Drain it first. If only the resource's address changed, add a moved block "+
 			"instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.")
@@ -103,7 +103,7 @@ func (p *resourcePlan) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQu
 	case err == nil:
 	case acceptsLoss:
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(
-			"It holds %s, and this plan lowers its retention. delete_non_empty is true: they may be lost.", live.Depth()))
+			"It holds %s, and this plan lowers its retention. delete_non_empty is true, so they may be lost.", live.Depth()))
 	default:
 		p.resp.Diagnostics.AddAttributeError(path.Root("retention"), summary, tfutil.Sentence(err))
 	}

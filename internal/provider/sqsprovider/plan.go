@@ -173,7 +173,7 @@ func (p *resourcePlan) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 	case isOwned, p.plan.AdoptExisting.IsUnknown():
 	case p.plan.AdoptExisting.ValueBool():
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", queue.Name),
-			"adopt_existing is true: apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
+			"adopt_existing is true, so apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
 				describeDifferences(queue.Attributes, live.Attributes))
 	default:
 		err := existsError(queue, live, tfutil.ExistsCause, p.resourceType, p.plan.ID.ValueString())

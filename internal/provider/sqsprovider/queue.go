@@ -153,7 +153,7 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 	}
 	cause := tfutil.ExistsCause
 	if rt.WasCreated(key) {
-		cause = "This apply created it for another resource: two resources have one name. " +
+		cause = "This apply created it for another resource, so two resources have one name. " +
 			"Give one of them another name, or remove it."
 	}
 	return false, existsError(queue, live, cause, w.resourceType, w.plan.ID.ValueString())

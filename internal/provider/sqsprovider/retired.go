@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -108,13 +109,13 @@ func (p *resourcePlan) warnOfRetired(ctx context.Context, name string) {
 	if depth := p.rt.depth(ctx, name, &p.resp.Diagnostics); depth.Total() > 0 {
 		contents = depth.String()
 	}
-	steps := "redeploy the publishers, let the consumers drain it, and redeploy them"
+	steps := topology.RetiredSteps(topology.RoleWork)
 	if p.resourceType != topicTypeName {
-		steps = "redeploy the consumers, check that no queue redrives to it, and replay its messages with the old manifest"
+		steps = topology.RetiredSteps(topology.RoleDeadLetter) + " Check that no queue redrives to it."
 	}
 	p.resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q is retired", name), fmt.Sprintf(
 		"The resource now has queue %q. Clients with the old manifest still use the old one, which holds %s. No message "+
-			"moves by itself, and SQS deletes each at the end of its retention.\nAfter the apply, %s. Then apply once with "+
+			"moves by itself, and SQS deletes each at the end of its retention.\n%s Then apply once with "+
 			"delete_non_empty = true, or run:\n  aws sqs delete-queue --region %s --queue-url %s",
 		p.plan.queueName(), contents, steps, p.loc.scope.Region, p.loc.address(name).URL))
 }

@@ -81,13 +81,10 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		p.explainDrift(ctx, attributes, oldAttributes)
 		if !p.isRename() || plan.DeleteNonEmpty.ValueBool() { // otherwise warnOfRetired gives the advice
 			before := tfutil.Deployment{Manifest: state.Manifest, SetLive: func(m *topology.Manifest) {
-				m.WorkQueue.Attributes = tfutil.MapOf(ctx, state.Attributes)
-				if m.WorkQueue.Attributes[sqstopology.AttrRedrivePolicy] == "" {
-					m.DeadLetter = nil
-				}
+				sqstopology.SetLiveWorkQueue(m, tfutil.MapOf(ctx, state.Attributes))
 			}}
-			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, before, tfutil.Deployment{Manifest: plan.Manifest},
-				&resp.Diagnostics)
+			after := tfutil.Deployment{Manifest: plan.Manifest, DeleteNonEmpty: plan.DeleteNonEmpty.ValueBool()}
+			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, before, after, &resp.Diagnostics)
 		}
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
@@ -126,8 +123,8 @@ func (m *topicModel) warn(ctx context.Context, spec sqstopology.Spec, state *top
 		acknowledged = append(acknowledged, sqstopology.WarnFewReceives, sqstopology.WarnInFlight)
 	}
 	for _, w := range spec.Warnings() {
-		if !slices.Contains(acknowledged, w.ID) {
-			diags.AddWarning(w.Summary, fmt.Sprintf("%s To accept this, set acknowledge_warnings = [%q].", w.Detail, w.ID))
+		if !w.IsAcknowledged(acknowledged) {
+			diags.AddWarning(w.Title, fmt.Sprintf("%s To accept this, set acknowledge_warnings = [%q].", w, w.ID()))
 		}
 	}
 	if slices.Contains(acknowledged, tfutil.WarningForeignFailureQueue) {

@@ -1,15 +1,16 @@
 package tfutil
 
 import (
+	"errors"
 	"fmt"
-	"regexp"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Sentence formats an error as the detail of a diagnostic, with a capital letter and final punctuation.
@@ -27,26 +28,22 @@ func Sentence(err error) string {
 	return text
 }
 
-// attributePathPattern matches an attribute path, such as retry.max_retries, as the first word of a validation error.
-var attributePathPattern = regexp.MustCompile(`^([a-z]+(?:_[a-z]+)*)(?:\.([a-z_]+))?:?$`)
-
-// attributeOf returns the attribute that an error's text starts with. A word without "." or "_" does not count, because
-// it may be ordinary prose.
+// attributeOf returns the attribute of a [topology.AttributeError].
 func attributeOf(err error) (path.Path, bool) {
-	word, _, _ := strings.Cut(err.Error(), " ")
-	parts := attributePathPattern.FindStringSubmatch(word)
-	if parts == nil || !strings.ContainsAny(word, "._") {
+	invalid, ok := errors.AsType[*topology.AttributeError](err)
+	if !ok {
 		return path.Empty(), false
 	}
-	attrPath := path.Root(parts[1])
-	if parts[2] != "" {
-		attrPath = attrPath.AtName(parts[2])
+
+	root, field, isNested := strings.Cut(string(invalid.Attribute), ".")
+	if isNested {
+		return path.Root(root).AtName(field), true
 	}
-	return attrPath, true
+	return path.Root(root), true
 }
 
-// AddError adds a non-nil err to diags, with notes appended. If the error's text starts with an attribute name, the
-// diagnostic points at that attribute.
+// AddError adds a non-nil err to diags, with notes appended. The diagnostic of a [topology.AttributeError] points at
+// its attribute.
 func AddError(diags *diag.Diagnostics, summary string, err error, notes ...string) {
 	if err == nil {
 		return
@@ -76,15 +73,7 @@ func ImportBlock(resourceType, importID string) string {
 // ExistsCause explains why a queue may already exist when Terraform tries to create it.
 const ExistsCause = "An operator, an application or an interrupted apply may have created it. " +
 	"If the resource has create_before_destroy, " +
-	"or inherits it from a dependent resource, remove that setting: the old queue must be destroyed first."
-
-// WarningForeignFailureQueue is the acknowledge_warnings value which accepts that a topic shares another topic's
-// dead-letter or parked queue.
-const WarningForeignFailureQueue = "foreign_dead_end"
-
-// FailureQueueWait is how long a topic waits for a dead-letter or parked queue that the same apply creates
-// concurrently. That happens if the configuration has the queue's literal name instead of a reference to its resource.
-const FailureQueueWait = 10 * time.Second
+	"or inherits it from a dependent resource, remove that setting, because the old queue must be destroyed first."
 
 // AddressChangeAdvice tells the user what to do if a queue moves from one resource address to another. Terraform cannot
 // move an instance to an index that is already in the state, so moved blocks alone cannot repair a resource with count

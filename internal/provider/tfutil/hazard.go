@@ -7,16 +7,16 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // ReportHazards adds a diagnostic for each hazard that acknowledge_warnings does not list. It is a warning, or an error
 // if the provider is strict. ModifyPlan calls it with the hazards that remain after the apply, and not for a destroy.
-func (rt *Run) ReportHazards(hazards []drift.Hazard, acknowledged []string, diags *diag.Diagnostics) {
+func (rt *Run) ReportHazards(hazards []topology.Finding, acknowledged []string, diags *diag.Diagnostics) {
 	rt.reportHazards(hazards, acknowledged, "", diags)
 }
 
-func (rt *Run) reportHazards(hazards []drift.Hazard, acknowledged []string, advice string, diags *diag.Diagnostics) {
+func (rt *Run) reportHazards(hazards []topology.Finding, acknowledged []string, advice string, diags *diag.Diagnostics) {
 	for _, h := range hazards {
 		if h.IsAcknowledged(acknowledged) {
 			continue
@@ -29,7 +29,7 @@ func (rt *Run) reportHazards(hazards []drift.Hazard, acknowledged []string, advi
 
 // Judge returns the hazards that the apply leaves, as far as it is planned. isFinal is true if no other resource can
 // change them any more.
-type Judge func(context.Context) (hazards []drift.Hazard, isFinal bool)
+type Judge func(context.Context) (hazards []topology.Finding, isFinal bool)
 
 // UnseenResourceAdvice ends the diagnostic of a hazard that a resource could still settle. Terraform never plans that
 // resource first if it depends on the affected one, and only by chance if there is one worker.
@@ -40,7 +40,7 @@ const UnseenResourceAdvice = "\nIf another resource of this configuration manage
 func (rt *Run) ReportOpenHazards(
 	ctx context.Context, diags *diag.Diagnostics, subject string, acknowledged []string, judge Judge,
 ) {
-	isNews := func(h drift.Hazard) bool { return !h.IsAcknowledged(acknowledged) && !rt.HasReported(h.Title) }
+	isNews := func(h topology.Finding) bool { return !h.IsAcknowledged(acknowledged) && !rt.HasReported(h.Title) }
 
 	rt.Ask(ctx, diags, Question{
 		Subject: subject,

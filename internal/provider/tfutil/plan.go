@@ -59,7 +59,7 @@ func (rt *Run) Replace(resp *resource.ModifyPlanResponse, attribute path.Path) {
 	if !rt.Refreshed.Load() {
 		resp.Diagnostics.AddAttributeError(attribute, "The new value needs a replacement", fmt.Sprintf("The value of %s "+
 			"has changed, and no plan with a refresh has shown that. The resource was not changed. Apply again, without "+
-			"-refresh=false: the plan then shows the replacement. If the value is unknown in every plan, add "+
+			"-refresh=false. The plan then shows the replacement. If the value is unknown in every plan, add "+
 			"-replace=ADDRESS.", attribute))
 	}
 }

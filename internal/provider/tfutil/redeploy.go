@@ -3,6 +3,7 @@ package tfutil
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -13,6 +14,8 @@ import (
 // Deployment is a topic in the state or in the plan.
 type Deployment struct {
 	Manifest types.String
+	// DeleteNonEmpty is the attribute delete_non_empty.
+	DeleteNonEmpty bool
 	// SetLive, if not nil, gives the decoded manifest the settings that the broker has, which may have drifted.
 	SetLive func(*topology.Manifest)
 }
@@ -40,15 +43,21 @@ func WarnOfRedeploy(
 	if beforeErr != nil || afterErr != nil {
 		return
 	}
+
+	subject := fmt.Sprintf("\nThe topic is %q. `redeliver plan summary` lists all such topics.", before.Topic)
 	if after.Paused && !before.Paused {
-		diags.AddWarning(fmt.Sprintf("Topic %q will be paused", after.Topic), brokers.PauseAdvice(liveAfter))
+		effects := brokers.PauseEffects(liveAfter)
+		diags.AddWarning("A topic will be paused"+brokers.PauseLimits(liveAfter), strings.Join(effects, "\n")+subject)
 	}
+
 	before.Paused = after.Paused
-	r := brokers.RedeployOn(before, after, liveBefore, liveAfter)
+	r := brokers.RedeployFor(topology.Rollout{
+		Before: before, After: after, LiveBefore: liveBefore, LiveAfter: liveAfter, DeletesOldQueue: plan.DeleteNonEmpty,
+	})
+
 	// An import guesses the settings that only consumers use, so a difference in those is no change.
 	isGuess := r.Order == topology.RedeployAfterApply && WasImported(ctx, private)
 	if r.Order != topology.RedeployNotNeeded && !isGuess {
-		// The summary names the topic because Terraform shows only the first of several warnings with one summary.
-		diags.AddWarning(fmt.Sprintf("Consumers of topic %q must be redeployed", before.Topic), r.Advice)
+		diags.AddWarning(r.Title, r.Advice()+subject)
 	}
 }

@@ -168,7 +168,7 @@ func DurationOf(attrPath path.Path, text types.String, zeroReason string, diags 
 	}
 	d, err := topology.ParseDuration(text.ValueString())
 	if err == nil && d == 0 && zeroReason != "" {
-		err = fmt.Errorf("%s is 0s: %s; leave it out for the default", attrPath, zeroReason)
+		err = topology.Attribute(attrPath.String()).Errorf("is 0s: %s; leave it out for the default", zeroReason)
 	}
 	if err != nil {
 		diags.AddAttributeError(attrPath, "Invalid duration", Sentence(err))

@@ -61,7 +61,7 @@ func TestRedeploy(t *testing.T) {
 		says           string
 	}{
 		"nothing":        {inPlace, inPlace, none, none, ""},
-		"pause":          {inPlace, paused(inPlace), after, after, "need no redeploy"},
+		"pause":          {inPlace, paused(inPlace), after, after, "need only the new manifest"},
 		"bounded pause":  {inPlace, paused(argument(rmqtopology.ArgMaxLength, 9)), after, after, "x-max-length = 9"},
 		"binding":        {inPlace, rmq(func(s *rmqSpec) { s.Bindings = []rmqtopology.Binding{{Source: "shop"}} }), none, none, ""},
 		"length limit":   {inPlace, argument(rmqtopology.ArgMaxLength, 9), none, none, ""},
@@ -89,7 +89,7 @@ func TestRedeploy(t *testing.T) {
 		"SQS sends":       {queue, sqs(func(s *sqsSpec) { s.DeadLetterVia = sqstopology.ViaSend }), after, after, "write permissions"},
 		"SQS without DLQ": {queue, sqs(func(s *sqsSpec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }), before, after, "expect the queue to dead-letter"},
 	} {
-		if got := All.Redeploy(test.old, test.changed); got.Order != test.order || !strings.Contains(got.Advice, test.says) {
+		if got := All.Redeploy(test.old, test.changed); got.Order != test.order || !strings.Contains(got.Advice(), test.says) {
 			t.Errorf("%s: got %+v, want %q with %q", name, got, test.order, test.says)
 		}
 		if got := All.Redeploy(test.changed, test.old); got.Order != test.reverse {
@@ -114,8 +114,8 @@ func TestRedeployAtAnotherEndpoint(t *testing.T) {
 	after := manifest("111111111111", "http://127.0.0.1:2")
 
 	got := All.Redeploy(before, after)
-	if got.Order != topology.RedeployAfterApply || !strings.Contains(got.Advice, "same work queue") ||
-		strings.Contains(got.Advice, "permissions") {
+	if got.Order != topology.RedeployAfterApply || !strings.Contains(got.Advice(), "same work queue") ||
+		strings.Contains(got.Advice(), "permissions") {
 		t.Errorf("another endpoint: %+v", got)
 	}
 	if All.SameSubscription(before, after) {
@@ -123,7 +123,7 @@ func TestRedeployAtAnotherEndpoint(t *testing.T) {
 	}
 
 	got = All.Redeploy(before, manifest("222222222222", "http://127.0.0.1:1"))
-	if got.Order != topology.RedeployStopFirst || strings.Contains(got.Advice, "same work queue") {
+	if got.Order != topology.RedeployStopFirst || strings.Contains(got.Advice(), "same work queue") {
 		t.Errorf("another account: %+v", got)
 	}
 }

@@ -22,6 +22,6 @@ type Rule struct {
 	Kind   Kind
 	// Effect says what happens to messages, in full sentences.
 	Effect string
-	// Name is the [Hazard.Rule] of the hazards that the change causes. It is "" for the other kinds.
+	// Name is the rule of the hazards that the change causes. It is "" for the other kinds.
 	Name string
 }

@@ -9,22 +9,22 @@ import (
 
 // The audit rules of Kafka.
 const (
-	RuleCompacted       topology.AuditRule = "kafka-compacted"
-	RuleExpires         topology.AuditRule = "kafka-dlq-expires"
-	RuleSizeLimit       topology.AuditRule = "kafka-size-limit"
-	RuleShortRetention  topology.AuditRule = "kafka-retention-below-delay"
-	RuleMessageSize     topology.AuditRule = "kafka-message-size"
-	RuleOneReplica      topology.AuditRule = "kafka-one-replica"
-	RuleMinInSync       topology.AuditRule = "kafka-min-insync-replicas"
-	RuleUncleanElection topology.AuditRule = "kafka-unclean-election"
-	RuleBacklogExpires  topology.AuditRule = "kafka-backlog-expires"
-	RuleUnreadDeleted   topology.AuditRule = "kafka-unread-deleted"
-	RuleGroupSkips      topology.AuditRule = "kafka-group-skips"
+	RuleCompacted       topology.Rule = "kafka-compacted"
+	RuleExpires         topology.Rule = "kafka-dlq-expires"
+	RuleSizeLimit       topology.Rule = "kafka-size-limit"
+	RuleShortRetention  topology.Rule = "kafka-retention-below-delay"
+	RuleMessageSize     topology.Rule = "kafka-message-size"
+	RuleOneReplica      topology.Rule = "kafka-one-replica"
+	RuleMinInSync       topology.Rule = "kafka-min-insync-replicas"
+	RuleUncleanElection topology.Rule = "kafka-unclean-election"
+	RuleBacklogExpires  topology.Rule = "kafka-backlog-expires"
+	RuleUnreadDeleted   topology.Rule = "kafka-unread-deleted"
+	RuleGroupSkips      topology.Rule = "kafka-group-skips"
 )
 
 // AuditRules lists the audit rules of Kafka.
-func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{
+func AuditRules() []topology.Rule {
+	return []topology.Rule{
 		RuleCompacted, RuleExpires, RuleSizeLimit, RuleShortRetention, RuleMessageSize, RuleOneReplica, RuleMinInSync,
 		RuleUncleanElection, RuleBacklogExpires, RuleUnreadDeleted, RuleGroupSkips,
 	}
@@ -66,7 +66,7 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 
 		// The limits of a topic that is not a queue are its owner's decision.
 		isAudited := r.audit == RuleUncleanElection || r.audit != "" && use.Role != ""
-		f.Add(isAudited, r.audit, severity, r.Effect, r.Fix)
+		f.Add(isAudited, r.audit, severity, r.Problem(), r.Fix)
 	}
 	return f.List
 }
@@ -80,10 +80,10 @@ func ExpiringAge(retention, delay time.Duration) time.Duration {
 // AuditBacklog reports a group whose backlog is about to expire. The parameter expiring is the number of the group's
 // unhandled records that have reached [ExpiringAge].
 func AuditBacklog(t Topic, group string, expiring int64) []topology.Finding {
-	f := topology.Findings{Object: GroupObject(t.Name, group)}
+	f := topology.Findings{Object: GroupObject(t.Name, group), Related: []string{t.Name, group}}
 	f.Add(expiring > 0, RuleBacklogExpires, topology.SeverityWarning,
 		fmt.Sprintf("Group %q has not handled up to %d records of Kafka topic %q that are near or past its "+
-			"retention of %s.", group, expiring, t.Name, topology.FormatDuration(RetentionOf(t.Configs))),
+			"retention of %s.", group, expiring, t.Name, topology.ShowDuration(RetentionOf(t.Configs))),
 		"Raise "+RetentionMs+" until its consumers have caught up, or delete the group if it is unused.")
 	return f.List
 }
@@ -98,7 +98,7 @@ type Missed struct {
 
 // AuditGroup reports the records that a group has missed, or is going to.
 func AuditGroup(topic, group string, m Missed) []topology.Finding {
-	f := topology.Findings{Object: GroupObject(topic, group)}
+	f := topology.Findings{Object: GroupObject(topic, group), Related: []string{topic, group}}
 	f.Add(m.Deleted > 0, RuleUnreadDeleted, topology.SeverityError,
 		fmt.Sprintf("Kafka deleted up to %d records of topic %q before group %q handled them.", m.Deleted, topic, group),
 		"Publish them again, and raise the topic's retention. It counts from each record's timestamp, which a "+

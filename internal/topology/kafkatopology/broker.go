@@ -11,7 +11,8 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "Apache Kafka", QueueObject: "kafka", OwnConventions: []topology.Convention{topology.Spring},
-	Names: queueNames, Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	RetiresQueues: true,
+	Names:         queueNames, Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
 	AddGrant: topology.AddPolicies(topology.Union[ACL]), IAMGrant: iamGrant,
 	QueueOf: queueOf, MarksDone: true, GroupTitle: "Key", Sandbox: sandbox, TakesAnyKey: true,
 	ContentHeaders: [2]string{"content-type", "content-encoding"},

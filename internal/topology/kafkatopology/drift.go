@@ -65,9 +65,19 @@ func Limit(text string) int64 {
 
 // Difference describes a value of the topic that differs from the wanted value.
 func (t Topic) Difference(key, want, live string) topology.Difference {
-	return topology.Difference{
+	d := topology.Difference{
 		Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour, Explanation: t.explain(key, live),
 	}
+
+	switch key {
+	case RetentionMs, RetentionBytes:
+		d.Loss = topology.LossIf(Deletes(t.Configs) && d.IsLowerLimit())
+	case CleanupPolicy:
+		d.Loss = topology.LossIf(Compacts(t.Configs))
+	case UncleanElection:
+		d.Loss = topology.LossIf(strings.EqualFold(live, "true"))
+	}
+	return d
 }
 
 // Unmanaged lists the configs that are set on a Kafka topic and that are absent from want.Configs.

@@ -1,13 +1,13 @@
 package kafkatopology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // The rules of hazards that are not audit rules too.
@@ -40,7 +40,7 @@ type Subject struct {
 
 // Risk is a config that deletes or refuses records.
 type Risk struct {
-	drift.Hazard
+	topology.Finding
 	Difference topology.Difference
 	// IsFault says that the Kafka topic cannot do its job, so that plans and verify fail.
 	IsFault bool
@@ -48,21 +48,21 @@ type Risk struct {
 	// allow_message_loss.
 	IsOptionalLimit bool
 
-	audit topology.AuditRule
+	audit topology.Rule
 }
 
 // Judgment is the verdict on a Kafka topic's configs.
 type Judgment struct {
 	Risks []Risk
 	// Tolerated describes the other configs that were set outside the configuration.
-	Tolerated []string
+	Tolerated []topology.Finding
 }
 
 // riskRule finds one kind of [Risk].
 type riskRule struct {
 	name string
 	// audit is the audit's name for the rule, if it has the rule.
-	audit topology.AuditRule
+	audit topology.Rule
 	keys  []string
 	// condition describes applies for the guide.
 	condition string
@@ -205,13 +205,12 @@ func Judge(s Subject) Judgment {
 func (r riskRule) riskOf(s Subject, key string) Risk {
 	want := r.want(s)
 	cause := key + "=" + s.Configs[key]
-	hazard := drift.Hazard{
-		Rule:   r.name,
-		Cause:  cause,
-		Title:  fmt.Sprintf("Topic %q has %s", s.Name, cause),
-		Effect: s.describe(key),
-		Fix:    fmt.Sprintf("Set %s to %s on that Kafka topic.", key, want),
-	}
+
+	hazard := s.describe(key)
+	hazard.Rule, hazard.Key = topology.Rule(r.name), cause
+	hazard.Loss = topology.LossIf(r.name != HazardRefusing && r.audit != RuleMessageSize)
+	hazard.Title = fmt.Sprintf("A %s has %s", cmp.Or(s.Role, topology.RoleWork).Text(), cause)
+	hazard.Fix = fmt.Sprintf("Set %s to %s on that Kafka topic.", key, want)
 	if !s.configures(key) && !slices.Contains(s.Overrides, key) {
 		hazard.Title = "Topics inherit " + cause + " from the broker"
 	}
@@ -219,7 +218,7 @@ func (r riskRule) riskOf(s Subject, key string) Risk {
 	difference := s.Difference(key, want, s.Configs[key])
 	switch r.audit {
 	case RuleShortRetention:
-		wait := " A retry waits there for " + topology.FormatDuration(s.Delay.Round(time.Millisecond)) + "."
+		wait := " A retry waits there for " + topology.ShowDuration(s.Delay.Round(time.Millisecond)) + "."
 		hazard.Effect += wait
 		difference.Explanation += wait
 	case RuleMessageSize:
@@ -229,12 +228,16 @@ func (r riskRule) riskOf(s Subject, key string) Risk {
 	}
 
 	return Risk{
-		Hazard: hazard, Difference: difference, IsFault: r.isFault, IsOptionalLimit: r.isOptionalLimit, audit: r.audit,
+		Finding: hazard, Difference: difference, IsFault: r.isFault, IsOptionalLimit: r.isOptionalLimit, audit: r.audit,
 	}
 }
 
-func (s Subject) describe(key string) string {
-	return fmt.Sprintf("Topic %q has %s=%s. %s", s.Name, key, s.Configs[key], s.explain(key, s.Configs[key]))
+func (s Subject) describe(key string) topology.Finding {
+	return topology.Finding{
+		Object: s.Name,
+		Effect: s.explain(key, s.Configs[key]),
+		Cause:  fmt.Sprintf("Topic %q has %s=%s.", s.Name, key, s.Configs[key]),
+	}
 }
 
 func (s Subject) configures(key string) bool {
@@ -274,13 +277,16 @@ func (s Subject) safeRetention() string { return atLeast((s.Delay + minBacklogTi
 
 // JudgeGroup returns a note if a work topic's group has no position. That is no hazard, because a deleted group looks
 // like a new one whose consumers have not started yet.
-func JudgeGroup(t Topic, g Group) (notes []string) {
+func JudgeGroup(t Topic, g Group) (notes []topology.Finding) {
 	if !t.HasRecords() || g.Members > 0 || len(g.Commits[t.Name]) > 0 {
 		return nil
 	}
 
-	note := fmt.Sprintf("Topic %q has records, and group %q has no offsets there. %s", t.Name, g.Name, noOffsetsEffect)
-	return []string{note}
+	return []topology.Finding{{
+		Object: t.Name, Related: []string{g.Name},
+		Effect: noOffsetsEffect,
+		Cause:  fmt.Sprintf("Topic %q has records, and group %q has no offsets there.", t.Name, g.Name),
+	}}
 }
 
 const noOffsetsEffect = "Consumers start at the first record, and repeat every record that they have handled."

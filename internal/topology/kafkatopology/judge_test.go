@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // subjectWith returns a sound topic with three replicas, on which one config was set by hand.
@@ -54,9 +55,9 @@ func TestJudge(t *testing.T) {
 		j := Judge(subjectWith(c.use, c.config))
 
 		rule := ""
-		texts := j.Tolerated
+		texts := each.Map(j.Tolerated, topology.Finding.String)
 		for _, r := range j.Risks {
-			rule = r.Rule
+			rule = string(r.Rule)
 			texts = append(texts, r.String())
 		}
 		if rule != c.rule || len(texts) != 1 || !strings.Contains(texts[0], c.says) {
@@ -68,7 +69,7 @@ func TestJudge(t *testing.T) {
 func TestJudgeTellsWhoSetAConfig(t *testing.T) {
 	t.Parallel()
 	s := subjectWith(Use{Role: topology.RoleWork}, "retention.ms=1000")
-	if r := Judge(s).Risks[0]; r.Title != `Topic "t" has retention.ms=1000` || r.Cause != "retention.ms=1000" {
+	if r := Judge(s).Risks[0]; r.Title != "A work queue has retention.ms=1000" || r.Key != "retention.ms=1000" {
 		t.Errorf("set by hand: %q, cause %q", r.Title, r.Cause)
 	}
 

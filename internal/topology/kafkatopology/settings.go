@@ -176,7 +176,7 @@ func explainRetention(t Topic, _ string) string {
 	if retention == 0 {
 		return "Kafka deletes no record because of its age."
 	}
-	return "Kafka deletes unread records after " + topology.FormatDuration(retention.Truncate(time.Millisecond)) + "."
+	return "Kafka deletes unread records after " + topology.ShowDuration(retention.Truncate(time.Millisecond)) + "."
 }
 
 func explainSizeLimit(t Topic, _ string) string {
@@ -228,7 +228,7 @@ func explainTimestampLimit(direction string) func(Topic, string) string {
 			return "It refuses no record."
 		}
 
-		limit := topology.FormatDuration(time.Duration(Limit(value)) * time.Millisecond)
+		limit := topology.ShowDuration(time.Duration(Limit(value)) * time.Millisecond)
 		return "Kafka refuses a record whose timestamp is more than " + limit + " " + direction + " the broker's clock."
 	}
 }

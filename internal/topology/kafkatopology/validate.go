@@ -25,7 +25,7 @@ func ValidateName(attribute, name string) error {
 	case !legalName.MatchString(name) || name == "." || name == "..":
 		return fmt.Errorf(`%s %q is not a valid Kafka topic: use letters, digits, ".", "_" and "-"`, attribute, name)
 	case len(name) > maxName:
-		return fmt.Errorf("%s %q is too long for Kafka: use at most %d characters", attribute, name, maxName)
+		return topology.Attribute(attribute).Errorf("%q is too long for Kafka: use at most %d characters", name, maxName)
 	case strings.HasPrefix(name, "__"):
 		return fmt.Errorf(`%s %q starts with "__", as Kafka's own topics do: choose another name`, attribute, name)
 	}
@@ -50,7 +50,7 @@ func (id Identity) validate() error {
 		return err
 	}
 	if id.ConsumerGroup != "" && !legalName.MatchString(id.ConsumerGroup) {
-		return fmt.Errorf(`consumer_group %q becomes part of topic names: use letters, digits, ".", "_" and "-", `+
+		return topology.Attribute("consumer_group").Errorf(`%q becomes part of topic names: use letters, digits, ".", "_" and "-", `+
 			"and set group_id for another id", id.ConsumerGroup)
 	}
 	if id.ConsumerGroup != "" {
@@ -82,7 +82,7 @@ func (o TopicOptions) refuseSizeLimit(allowLoss bool, hint string) error {
 	if value, set := o.ExtraConfigs[RetentionBytes]; !set || value == "-1" || allowLoss {
 		return nil
 	}
-	return fmt.Errorf("extra_configs must not set %q: a size limit deletes unread records, so remove it%s",
+	return topology.Attribute("extra_configs").Errorf("must not set %q: a size limit deletes unread records, so remove it%s",
 		RetentionBytes, hint)
 }
 
@@ -104,7 +104,7 @@ func (o TopicOptions) validate(queues ...topology.KafkaQueue) error {
 		value, set := o.ExtraConfigs[keyAndFix[0]]
 		differs := func(q topology.KafkaQueue) bool { return q.Configs[keyAndFix[0]] != value }
 		if set && (keyAndFix[0] == KeyPartitions || slices.ContainsFunc(queues, differs)) {
-			return fmt.Errorf("extra_configs must not set %q: %s", keyAndFix[0], keyAndFix[1])
+			return topology.Attribute("extra_configs").Errorf("must not set %q: %s", keyAndFix[0], keyAndFix[1])
 		}
 	}
 	return nil
@@ -154,7 +154,7 @@ func (s Spec) validateLadder() error {
 	}
 	for _, delay := range s.Retry.Delays {
 		if s.Retry.Strategy == topology.Republish && !slices.Contains(s.Ladder, delay) {
-			return fmt.Errorf("retry.delays has %s, and hold_queues does not: add that delay to the ladder",
+			return topology.Attribute("retry.delays").Errorf("has %s, and hold_queues does not: add that delay to the ladder",
 				topology.FormatDuration(delay))
 		}
 	}
@@ -174,7 +174,7 @@ func (s Spec) validateRetry() error {
 		r.Strategy = topology.InPlace
 		return cmp.Or(r.ValidateInPlace(s.Topic, "Kafka"), Ladder{Identity: s.Identity, Delays: r.Delays}.Validate())
 	default:
-		return fmt.Errorf("retry.strategy %q does not exist on Kafka: use %q or %q",
+		return topology.Attribute("retry.strategy").Errorf("%q does not exist on Kafka: use %q or %q",
 			r.Strategy, topology.InPlace, topology.Republish)
 	}
 	if err := r.ValidateDelayedRequeue(s.Names, "Kafka", MaxDelay); err != nil {

@@ -10,21 +10,21 @@ import (
 
 // The audit rules of NATS.
 const (
-	RuleMemoryStorage   topology.AuditRule = "nats-no-persistence"
-	RuleMaxAge          topology.AuditRule = "nats-max-age"
-	RuleDiscardOld      topology.AuditRule = "nats-discard-old"
-	RuleNoInterest      topology.AuditRule = "nats-interest-without-consumer"
-	RuleMaxDeliver      topology.AuditRule = "nats-max-deliver"
-	RuleBackOff         topology.AuditRule = "nats-backoff"
-	RuleAckPolicy       topology.AuditRule = "nats-ack-policy"
-	RuleConsumerExpires topology.AuditRule = "nats-consumer-expires"
-	RuleFewerReplicas   topology.AuditRule = "nats-fewer-replicas"
-	RuleClosed          topology.AuditRule = "nats-interrupted-delete"
+	RuleMemoryStorage   topology.Rule = "nats-no-persistence"
+	RuleMaxAge          topology.Rule = "nats-max-age"
+	RuleDiscardOld      topology.Rule = "nats-discard-old"
+	RuleNoInterest      topology.Rule = "nats-interest-without-consumer"
+	RuleMaxDeliver      topology.Rule = "nats-max-deliver"
+	RuleBackOff         topology.Rule = "nats-backoff"
+	RuleAckPolicy       topology.Rule = "nats-ack-policy"
+	RuleConsumerExpires topology.Rule = "nats-consumer-expires"
+	RuleFewerReplicas   topology.Rule = "nats-fewer-replicas"
+	RuleClosed          topology.Rule = "nats-interrupted-delete"
 )
 
 // AuditRules lists the audit rules of NATS.
-func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{
+func AuditRules() []topology.Rule {
+	return []topology.Rule{
 		RuleMemoryStorage, RuleMaxAge, RuleDiscardOld, RuleNoInterest, RuleMaxDeliver, RuleBackOff, RuleAckPolicy,
 		RuleConsumerExpires, RuleFewerReplicas, RuleClosed,
 	}
@@ -38,7 +38,7 @@ func AuditStream(name string, s topology.JetStreamSettings, consumers int) []top
 		fmt.Sprintf("Stream %q confirms messages that are only in memory, so a crash can lose them.", name),
 		"Recreate the stream with file storage and the default persist_mode.")
 	f.Add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
-		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, s[MaxAge]),
+		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, topology.ShowDuration(DurationOf(s, MaxAge))),
 		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
 	f.Add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "",
 		RuleDiscardOld, topology.SeverityWarning,
@@ -62,7 +62,7 @@ func IsClosed(name string, s topology.JetStreamSettings) bool {
 func AuditReplicas(
 	stream string, s topology.JetStreamSettings, queue string, q topology.JetStreamSettings,
 ) []topology.Finding {
-	f := topology.Findings{Object: queue}
+	f := topology.Findings{Object: queue, Related: []string{stream}}
 	f.Add(q != nil && LimitOf(q, Replicas) < LimitOf(s, Replicas), RuleFewerReplicas, topology.SeverityWarning,
 		fmt.Sprintf("Stream %q has %s replicas, but its failed messages go to stream %q, which has only %s.",
 			stream, s[Replicas], queue, q[Replicas]),
@@ -72,7 +72,7 @@ func AuditReplicas(
 
 // AuditConsumer reports the settings of a durable consumer that undermine retries. Finding.Scope is left empty.
 func AuditConsumer(stream, name string, c topology.JetStreamSettings) []topology.Finding {
-	f := topology.Findings{Object: stream + "/" + name}
+	f := topology.Findings{Object: stream + "/" + name, Related: []string{stream, name}}
 	subject := fmt.Sprintf("Consumer %q of stream %q", name, stream)
 	f.Add(c[MaxDeliver] != "", RuleMaxDeliver, topology.SeverityError,
 		fmt.Sprintf("%s stops redelivering a message after %s deliveries, and NATS does not dead-letter it.", subject, c[MaxDeliver]),

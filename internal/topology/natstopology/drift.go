@@ -5,18 +5,17 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // The rules of hazards that an audit does not have, because they need a topic's configuration.
 const (
-	RulePermanent     topology.AuditRule = "nats-permanent-setting"
-	RuleSetting       topology.AuditRule = "nats-setting"
-	RuleLimit         topology.AuditRule = "nats-limit"
-	RulePaused        topology.AuditRule = "nats-consumer-paused"
-	RuleNoSubject     topology.AuditRule = "nats-subject-not-stored"
-	RuleCopies        topology.AuditRule = "nats-copies"
-	RuleMissingStream topology.AuditRule = "nats-missing-stream"
+	RulePermanent     topology.Rule = "nats-permanent-setting"
+	RuleSetting       topology.Rule = "nats-setting"
+	RuleLimit         topology.Rule = "nats-limit"
+	RulePaused        topology.Rule = "nats-consumer-paused"
+	RuleNoSubject     topology.Rule = "nats-subject-not-stored"
+	RuleCopies        topology.Rule = "nats-copies"
+	RuleMissingStream topology.Rule = "nats-missing-stream"
 )
 
 // LiveQueue is a queue of a topic, with its state on the server.
@@ -37,9 +36,9 @@ type LiveQueue struct {
 type Judgment struct {
 	// Differences are the stream's differences that fail a verification.
 	Differences []topology.Difference
-	Hazards     []drift.Hazard
+	Hazards     []topology.Finding
 	// Tolerated has a sentence for each ordinary setting that the configuration does not own.
-	Tolerated []string
+	Tolerated []topology.Finding
 }
 
 type judge struct {
@@ -75,10 +74,10 @@ func Judge(q LiveQueue) Judgment {
 	return j.Judgment
 }
 
-func (j *judge) add(hazards ...drift.Hazard) { j.Hazards = append(j.Hazards, hazards...) }
+func (j *judge) add(hazards ...topology.Finding) { j.Hazards = append(j.Hazards, hazards...) }
 
 func (j *judge) note(format string, args ...any) {
-	j.Tolerated = append(j.Tolerated, fmt.Sprintf(format, args...))
+	j.Tolerated = append(j.Tolerated, topology.Finding{Effect: fmt.Sprintf(format, args...)})
 }
 
 // noteSettings notes each of these settings that the stream has.
@@ -122,8 +121,8 @@ func (j *judge) judgeExistingStream() {
 
 	for _, subject := range j.Want.Subjects {
 		if !j.Stream.stores(subject) {
-			j.add(drift.Hazard{
-				Rule: string(RuleNoSubject), Cause: subject,
+			j.add(topology.Finding{
+				Rule: RuleNoSubject, Key: subject,
 				Title: fmt.Sprintf("%s does not store subject %q", j.stream, subject),
 				Effect: fmt.Sprintf("%s stores no message under subject %q, so consumer %q receives none.",
 					j.stream, subject, j.Want.Consumer),
@@ -146,9 +145,9 @@ func (j *judge) judgeConsumerLimits() {
 	limits := Consumer.Read(j.Stream.ConsumerLimits())
 
 	if limit := limits[InactiveTimeout]; limit != "" {
-		j.add(drift.Hazard{
-			Rule:  string(RuleConsumerExpires),
-			Title: j.stream + " deletes idle consumers",
+		j.add(topology.Finding{
+			Rule:  RuleConsumerExpires,
+			Title: "A stream deletes idle consumers",
 			Effect: fmt.Sprintf("%s gives each new or updated consumer an inactive_threshold of %s. NATS then deletes "+
 				"consumer %q when it is idle, with its position and retry counts.", j.stream, limit, j.Want.Consumer),
 			Fix: "Remove inactive_threshold from the stream's consumer_limits.",
@@ -157,9 +156,9 @@ func (j *judge) judgeConsumerLimits() {
 
 	if j.Stream.LimitsPending(j.Want.ConsumerSettings) && !j.Want.Existing {
 		limit := limits[MaxAckPending]
-		j.add(drift.Hazard{
-			Rule: string(RuleLimit), Cause: MaxAckPending + "=" + limit,
-			Title: j.stream + " limits unacked messages",
+		j.add(topology.Finding{
+			Rule: RuleLimit, Key: MaxAckPending + "=" + limit,
+			Title: "A stream limits unacked messages: " + limit,
 			Effect: fmt.Sprintf("%s limits the max_ack_pending of its consumers to %s. %s",
 				j.stream, limit, Consumer[MaxAckPending].consequence),
 			Fix: "Remove max_ack_pending from the stream's consumer_limits, and raise it on the consumer.",
@@ -169,9 +168,9 @@ func (j *judge) judgeConsumerLimits() {
 
 func (j *judge) judgeConsumerState() {
 	if j.IsPaused {
-		j.add(drift.Hazard{
-			Rule:  string(RulePaused),
-			Title: j.consumer + " is paused",
+		j.add(topology.Finding{
+			Rule:  RulePaused,
+			Title: "A consumer is paused",
 			Effect: fmt.Sprintf("%s is paused until %s, so NATS delivers nothing.",
 				j.consumer, kindText.read(j.Consumer["pause_until"])),
 			Fix: "Resume it with `nats consumer resume`.",
@@ -179,9 +178,9 @@ func (j *judge) judgeConsumerState() {
 	}
 
 	if replicas := j.Consumer.Number(Replicas); replicas > 0 && replicas < j.Stream.Number(Replicas) {
-		j.add(drift.Hazard{
-			Rule: string(RuleFewerReplicas), Cause: j.Want.Consumer,
-			Title: j.consumer + " has fewer replicas",
+		j.add(topology.Finding{
+			Rule: RuleFewerReplicas, Key: j.Want.Consumer,
+			Title: "A consumer has fewer replicas",
 			Effect: fmt.Sprintf("%s has num_replicas = %d, so deliveries stop in an outage that the stream survives.",
 				j.consumer, replicas),
 			Fix: "Set the consumer's num_replicas to 0, which follows the stream.",

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // auditedSettings have an audit rule, which already reports them.
@@ -107,12 +106,12 @@ func (j *judge) isGenerous(name string) bool {
 }
 
 func (j *judge) warnOfRefusals(name string) {
-	j.add(drift.Hazard{
-		Rule: string(RuleLimit), Cause: name + "=" + j.live[name],
-		Title: fmt.Sprintf("%s has the setting %s", j.stream, name),
-		Effect: fmt.Sprintf("%s has %s = %s. %s A failed message that it refuses stays in its topic, and is "+
-			"redelivered.", j.stream, name, j.live[name], Stream[name].consequence),
-		Fix: "If the queue's configuration does not have this limit, apply it. Otherwise consider a higher limit.",
+	j.add(topology.Finding{
+		Rule: RuleLimit, Key: name + "=" + j.live[name],
+		Title:  fmt.Sprintf("A stream for failed messages has the setting %s=%s", name, j.live[name]),
+		Effect: Stream[name].consequence + " A failed message that it refuses stays in its topic, and is redelivered.",
+		Cause:  fmt.Sprintf("%s has %s = %s.", j.stream, name, j.live[name]),
+		Fix:    "If the queue's configuration does not have this limit, apply it. Otherwise consider a higher limit.",
 	})
 }
 

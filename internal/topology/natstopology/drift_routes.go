@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 const republish = "republish"
@@ -74,7 +73,7 @@ func (c Config) stores(subject string) bool {
 }
 
 // CopyHazards reports the sources and republish settings that copy messages between the queues of one topic.
-func CopyHazards(queues []LiveQueue) (hazards []drift.Hazard) {
+func CopyHazards(queues []LiveQueue) (hazards []topology.Finding) {
 	for _, from := range queues {
 		for _, to := range queues {
 			if from.Want.Stream == to.Want.Stream {
@@ -101,14 +100,14 @@ func (q LiveQueue) subjects() []string {
 }
 
 // copyHazard describes the setting of the stream owner that copies messages.
-func copyHazard(from, to LiveQueue, setting, owner string) drift.Hazard {
+func copyHazard(from, to LiveQueue, setting, owner string) topology.Finding {
 	effect := "a replay delivers them twice"
 	if to.Role == topology.RoleWork {
 		effect = "failed messages are delivered again without end"
 	}
 
-	return drift.Hazard{
-		Rule: string(RuleCopies), Cause: from.Want.Stream + "/" + to.Want.Stream,
+	return topology.Finding{
+		Rule: RuleCopies, Key: from.Want.Stream + "/" + to.Want.Stream,
 		Title: fmt.Sprintf("Stream %q is copied to stream %q", from.Want.Stream, to.Want.Stream),
 		Effect: fmt.Sprintf("NATS copies the messages of stream %q to stream %q, so %s.",
 			from.Want.Stream, to.Want.Stream, effect),

@@ -29,7 +29,7 @@ func newRule(kind drift.Kind, change, effect string) drift.Rule {
 	return drift.Rule{Kind: kind, Change: change, Effect: effect}
 }
 
-func newHazardRule(name topology.AuditRule, change, effect string) drift.Rule {
+func newHazardRule(name topology.Rule, change, effect string) drift.Rule {
 	return drift.Rule{Kind: drift.KindHazard, Name: string(name), Change: change, Effect: effect}
 }
 
@@ -38,7 +38,7 @@ func deletionRules() []drift.Rule {
 		newRule(drift.KindManaged, "A topic's stream is deleted", DeletedStreamEffect(topology.RoleWork)),
 		newRule(drift.KindManaged, "A dead-letter or parked stream is deleted",
 			DeletedStreamEffect(topology.RoleDeadLetter)),
-		newRule(drift.KindManaged, "A consumer is deleted", DeletedConsumerEffect(RetentionWorkQueue)),
+		newRule(drift.KindManaged, "A consumer is deleted", DeletedConsumerEffect(RetentionWorkQueue, "").Effect),
 		newHazardRule(RuleMissingStream, "A stream that is managed elsewhere is deleted",
 			"The same as for a managed stream, but no apply creates it."),
 	}

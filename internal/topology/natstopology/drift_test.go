@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
@@ -26,14 +25,14 @@ func liveQueue(t *testing.T, role topology.Role, want topology.JetStreamQueue, m
 	return q
 }
 
-func expectHazards(t *testing.T, name string, hazards []drift.Hazard, want string) {
+func expectHazards(t *testing.T, name string, hazards []topology.Finding, want string) {
 	t.Helper()
 	var ids, titles []string
 	for _, h := range hazards {
 		if slices.Contains(titles, h.Title) || strings.Contains(h.Title, "%!") {
 			t.Errorf("%s: the title %q is repeated or malformed", name, h.Title)
 		}
-		if !slices.Contains(natstopology.HazardRules(), h.Rule) {
+		if !slices.Contains(natstopology.HazardRules(), string(h.Rule)) {
 			t.Errorf("%s: DriftRules lacks %s", name, h.Rule)
 		}
 		ids = append(ids, h.ID())
@@ -170,7 +169,7 @@ func TestAdviceForAMirrorFollowsTheServer(t *testing.T) {
 			"foreign stream":    foreign,
 		} {
 			j := natstopology.Judge(q)
-			advisesRecreating := slices.ContainsFunc(j.Hazards, func(h drift.Hazard) bool {
+			advisesRecreating := slices.ContainsFunc(j.Hazards, func(h topology.Finding) bool {
 				return strings.Contains(h.Fix, "recreate")
 			})
 			if advisesRecreating != isPermanent || len(j.Differences) != 2 {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // pinnedBy lists, for a permanent setting, the other settings that the server does not change while it is set.
@@ -38,7 +37,7 @@ func Promoted(live topology.JetStreamSettings) topology.JetStreamSettings {
 
 // KeepsMirror reports whether one of these names accepts a mirror as permanent. An apply then leaves it on any server.
 func KeepsMirror(acknowledged []string) bool {
-	return drift.Hazard{Rule: string(RulePermanent), Cause: Mirror}.IsAcknowledged(acknowledged)
+	return topology.Finding{Rule: RulePermanent, Key: Mirror}.IsAcknowledged(acknowledged)
 }
 
 // Reachable returns the settings closest to want that an update can give a live stream.
@@ -88,8 +87,8 @@ func cannotUndo(name string) string {
 }
 
 // PermanentHazards reports the harmful differences of a queue's own stream that no update removes.
-func PermanentHazards(role topology.Role, stream string, want, live topology.JetStreamSettings) []drift.Hazard {
-	var hazards []drift.Hazard
+func PermanentHazards(role topology.Role, stream string, want, live topology.JetStreamSettings) []topology.Finding {
+	var hazards []topology.Finding
 	for _, d := range Stream.Diff(want, Planned(want, live)) {
 		if !Stream.IsImmutable(d.Key) || isHarmless(role, d.Key) {
 			continue
@@ -99,8 +98,8 @@ func PermanentHazards(role topology.Role, stream string, want, live topology.Jet
 		h.Fix = cannotUndo(d.Key) + ". To recreate the stream, stop its publishers, consume or export its " +
 			"messages, and apply once with delete_non_empty = true."
 		if d.Key == PersistMode {
-			h.Rule = string(RuleMemoryStorage)
-			h.Cause = ""
+			h.Rule = RuleMemoryStorage
+			h.Key = ""
 		}
 		hazards = append(hazards, h)
 	}

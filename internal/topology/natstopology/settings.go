@@ -151,7 +151,7 @@ var Consumer = Object{
 	ReplayPolicy:   {kindText, true, "With \"original\", a backlog is delivered only as fast as it was published."},
 	FilterSubjects: {kindList, false, "The consumer receives other subjects, and skips messages outside its filter."},
 	MaxDeliver: {
-		kindLimit, false, "After this many deliveries a message is stuck: it is neither redelivered nor dead-lettered.",
+		kindLimit, false, "After this many deliveries a message is stuck. It is neither redelivered nor dead-lettered.",
 	},
 	BackOff:           {kindDurations, false, "BackOff is added to the delay of each retry, and replaces ack_wait."},
 	InactiveTimeout:   {kindDuration, false, "The server deletes the idle consumer with its retry counts."},
@@ -238,7 +238,7 @@ func (o Object) Diff(want, live topology.JetStreamSettings) []topology.Differenc
 		if want[name] != live[name] {
 			out = append(out, topology.Difference{
 				Key: name, Want: want[name], Live: live[name], Meaning: topology.ChangesBehaviour,
-				Explanation: o.explain(name, want, live),
+				Explanation: o.explain(name, want, live), Loss: topology.LossIf(deletesMore(name, want, live)),
 			})
 		}
 	}
@@ -252,7 +252,12 @@ func (o Object) explain(name string, want, live topology.JetStreamSettings) stri
 
 	switch {
 	case live[name] == "" && name != Subjects && name != FilterSubjects:
-		return "The server does not have the setting, so this no longer holds: " + s.consequence
+		return cmp.Or(withoutSetting[name], "The setting no longer affects messages.")
+	case name == MaxAge:
+		return "The server deletes messages after " + topology.ShowDuration(DurationOf(live, name)) +
+			", also those that are stored or wait for a retry."
+	case name == Discard && live[name] == DiscardNew:
+		return "A full stream refuses new messages."
 	case name == Replicas && want[name] != "":
 		return explainReplicas(LimitOf(want, name), LimitOf(live, name))
 	case name == Storage && live[name] == StorageFile:
@@ -264,6 +269,45 @@ func (o Object) explain(name string, want, live topology.JetStreamSettings) stri
 	default:
 		return s.consequence
 	}
+}
+
+// withoutSetting has the effect of a limit that is not set.
+var withoutSetting = map[string]string{
+	MaxAge:          "Messages do not expire.",
+	MaxMessages:     "The stream holds any number of messages.",
+	MaxBytes:        "Only the server limits the number of bytes.",
+	MaxMessageSize:  "Only the server limits the size of a message.",
+	MaxAckPending:   "Any number of messages can be unacked or wait for a retry.",
+	MaxDeliver:      "The server redelivers a message any number of times.",
+	InactiveTimeout: "The server keeps an idle consumer.",
+	BackOff:         "Retries wait only their own delay.",
+}
+
+// deletesMore reports whether the live value of a setting deletes messages that the wanted value keeps.
+func deletesMore(name string, want, live topology.JetStreamSettings) bool {
+	if live[name] == "" {
+		return false
+	}
+
+	switch name {
+	case MaxAge:
+		return want[name] == "" || DurationOf(live, name) < DurationOf(want, name)
+	case MaxMessages, MaxBytes, MaxPerSubject:
+		isLower := want[name] == "" || LimitOf(live, name) < LimitOf(want, name)
+		return isLower && (live[Discard] == "old" || name == MaxPerSubject)
+	case Discard:
+		return live[name] != DiscardNew && live[MaxMessages]+live[MaxBytes] != ""
+	case Storage:
+		return live[name] == StorageMemory
+	case Retention:
+		return live[name] == RetentionInterest
+	case FilterSubjects:
+		isKept := func(subject string) bool {
+			return slices.ContainsFunc(FilterOf(live), func(filter string) bool { return Covers(filter, subject) })
+		}
+		return slices.ContainsFunc(FilterOf(want), func(subject string) bool { return !isKept(subject) })
+	}
+	return slices.Contains([]string{PersistMode, AllowRollup, AllowMessageTTL, AckPolicy}, name)
 }
 
 // explainReplicas compares two replica counts. A stream works while a majority of its replicas does.

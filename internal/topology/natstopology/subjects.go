@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // maxNameBytes is the longest name of a stream or consumer, in bytes.
@@ -20,9 +22,9 @@ func isUnprintable(r rune) bool {
 func ValidateName(attribute, name string) error {
 	switch {
 	case name == "":
-		return fmt.Errorf("%s is empty: give it a name", attribute)
+		return topology.Attribute(attribute).Errorf("is empty: give it a name")
 	case len(name) > maxNameBytes:
-		return fmt.Errorf("%s %q is %d bytes long, and NATS allows %d; shorten it", attribute, name, len(name), maxNameBytes)
+		return topology.Attribute(attribute).Errorf("%q is %d bytes long, and NATS allows %d; shorten it", name, len(name), maxNameBytes)
 	case strings.ContainsAny(name, `.*>/\"`) || strings.ContainsFunc(name, isUnprintable) || name[0] == '$':
 		return fmt.Errorf(`%s %q: a name on NATS cannot start with $ or contain spaces or any of . * > / \ "; `+
 			`use - or _ instead`, attribute, name)

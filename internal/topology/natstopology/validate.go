@@ -39,7 +39,7 @@ func (q FailureQueue) Validate() error {
 // CheckMaxAge refuses a max_age at which the server deletes a message before its retries are spent.
 func CheckMaxAge(topic string, maxAge time.Duration, retry topology.ManifestRetry) error {
 	if totalWait := retry.MaxMessageAge(0, 0); maxAge > 0 && totalWait > float64(topology.MaxWaitAge(maxAge)) {
-		return fmt.Errorf("max_age %s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
+		return topology.Attribute("max_age").Errorf("%s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
 			"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(totalWait))
 	}
 	return nil
@@ -63,9 +63,9 @@ func (o StreamOptions) validate() error {
 	case o.MaxMessages < 0 || o.MaxBytes < 0 || o.MaxMessageSize < 0 || o.MaxMessageSize > math.MaxInt32:
 		return errors.New("max_messages, max_bytes or max_message_size is out of range: use a positive number, or leave it out for no limit")
 	case o.MaxAge != 0 && o.MaxAge < time.Second, o.DuplicateWindow != 0 && o.DuplicateWindow < time.Second:
-		return errors.New("max_age or duplicate_window is too short: use at least 1s, or leave it out")
+		return topology.Attribute("max_age").Errorf("or duplicate_window is too short: use at least 1s, or leave it out")
 	case o.MaxAge > 0 && o.DuplicateWindow > o.MaxAge:
-		return fmt.Errorf("duplicate_window %s is longer than max_age %s, which NATS refuses; shorten it",
+		return topology.Attribute("duplicate_window").Errorf("%s is longer than max_age %s, which NATS refuses; shorten it",
 			topology.FormatDuration(o.DuplicateWindow), topology.FormatDuration(o.MaxAge))
 	}
 	return nil
@@ -112,7 +112,7 @@ func (s Spec) validateExtra() error {
 			continue
 		}
 		if !slices.Contains(ExtraSettings(), name) {
-			return fmt.Errorf("%s cannot set %q: use %s", attribute, name, topology.QuotedList(ExtraSettings()))
+			return topology.Attribute(attribute).Errorf("cannot set %q: use %s", name, topology.QuotedList(ExtraSettings()))
 		}
 		if settings[name] == "" || name == BackOff && slices.Contains(strings.Split(settings[name], ", "), "0s") {
 			return fmt.Errorf(`%s has the invalid value %q for %s: use a value such as "5", "true", "30s" or "1s, `+
@@ -125,11 +125,11 @@ func (s Spec) validateExtra() error {
 	switch {
 	case s.AckWait != 0 && durationText(s.AckWait) != settings[AckWait],
 		firstBackOff != "" && firstBackOff != settings[AckWait]:
-		return fmt.Errorf("ack_wait conflicts with backoff or ack_wait in %s: remove one", attribute)
+		return topology.Attribute("ack_wait").Errorf("conflicts with backoff or ack_wait in %s: remove one", attribute)
 	case attempts > 0 && int64(strings.Count(settings[BackOff], ",")) >= attempts:
 		return fmt.Errorf("backoff in %s has more delays than max_deliver: remove some", attribute)
 	case settings[ReplayPolicy] != "instant" && settings[ReplayPolicy] != "original":
-		return fmt.Errorf(`replay_policy in %s is unknown: use "original", or leave it out`, attribute)
+		return topology.Attribute("replay_policy").Errorf(`in %s is unknown: use "original", or leave it out`, attribute)
 	case (settings[PriorityGroups] == "") != (settings[PriorityPolicy] == ""),
 		isPinned != (settings[PriorityTimeout] != ""):
 		return fmt.Errorf(`%s is incomplete: set priority_groups together with priority_policy, and priority_timeout `+
@@ -149,13 +149,13 @@ func ValidateDomain(domain string) error {
 func (s Spec) validateConsumer() error {
 	switch {
 	case s.AckWait != 0 && s.AckWait < MinAckWait:
-		return fmt.Errorf("ack_wait %s is too short: use at least %s", s.AckWait, MinAckWait)
+		return topology.Attribute("ack_wait").Errorf("%s is too short: use at least %s", s.AckWait, MinAckWait)
 	case s.MaxAckPending < -1:
-		return fmt.Errorf("max_ack_pending %d is out of range: use a positive number, or -1 for no limit", s.MaxAckPending)
+		return topology.Attribute("max_ack_pending").Errorf("%d is out of range: use a positive number, or -1 for no limit", s.MaxAckPending)
 	case s.DeliverPolicy != "" && s.DeliverPolicy != DeliverAll && s.DeliverPolicy != DeliverNew:
-		return fmt.Errorf("deliver_policy %q is not supported: use %q or %q", s.DeliverPolicy, DeliverAll, DeliverNew)
+		return topology.Attribute("deliver_policy").Errorf("%q is not supported: use %q or %q", s.DeliverPolicy, DeliverAll, DeliverNew)
 	case s.DeliverPolicy == DeliverNew && s.ExistingStream == "":
-		return fmt.Errorf("deliver_policy %q needs existing_stream, because a work-queue stream delivers all its messages; leave it out", s.DeliverPolicy)
+		return topology.Attribute("deliver_policy").Errorf("%q needs existing_stream, because a work-queue stream delivers all its messages; leave it out", s.DeliverPolicy)
 	}
 	return ValidateName("consumer", s.Queue().Consumer)
 }

@@ -10,20 +10,20 @@ import (
 
 // The audit rules of Redis.
 const (
-	RuleEviction         topology.AuditRule = "redis-eviction"
-	RuleNoPersistence    topology.AuditRule = "redis-no-persistence"
-	RuleExpires          topology.AuditRule = "redis-stream-expires"
-	RuleNoGroup          topology.AuditRule = "redis-no-group"
-	RuleGroupSkips       topology.AuditRule = "redis-group-skips"
-	RulePendingTrimmed   topology.AuditRule = "redis-pending-trimmed"
-	RulePendingAbandoned topology.AuditRule = "redis-pending-abandoned"
-	RuleUnreadTrimmed    topology.AuditRule = "redis-unread-trimmed"
-	RuleForgottenGroup   topology.AuditRule = "redis-forgotten-group"
+	RuleEviction         topology.Rule = "redis-eviction"
+	RuleNoPersistence    topology.Rule = "redis-no-persistence"
+	RuleExpires          topology.Rule = "redis-stream-expires"
+	RuleNoGroup          topology.Rule = "redis-no-group"
+	RuleGroupSkips       topology.Rule = "redis-group-skips"
+	RulePendingTrimmed   topology.Rule = "redis-pending-trimmed"
+	RulePendingAbandoned topology.Rule = "redis-pending-abandoned"
+	RuleUnreadTrimmed    topology.Rule = "redis-unread-trimmed"
+	RuleForgottenGroup   topology.Rule = "redis-forgotten-group"
 )
 
 // AuditRules lists the audit rules of Redis.
-func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{
+func AuditRules() []topology.Rule {
+	return []topology.Rule{
 		RuleEviction, RuleNoPersistence, RuleExpires, RuleNoGroup, RuleGroupSkips, RulePendingTrimmed, RulePendingAbandoned,
 		RuleUnreadTrimmed, RuleForgottenGroup,
 	}
@@ -75,8 +75,8 @@ func AuditStream(s Stream, trimmingGroup string) []topology.Finding {
 			topology.FormatDuration(s.Expiry.Round(time.Second))),
 		"Remove its expiry with PERSIST, and stop the client that sets it.")
 	for _, g := range s.Groups {
-		f.Object = GroupObject(s.Name, g.Name)
-		add := func(applies bool, rule topology.AuditRule, severity topology.Severity, problem, fix string) {
+		f.Object, f.Related = GroupObject(s.Name, g.Name), []string{s.Name, g.Name}
+		add := func(applies bool, rule topology.Rule, severity topology.Severity, problem, fix string) {
 			f.Add(applies, rule, severity, fmt.Sprintf("Group %q of stream %q %s.", g.Name, s.Name, problem), fix)
 		}
 		add(g.Trimmed > 0, RulePendingTrimmed, topology.SeverityError,

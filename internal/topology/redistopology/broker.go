@@ -14,8 +14,9 @@ const ConsumerPrefix = "redeliver-consumer-"
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "Redis Streams", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
-	AddGrant:    addGrant,
-	QueueObject: "redis", Names: queueNames, Sandbox: sandbox,
+	RetiresQueues: true,
+	AddGrant:      addGrant,
+	QueueObject:   "redis", Names: queueNames, Sandbox: sandbox,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {
 		q := m.WorkQueue.Redis

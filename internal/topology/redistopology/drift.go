@@ -5,19 +5,20 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // The rules of hazards that an audit does not have. RuleExpiry is the plan's name for [RuleExpires].
 const (
-	RuleExpiry   topology.AuditRule = "redis-expiry"
-	RuleUnusable topology.AuditRule = "redis-unusable-stream"
+	RuleExpiry   topology.Rule = "redis-expiry"
+	RuleUnusable topology.Rule = "redis-unusable-stream"
 )
 
 // The effects of changes to a queue.
 const (
-	DeletedGroupEffect = "No message is delivered, and retry counts start again."
-	ExpiryEffect       = "Redis will delete it with all its messages and groups."
+	DeletedGroupEffect = "No message is delivered, and retry counts start again. " + FirstEntryEffect
+	// FirstEntryEffect is the effect of a group that starts without its predecessor's position.
+	FirstEntryEffect = "The new group starts at the first entry, and repeats the acked entries that the stream still has."
+	ExpiryEffect     = "Redis will delete the stream with all its messages and groups."
 )
 
 // DeletedStreamEffect says what the deletion of a queue's stream does to messages.
@@ -63,21 +64,23 @@ func (q LiveQueue) Audit() []topology.Finding {
 }
 
 // Hazards returns the findings that no apply repairs. The plan and verify both show them.
-func (q LiveQueue) Hazards() []drift.Hazard {
+func (q LiveQueue) Hazards() []topology.Finding {
 	return HazardsOf(slices.DeleteFunc(q.Audit(), func(f topology.Finding) bool {
 		return f.Rule == RuleExpires && !q.Want.Existing
 	}))
 }
 
 // Tolerated has a sentence for each ordinary thing about the stream that the configuration does not own.
-func (q LiveQueue) Tolerated() (notes []string) {
+func (q LiveQueue) Tolerated() (notes []topology.Finding) {
+	note := func(text string) { notes = append(notes, topology.Finding{Effect: text}) }
+
 	for _, g := range q.Live.Groups {
 		switch {
 		case q.Want.Existing:
 		case g.Name != q.Want.Group:
-			notes = append(notes, fmt.Sprintf("Group %q also reads stream %q.", g.Name, q.Live.Name))
+			note(fmt.Sprintf("Group %q also reads stream %q.", g.Name, q.Live.Name))
 		case g.WasPositioned && g.AckedFirst && !g.Skips:
-			notes = append(notes, fmt.Sprintf("Group %q of stream %q was created at or moved to entry %s, so it does "+
+			note(fmt.Sprintf("Group %q of stream %q was created at or moved to entry %s, so it does "+
 				"not receive the earlier entries.", g.Name, q.Live.Name, g.LastDeliveredID))
 		}
 	}
@@ -86,62 +89,59 @@ func (q LiveQueue) Tolerated() (notes []string) {
 
 // hazardKind describes the hazards of one audit rule.
 type hazardKind struct {
-	// title is a format for the finding's object.
 	title string
 	// change and effect are for the guide.
 	change, effect string
 }
 
-var hazardKinds = map[topology.AuditRule]hazardKind{
+var hazardKinds = map[topology.Rule]hazardKind{
 	RuleEviction: {
-		"Redis at %s evicts streams",
+		"Redis evicts streams",
 		"`maxmemory` with an `allkeys` policy", "Redis deletes whole streams when its memory is full.",
 	},
 	RuleNoPersistence: {
-		"Redis at %s has no append-only file",
+		"Redis has no append-only file",
 		"`appendonly no`", "A crash loses all messages and groups since the last snapshot.",
 	},
 	RuleExpiry: {
-		"Stream %q expires",
+		"A stream expires",
 		"A stream that is managed elsewhere gets an expiry", ExpiryEffect,
 	},
 	RuleGroupSkips: {
-		"Group %q skips new messages",
+		"A group skips new messages",
 		"A group is moved beyond the end of its stream", "It skips new messages.",
 	},
 	RulePendingTrimmed: {
-		"Group %q has lost pending messages",
+		"A group has lost pending messages",
 		"Pending entries are trimmed", "Messages in progress and waiting retries are lost.",
 	},
 	RuleUnreadTrimmed: {
-		"Group %q has missed messages",
+		"A group has missed messages",
 		"Unread entries of a topic are trimmed", "They are lost.",
 	},
 	RulePendingAbandoned: {
-		"Group %q has abandoned messages",
+		"A group has abandoned messages",
 		"Entries stay pending without a consumer", "They wait until a consumer claims them.",
 	},
 	RuleForgottenGroup: {
-		"Group %q stops trimming",
+		"A group stops trimming",
 		"Another group has no consumers", "The stream is not trimmed, and grows until Redis refuses publishes.",
 	},
 }
 
 // HazardsOf converts the findings of [AuditServer] or [AuditStream].
-func HazardsOf(findings []topology.Finding) (hazards []drift.Hazard) {
+func HazardsOf(findings []topology.Finding) (hazards []topology.Finding) {
 	for _, f := range findings {
 		if f.Rule == RuleExpires {
 			f.Rule = RuleExpiry
 		}
 
-		h := drift.Hazard{
-			Rule: string(f.Rule), Cause: f.Object,
-			Title: fmt.Sprintf(hazardKinds[f.Rule].title, f.Object), Effect: f.Consequence, Fix: f.Fix,
+		f.Title = hazardKinds[f.Rule].title
+		f.Loss = topology.LossIf(f.Rule != RulePendingAbandoned && f.Rule != RuleForgottenGroup)
+		if f.Rule != RuleEviction && f.Rule != RuleNoPersistence { // a server's address changes in a failover
+			f.Key = f.Object
 		}
-		if f.Rule == RuleEviction || f.Rule == RuleNoPersistence {
-			h.Cause = "" // a server's address changes in a failover
-		}
-		hazards = append(hazards, h)
+		hazards = append(hazards, f)
 	}
 	return hazards
 }

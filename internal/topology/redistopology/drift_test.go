@@ -25,15 +25,14 @@ func TestEachHazardHasItsOwnTitleAndARule(t *testing.T) {
 	var titles []string
 	for _, h := range append(q.Hazards(), redistopology.HazardsOf(redistopology.AuditServer("host", server))...) {
 		titles = append(titles, h.Title)
-		if !slices.Contains(redistopology.HazardRules(), h.Rule) {
+		if !slices.Contains(redistopology.HazardRules(), string(h.Rule)) {
 			t.Errorf("DriftRules lacks %s", h.Rule)
 		}
 	}
 
 	want := []string{
-		`Group "a/ours" has lost pending messages`, `Group "a/ours" has missed messages`,
-		`Group "a/ours" has abandoned messages`, `Group "a/ours" skips new messages`, `Group "a/idle" stops trimming`,
-		"Redis at host evicts streams", "Redis at host has no append-only file",
+		"A group has lost pending messages", "A group has missed messages", "A group has abandoned messages",
+		"A group skips new messages", "A group stops trimming", "Redis evicts streams", "Redis has no append-only file",
 	}
 	if !slices.Equal(titles, want) {
 		t.Errorf("got %q, want %q", titles, want)

@@ -37,7 +37,7 @@ func ValidateName(attribute, name string) error {
 	unprintable := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError }
 	switch {
 	case name == "":
-		return fmt.Errorf("%s is empty: give it a name", attribute)
+		return topology.Attribute(attribute).Errorf("is empty: give it a name")
 	case strings.ContainsAny(name, `*?[]()\"'`) || strings.ContainsFunc(name, unprintable):
 		return fmt.Errorf(`%s %q: an ACL rule cannot name it; remove spaces and any of * ? [ ] ( ) \ " '`, attribute, name)
 	}
@@ -82,10 +82,10 @@ func validateQueue(q topology.RedisQueue) error {
 	case lease < MinLease || lease > MaxLease:
 		return fmt.Errorf("lease %s is out of range: use %s to %s", q.Lease, topology.FormatDuration(MinLease), topology.FormatDuration(MaxLease))
 	case q.KeepAcked < 0 || q.KeepAcked > 0 && q.Existing:
-		return fmt.Errorf("keep_acked %s needs a stream of the topic's own, because an existing stream is never trimmed; leave it out", q.KeepAcked)
+		return topology.Attribute("keep_acked").Errorf("%s needs a stream of the topic's own, because an existing stream is never trimmed; leave it out", q.KeepAcked)
 	case q.BodyField == topology.HeaderMessageID || strings.HasPrefix(q.BodyField, ownFieldPrefix) ||
 		slices.Contains(shoveFields(), q.BodyField):
-		return fmt.Errorf("body_field %q is a field that consumers write: choose another", q.BodyField)
+		return topology.Attribute("body_field").Errorf("%q is a field that consumers write: choose another", q.BodyField)
 	}
 	return cmp.Or(ValidateName("stream", q.Stream), ValidateName("group", q.Group), ValidateName("body_field", q.BodyField))
 }

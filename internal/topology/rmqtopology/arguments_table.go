@@ -11,23 +11,23 @@ import (
 var knownSettings = map[string]setting{
 	ArgQueueType: {
 		effect: explanation{
-			changed: "this is a {live} queue instead of a {want} queue: {type}",
-			missing: "this is a classic queue instead of a {want} queue: {type}",
-			added:   "this is a {live} queue instead of a classic queue: {type}",
+			changed: "This [is|will be] a {live} queue instead of a {want} queue. {type}",
+			missing: "This [is|will be] a classic queue instead of a {want} queue. {type}",
+			added:   "This [is|will be] a {live} queue instead of a classic queue. {type}",
 			format:  showText,
 		},
 	},
 	KeyDurable: {
 		place:  inProperties,
-		effect: always("the queue and its messages do not survive a restart of the broker"),
+		effect: temporary("The queue and its messages do not survive a restart of the broker."),
 	},
 	KeyAutoDelete: {
 		place:  inProperties,
-		effect: always("RabbitMQ deletes the queue with its messages when its last consumer leaves"),
+		effect: temporary("RabbitMQ deletes the queue with its messages when its last consumer leaves."),
 	},
 	KeyExclusive: {
 		place:  inProperties,
-		effect: always("the queue belongs to one connection and is deleted with its messages when that closes"),
+		effect: temporary("The queue belongs to one connection, and is deleted with its messages when that closes."),
 	},
 
 	// Limits.
@@ -37,11 +37,12 @@ var knownSettings = map[string]setting{
 		voidsPolicyOn: queueTypes{Stream},
 		generousFrom:  10 * 60_000,
 		effect: explanation{
-			changed: "messages leave this queue after {live} instead of {want}",
-			missing: "messages stay in the queue instead of expiring after {want}",
-			added:   "messages expire after {live}: they are {fate}",
+			changed: "RabbitMQ {removes} {messages}{in} after {live} instead of {want}{unless}.",
+			missing: "Messages [stay|will stay] in the queue instead of expiring after {want}.",
+			added:   "RabbitMQ {removes} {messages}{in} after {live}{unless}.",
 			format:  showMilliseconds,
-			special: expiresIntoNothing,
+			special: holdTime,
+			loses:   deletesSooner,
 		},
 	},
 	ArgMaxLength: {
@@ -67,11 +68,12 @@ var knownSettings = map[string]setting{
 		precedence:    policyApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "a full queue uses {live} instead of {want}{fallback}",
-			missing: "a full queue removes its oldest messages instead of using {want}{fallback}",
-			added:   "a full queue uses {live}; the default removes the oldest messages",
+			changed: removesOldest,
+			missing: removesOldest,
+			added:   removesOldest,
 			format:  showText,
-			special: unsupportedOverflow,
+			special: overflowMode,
+			loses:   stopsRejecting,
 		},
 	},
 	ArgExpires: {
@@ -79,11 +81,12 @@ var knownSettings = map[string]setting{
 		precedence:    lowerApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "RabbitMQ deletes this queue with its messages after it is unused for {live} instead of {want}",
-			missing: "this queue is kept instead of being deleted after it is unused for {want}",
-			added: "RabbitMQ deletes this queue with its messages after it is unused for {live}; " +
-				"a queue without consumers counts as unused",
+			changed: "RabbitMQ [deletes|will delete] {queue} with its messages after it is unused for {live} instead of {want}.",
+			missing: "RabbitMQ [keeps|will keep] the queue instead of deleting it after it is unused for {want}.",
+			added: "RabbitMQ [deletes|will delete] {queue} with its messages after it is unused for {live}. " +
+				"A queue without consumers counts as unused.",
 			format: showMilliseconds,
+			loses:  isLowered,
 		},
 	},
 
@@ -92,36 +95,34 @@ var knownSettings = map[string]setting{
 		precedence:    argumentApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "rejected and expired messages go to {live} instead of {want}",
-			missing: "rejected and expired messages are discarded instead of going to {want}",
-			added:   "rejected and expired messages go to {live} instead of being discarded",
+			changed: "Rejected and expired messages{of} [go|will go] to {live} instead of {want}.",
+			missing: "Rejected and expired messages [are|will be] discarded instead of going to {want}{unless}.",
+			added:   "Rejected and expired messages{of} [go|will go] to {live} instead of being discarded.",
 			format:  showExchange,
+			loses:   isUnset,
 		},
 	},
 	ArgDeadLetterKey: {
 		precedence:    argumentApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "dead-lettered messages are routed by {live} instead of {want}; {unroutable}",
-			missing: "dead-lettered messages keep their own routing key instead of {want}; {unroutable}",
-			added:   "dead-lettered messages are routed by {live} instead of their own key; {unroutable}",
+			changed: "Dead letters{of} [are|will be] routed by {live} instead of {want}. {unroutable}",
+			missing: "Dead letters [keep|will keep] their own routing key instead of {want}. {unroutable}",
+			added:   "Dead letters{of} [are|will be] routed by {live} instead of their own key. {unroutable}",
 			special: withoutExchange,
 		},
 	},
 	ArgDeadLetterStrategy: {
 		support:          onlyOn(Quorum),
-		ignoredByClassic: "classic queues always dead-letter at most once and ignore it",
+		ignoredByClassic: "A classic queue ignores it, and always dead-letters at most once.",
 		precedence:       argumentApplies,
 		voidsPolicyOn:    queueTypes{Classic, Stream},
 		effect: explanation{
-			changed: "messages are dead-lettered {live} instead of {want}: " +
-				"at-most-once loses a message that is unroutable, or in flight when a node fails",
-			missing: "messages are dead-lettered at most once instead of {want}: " +
-				"a message is lost if it is unroutable, or in flight when a node fails",
-			added: "messages are dead-lettered {live}: with at-least-once, " +
-				"a message whose target is missing is kept and retried about every three minutes",
-			format:  showText,
-			special: withoutExchange,
+			changed: atMostOnce,
+			missing: atMostOnce,
+			added:   atMostOnce,
+			special: deadLetterMode,
+			loses:   stopsKeeping,
 		},
 	},
 	ArgDeliveryLimit: {
@@ -131,16 +132,17 @@ var knownSettings = map[string]setting{
 			appliesTo:   isNegative,
 			consequence: "the broker dead-letters or drops a message after a single delivery",
 		}),
-		ignoredByClassic: "classic queues do not count deliveries and ignore it",
+		ignoredByClassic: "A classic queue ignores it, and counts no deliveries.",
 		precedence:       lowerApplies,
 		voidsPolicyOn:    queueTypes{Classic, Stream},
 		effect: explanation{
-			changed: "after {live} redeliveries instead of {want}, a message is {fate}",
-			missing: "without the limit of {want}, RabbitMQ 3 redelivers a message forever; " +
-				"on RabbitMQ 4, after 20 redeliveries it is {fate}",
-			added:   "after {live} redeliveries, whatever the retry policy, a message is {fate}",
+			changed: "RabbitMQ {removes} a message{of} after {live} redeliveries instead of {want}{unless}.",
+			missing: "RabbitMQ 4 {removes} a message after 20 redeliveries instead of {want}{unless}. " +
+				"RabbitMQ 3 [redelivers|will redeliver] it forever.",
+			added:   "RabbitMQ {removes} a message{of} after {live} redeliveries, whatever the retry policy{unless}.",
 			format:  showLimit,
 			special: implicitLimit,
+			loses:   deletesSooner,
 		},
 	},
 
@@ -150,19 +152,15 @@ var knownSettings = map[string]setting{
 		// Quorum queues refuse it on every version. From 4.0 on, they have priorities without it.
 		support: onlyOn(Classic),
 		effect: explanation{
-			changed: "the maximum priority is {live} instead of {want}: higher priorities are treated as the maximum",
-			missing: "priorities up to {want} have no effect: a deferred message waits behind the backlog",
-			added:   "priorities up to {live} are enabled, so a message overtakes those with a lower priority",
+			changed: "The maximum priority [is|will be] {live} instead of {want}. Higher priorities count as the maximum.",
+			missing: "Priorities up to {want} [have|will have] no effect, so a deferred message waits behind the backlog.",
+			added:   "A message with a priority up to {live} [overtakes|will overtake] those with a lower priority.",
 			special: quorumPriorities,
 		},
 	},
 	ArgSingleActiveConsumer: {
-		value: trueOrFalse,
-		effect: explanation{
-			changed: "single active consumer is {live} instead of {want}: {consumers}",
-			missing: "single active consumer is unset instead of {want}: {consumers}",
-			added:   "single active consumer is {live} instead of unset: {consumers}",
-		},
+		value:  trueOrFalse,
+		effect: always("{consumers}"),
 	},
 	ArgConsumerTimeout: {
 		value: anyNumber,
@@ -172,24 +170,23 @@ var knownSettings = map[string]setting{
 		},
 		precedence: lowerApplies,
 		effect: explanation{
-			changed: "RabbitMQ requeues an unacknowledged message after {live} instead of {want}",
-			missing: "RabbitMQ requeues an unacknowledged message after the broker's consumer timeout " +
-				"(30m by default) instead of {want}",
-			added:  "RabbitMQ requeues an unacknowledged message after {live} instead of the broker's consumer timeout",
-			format: showMilliseconds,
+			changed: requeuesAfter + "{live} instead of {want}.",
+			missing: requeuesAfter + "the broker's consumer timeout (30m by default) instead of {want}.",
+			added:   requeuesAfter + "{live} instead of the broker's consumer timeout.",
+			format:  showMilliseconds,
 		},
 	},
 	"x-consumer-disconnected-timeout": {
 		value:  anyNumber,
-		effect: always("it sets how long RabbitMQ 4.3 waits before it requeues the messages of a consumer on a lost node"),
+		effect: always("It sets how long RabbitMQ 4.3 waits before it requeues the messages of a consumer on a lost node."),
 	},
 	ArgDelayedRetryType: {
 		support:    delayedRetry,
 		precedence: policyApplies,
 		effect: explanation{
-			changed: "delayed retry applies to {live} returned messages instead of {want}",
-			missing: "returned messages are redelivered immediately instead of being delayed ({want})",
-			added:   "RabbitMQ delays returned messages ({live}) in addition to the retry policy's delay",
+			changed: "Delayed retry [applies|will apply] to {live} returned messages{of} instead of {want}.",
+			missing: "Returned messages [are|will be] redelivered immediately instead of being delayed ({want}).",
+			added:   "RabbitMQ [delays|will delay] returned messages{of} ({live}) in addition to the retry policy's delay.",
 			format:  showText,
 			special: withoutDelayedRetry,
 		},
@@ -199,9 +196,9 @@ var knownSettings = map[string]setting{
 		support:    delayedRetry,
 		precedence: lowerApplies,
 		effect: explanation{
-			changed: "a returned message waits {live} per retry instead of {want}",
-			missing: "a returned message does not wait {want} per retry",
-			added:   "with delayed retry, a returned message waits {live} per retry",
+			changed: "A returned message{of} [waits|will wait] {live} per retry instead of {want}.",
+			missing: "A returned message [does|will] not wait {want} per retry.",
+			added:   "With delayed retry, a returned message{of} [waits|will wait] {live} per retry.",
 			format:  showMilliseconds,
 			special: withoutDelayedRetry,
 		},
@@ -211,9 +208,9 @@ var knownSettings = map[string]setting{
 		support:    delayedRetry,
 		precedence: lowerApplies,
 		effect: explanation{
-			changed: "a returned message waits at most {live} instead of {want}",
-			missing: "the delay of a returned message stays at the minimum instead of growing to {want}",
-			added:   "with delayed retry, the delay of a returned message grows up to {live}",
+			changed: "A returned message{of} [waits|will wait] at most {live} instead of {want}.",
+			missing: "The delay of a returned message [stays|will stay] at the minimum instead of growing to {want}.",
+			added:   "With delayed retry, the delay of a returned message{of} [grows|will grow] up to {live}.",
 			format:  showMilliseconds,
 			special: withoutDelayedRetry,
 		},
@@ -251,12 +248,21 @@ var knownSettings = map[string]setting{
 	"x-max-age": {
 		support:       onlyOn(Stream),
 		voidsPolicyOn: queueTypes{Classic, Quorum},
-		effect:        always("a stream deletes the segments that are older than this"),
+		effect:        temporary("A stream deletes the segments that are older than this."),
 	},
 	"x-initial-cluster-size":          streamLayout,
 	"x-stream-max-segment-size-bytes": streamLayout,
 	"x-stream-filter-size-bytes":      {value: anyNumber, effect: streamEffect},
 }
+
+// The texts that several cases share.
+const (
+	removesOldest = "A full queue [removes|will remove] its oldest messages instead of refusing new ones.{fallback}"
+	atMostOnce    = "Messages{of} [are|will be] dead-lettered at most once. " +
+		"A message is lost if it is unroutable, or in flight when a node fails."
+	requeuesAfter     = "RabbitMQ [requeues|will requeue] an unacknowledged message{of} after "
+	toleratedFailures = " That decides how many node failures it tolerates."
+)
 
 // The parts that several rows share.
 var (
@@ -266,33 +272,19 @@ var (
 		value:         anyCount,
 		support:       onlyOn(Quorum),
 		voidsPolicyOn: queueTypes{Stream},
-		effect:        always("it concerns only the broker's memory; messages are not affected"),
+		effect:        always("Messages are not affected, because it concerns only the broker's memory."),
 	}
 
 	streamLayout = setting{value: anyNumber, voidsPolicyOn: queueTypes{Classic, Quorum}, effect: streamEffect}
 
 	replicasEffect = explanation{
-		changed: "the queue starts with {live} replicas instead of {want}, " +
-			"which determines how many node failures it tolerates",
-		missing: "the queue starts with the default number of replicas instead of {want}, " +
-			"which determines how many node failures it tolerates",
-		added: "the queue starts with {live} replicas, which determines how many node failures it tolerates",
+		changed: "The queue [starts|will start] with {live} replicas instead of {want}." + toleratedFailures,
+		missing: "The queue [starts|will start] with the default number of replicas instead of {want}." + toleratedFailures,
+		added:   "The queue [starts|will start] with {live} replicas." + toleratedFailures,
 	}
-	placementEffect = explanation{
-		changed:    "the queue's leader was placed by {live} instead of {want}; messages are not affected",
-		missing:    "the queue's leader was placed by the broker's default instead of {want}; messages are not affected",
-		added:      "the queue's leader was placed by {live}; messages are not affected",
-		isHarmless: true,
-	}
-	storageEffect = explanation{
-		changed: "the classic queue's storage setting is {live} instead of {want}: " +
-			"this affects memory and speed, not routing",
-		missing: "the classic queue's storage setting is the default instead of {want}: " +
-			"this affects memory and speed, not routing",
-		added:      "the classic queue's storage setting is {live}: this affects memory and speed, not routing",
-		isHarmless: true,
-	}
-	streamEffect = always("it concerns only how a stream stores its messages")
+	placementEffect = harmless("Messages are not affected, because it only places the queue's leader.")
+	storageEffect   = harmless("It affects a classic queue's memory and speed, and not its routing.")
+	streamEffect    = always("It concerns only how a stream stores its messages.")
 )
 
 // onlyOn returns the rule for an argument that queues of other types refuse.
@@ -303,10 +295,26 @@ func onlyOn(kind topology.QueueType) []supportRule {
 // always returns an effect that does not depend on the value.
 func always(text string) explanation { return explanation{changed: text, missing: text, added: text} }
 
+// harmless is [always] for an argument that may be added.
+func harmless(text string) explanation {
+	e := always(text)
+	e.isHarmless = true
+	return e
+}
+
+// temporary is [always] for a setting that deletes messages.
+func temporary(text string) explanation {
+	e := always(text)
+	e.missing = "The queue no longer deletes messages for this reason."
+	e.loses = isSet
+	return e
+}
+
 func lengthEffect(unit string) explanation {
 	return explanation{
-		changed: "the queue holds at most {live} " + unit + " instead of {want}; beyond that {full}",
-		missing: "the queue grows without bound instead of holding at most {want} " + unit,
-		added:   "the queue holds at most {live} " + unit + "; beyond that {full}",
+		changed: "{Queue} [holds|will hold] at most {live} " + unit + " instead of {want}, and then {full}.",
+		missing: "The queue [grows|will grow] without bound instead of holding at most {want} " + unit + ".",
+		added:   "{Queue} [holds|will hold] at most {live} " + unit + ", and then {full}.",
+		loses:   deletesWhenFull,
 	}
 }

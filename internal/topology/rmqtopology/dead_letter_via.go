@@ -1,8 +1,6 @@
 package rmqtopology
 
 import (
-	"fmt"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -32,11 +30,11 @@ func (s Spec) validateDeadLetterVia() error {
 	switch via := s.DeadLetterVia; {
 	case via == "":
 	case via != ViaReject && via != ViaPublish:
-		return fmt.Errorf("dead_letter_via %q: use %q or %q", via, ViaReject, ViaPublish)
+		return topology.Attribute("dead_letter_via").Errorf("%q: use %q or %q", via, ViaReject, ViaPublish)
 	case s.DeadLetterQueue == "":
-		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", via, s.Topic)
+		return topology.Attribute("dead_letter_via").Errorf("= %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", via, s.Topic)
 	case via == ViaReject && s.finalMode() == topology.FinalPublish:
-		return fmt.Errorf("dead_letter_via = %q: with strategy %q and convention %q, consumers always publish dead letters; leave dead_letter_via out",
+		return topology.Attribute("dead_letter_via").Errorf("= %q: with strategy %q and convention %q, consumers always publish dead letters; leave dead_letter_via out",
 			via, s.Retry.StrategyOrDefault(), s.Convention.OrDefault())
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // safeDeliveryLimit is a delivery limit that peeks and replays do not exhaust.
@@ -78,33 +77,23 @@ func (d Deliveries) Setting(key string) any {
 // DeadLetters reports whether the queue has a dead-letter exchange of its own.
 func (d Deliveries) DeadLetters() bool { return d.Setting(ArgDeadLetterExchange) != nil }
 
-// Warning describes how a dead-letter or parked queue drops messages at its delivery limit. It is "" for other queues,
-// if the limit is high enough, or if the queue has a dead-letter exchange of its own.
-func (d Deliveries) Warning(version string) string {
-	q := d.Queue
-	if !q.isFailureQueue() || d.Check(version) == nil || d.DeadLetters() {
-		return ""
-	}
-	limit, _ := d.Limit(version)
-	return fmt.Sprintf("The %s %q has a delivery limit of %d on RabbitMQ %s. "+
-		"The broker drops a message that is requeued more often, and deliveries from the work queue can count too. "+
-		"One look in the management UI or one consumer restart can therefore lose messages. %s.",
-		q.Role.Text(), q.Name, limit, version, d.advice(version))
+// DropsFailures reports whether a dead-letter or parked queue drops messages at a low delivery limit.
+func (d Deliveries) DropsFailures(version string) bool {
+	return d.Queue.isFailureQueue() && d.Check(version) != nil && !d.DeadLetters()
 }
 
 // RuleDeliveryLimit is the rule of [Deliveries.Hazards].
 const RuleDeliveryLimit = "delivery_limit"
 
-// Hazards returns the [Deliveries.Warning] as a hazard, if there is one.
-func (d Deliveries) Hazards(version string) []drift.Hazard {
-	text := d.Warning(version)
-	if text == "" {
+// Hazards describes a queue of which [Deliveries.DropsFailures] is true.
+func (d Deliveries) Hazards(version string) []topology.Finding {
+	if !d.DropsFailures(version) {
 		return nil
 	}
 
 	cause := "RabbitMQ's default"
 	if d.Queue.Settings()[ArgDeliveryLimit] != nil {
-		cause = fmt.Sprintf("queue %q", d.Queue.Name)
+		cause = "its own setting"
 	}
 	for _, e := range d.Queue.Effects(d.Policies, d.Policy) {
 		if e.Key == ArgDeliveryLimit {
@@ -112,8 +101,17 @@ func (d Deliveries) Hazards(version string) []drift.Hazard {
 		}
 	}
 
-	title := "The queue drops messages at its delivery limit: " + cause
-	return []drift.Hazard{{Rule: RuleDeliveryLimit, Title: title, Effect: text}}
+	q := d.Queue
+	limit, _ := d.Limit(version)
+	return []topology.Finding{{
+		Rule: RuleDeliveryLimit, Loss: topology.LossPossible,
+		Object: q.Name, Related: []string{exactPattern([]string{q.Name})},
+		Title: "The queue drops messages at its delivery limit: " + cause,
+		Effect: "The broker drops a message that is requeued too often, and deliveries from the work queue can count " +
+			"too. One peek in the management UI or one consumer restart can therefore lose messages.",
+		Cause: fmt.Sprintf("The %s %q has a delivery limit of %d on RabbitMQ %s.", q.Role.Text(), q.Name, limit, version),
+		Fix:   d.advice(version) + ".",
+	}}
 }
 
 // advice says how to raise a low limit. The lowest of the argument, the policy and the operator policy applies.

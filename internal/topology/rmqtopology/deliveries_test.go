@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -26,7 +27,7 @@ func TestDeliveryLimitWarning(t *testing.T) {
 		"archive, policy": {topology.RoleDeadLetter, "4.3.6", nil, topology.Arguments{"dead-letter-exchange": "archive"}, false},
 	} {
 		d := Deliveries{Queue: Queue{Role: test.role, Name: "q", Type: Quorum, Arguments: test.arguments}, Policies: []Policy{{Name: "p", Definition: test.policy}}}
-		if got := d.Warning(test.version); strings.Contains(got, "delivery limit of 20") != test.warns {
+		if got := fmt.Sprint(d.Hazards(test.version)); strings.Contains(got, "delivery limit of 20") != test.warns {
 			t.Errorf("%s: the warning is %q", name, got)
 		}
 	}

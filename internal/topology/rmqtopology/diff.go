@@ -34,9 +34,10 @@ type Surroundings struct {
 	Policies []Policy
 }
 
-func (live LiveQueue) situation() situation {
+func (live LiveQueue) situation(role topology.Role) situation {
 	q := Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}
 	return situation{
+		role:       role,
 		kind:       live.Type,
 		version:    live.Surroundings.Version,
 		settings:   q.EffectiveSettings(live.Surroundings.Policies, "").Clone(),
@@ -50,7 +51,7 @@ func (live LiveQueue) situation() situation {
 func DiffArguments(want, live topology.Arguments) []topology.Difference {
 	diffs := compareArguments(want, live)
 	for i, d := range diffs {
-		diffs[i].Explanation = situation{settings: live}.explain(d)
+		diffs[i] = situation{settings: live}.explain(d)
 	}
 	return diffs
 }
@@ -110,7 +111,7 @@ func DiffQueue(want Queue, live LiveQueue) []topology.Difference {
 
 	for i, d := range diffs {
 		if d.Explanation == "" {
-			diffs[i].Explanation = live.situation().explain(d)
+			diffs[i] = live.situation(want.Role).explain(d)
 		}
 	}
 

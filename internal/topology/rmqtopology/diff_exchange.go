@@ -67,31 +67,31 @@ func DiffExchange(want, live ExchangeProperties) (diffs []topology.Difference) {
 
 	add("type", topology.CanonicalJSON(want.Type), topology.CanonicalJSON(live.Type), exchangeTypeEffect(live.Type))
 	addFlag(KeyDurable, want.Durable, live.Durable,
-		"the exchange survives a restart of the broker",
-		"before RabbitMQ 4.3, the exchange and its bindings do not survive a restart of the broker")
+		"The exchange survives a restart of the broker.",
+		"Before RabbitMQ 4.3, the exchange and its bindings do not survive a restart of the broker.")
 	addFlag(KeyAutoDelete, want.AutoDelete, live.AutoDelete,
-		"RabbitMQ deletes the exchange with its last binding",
-		"the exchange stays after its last binding is removed")
+		"RabbitMQ deletes the exchange with its last binding.",
+		"The exchange stays after its last binding is removed.")
 	addFlag("internal", want.Internal, live.Internal,
-		"clients cannot publish to the exchange",
-		"clients can publish to the exchange")
+		"Clients cannot publish to the exchange.",
+		"Clients can publish to the exchange.")
 	return diffs
 }
 
 func exchangeTypeEffect(kind string) string {
 	switch kind {
 	case "fanout":
-		return "a fanout exchange ignores routing keys, and copies each message to every bound queue"
+		return "A fanout exchange ignores routing keys, and copies each message to every bound queue."
 	case "headers":
-		return "a headers exchange ignores routing keys, and copies each message along every binding without arguments"
+		return "A headers exchange ignores routing keys, and copies each message along every binding without arguments."
 	case "topic":
-		return "a topic exchange routes by key, with * and # as wildcards, and drops a message that matches no binding"
+		return "A topic exchange routes by key, with * and # as wildcards, and drops a message that matches no binding."
 	case "direct":
-		return "a direct exchange has no wildcards, and drops a message unless a binding has exactly its key"
+		return "A direct exchange has no wildcards, and drops a message unless a binding has exactly its key."
 	case ExchangeConsistentHash:
-		return "the exchange gives each message to one bound queue, which it chooses by a hash"
+		return "The exchange gives each message to one bound queue, which it chooses by a hash."
 	default:
-		return fmt.Sprintf("the exchange routes by the rules of the plugin %q", kind)
+		return fmt.Sprintf("The exchange routes by the rules of the plugin %q.", kind)
 	}
 }
 
@@ -101,11 +101,13 @@ func DiffExchangeArguments(want, live topology.Arguments) []topology.Difference 
 	for i, d := range diffs {
 		switch {
 		case d.Key != ArgAlternateExchange:
-			diffs[i].Explanation = "the effect of this argument on messages is unknown"
+			diffs[i] = d.Explained(unknownEffect)
 		case d.Live == "":
-			diffs[i].Explanation = "the exchange drops unroutable messages, unless a policy sets an alternate exchange"
+			diffs[i] = d.Explained("The exchange [drops|will drop] unroutable messages, " +
+				"unless a policy sets an alternate exchange.")
+			diffs[i].Loss = topology.LossPossible
 		default:
-			diffs[i].Explanation = "unroutable messages go to " + showExchange(d.Live)
+			diffs[i] = d.Explained("Unroutable messages [go|will go] to {live}.", "{live}", showExchange(d.Live))
 		}
 	}
 	return diffs

@@ -191,8 +191,8 @@ func TestEveryEffectExplains(t *testing.T) {
 			if (key == KeyDurable || key == KeyAutoDelete || key == KeyExclusive) && (d.Want == "" || d.Live == "") {
 				continue // properties are never absent
 			}
-			text := situation{}.explain(d)
-			if text == "" || strings.ContainsAny(text, "{}%") || strings.HasSuffix(text, ".") {
+			text := situation{}.explain(d).Explanation
+			if text == "" || strings.ContainsAny(text, "{}%[|") || !strings.HasSuffix(text, ".") {
 				t.Errorf("%s: explanation %q", d.Key, text)
 			}
 			for _, value := range []string{d.Want, d.Live} {

@@ -4,12 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
-
-// Risk is a way in which a broker's failure loses messages. Both texts are whole sentences.
-type Risk struct{ Consequence, Fix string }
-
-func (r Risk) String() string { return r.Consequence + " " + r.Fix }
 
 // HasOneReplica reports whether a live quorum queue has one member, although its arguments did not ask for that.
 func (q Queue) HasOneReplica(members []string) bool {
@@ -18,7 +15,7 @@ func (q Queue) HasOneReplica(members []string) bool {
 
 // OneReplicaRisk describes a queue of which [Queue.HasOneReplica] is true, if the cluster has other nodes. That happens
 // if the queue was declared before they joined.
-func (q Queue) OneReplicaRisk(vhost string, members, nodes []string) (risk Risk, found bool) {
+func (q Queue) OneReplicaRisk(vhost string, members, nodes []string) (risk topology.Finding, found bool) {
 	if !q.HasOneReplica(members) || len(nodes) < 2 {
 		return risk, false
 	}
@@ -28,8 +25,9 @@ func (q Queue) OneReplicaRisk(vhost string, members, nodes []string) (risk Risk,
 		commands = append(commands, fmt.Sprintf("rabbitmq-queues add_member --vhost %s %s %s",
 			shellQuote(vhost), shellQuote(q.Name), shellQuote(node)))
 	}
-	return Risk{
-		Consequence: fmt.Sprintf("Quorum queue %q has one replica on a cluster of %d nodes, so it stops with node %s, and "+
+	return topology.Finding{
+		Loss: topology.LossPossible, Object: q.Name,
+		Effect: fmt.Sprintf("Quorum queue %q has one replica on a cluster of %d nodes, so it stops with node %s, and "+
 			"loses its messages with that node's disk.", q.Name, len(nodes), members[0]),
 		Fix: "Add replicas (" + strings.Join(commands, " && ") + ").",
 	}, true
@@ -37,9 +35,10 @@ func (q Queue) OneReplicaRisk(vhost string, members, nodes []string) (risk Risk,
 
 // TransientExchangeRisk describes an exchange that is not durable, and to which a durable queue is bound. RabbitMQ 4.3
 // keeps such an exchange at a restart.
-func TransientExchangeRisk(version, exchange string) (risk Risk, found bool) {
-	return Risk{
-		Consequence: fmt.Sprintf("Exchange %q is not durable, so a restart of the broker can delete it with its bindings. "+
+func TransientExchangeRisk(version, exchange string) (risk topology.Finding, found bool) {
+	return topology.Finding{
+		Loss: topology.LossPossible, Object: exchange,
+		Effect: fmt.Sprintf("Exchange %q is not durable, so a restart of the broker can delete it with its bindings. "+
 			"Its messages are dropped until the queues are bound again.", exchange),
 		Fix: "Declare the exchange as durable.",
 	}, !AtLeast(version, "4.3")

@@ -82,7 +82,7 @@ func (p Policy) String() string {
 		kind = "operator policy"
 	}
 	if p.assumesMatch {
-		caveat = fmt.Sprintf(" (if it applies: its pattern %q cannot be evaluated)", p.Pattern)
+		caveat = fmt.Sprintf(" (if its pattern %q matches, which cannot be evaluated)", p.Pattern)
 	}
 	return fmt.Sprintf("%s %q%s", kind, p.Name, caveat)
 }
@@ -166,8 +166,8 @@ type Effect struct {
 	// Policy is the policy that sets Effective.
 	Policy Policy
 
-	// explanation is set by [Queue.JudgeEffects], which knows the queue's other settings.
-	explanation string
+	// explained is set by [Queue.JudgeEffects], which knows the queue's other settings.
+	explained topology.Difference
 }
 
 // Effects returns the settings of q that a vhost's policies change, sorted by key. livePolicy names the policy that

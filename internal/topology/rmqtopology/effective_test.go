@@ -99,7 +99,7 @@ func TestPatternsThatGoCannotRead(t *testing.T) {
 			}
 			var hazards []string
 			for _, e := range q.PossibleEffects(policies) {
-				hazards = append(hazards, e.String())
+				hazards = append(hazards, e.Note(q.Name).String())
 			}
 			if got := strings.Join(hazards, "; "); !strings.Contains(got, test.hazard) || (got == "") != (test.hazard == "") {
 				t.Errorf("the hazards are %q, want %q", got, test.hazard)
@@ -165,7 +165,7 @@ func TestContradictionsOfPolicies(t *testing.T) {
 					text += " (op)"
 				}
 				got = append(got, text)
-				if s := e.String(); !strings.HasPrefix(s, e.Policy.String()+" sets ") || strings.Contains(s, "{") {
+				if s := e.Note("q").String(); !strings.Contains(strings.ToLower(s), e.Policy.String()+" sets ") || strings.Contains(s, "{") {
 					t.Errorf("it reads %q", s)
 				}
 			}

@@ -11,14 +11,17 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// explanation states how a difference in one setting affects messages. In its texts, {want} is the computed value and
-// {live} is the broker's value. [situation.phrases] has the other placeholders.
+// explanation states how a difference in one setting affects messages. Its texts are templates for
+// [topology.Difference.Explained], in which {want} is the computed value and {live} is the broker's value.
+// [situation.phrases] and [situation.names] have the other placeholders.
 type explanation struct {
 	// These are the texts for three cases: the two values differ, the broker lacks the argument, or only the broker has
 	// it.
 	changed, missing, added string
 	// special returns the text for a situation in which those three are false, and otherwise "". It may be nil.
 	special func(situation, topology.Difference) string
+	// loses reports whether the live value deletes messages that the wanted value keeps. It may be nil.
+	loses func(situation, topology.Difference) bool
 	// format formats a value for display. If it is nil, the value's JSON is displayed.
 	format func(canonical string) string
 	// isHarmless is true if adding the argument does not change message handling.
@@ -27,33 +30,32 @@ type explanation struct {
 
 func (e explanation) isKnown() bool { return e.added != "" }
 
-var unknownEffect = explanation{
-	changed: "the configuration has another value; the effect on messages is unknown",
-	missing: "the queue lacks this configured argument; its effect on messages is unknown",
-	added:   "this argument is not in the configuration, and its effect on messages is unknown",
-}
+const unknownEffect = "The effect on messages is unknown."
 
-// explain says in one sentence what a difference means for messages.
-func (s situation) explain(d topology.Difference) string {
+// explain returns a difference with its effect on messages.
+func (s situation) explain(d topology.Difference) topology.Difference {
 	row := knownSettings[d.Key]
+	effective := d
 	if s.isComplete && row.precedence != policyIsIrrelevant && s.settings[d.Key] != nil {
-		d.Live = topology.CanonicalValue(s.settings[d.Key])
+		effective.Live = topology.CanonicalValue(s.settings[d.Key])
 	}
 
 	switch {
 	case d.Key == ArgQueueType && d.Meaning == topology.EqualInEffect:
-		return "the queue has the right type with or without the argument, so messages are not affected"
-	case d.Live == d.Want:
-		return "a policy sets the configured value, so messages are not affected while that policy applies"
+		return d.Explained("Messages are not affected, because the queue has the right type without the argument too.")
+	case effective.Live == d.Want:
+		return d.Explained("Messages are not affected while a policy sets the configured value.")
 	case s.kind == Stream && slices.Contains(row.voidsPolicyOn, Stream):
-		return "a stream has no such setting"
+		return d.Explained("A stream has no such setting.")
 	case row.isIgnoredBy(s.version):
-		return "RabbitMQ " + s.version + " ignores it, so messages are not affected"
+		return d.Explained("Messages are not affected, because RabbitMQ {version} ignores it.", "{version}", s.version)
 	case !row.effect.isKnown():
-		return unknownEffect.text(s, d)
-	default:
-		return row.effect.text(s, d)
+		return d.Explained(unknownEffect)
 	}
+
+	effective = row.effect.apply(s, effective)
+	effective.Live = d.Live
+	return effective
 }
 
 // isIgnoredBy reports whether a RabbitMQ version is older than the setting.
@@ -63,23 +65,26 @@ func (row setting) isIgnoredBy(version string) bool {
 	})
 }
 
-func (e explanation) text(s situation, d topology.Difference) string {
-	text := e.changed
+func (e explanation) apply(s situation, d topology.Difference) topology.Difference {
+	template := e.changed
 	switch {
 	case d.Live == "":
-		text = e.missing
+		template = e.missing
 	case d.Want == "":
-		text = e.added
+		template = e.added
 	}
 	if e.special != nil {
-		text = cmp.Or(e.special(s, d), text)
+		template = cmp.Or(e.special(s, d), template)
 	}
 
+	want, live := d.Want, d.Live
 	if e.format != nil {
-		d.Want = e.format(d.Want)
-		d.Live = e.format(d.Live)
+		want, live = e.format(want), e.format(live)
 	}
-	return strings.NewReplacer(append(s.phrases(), "{want}", d.Want, "{live}", d.Live)...).Replace(text)
+
+	d.Loss = topology.LossIf(e.loses != nil && e.loses(s, d))
+	template = strings.NewReplacer(s.phrases()...).Replace(template)
+	return d.Explained(template, append(s.names(), "{want}", want, "{live}", live)...)
 }
 
 // showText shows a string without its quotes.
@@ -104,13 +109,13 @@ func showMilliseconds(canonical string) string {
 	if err != nil || ms < 0 || ms > int64(1<<63-1)/int64(time.Millisecond) {
 		return canonical
 	}
-	return topology.FormatDuration(time.Duration(ms) * time.Millisecond)
+	return topology.ShowDuration(time.Duration(ms) * time.Millisecond)
 }
 
 // showLimit shows a delivery limit, and explains a negative limit for each RabbitMQ version.
 func showLimit(canonical string) string {
 	if n, err := strconv.ParseInt(canonical, 10, 64); err == nil && n < 0 {
-		return canonical + " (none on RabbitMQ 4; a single delivery on 3.10)"
+		return canonical + " (none on RabbitMQ 4, and a single delivery on 3.10)"
 	}
 	return canonical
 }

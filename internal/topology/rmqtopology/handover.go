@@ -57,7 +57,7 @@ func (s Spec) WithHoldQueues(refs []HoldRef) (Spec, error) {
 			return Spec{}, fmt.Errorf("hold queue %d (%q) is shard %d out of order; pass the ladder's queues unchanged", i+1, ref.Name, ref.Shard)
 		case s.SequenceShards > 0 && ref.Delay != tiers[last][0]:
 			return Spec{}, fmt.Errorf("hold queue %d (%q) waits %s, but shard 0 waits %s; pass the ladder's queues unchanged",
-				i+1, ref.Name, topology.FormatDuration(ref.Delay), topology.FormatDuration(tiers[last][0]))
+				i+1, ref.Name, topology.ShowDuration(ref.Delay), topology.ShowDuration(tiers[last][0]))
 		default:
 			tiers[last] = append(tiers[last], ref.Delay)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // RulePolicy is the rule of the hazards that a policy causes.
@@ -16,10 +15,10 @@ const RulePolicy = "policy"
 // JudgeEffects sorts the effects of policies on a queue into those that delete, misroute or stop messages, and ordinary
 // ones. It explains each for this queue. [Spec.CheckConsumerTimeout] judges a consumer timeout.
 func (q Queue) JudgeEffects(effects []Effect) (harmful, ordinary []Effect) {
-	s := situation{kind: q.Type, settings: q.settingsWith(effects), isComplete: true}
+	s := situation{role: q.Role, name: q.Name, kind: q.Type, settings: q.settingsWith(effects), isComplete: true}
 	for _, e := range effects {
 		s.version = e.Policy.version
-		e.explanation = s.explain(e.difference())
+		e.explained = s.explain(e.difference())
 
 		overridesArgument := e.Argument != "" && e.Key != ArgConsumerTimeout
 		if overridesArgument || q.isHarmfulAddition(e.Key, s) {
@@ -62,7 +61,7 @@ func (q Queue) isHarmfulAddition(key string, s situation) bool {
 			dropsAtLimit := Deliveries{Queue: Queue{Type: q.Type, Arguments: s.settings}}.Check(s.version) != nil
 			return q.Role == topology.RoleWork && !hasExchange && dropsAtLimit
 		}
-		// A high limit is the fix that [Deliveries.Warning] recommends.
+		// A high limit is the fix that [Deliveries.Hazards] recommends.
 		limit, _ := s.settings[key].(int64)
 		return q.Role == topology.RoleWork || limit < safeDeliveryLimit
 	default:
@@ -87,31 +86,37 @@ func (e Effect) difference() topology.Difference {
 	return topology.Difference{Key: e.Key, Want: e.Argument, Live: e.Effective, Meaning: topology.ChangesBehaviour}
 }
 
-// String writes the effect on one line, for diagnostics.
-func (e Effect) String() string {
-	explanation := e.explanation
-	if explanation == "" {
-		explanation = situation{version: e.Policy.version}.explain(e.difference())
+// Note describes the effect on a queue.
+func (e Effect) Note(queue string) topology.Finding {
+	d := e.explained
+	if d.Explanation == "" {
+		d = situation{name: queue, version: e.Policy.version}.explain(e.difference())
 	}
 
-	return fmt.Sprintf("%s sets %s: the queue's argument is %s, but %s applies: %s",
-		e.Policy, PolicyKey(e.Key), topology.OrAbsent(e.Argument), e.Effective, explanation)
+	policy := e.Policy.String()
+	return topology.Finding{
+		Severity: topology.SeverityNote, Loss: d.Loss, Object: queue, Related: []string{OwnPolicyName(queue)},
+		Effect: d.Explanation,
+		Cause:  fmt.Sprintf("%s%s sets %s to %s.", strings.ToUpper(policy[:1]), policy[1:], PolicyKey(e.Key), e.Effective),
+	}
 }
-
-// Sentence describes the effect on a queue.
-func (e Effect) Sentence(queue string) string { return fmt.Sprintf("On queue %q: %s.", queue, e) }
 
 // Hazard describes a harmful effect on a queue. Its id has the value, so that acknowledging it hides no later edit of
 // the policy.
-func (e Effect) Hazard(queue string) drift.Hazard {
-	return drift.Hazard{
-		Rule:    RulePolicy,
-		Cause:   e.Policy.Name,
-		Setting: PolicyKey(e.Key) + "=" + strings.Trim(e.Effective, `"`),
-		Title:   "A policy contradicts the configuration: " + e.Policy.String(),
-		Effect:  e.Sentence(queue),
-		Fix:     "Exclude the queue from the policy, or remove the setting.",
+func (e Effect) Hazard(queue string) topology.Finding {
+	f := e.Note(queue)
+	f.Severity = topology.SeverityWarning
+	f.Fix = "Exclude the queue from that policy, or remove the setting."
+
+	f.Rule = RulePolicy
+	f.Key = e.Policy.Name
+	f.Setting = PolicyKey(e.Key) + "=" + strings.Trim(e.Effective, `"`)
+
+	f.Title = "A policy contradicts the configuration: " + e.Policy.String()
+	if f.Loss != "" {
+		f.Title = "A policy deletes messages: " + e.Policy.String()
 	}
+	return f
 }
 
 // EndsRetriesEarly reports whether a policy's effect on the work queue leaves too little time or too few deliveries
@@ -126,8 +131,10 @@ func (s Spec) EndsRetriesEarly(e Effect) bool {
 	return s.brokerCountsRetries() && !isUnlimited && limit < s.Retry.MaxRetries
 }
 
-// Explain says what one of the queue's own settings does to messages.
-func (q Queue) Explain(key string, around Surroundings) string {
+// Explain says what one of the queue's own settings does to messages. The explanation names the queue if it can.
+func (q Queue) Explain(key string, around Surroundings) topology.Difference {
 	live := LiveQueue{Name: q.Name, Type: q.Type, Arguments: q.Settings(), Surroundings: around}
-	return live.situation().explain(topology.Difference{Key: key, Live: topology.CanonicalValue(live.Arguments[key])})
+	s := live.situation(q.Role)
+	s.name = q.Name
+	return s.explain(topology.Difference{Key: key, Live: topology.CanonicalValue(live.Arguments[key])})
 }

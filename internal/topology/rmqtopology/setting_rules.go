@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
@@ -26,27 +25,25 @@ func SettingRules() []drift.Rule {
 	return rules
 }
 
-func sentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
-
 func deletionRules() (rules []drift.Rule) {
 	add := func(change, effect string) {
-		rules = append(rules, drift.Rule{Change: change, Kind: drift.KindManaged, Effect: sentence(effect)})
+		rules = append(rules, drift.Rule{Change: change, Kind: drift.KindManaged, Effect: effect})
 	}
 
 	for _, role := range []topology.Role{
 		topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked,
 	} {
-		add("A "+role.Text()+" is deleted", MissingQueueEffect(topology.Redeliver, role))
+		add("A "+role.Text()+" is deleted", MissingQueueEffect(topology.Redeliver, role).Effect)
 	}
-	add("A binding is deleted", Objects{}.MissingBindingEffect(topology.Redeliver, Binding{Destination: "orders"}))
-	add("The topic's own exchange is deleted", MissingExchangeEffect(topology.Redeliver))
-	add("An exchange gets another type or property", "it copies, drops or refuses messages")
+	add("A binding is deleted", Objects{}.MissingBindingEffect(topology.Redeliver, Binding{Destination: "orders"}).Effect)
+	add("The topic's own exchange is deleted", MissingExchangeEffect(topology.Redeliver).Effect)
+	add("An exchange gets another type or property", "It copies, drops or refuses messages.")
 	return rules
 }
 
 // generalEffect explains an added setting whose value and queue are unknown.
 func generalEffect(key string) string {
-	return sentence(situation{}.explain(topology.Difference{Key: key, Live: "*value*"}))
+	return situation{}.explain(topology.Difference{Key: key, Live: "*value*"}).Explanation
 }
 
 func argumentRule(key string, row setting) drift.Rule {

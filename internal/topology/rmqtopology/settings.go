@@ -220,6 +220,12 @@ func ParsePolicy(canonical map[string]string) (Policy, error) {
 // DiffPolicy compares a queue's own policy with the live policy, which is in the form of [Policy.Canonical]. It returns
 // the differences, sorted by key. Nil on either side means no policy.
 func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
+	return Queue{Policy: want}.DiffPolicy(live)
+}
+
+// DiffPolicy is the function [DiffPolicy] for the queue's own policy, with effects that consider the queue.
+func (q Queue) DiffPolicy(live map[string]string) []topology.Difference {
+	want := q.Policy
 	wanted := map[string]string{}
 	if want != nil {
 		wanted = want.Canonical()
@@ -227,7 +233,9 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 
 	// A queue's own policy has all settings that a policy can set.
 	livePolicy, _ := ParsePolicy(live)
-	s := situation{settings: livePolicy.MergeWithArguments(nil), isComplete: want != nil}
+	s := situation{role: q.Role, kind: q.Type, settings: livePolicy.MergeWithArguments(q.Arguments)}
+	s.isOnlyPolicy = q.Name == ""
+	s.isComplete = want != nil && !s.isOnlyPolicy
 	if want != nil {
 		s.version = want.version
 	}
@@ -247,7 +255,9 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 			}
 			d.Explanation = propertyMeaning[key]
 		default:
-			d.Explanation = s.explain(topology.Difference{Key: "x-" + key, Want: d.Want, Live: d.Live})
+			d.Key = "x-" + key
+			d = s.explain(d)
+			d.Key = key
 		}
 		out = append(out, d)
 	}
@@ -260,10 +270,10 @@ func DelayChanges(differences []topology.Difference) bool {
 }
 
 var propertyMeaning = map[string]string{
-	policyName:     "it is another policy",
-	policyPattern:  "the policy may match other queues, or miss this one, which then lacks its settings",
-	policyApplyTo:  "the policy may apply to other kinds of objects, or miss this queue, which then lacks its settings",
-	policyPriority: "another policy that matches the queue may apply instead",
+	policyName:     "It is another policy.",
+	policyPattern:  "The policy may match other queues, or miss a queue, which then lacks its settings.",
+	policyApplyTo:  "The policy may apply to other kinds of objects, or miss a queue, which then lacks its settings.",
+	policyPriority: "Another policy that matches the queue may apply instead.",
 }
 
 // PolicyKey is the name that a queue argument has in a policy.

@@ -1,32 +1,67 @@
 package rmqtopology
 
-import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
+import (
+	"strconv"
 
-// situation has the facts of a live queue that decide what one of its settings does. An explanation names every
-// possibility only for a fact that is unknown.
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// situation has the facts of a live queue that decide what one of its settings does. If a fact is unknown, an
+// explanation says what the effect depends on.
 type situation struct {
-	// kind and version are "" if they are unknown.
+	// role, kind and version are "" if they are unknown.
+	role    topology.Role
 	kind    topology.QueueType
 	version string
+	// name is "" unless the explanation must name the queue.
+	name string
 	// settings are the queue's arguments. isComplete is true if they include the values that policies set.
 	settings   topology.Arguments
 	isComplete bool
+	// isOnlyPolicy is true if settings are those of a policy, whose queues are unknown.
+	isOnlyPolicy bool
 }
 
-// phrases returns the placeholders of an [explanation] that depend on the situation, each followed by its text.
+// phrases returns the placeholders of an [explanation] that depend on the situation, each followed by its template.
 func (s situation) phrases() []string {
 	return []string{
-		"{type}", s.typePhrase(),
-		"{fate}", s.fatePhrase(),
+		"{type}", s.typeSentence(),
+		"{removes}", s.removesPhrase(),
+		"{unless}", s.unlessPhrase(),
 		"{full}", s.fullPhrase(),
-		"{fallback}", s.fallbackPhrase(),
-		"{unroutable}", s.unroutablePhrase(),
-		"{consumers}", s.consumersPhrase(),
+		"{fallback}", s.fallbackSentence(),
+		"{unroutable}", s.unroutableSentence(),
+		"{consumers}", s.consumersSentence(),
+	}
+}
+
+// names returns the placeholders for the queue and its messages, each followed by its text.
+func (s situation) names() []string {
+	messages := "messages"
+	switch s.role {
+	case topology.RoleHold:
+		messages = "retries"
+	case topology.RoleDeadLetter:
+		messages = "dead letters"
+	case topology.RoleParked:
+		messages = "parked messages"
+	}
+
+	if s.name == "" {
+		return []string{"{messages}", messages, "{Queue}", "The queue", "{queue}", "the queue", "{in}", "", "{of}", ""}
+	}
+
+	name := strconv.Quote(s.name)
+	return []string{
+		"{messages}", "the " + messages, "{Queue}", "Queue " + name, "{queue}", "queue " + name,
+		"{in}", " in " + name, "{of}", " of " + name,
 	}
 }
 
 // lacks reports whether the queue certainly has no value for a setting.
 func (s situation) lacks(key string) bool { return s.isComplete && s.settings[key] == nil }
+
+func (s situation) deadLetters() bool { return s.settings[ArgDeadLetterExchange] != nil }
 
 func (s situation) rejectsWhenFull() bool {
 	overflow, _ := s.settings[ArgOverflow].(string)
@@ -37,127 +72,187 @@ func (s situation) asksForAtLeastOnce() bool {
 	return s.kind != Classic && s.settings[ArgDeadLetterStrategy] == "at-least-once"
 }
 
-func (s situation) typePhrase() string {
+func (s situation) keepsUnroutable() bool { return s.asksForAtLeastOnce() && s.rejectsWhenFull() }
+
+func (s situation) typeSentence() string {
 	switch s.kind {
 	case Classic:
-		return "it counts no deliveries, dead-letters at most once, and has no replicas by default"
+		return "A classic queue counts no deliveries, dead-letters at most once, and has no replicas by default."
 	case Quorum:
-		return "it is replicated, and counts deliveries towards a limit"
+		return "A quorum queue is replicated, and counts deliveries towards a limit."
 	case Stream:
-		return "it keeps acked messages, and neither requeues nor dead-letters any"
+		return "A stream keeps acked messages, and neither requeues nor dead-letters any."
 	default:
-		return "it stores, counts and dead-letters messages differently"
+		return "That type stores, counts and dead-letters messages differently."
 	}
 }
 
-// fatePhrase says what happens to a message that the broker removes from the queue.
-func (s situation) fatePhrase() string {
+// removesPhrase is the verb for a message that the broker removes from the queue. [situation.unlessPhrase] ends its
+// sentence.
+func (s situation) removesPhrase() string {
+	if s.deadLetters() {
+		return "[dead-letters|will dead-letter]"
+	}
+	return "[deletes|will delete]"
+}
+
+func (s situation) unlessPhrase() string {
 	switch {
-	case s.settings[ArgDeadLetterExchange] != nil:
-		return "dead-lettered"
-	case s.isComplete:
-		return "dropped, because the queue has no dead-letter exchange"
+	case s.deadLetters(), s.isComplete:
+		return ""
+	case s.settings == nil, s.isOnlyPolicy:
+		return ", unless the queue has a dead-letter exchange"
 	default:
-		return "dead-lettered, or dropped if the queue has no dead-letter exchange"
+		return ", unless a policy gives the queue a dead-letter exchange"
 	}
 }
 
 func (s situation) fullPhrase() string {
 	switch {
 	case s.rejectsWhenFull():
-		return "it rejects new messages"
+		return "[refuses|refuse] new ones"
+	case s.deadLetters() && s.isComplete:
+		return "[dead-letters|dead-letter] its oldest ones"
+	case s.deadLetters():
+		return "[dead-letters|dead-letter] its oldest ones, unless a policy sets another overflow"
 	case s.isComplete:
-		return "the oldest messages are " + s.fatePhrase()
+		return "[deletes|delete] its oldest ones"
+	case s.settings == nil, s.isOnlyPolicy:
+		return "[deletes|delete] its oldest ones, unless it has a dead-letter exchange or another overflow"
 	default:
-		return "it drops the oldest or rejects new ones, depending on x-overflow"
+		return "[deletes|delete] its oldest ones, unless a policy sets a dead-letter exchange or another overflow"
 	}
 }
 
-func (s situation) fallbackPhrase() string {
+func (s situation) fallbackSentence() string {
 	if s.asksForAtLeastOnce() && !s.rejectsWhenFull() {
-		return ", and at-least-once dead-lettering falls back to at-most-once without reject-publish"
+		return " Without reject-publish, at-least-once dead-lettering falls back to at-most-once."
 	}
 	return ""
 }
 
-func (s situation) unroutablePhrase() string {
-	const condition = "if that key reaches no queue, they are "
+func (s situation) unroutableSentence() string {
+	const condition = "If that key reaches no queue, they are "
 	switch {
-	case s.asksForAtLeastOnce() && s.rejectsWhenFull():
-		return condition + "stuck in this queue"
+	case s.keepsUnroutable():
+		return condition + "stuck in this queue."
 	case s.isComplete:
-		return condition + "lost"
+		return condition + "lost."
 	default:
-		return condition + "lost, or stuck with at-least-once"
+		return condition + "lost, or stuck with at-least-once."
 	}
 }
 
-func (s situation) consumersPhrase() string {
-	switch {
-	case s.settings == nil:
-		return "if it is true, only one consumer receives messages at a time"
-	case s.settings[ArgSingleActiveConsumer] == true:
-		return "only one consumer receives messages at a time"
-	default:
-		return "all consumers receive messages, so order is not guaranteed"
+func (s situation) consumersSentence() string {
+	if s.settings == nil || s.settings[ArgSingleActiveConsumer] == true {
+		return "Only one consumer [receives|will receive] messages at a time."
 	}
+	return "All consumers [receive|will receive] messages, so their order is not guaranteed."
+}
+
+// The following functions say whether a difference in one of [knownSettings] loses messages.
+
+func isSet(_ situation, d topology.Difference) bool     { return d.Live != "" }
+func isUnset(_ situation, d topology.Difference) bool   { return d.Live == "" }
+func isLowered(_ situation, d topology.Difference) bool { return d.IsLowerLimit() }
+
+func deletesSooner(s situation, d topology.Difference) bool {
+	return d.IsLowerLimit() && !s.deadLetters()
+}
+
+func deletesWhenFull(s situation, d topology.Difference) bool {
+	return deletesSooner(s, d) && !s.rejectsWhenFull()
+}
+
+func stopsRejecting(s situation, _ topology.Difference) bool {
+	hasLimit := s.settings[ArgMaxLength] != nil || s.settings[ArgMaxLengthBytes] != nil
+	return !s.rejectsWhenFull() && (s.asksForAtLeastOnce() || hasLimit && !s.deadLetters())
+}
+
+func stopsKeeping(s situation, d topology.Difference) bool {
+	return d.Want == `"at-least-once"` && s.deadLetters()
 }
 
 // The following functions are the special cases of [knownSettings]. Each returns "" if the ordinary text holds.
 
 func withoutExchange(s situation, _ topology.Difference) string {
 	if s.lacks(ArgDeadLetterExchange) {
-		return "it has no effect while the queue has no dead-letter exchange"
+		return "The setting has no effect while {queue} has no dead-letter exchange."
 	}
 	return ""
 }
 
-func expiresIntoNothing(s situation, d topology.Difference) string {
-	if d.Want != "" && d.Live != "" && s.lacks(ArgDeadLetterExchange) {
-		return "messages leave this queue after {live} instead of {want}: they are {fate}"
+// holdTime explains the TTL of a hold queue that returns its messages.
+func holdTime(s situation, d topology.Difference) string {
+	switch {
+	case s.role != topology.RoleHold, s.lacks(ArgDeadLetterExchange):
+		return ""
+	case d.Live == "":
+		return "Retries{in} [stay|will stay] in the queue instead of returning after {want}."
+	case d.Want == "":
+		return "Retries{in} [wait|will wait] {live}."
+	default:
+		return "Retries{in} [wait|will wait] {live} instead of {want}."
 	}
-	return ""
 }
 
 func withoutDelayedRetry(s situation, d topology.Difference) string {
 	isOff := s.lacks(ArgDelayedRetryType) || s.lacks(ArgDelayedRetryMin) || s.settings[ArgDelayedRetryType] == "disabled"
 	if isOff && d.Live != "" {
-		return "returned messages are redelivered immediately, because delayed retry needs an enabled type and a minimum"
+		return "Returned messages{of} [are|will be] redelivered immediately, " +
+			"because delayed retry needs an enabled type and a minimum."
 	}
 	return ""
 }
 
-func unsupportedOverflow(s situation, d topology.Difference) string {
-	if s.kind == Quorum && d.Live == `"reject-publish-dlx"` {
-		return "a quorum queue does not support {live}, so a full queue removes its oldest messages{fallback}"
+// overflowMode explains an overflow that the queue has.
+func overflowMode(s situation, d topology.Difference) string {
+	switch {
+	case s.kind == Quorum && d.Live == `"reject-publish-dlx"`:
+		return "A full queue [removes|will remove] its oldest messages, " +
+			"because a quorum queue does not support {live}.{fallback}"
+	case d.Live == `"reject-publish"`:
+		return "A full queue [refuses|will refuse] new messages."
+	case d.Live == `"reject-publish-dlx"`:
+		return "A full queue [refuses|will refuse] new messages, and [dead-letters|dead-letter] them."
 	}
 	return ""
+}
+
+// deadLetterMode explains a dead-letter strategy.
+func deadLetterMode(s situation, d topology.Difference) string {
+	if d.Live != `"at-least-once"` || s.lacks(ArgDeadLetterExchange) {
+		return withoutExchange(s, d)
+	}
+	return "Messages{of} [are|will be] dead-lettered at least once. " +
+		"RabbitMQ keeps a message whose target is missing, and tries again about every three minutes.{fallback}"
 }
 
 func quorumPriorities(s situation, _ topology.Difference) string {
 	if s.kind == Quorum && AtLeast(s.version, "4.0") {
-		return "a quorum queue has its own priority levels instead of {want}"
+		return "A quorum queue has its own priority levels instead of {want}."
 	}
 	return ""
 }
 
 // implicitLimit explains a delivery limit that is absent or negative, or that the queue's type lacks.
 func implicitLimit(s situation, d topology.Difference) string {
+	const forever = "A message{of} that crashes its consumer [is|will be] redelivered forever, because "
 	isV4 := AtLeast(s.version, "4.0")
 	isAbsent := d.Live == ""
 	isBelowZero := isNegative(s.settings[ArgDeliveryLimit])
 
 	switch {
 	case s.kind == Classic:
-		return "a classic queue counts no deliveries, so a message that crashes its consumer is redelivered forever"
+		return forever + "a classic queue counts no deliveries."
 	case s.version == "":
 		return ""
 	case isAbsent && isV4:
-		return "the default limit applies: after 20 redeliveries instead of {want}, a message is {fate}"
+		return "RabbitMQ {removes} a message{of} after 20 redeliveries instead of {want}{unless}. That is its default limit."
 	case isAbsent, isBelowZero && isV4:
-		return "the queue has no delivery limit, so a message that crashes its consumer is redelivered forever"
+		return forever + "the queue has no delivery limit."
 	case isBelowZero:
-		return "after a single delivery, a requeued message is {fate}"
+		return "RabbitMQ {removes} a requeued message{of} after a single delivery{unless}."
 	default:
 		return ""
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // supportRule says which queue types and RabbitMQ versions support an argument.
@@ -94,12 +93,12 @@ func (q Queue) CheckReplicas(nodes int) error {
 
 // ReplicaHazards is [Queue.CheckReplicas] for the replicas that policies request. The parameter livePolicy names the
 // policy that the broker reports as applied to the queue, or is "".
-func (q Queue) ReplicaHazards(policies []Policy, livePolicy string, nodes int) (hazards []drift.Hazard) {
+func (q Queue) ReplicaHazards(policies []Policy, livePolicy string, nodes int) (hazards []topology.Finding) {
 	for _, p := range q.Policies(policies, livePolicy) {
 		if replicas, ok := p.Definition[policyTargetSize].(int64); ok && q.Type == Quorum && exceedsNodes(replicas, nodes) {
 			h := Effect{Key: policyTargetSize, Effective: topology.CanonicalJSON(replicas), Policy: p}.Hazard(q.Name)
-			h.Effect = fmt.Sprintf("On queue %q: %s sets %s to %d: %s.",
-				q.Name, p, policyTargetSize, replicas, describeNodeShortage(nodes))
+			h.Effect = fmt.Sprintf("Queue %q gets fewer replicas than intended, because the cluster's size is %d.",
+				q.Name, nodes)
 			hazards = append(hazards, h)
 		}
 	}

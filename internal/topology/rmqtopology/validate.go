@@ -26,7 +26,7 @@ func (s Spec) Validate() error {
 func (s Spec) validateQueueType() error {
 	types := schemeOf(s.Convention).workTypes
 	if !slices.Contains(types, s.queueType()) {
-		return fmt.Errorf("queue_type %q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType, s.Convention.OrDefault(), topology.QuotedList(types))
+		return topology.Attribute("queue_type").Errorf("%q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType, s.Convention.OrDefault(), topology.QuotedList(types))
 	}
 	return nil
 }
@@ -80,17 +80,17 @@ func (s Spec) ValidateLadder() error {
 		return fmt.Errorf("the %s convention derives no names for hold queues; name them in hold_queues", topology.Custom)
 	}
 	if s.JitterShards < 0 || s.JitterShards > 100 {
-		return fmt.Errorf("jitter_shards %d: use 1 (not split) to 100", s.JitterShards)
+		return topology.Attribute("jitter_shards").Errorf("%d: use 1 (not split) to 100", s.JitterShards)
 	}
 	if s.JitterShards > 1 {
 		if !scheme.allowsJitterShards {
-			return fmt.Errorf("jitter_shards %d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
+			return topology.Attribute("jitter_shards").Errorf("%d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
 		}
 		if s.shardDelays == nil && !(s.JitterFactor > 0 && s.JitterFactor < 1) {
-			return fmt.Errorf("jitter_factor %v: with jitter_shards it must be above 0 and below 1", s.JitterFactor)
+			return topology.Attribute("jitter_factor").Errorf("%v: with jitter_shards it must be above 0 and below 1", s.JitterFactor)
 		}
 	} else if s.JitterFactor != 0 {
-		return fmt.Errorf("jitter_factor %v has no effect without jitter_shards above 1; leave it out or set jitter_shards", s.JitterFactor)
+		return topology.Attribute("jitter_factor").Errorf("%v has no effect without jitter_shards above 1; leave it out or set jitter_shards", s.JitterFactor)
 	}
 	if err := s.validateShards(); err != nil {
 		return err
@@ -143,21 +143,21 @@ func (s Spec) validateExtra() error {
 func (s Spec) extraArguments(role topology.Role) (topology.Arguments, error) {
 	args, err := normaliseForDeclare(s.Extra[role])
 	if err != nil {
-		return nil, fmt.Errorf("extra_arguments: %w", err)
+		return nil, topology.Attribute("extra_arguments").Problemf("%w", err)
 	}
 	if value, ok := args[ArgExpires]; ok {
-		return nil, fmt.Errorf("extra_arguments %q = %s: RabbitMQ would delete the queue with its messages while it has no consumers; leave it out",
+		return nil, topology.Attribute("extra_arguments").Errorf("%q = %s: RabbitMQ would delete the queue with its messages while it has no consumers; leave it out",
 			ArgExpires, topology.CanonicalJSON(value))
 	}
 	if value, ok := args[ArgConsumerTimeout]; ok {
 		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > maxTimeoutMillis {
-			return nil, fmt.Errorf("extra_arguments %q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
+			return nil, topology.Attribute("extra_arguments").Errorf("%q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
 				ArgConsumerTimeout, topology.CanonicalJSON(value), maxTimeoutMillis)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
 		if rule := knownSettings[key].value; rule.isValid != nil && !rule.isValid(args[key]) {
-			return nil, fmt.Errorf("extra_arguments %q = %s: it must be %s, or the broker would refuse the queue",
+			return nil, topology.Attribute("extra_arguments").Errorf("%q = %s: it must be %s, or the broker would refuse the queue",
 				key, topology.CanonicalJSON(args[key]), rule.text)
 		}
 	}

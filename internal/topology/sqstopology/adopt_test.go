@@ -95,7 +95,7 @@ func TestCustomHazards(t *testing.T) {
 		deadLetters := QueueSettings{Retention: s.DeadLetterRetention, MaxMessageSize: s.DeadLetterMessageSize}
 		ids := idsOf(Judge(subjectOf(t, s, topology.RoleDeadLetter, deadLetters.attributes(false, MaxRetention))).Hazards())
 		for _, w := range s.Warnings() {
-			ids += " " + w.ID
+			ids += " " + w.ID()
 		}
 		if !strings.Contains(ids, id) {
 			t.Errorf("%s is not among %q", id, ids)

@@ -151,7 +151,7 @@ func TestDiffSQSAttributes(t *testing.T) {
 			Attributes{AttrRedrivePolicy: ""},
 			AttrRedrivePolicy,
 			Attributes{AttrRedrivePolicy: want[AttrRedrivePolicy]},
-			"until their retention ends",
+			"until its retention ends",
 		},
 		"redrive, text": {
 			want,
@@ -280,7 +280,8 @@ func TestDiffSQSAttributes(t *testing.T) {
 func TestSQSDifferenceString(t *testing.T) {
 	t.Parallel()
 	diffs := DiffAttributes(Attributes{}, Attributes{AttrKMSKey: "k", AttrManagedSSE: "true"})
-	const want = "KmsMasterKeyId: want absent, live k: messages are encrypted with the key k: producers and consumers need permission on it"
+	const want = "Messages are encrypted with the key k. Producers and consumers need permission on it. " +
+		"KmsMasterKeyId is k on the broker, and not set in the configuration."
 	if len(diffs) != 1 || diffs[0].String() != want {
 		t.Errorf("%v", diffs)
 	}

@@ -8,16 +8,16 @@ import (
 
 // The audit rules of SQS.
 const (
-	RuleTargetMissing    topology.AuditRule = "redrive-target-missing"
-	RuleRedriveDenied    topology.AuditRule = "redrive-denied"
-	RuleRetentionShorter topology.AuditRule = "dlq-retention-below-source"
-	RuleRetentionShort   topology.AuditRule = "dlq-retention-short"
-	RuleManagedKey       topology.AuditRule = "managed-key-blocks-service"
+	RuleTargetMissing    topology.Rule = "redrive-target-missing"
+	RuleRedriveDenied    topology.Rule = "redrive-denied"
+	RuleRetentionShorter topology.Rule = "dlq-retention-below-source"
+	RuleRetentionShort   topology.Rule = "dlq-retention-short"
+	RuleManagedKey       topology.Rule = "managed-key-blocks-service"
 )
 
 // AuditRules lists the audit rules of SQS.
-func AuditRules() []topology.AuditRule {
-	return []topology.AuditRule{
+func AuditRules() []topology.Rule {
+	return []topology.Rule{
 		RuleTargetMissing, RuleRedriveDenied, RuleRetentionShorter, RuleRetentionShort, RuleManagedKey,
 	}
 }
@@ -30,8 +30,8 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 		return nil
 	}
 	var out []topology.Finding
-	report := func(rule topology.AuditRule, severity topology.Severity, consequence, fix string) {
-		out = append(out, topology.Finding{Rule: rule, Severity: severity, Object: name, Consequence: consequence, Fix: fix})
+	report := func(rule topology.Rule, severity topology.Severity, consequence, fix string) {
+		out = append(out, topology.Finding{Rule: rule, Severity: severity, Object: name, Related: []string{arn, queue.ARN()}, Effect: consequence, Fix: fix})
 	}
 	retention := topology.FormatDuration(queue.Retention())
 	stuckText := fmt.Sprintf("Failed messages stay in queue %q until SQS deletes them after %s, "+
@@ -52,8 +52,8 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 	switch {
 	case expiresOnArrival(queue.Retention(), target.Retention(), queue.FIFO()):
 		report(RuleRetentionShorter, topology.SeverityError,
-			fmt.Sprintf("SQS can delete a dead letter of queue %q on arrival, because it counts retention from the first send: %s in that queue, but %s in %q.",
-				name, retention, topology.FormatDuration(target.Retention()), arn), retentionFix)
+			fmt.Sprintf("SQS can delete a dead letter of queue %q on arrival, because it counts retention from the first send. That queue keeps messages for %s, and %q for %s.",
+				name, retention, arn, topology.FormatDuration(target.Retention())), retentionFix)
 	case isTooShort:
 		if target.Retention() == MaxRetention {
 			retentionFix = "Lower maxReceiveCount or the visibility timeout."

@@ -10,6 +10,7 @@ import (
 // Broker describes Amazon SQS to broker-independent code, which finds it in brokers.All.
 var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
+	RetiresQueues:    true,
 	HasMessageGroups: true, HasUniqueHeaders: true, AssignsIDs: true,
 	Schedule: WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},
 	Sandbox: sandbox,

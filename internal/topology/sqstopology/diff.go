@@ -167,10 +167,9 @@ func DiffAttributes(want, have Attributes) []topology.Difference {
 			// the queue type or the KMS key already covers it.
 			continue
 		}
-		out = append(out, topology.Difference{
+		out = append(out, explain(topology.Difference{
 			Key: name, Want: wanted[name], Live: live[name], Meaning: topology.ChangesBehaviour,
-			Explanation: explain(name, wanted[name], live[name]),
-		})
+		}))
 	}
 	return out
 }

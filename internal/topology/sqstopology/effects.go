@@ -16,56 +16,61 @@ type effect struct {
 	// summary is the text for the guide.
 	summary string
 	// explain, if set, replaces the texts below.
-	explain func(want, have string) string
-	// changed is the default text. If they are set, missing is used if the live queue lacks the attribute, added if only
+	explain func(topology.Difference) topology.Difference
+	// changed is the default template for [topology.Difference.Explained].
+	// If they are set, missing is used if the live queue lacks the attribute, added if only
 	// the live queue has it, and enabled if the live value is true.
 	changed, missing, added, enabled string
 	// lower is appended if the live value is the lower number.
-	lower     string
+	lower string
+	// loses reports whether the live value deletes messages that the wanted value keeps. It may be nil.
+	loses     func(topology.Difference) bool
 	isSeconds bool
 }
 
 var effects = map[string]effect{
 	AttrVisibilityTimeout: {
 		summary:   "A message is delivered again after that time, unless its consumer sets its own timeout.",
-		changed:   "unless its consumer sets a timeout, a message is received again after {have} instead of {want}",
+		changed:   "Unless its consumer sets a timeout, a message [is|will be] received again after {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrRetention: {
 		summary:   "SQS silently deletes older messages.",
-		changed:   "SQS silently deletes a message {have} after it was sent instead of {want}",
+		changed:   "SQS [silently deletes|will silently delete] a message {have} after it was sent instead of {want}.",
+		lower:     " That includes the stored messages.",
+		loses:     topology.Difference.IsLowerLimit,
 		isSeconds: true,
 	},
 	AttrDelay: {
 		summary:   "New messages wait that long.",
-		changed:   "new messages are delayed by {have} instead of {want}",
+		changed:   "New messages [are|will be] delayed by {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrReceiveWait: {
 		summary:   "It changes how long an empty receive waits. No message is affected.",
-		changed:   "a receive that sets no wait time waits {have} instead of {want}",
+		changed:   "A receive that sets no wait time [waits|will wait] {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrMaxMessageSize: {
 		summary: "SQS refuses larger messages.",
-		changed: "the maximum message size is {have} bytes instead of {want}",
-		lower:   ", so SQS refuses larger messages",
+		changed: "The maximum message size [is|will be] {have} bytes instead of {want}.",
+		lower:   " SQS refuses larger messages.",
 	},
 	AttrManagedSSE: {
 		summary: "It changes how new messages are encrypted. Delivery is not affected.",
-		changed: "new messages are not encrypted with SQS-managed keys",
-		enabled: "new messages are encrypted with SQS-managed keys",
+		changed: "New messages [are not|will not be] encrypted with SQS-managed keys.",
+		enabled: "New messages [are|will be] encrypted with SQS-managed keys.",
 	},
 	AttrKMSKey: {
 		summary: "Clients without permission on the key can neither send nor receive new messages.",
-		changed: "messages are encrypted with the key {have} instead of {want}: " +
-			"producers and consumers need permission on it",
-		missing: "messages are not encrypted with the key {want}",
-		added:   "messages are encrypted with the key {have}: producers and consumers need permission on it",
+		changed: "Messages [are|will be] encrypted with the key {have} instead of {want}. " +
+			"Producers and consumers need permission on it.",
+		missing: "Messages [are not|will not be] encrypted with the key {want}.",
+		added:   "Messages [are|will be] encrypted with the key {have}. Producers and consumers need permission on it.",
 	},
 	AttrKMSReuse: {
 		summary:   "It changes how often SQS calls KMS. No message is affected.",
-		changed:   "a data key is reused for {have} instead of {want}",
+		changed:   "A data key [is|will be] reused for {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrPolicy: {
@@ -80,84 +85,92 @@ var effects = map[string]effect{
 	},
 	AttrRedriveAllowPolicy: {
 		summary: "A queue that it excludes cannot move its failed messages to this queue.",
-		explain: func(want, have string) string {
-			return fmt.Sprintf("SQS moves failed messages here from %s instead of %s", allowedQueues(have), allowedQueues(want))
-		},
+		explain: explainSources,
 	},
 	AttrFIFO: {
 		summary: "Ordering and deduplication differ. A queue's type cannot be changed.",
-		changed: "the queue has a different type: ordering and deduplication differ, and its type cannot be changed",
-		missing: "this is a standard queue and not a FIFO queue: messages can arrive in any order or twice; " +
-			"its type cannot be changed",
-		added: "this is a FIFO queue and not a standard one: a failing message blocks its group; its type cannot be changed",
+		changed: "Ordering and deduplication differ, because the queue has another type. That cannot be changed.",
+		missing: "Messages can arrive in any order or twice, because this is a standard queue and not a FIFO queue. " +
+			"Its type cannot be changed.",
+		added: "A failing message blocks its group, because this is a FIFO queue and not a standard one. " +
+			"Its type cannot be changed.",
 	},
 	AttrContentBasedDedup: {
 		summary: "A message without a deduplication id is refused, or is dropped if it repeats a recent body.",
-		changed: "SQS refuses a message without a deduplication id",
-		enabled: "SQS accepts a message without a deduplication id, and drops it if it repeats a body of the last 5 minutes",
+		changed: "SQS [refuses|will refuse] a message without a deduplication id.",
+		enabled: "SQS [accepts|will accept] a message without a deduplication id, " +
+			"and [drops|drop] it if it repeats a body of the last 5 minutes.",
+		loses: func(d topology.Difference) bool { return d.Live == "true" },
 	},
 	AttrDeduplicationScope: {
 		summary: "SQS drops a message that repeats a deduplication id of its group, or of the whole queue.",
-		changed: "SQS drops messages that repeat a deduplication id per {have} instead of {want}",
+		changed: "SQS [drops|will drop] messages that repeat a deduplication id per {have} instead of {want}.",
+		loses:   func(d topology.Difference) bool { return d.Live == ScopeQueue },
 	},
 	AttrFIFOThroughputLimit: {
 		summary: "SQS throttles requests for each group, or for the whole queue.",
-		changed: "SQS throttles requests {have} instead of {want}",
+		changed: "SQS [throttles|will throttle] requests {have} instead of {want}.",
 	},
 }
 
-// explain says what a difference in an attribute means for messages.
-func explain(name, want, have string) string {
-	e := effects[name]
+// explain returns a difference in an attribute with its effect on messages.
+func explain(d topology.Difference) topology.Difference {
+	e := effects[d.Key]
 	if e.explain != nil {
-		return e.explain(want, have)
+		// The explanation puts the JSON of a policy into words.
+		d.Cause = d.Key + " differs from the configuration."
+		return e.explain(d)
 	}
 
-	text := e.changed
+	template := e.changed
 	switch {
-	case have == "":
-		text = cmp.Or(e.missing, text)
-	case want == "":
-		text = cmp.Or(e.added, text)
-	case have == "true":
-		text = cmp.Or(e.enabled, text)
-	case Attributes{name: have}.number(name) < Attributes{name: want}.number(name):
-		text += e.lower
+	case d.Live == "":
+		template = cmp.Or(e.missing, template)
+	case d.Want == "":
+		template = cmp.Or(e.added, template)
+	case d.Live == "true":
+		template = cmp.Or(e.enabled, template)
+	case d.IsLowerLimit():
+		template += e.lower
 	}
 
+	want, have := d.Want, d.Live
 	if e.isSeconds {
-		want = showSeconds(want)
-		have = showSeconds(have)
+		want, have = showSeconds(want), showSeconds(have)
 	}
-	return strings.NewReplacer("{want}", want, "{have}", have).Replace(text)
+
+	d.Loss = topology.LossIf(e.loses != nil && e.loses(d))
+	return d.Explained(template, "{want}", want, "{have}", have)
 }
 
-// Describe writes a difference on one line. It leaves out the JSON of a policy, which the explanation puts into words.
-func Describe(d topology.Difference) string {
-	if effects[d.Key].explain != nil {
-		return d.Key + ": " + d.Explanation
-	}
-	return d.String()
-}
+func explainRedrive(d topology.Difference) topology.Difference {
+	wantARN, wantCount, isWanted := Attributes{AttrRedrivePolicy: d.Want}.RedriveTarget()
+	liveARN, liveCount, isLive := Attributes{AttrRedrivePolicy: d.Live}.RedriveTarget()
 
-func explainRedrive(want, have string) string {
-	wantARN, wantCount, isWanted := Attributes{AttrRedrivePolicy: want}.RedriveTarget()
-	liveARN, liveCount, isLive := Attributes{AttrRedrivePolicy: have}.RedriveTarget()
-	wanted := fmt.Sprintf("to queue %q after %s", nameOf(wantARN), receives(wantCount))
-	live := fmt.Sprintf("SQS moves a message to queue %q after %s", nameOf(liveARN), receives(liveCount))
-
+	const moves = "SQS [moves|will move] a message to queue {live} after {liveCount}, instead of "
+	var template string
 	switch {
 	case !isLive && !isWanted:
-		return "the redrive policy is not valid, and moves no message"
+		template = "The redrive policy is not valid, and moves no message."
 	case !isLive:
-		return "SQS delivers messages that are not deleted until their retention ends, and then deletes them, " +
-			"instead of moving them " + wanted
+		d.Loss = topology.LossPossible
+		template = "SQS [delivers|will deliver] a failed message until its retention ends, and then [deletes|delete] it, " +
+			"instead of moving it to queue {want} after {wantCount}."
 	case !isWanted:
-		return live + ", instead of keeping it; no apply moves it back"
+		template = moves + "keeping it.[ No apply moves it back.|]"
 	case liveARN != wantARN:
-		return live + ", instead of " + wanted + "; no apply moves it back"
+		template = moves + "to queue {want} after {wantCount}.[ No apply moves it back.|]"
+	default:
+		template = fmt.Sprintf("SQS [dead-letters|will dead-letter] a message after {liveCount} instead of %d.", wantCount)
 	}
-	return fmt.Sprintf("%s instead of %d", live, wantCount)
+
+	return d.Explained(template, "{live}", strconv.Quote(nameOf(liveARN)), "{liveCount}", receives(liveCount),
+		"{want}", strconv.Quote(nameOf(wantARN)), "{wantCount}", receives(wantCount))
+}
+
+func explainSources(d topology.Difference) topology.Difference {
+	return d.Explained("SQS [moves|will move] failed messages here from {have} instead of {want}.",
+		"{have}", allowedQueues(d.Live), "{want}", allowedQueues(d.Want))
 }
 
 func receives(count int) string {
@@ -187,10 +200,10 @@ func allowedQueues(text string) string {
 	return "only " + topology.QuotedList(names)
 }
 
-func explainPolicy(want, have string) string {
+func explainPolicy(d topology.Difference) topology.Difference {
 	var changes []string
-	wanted := describeStatements(want)
-	live := describeStatements(have)
+	wanted := describeStatements(d.Want)
+	live := describeStatements(d.Live)
 
 	for _, text := range live {
 		if !slices.Contains(wanted, text) {
@@ -203,10 +216,11 @@ func explainPolicy(want, have string) string {
 		}
 	}
 
+	d.Explanation = "The access policy " + strings.Join(changes, ", and ") + "."
 	if len(changes) == 0 {
-		return "the access policy names the same actions and principals, with other conditions, resources or ids"
+		d.Explanation = "The access policy names the same actions and principals, with other conditions, resources or ids."
 	}
-	return "the access policy " + strings.Join(changes, ", and ")
+	return d
 }
 
 // showSeconds shows a number of seconds as a duration, and anything else as it is.
@@ -215,5 +229,5 @@ func showSeconds(text string) string {
 	if err != nil || n < 0 {
 		return text
 	}
-	return topology.FormatDuration(time.Duration(n) * time.Second)
+	return topology.ShowDuration(time.Duration(n) * time.Second)
 }

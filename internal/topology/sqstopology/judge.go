@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 // The rules of hazards that are neither audit rules nor warnings about a configuration.
@@ -34,7 +33,7 @@ type Subject struct {
 
 // Risk is an attribute that deletes, repeats or stops messages.
 type Risk struct {
-	drift.Hazard
+	topology.Finding
 	// Fault is set if the queue cannot do its job, so that verify fails.
 	Fault *topology.Difference
 }
@@ -43,27 +42,27 @@ type Risk struct {
 type Judgment struct {
 	Risks []Risk
 	// Tolerated describes the ordinary attributes.
-	Tolerated []string
+	Tolerated []topology.Finding
 }
 
 // Hazards returns the hazard of each risk.
-func (j Judgment) Hazards() []drift.Hazard {
-	var hazards []drift.Hazard
+func (j Judgment) Hazards() []topology.Finding {
+	var hazards []topology.Finding
 	for _, r := range j.Risks {
-		hazards = append(hazards, r.Hazard)
+		hazards = append(hazards, r.Finding)
 	}
 	return hazards
 }
 
-func (j *Judgment) warn(h drift.Hazard) { j.Risks = append(j.Risks, Risk{Hazard: h}) }
+func (j *Judgment) warn(h topology.Finding) { j.Risks = append(j.Risks, Risk{Finding: h}) }
 
-func (j *Judgment) fail(h drift.Hazard, d topology.Difference) {
+func (j *Judgment) fail(h topology.Finding, d topology.Difference) {
 	d.Meaning = topology.ChangesBehaviour
-	j.Risks = append(j.Risks, Risk{Hazard: h, Fault: &d})
+	j.Risks = append(j.Risks, Risk{Finding: h, Fault: &d})
 }
 
 func (j *Judgment) tolerate(s Subject, predicate string) {
-	j.Tolerated = append(j.Tolerated, fmt.Sprintf("Queue %q %s.", s.Name, predicate))
+	j.Tolerated = append(j.Tolerated, topology.Finding{Effect: fmt.Sprintf("Queue %q %s.", s.Name, predicate)})
 }
 
 // Judge finds the attributes that delete, repeat or stop a queue's messages. Plans and verify both use it.
@@ -104,10 +103,10 @@ func (s Subject) receivesCopies() bool {
 
 // denials has the effect of denying each action that messages need.
 var denials = []struct{ action, effect string }{
-	{ActionSend, "SQS refuses the messages that they send."},
-	{ActionReceive, "They receive nothing, and SQS deletes the waiting messages when their retention ends."},
-	{ActionDelete, "Each message that they have handled is delivered again."},
-	{ActionChangeVisibility, "They cannot delay a retry, and a message with a slow handler is delivered twice."},
+	{ActionSend, "SQS refuses the messages that clients send."},
+	{ActionReceive, "Consumers receive nothing, and SQS deletes the waiting messages when their retention ends."},
+	{ActionDelete, "Each message that a consumer has handled is delivered again."},
+	{ActionChangeVisibility, "Consumers cannot delay a retry, and a message with a slow handler is delivered twice."},
 }
 
 func (j *Judgment) judgeAccess(s Subject) {
@@ -142,11 +141,11 @@ func (j *Judgment) noteAccess(s Subject) {
 	}
 
 	note := fmt.Sprintf("Queue %q has an access policy that %s.", s.Name, strings.Join(texts, ", and "))
-	j.Tolerated = append(j.Tolerated, strings.Join(append([]string{note}, dependencies...), " "))
+	j.Tolerated = append(j.Tolerated, topology.Finding{Effect: topology.Sentences(note, strings.Join(dependencies, " "))})
 }
 
 // Denials reports the statements of an access policy that stop all of a queue's clients.
-func Denials(name, arn, policy string) []drift.Hazard {
+func Denials(name, arn, policy string) []topology.Finding {
 	statements := statementsOf(policy)
 
 	// A queue may shut out its own account, so that only SNS sends to it, or only another account consumes it.
@@ -154,7 +153,7 @@ func Denials(name, arn, policy string) []drift.Hazard {
 		return !slices.ContainsFunc(statements, func(s policyStatement) bool { return s.allowsOutsiders(arn, action) })
 	}
 
-	var hazards []drift.Hazard
+	var hazards []topology.Finding
 	for _, s := range statements {
 		stopsEveryone := s.namesEveryone() || slices.ContainsFunc(s.messageActions(), lacksOutsiders)
 		if !s.deniesClients(arn) || !stopsEveryone {
@@ -172,12 +171,14 @@ func Denials(name, arn, policy string) []drift.Hazard {
 			continue
 		}
 
-		title := fmt.Sprintf("The policy of queue %q denies %s to %s", name, strings.Join(actions, ", "), s.principals())
-		hazards = append(hazards, drift.Hazard{
+		denial := fmt.Sprintf("denies %s to %s", strings.Join(actions, ", "), s.principals())
+		hazards = append(hazards, topology.Finding{
 			Rule:   HazardPolicyDenies,
-			Cause:  strings.Join(actions, "+") + "/" + strings.ReplaceAll(s.principals(), ", ", "+"),
-			Title:  title,
-			Effect: title + ". " + strings.Join(consequences, " "),
+			Key:    strings.Join(actions, "+") + "/" + strings.ReplaceAll(s.principals(), ", ", "+"),
+			Title:  "The policy of a queue " + denial,
+			Object: name,
+			Effect: strings.Join(consequences, " "),
+			Cause:  fmt.Sprintf("The policy of queue %q %s.", name, denial),
 			Fix:    "Remove that statement from the queue's access policy.",
 		})
 	}
@@ -185,14 +186,15 @@ func Denials(name, arn, policy string) []drift.Hazard {
 }
 
 // BlockedSenders is [AuditSenders] as a hazard.
-func BlockedSenders(name string, queue Attributes) []drift.Hazard {
-	var hazards []drift.Hazard
+func BlockedSenders(name string, queue Attributes) []topology.Finding {
+	var hazards []topology.Finding
 	for _, f := range AuditSenders(name, queue) {
-		hazards = append(hazards, drift.Hazard{
-			Rule:   string(f.Rule),
-			Cause:  strings.Join(queue.BlockedServices(), "+"),
-			Title:  fmt.Sprintf("AWS services cannot send to queue %q", name),
-			Effect: f.Consequence,
+		hazards = append(hazards, topology.Finding{
+			Rule:   f.Rule,
+			Key:    strings.Join(queue.BlockedServices(), "+"),
+			Title:  "AWS services cannot send to a queue",
+			Object: name,
+			Effect: f.Effect,
 			Fix:    f.Fix,
 		})
 	}
@@ -205,22 +207,27 @@ func (j *Judgment) judgeSources(s Subject) {
 		return
 	}
 
-	stuck := "failed messages"
+	stuck := "Failed messages"
 	if s.receivesCopies() {
-		stuck = "messages that crash their consumers"
+		stuck = "Messages that crash their consumers"
 	}
-	stuck += " stay in the work queue, and are redelivered until their retention period ends"
+	stuck += " stay in the work queue, and are redelivered until their retention period ends."
+	cause := fmt.Sprintf("The %s of queue %q excludes queue %q.", AttrRedriveAllowPolicy, s.Name, work.Name)
 
-	j.fail(drift.Hazard{
-		Rule:   string(RuleRedriveDenied),
-		Title:  fmt.Sprintf("Queue %q refuses dead letters", s.Name),
-		Effect: fmt.Sprintf("The %s of queue %q excludes queue %q, so %s.", AttrRedriveAllowPolicy, s.Name, work.Name, stuck),
+	j.fail(topology.Finding{
+		Rule:   RuleRedriveDenied,
+		Title:  "A queue refuses dead letters",
+		Effect: stuck,
+		Cause:  cause,
+		Loss:   topology.LossPossible,
 		Fix:    fmt.Sprintf("Add %q to that policy, or to the source_queues of the queue's resource.", work.Name),
 	}, topology.Difference{
 		Key:         AttrRedriveAllowPolicy,
 		Want:        topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: []any{work.ARN}}),
 		Live:        s.Live[AttrRedriveAllowPolicy],
-		Explanation: "the policy excludes the work queue: " + stuck,
+		Explanation: stuck,
+		Cause:       cause,
+		Loss:        topology.LossPossible,
 	})
 }
 
@@ -232,39 +239,40 @@ func (j *Judgment) judgeRetention(s Subject) {
 	timeLeft, isTooShort := timeToInspect(retention, retryTime, restartsAge)
 
 	kept := topology.FormatDuration(retention)
-	h := drift.Hazard{
-		Rule:  WarnShortDeadLife,
-		Cause: kept,
-		Effect: fmt.Sprintf("The %s %q keeps messages for %s and topic %q for %s. ",
+	h := topology.Finding{
+		Rule: WarnShortDeadLife,
+		Key:  kept,
+		Loss: topology.LossPossible,
+		Cause: fmt.Sprintf("The %s %q keeps messages for %s and topic %q for %s.",
 			s.Role.Text(), s.Name, kept, s.Manifest.Topic, topology.FormatDuration(workRetention)),
 		Fix: fmt.Sprintf("Raise that queue's retention to %s.", topology.FormatDuration(MaxRetention)),
 	}
 
 	switch {
 	case expiresOnArrival(workRetention, retention, restartsAge):
-		h.Title = fmt.Sprintf("A dead letter may be deleted as it arrives in queue %q", s.Name)
-		h.Effect += arrivalEffect + "."
+		h.Title = "A dead letter may be deleted as it arrives"
+		h.Effect = arrivalEffect
 		if s.isCustom() { // existing queues are adopted unchanged
 			j.warn(h)
 			return
 		}
 		j.fail(h, topology.Difference{
 			Key: AttrRetention, Want: "at least " + seconds(workRetention), Live: seconds(retention),
-			Explanation: arrivalEffect,
+			Explanation: arrivalEffect, Cause: h.Cause, Loss: h.Loss,
 		})
 
 	case isTooShort && s.Manifest.Discovery == nil:
-		h.Title = fmt.Sprintf("A dead letter may be deleted soon after it arrives in queue %q", s.Name)
-		h.Effect += fmt.Sprintf("Retries take up to %s of that, so a message that exhausts them stays there for only %s.",
-			topology.FormatWait(retryTime), topology.FormatWait(timeLeft))
+		h.Title = "A dead letter may be deleted soon after it arrives"
+		h.Effect = fmt.Sprintf("A message that exhausts its retries is kept for only %s.", topology.FormatWait(timeLeft))
+		h.Cause += fmt.Sprintf(" Retries take up to %s of that.", topology.FormatWait(retryTime))
 		if retention == MaxRetention {
 			h.Fix = "Shorten the retries."
 		}
 		j.warn(h)
 
 	case retention < min(workRetention, DefaultRetention) && !s.IsConfigured:
-		h.Title = fmt.Sprintf("Queue %q deletes failed messages after %s", s.Name, kept)
-		h.Effect += "SQS silently deletes a failed message that is not replayed within " + kept + "."
+		h.Title = "A queue deletes failed messages after " + kept
+		h.Effect = "SQS silently deletes a failed message that is not replayed within " + kept + "."
 		j.warn(h)
 
 	case retention < MaxRetention:
@@ -273,7 +281,7 @@ func (j *Judgment) judgeRetention(s Subject) {
 }
 
 const arrivalEffect = "SQS measures retention from the original send time, " +
-	"so a message that fails late is silently deleted on arrival"
+	"so a message that fails late is silently deleted on arrival."
 
 func (j *Judgment) judgeSize(s Subject) {
 	size := s.Live.MaxMessageSize()
@@ -289,17 +297,18 @@ func (j *Judgment) judgeSize(s Subject) {
 		return
 	}
 
-	j.warn(drift.Hazard{
-		Rule:  WarnSmallDeadSize,
-		Cause: strconv.Itoa(size),
-		Title: fmt.Sprintf("Queue %q accepts smaller messages than its topic", s.Name),
-		Effect: fmt.Sprintf("The %s %q accepts messages of up to %d bytes and topic %q of up to %d. %s",
-			s.Role.Text(), s.Name, size, s.Manifest.Topic, workSize, sizeEffect),
+	j.warn(topology.Finding{
+		Rule:   WarnSmallDeadSize,
+		Key:    strconv.Itoa(size),
+		Title:  "A " + s.Role.Text() + " accepts smaller messages than its topic",
+		Effect: sizeEffect,
+		Cause: fmt.Sprintf("The %s %q accepts messages of up to %d bytes and topic %q of up to %d.",
+			s.Role.Text(), s.Name, size, s.Manifest.Topic, workSize),
 		Fix: fmt.Sprintf("Raise that queue's maximum message size to %d, or lower the topic's.", workSize),
 	})
 }
 
-const sizeEffect = "SQS refuses a larger message that is sent there."
+const sizeEffect = "SQS refuses a large message that fails."
 
 // deadLetterName matches the usual names of dead-letter queues.
 var deadLetterName = regexp.MustCompile(`(?i)dlq|dead[-_]?letter`)
@@ -321,11 +330,12 @@ func (j *Judgment) judgeRedrive(s Subject) {
 		return
 	}
 
-	j.warn(drift.Hazard{
+	j.warn(topology.Finding{
 		Rule:   HazardRedrives,
-		Cause:  nameOf(target),
-		Title:  fmt.Sprintf("Queue %q redrives its failed messages", s.Name),
-		Effect: fmt.Sprintf("The %s %q %s. %s", s.Role.Text(), s.Name, moves, redriveEffect),
+		Key:    nameOf(target),
+		Title:  "A " + s.Role.Text() + " redrives its failed messages",
+		Effect: redriveEffect,
+		Cause:  fmt.Sprintf("The %s %q %s.", s.Role.Text(), s.Name, moves),
 		Fix:    "Remove its " + AttrRedrivePolicy + ".",
 	})
 }
@@ -348,16 +358,17 @@ func (j *Judgment) judgeKey(s Subject) {
 	if s.Role == topology.RoleParked {
 		attribute = "parked_kms_key"
 	}
-	j.warn(drift.Hazard{
+	j.warn(topology.Finding{
 		Rule:   HazardOtherKey,
-		Cause:  key,
-		Title:  fmt.Sprintf("Queue %q has a key that its topic does not name", s.Name),
-		Effect: fmt.Sprintf("The %s %q has the KMS key %s. %s", s.Role.Text(), s.Name, key, keyEffect),
+		Key:    key,
+		Title:  "A " + s.Role.Text() + " has a key that its topic does not name",
+		Effect: keyEffect,
+		Cause:  fmt.Sprintf("The %s %q has the KMS key %s.", s.Role.Text(), s.Name, key),
 		Fix:    fmt.Sprintf("Set the topic's %s to that key, or restore the queue's encryption.", attribute),
 	})
 }
 
-const keyEffect = "A client can send or receive there only if it has permission on that key. " +
+const keyEffect = "A client can send or receive only if it has permission on the queue's key. " +
 	"The IAM policies that are built from the manifest do not grant it for this queue."
 
 // keyARN expands a key's id or alias to the ARN that it means on a queue.
@@ -380,11 +391,12 @@ func (j *Judgment) judgeDelay(s Subject) {
 }
 
 // MissingQueue reports a topic's dead-letter or parked queue that does not exist, and that no apply creates.
-func MissingQueue(name string, role topology.Role) drift.Hazard {
-	return drift.Hazard{
-		Rule:   string(RuleTargetMissing),
-		Cause:  name,
+func MissingQueue(name string, role topology.Role) topology.Finding {
+	return topology.Finding{
+		Rule:   RuleTargetMissing,
+		Key:    name,
 		Title:  fmt.Sprintf("Queue %q does not exist", name),
+		Object: name, Loss: topology.LossCertain,
 		Effect: fmt.Sprintf("The %s %q does not exist. %s", role.Text(), name, DeletionEffect(role)),
 		Fix:    "Create it again. This provider's plan does not.",
 	}

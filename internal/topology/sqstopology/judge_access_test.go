@@ -1,6 +1,7 @@
 package sqstopology
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -60,7 +61,7 @@ func TestSoundDenialsAreNoted(t *testing.T) {
 	} {
 		for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
 			j := judgePolicy(t, role, c.statements...)
-			if len(j.Risks) > 0 || !strings.Contains(strings.Join(j.Tolerated, "\n"), c.note) {
+			if len(j.Risks) > 0 || !strings.Contains(fmt.Sprint(j.Tolerated), c.note) {
 				t.Errorf("%s, %s: got %q and the notes %q, want %q", role, c.statements, j.Hazards(), j.Tolerated, c.note)
 			}
 		}

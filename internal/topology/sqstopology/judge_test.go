@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 )
 
 func subjectOf(t *testing.T, s Spec, role topology.Role, changes Attributes) Subject {
@@ -24,7 +23,7 @@ func subjectOf(t *testing.T, s Spec, role topology.Role, changes Attributes) Sub
 	return Subject{Name: m.QueueOf(role).Name, ARN: m.QueueOf(role).ARN, Role: role, Live: live, Manifest: m}
 }
 
-func idsOf(hazards []drift.Hazard) string {
+func idsOf(hazards []topology.Finding) string {
 	var ids []string
 	for _, h := range hazards {
 		ids = append(ids, h.ID())
@@ -70,7 +69,7 @@ func TestLongRetriesLeaveLittleTimeToInspect(t *testing.T) {
 	s.Retry.Jitter = 0
 	subject := subjectOf(t, s, topology.RoleDeadLetter, Attributes{AttrRetention: "345600"})
 
-	if got := fmt.Sprint(Judge(subject).Hazards()); !strings.Contains(got, "stays there for only 6h") {
+	if got := fmt.Sprint(Judge(subject).Hazards()); !strings.Contains(got, "kept for only 6h") {
 		t.Errorf("a standard queue: %s", got)
 	}
 
@@ -127,11 +126,11 @@ func TestRedriveIsDescribedWithoutJSON(t *testing.T) {
 	}
 
 	for want, live := range map[string]Attributes{
-		`to queue "dlq" after 1 receive instead of 11`:                  policy("dlq", 1),
+		`after 1 receive instead of 11`:                                 policy("dlq", 1),
 		`to queue "other" after 11 receives, instead of to queue "dlq"`: policy("other", 11),
-		`deletes them, instead of moving them to queue "dlq"`:           {},
+		`deletes it, instead of moving it to queue "dlq"`:               {},
 	} {
-		got := Describe(DiffAttributes(policy("dlq", 11), live)[0])
+		got := DiffAttributes(policy("dlq", 11), live)[0].String()
 		if !strings.Contains(got, want) || strings.Contains(got, "{") {
 			t.Errorf("got %q, want %q", got, want)
 		}

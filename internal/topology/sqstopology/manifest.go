@@ -207,3 +207,11 @@ const shoveReceives = 10
 func MayUseShove(m topology.Manifest) bool {
 	return m.Convention == topology.Shove || m.Discovery != nil && MaxReceiveCount(m) == shoveReceives
 }
+
+// SetLiveWorkQueue gives a manifest's work queue the attributes that it has on SQS.
+func SetLiveWorkQueue(m *topology.Manifest, live Attributes) {
+	m.WorkQueue.Attributes = topology.SQSAttributes(live)
+	if live[AttrRedrivePolicy] == "" {
+		m.DeadLetter = nil
+	}
+}

@@ -244,11 +244,3 @@ func (s Spec) MaxReceiveCount() int {
 		return s.Retry.MaxRetries + 1
 	}
 }
-
-// Warning describes a configuration that is valid but may be unintended.
-type Warning struct {
-	// ID is the stable identifier by which users acknowledge the warning.
-	ID string
-	// Summary is constant; Detail has the topic's own names and numbers.
-	Summary, Detail string
-}

@@ -47,26 +47,26 @@ func (e FailureQueue) validateSources() error {
 	}
 	switch {
 	case e.SourceQueue != "" && len(e.SourceQueues) > 0:
-		return fmt.Errorf("source_queue %q and source_queues: only one can be set; name all queues in source_queues", e.SourceQueue)
+		return topology.Attribute("source_queue").Errorf("%q and source_queues: only one can be set; name all queues in source_queues", e.SourceQueue)
 	case e.Role == topology.RoleParked && !e.Custom() && len(names) == 0 && e.Sources != "":
-		return fmt.Errorf("allowed_sources %q: SQS does not redrive to a parked queue, consumers send messages there; "+
+		return topology.Attribute("allowed_sources").Errorf("%q: SQS does not redrive to a parked queue, consumers send messages there; "+
 			"leave it out", e.Sources)
 	case e.Role == topology.RoleParked && !e.Custom() && len(names) > 0:
-		return fmt.Errorf("%s %s: SQS does not redrive to a parked queue, consumers send messages there; leave it out", attribute, topology.QuotedList(names))
+		return topology.Attribute(attribute).Errorf("%s: SQS does not redrive to a parked queue, consumers send messages there; leave it out", topology.QuotedList(names))
 	case e.Sources != "" && !slices.Contains(SourceModes(), e.Sources):
-		return fmt.Errorf("allowed_sources %q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
+		return topology.Attribute("allowed_sources").Errorf("%q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
 	case e.Sources == SourcesNone && !e.Custom():
-		return fmt.Errorf("allowed_sources %q: topic %q could not redrive to its dead-letter queue; leave it out, or set convention = %q", e.Sources, e.Topic, topology.Custom)
+		return topology.Attribute("allowed_sources").Errorf("%q: topic %q could not redrive to its dead-letter queue; leave it out, or set convention = %q", e.Sources, e.Topic, topology.Custom)
 	case e.Sources == SourcesListed && len(e.SourceQueueNames()) == 0:
-		return fmt.Errorf("allowed_sources %q: queue %q lists no source queue; set source_queues, or leave allowed_sources out", e.Sources, e.Name)
+		return topology.Attribute("allowed_sources").Errorf("%q: queue %q lists no source queue; set source_queues, or leave allowed_sources out", e.Sources, e.Name)
 	case len(names) > 0 && e.Sources != "" && e.Sources != SourcesListed:
-		return fmt.Errorf("%s %s: allowed_sources = %q does not use a list of queues; leave one of them out", attribute, topology.QuotedList(names), e.Sources)
+		return topology.Attribute(attribute).Errorf("%s: allowed_sources = %q does not use a list of queues; leave one of them out", topology.QuotedList(names), e.Sources)
 	case len(names) > MaxSourceQueues:
-		return fmt.Errorf("source_queues: there are %d, and SQS allows %d; use allowed_sources = %q", len(names), MaxSourceQueues, SourcesAll)
+		return topology.Attribute("source_queues").Problemf("there are %d, and SQS allows %d; use allowed_sources = %q", len(names), MaxSourceQueues, SourcesAll)
 	}
 	for _, name := range names {
 		if name == e.QueueName() {
-			return fmt.Errorf("%s %q: this is the dead-letter queue itself; name the queue that redrives to it", attribute, name)
+			return topology.Attribute(attribute).Errorf("%q: this is the dead-letter queue itself; name the queue that redrives to it", name)
 		}
 		if err := e.validateSQSQueue(attribute, name); err != nil {
 			return err
@@ -78,9 +78,9 @@ func (e FailureQueue) validateSources() error {
 func (s Spec) validateFailureQueues() error {
 	switch {
 	case s.DeadLetterVia != "" && !slices.Contains(DeadLetterVias(), s.DeadLetterVia):
-		return fmt.Errorf("dead_letter_via %q: use %q or %q", s.DeadLetterVia, ViaRedrive, ViaSend)
+		return topology.Attribute("dead_letter_via").Errorf("%q: use %q or %q", s.DeadLetterVia, ViaRedrive, ViaSend)
 	case s.DeadLetterQueue == "" && s.DeadLetterVia != "":
-		return fmt.Errorf("dead_letter_via = %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
+		return topology.Attribute("dead_letter_via").Errorf("= %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
 	}
 	err := s.names().ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.DeadLetterQueueName(), s.AllowMessageLoss)
 	if err != nil {
@@ -120,14 +120,14 @@ func (s Spec) validateHandlerTimeout() error {
 	visibility := s.attributes(s.FIFO, DefaultRetention).VisibilityTimeout()
 	switch {
 	case s.HandlerTimeout < 0:
-		return fmt.Errorf("handler_timeout %s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
+		return topology.Attribute("handler_timeout").Errorf("%s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
 	case s.HandlerTimeout > MaxRetryDelay:
-		return fmt.Errorf("handler_timeout %s: SQS limits a message's visibility timeout to %s from its receive, "+
+		return topology.Attribute("handler_timeout").Errorf("%s: SQS limits a message's visibility timeout to %s from its receive, "+
 			"of which %s is usable; shorten the handler, or move long work elsewhere",
 			topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(MaxVisibility),
 			topology.FormatDuration(MaxRetryDelay))
 	case s.HandlerTimeout > visibility:
-		return fmt.Errorf("visibility_timeout %s is shorter than handler_timeout %s: another consumer would receive a message that is still being handled; set visibility_timeout to %s or more",
+		return topology.Attribute("visibility_timeout").Errorf("%s is shorter than handler_timeout %s: another consumer would receive a message that is still being handled; set visibility_timeout to %s or more",
 			topology.FormatDuration(visibility), topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(topology.RoundUp(s.HandlerTimeout, time.Second)))
 	}
 	return nil
@@ -139,14 +139,14 @@ func (s Spec) validateRetry() error {
 		return err
 	}
 	if r.GiveUpAfter >= s.retention() {
-		return fmt.Errorf("retry.give_up_after %s of topic %q is not below the retention of %s: "+
+		return topology.Attribute("retry.give_up_after").Errorf("%s of topic %q is not below the retention of %s: "+
 			"SQS would silently delete the message before it is dead-lettered; raise retention (up to %s), or lower give_up_after", topology.FormatDuration(r.GiveUpAfter), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
 	if err := cmp.Or(s.Convention.ValidateDelays(r.Delays), validateVisibilityDelays(r.Delays, r.Jitter)); err != nil {
-		return fmt.Errorf("retry.delays: %w", err)
+		return topology.Attribute("retry.delays").Problemf("%w", err)
 	}
 	if total := s.maxMessageAge() - float64(s.Delay); s.FIFO && total > float64(MaxRetryDelay) {
-		return fmt.Errorf("retry.max_retries %d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
+		return topology.Attribute("retry.max_retries").Errorf("%d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
 			"To keep the group in order, all retries happen within one receive, which SQS limits to %s (%s is usable). "+
 			"Lower retry.max_retries or retry.delays, or set retry.give_up_after. "+retryScope,
 			r.MaxRetries, s.Topic, topology.FormatWait(total), s.handlerClause(),
@@ -194,14 +194,14 @@ func (s Spec) validateReceives() error {
 	}
 	if s.DeadLetterVia == ViaSend {
 		if s.MaxReceiveCount() == 0 {
-			return fmt.Errorf("retry.max_retries %d of topic %q: SQS allows at most %d receives, "+
+			return topology.Attribute("retry.max_retries").Errorf("%d of topic %q: SQS allows at most %d receives, "+
 				"of which dead_letter_via = %q reserves %d for crashes; lower retry.max_retries to %d or less",
 				s.Retry.MaxRetries, s.Topic, MaxReceives, ViaSend, topology.DeliveryHeadroom, MaxReceives-topology.DeliveryHeadroom)
 		}
 		return nil
 	}
 	if s.Retry.MaxRetries > MaxReceives-1 {
-		return fmt.Errorf("retry.max_retries %d of topic %q needs one more receive than retries, "+
+		return topology.Attribute("retry.max_retries").Errorf("%d of topic %q needs one more receive than retries, "+
 			"and SQS allows at most %d receives; lower retry.max_retries to %d or less",
 			s.Retry.MaxRetries, s.Topic, MaxReceives, MaxReceives-1)
 	}
@@ -288,14 +288,14 @@ func (q QueueSettings) validate(id Identity) error {
 		switch {
 		case d.value == 0: // the default
 		case d.value%time.Second != 0:
-			return fmt.Errorf("%s %s: SQS counts in whole seconds; use %s", d.name, d.value, topology.FormatDuration(topology.RoundUp(d.value, time.Second)))
+			return topology.Attribute(d.name).Errorf("%s: SQS counts in whole seconds; use %s", d.value, topology.FormatDuration(topology.RoundUp(d.value, time.Second)))
 		case d.value < d.minValue || d.value > d.maxValue:
-			return fmt.Errorf("%s %s: SQS allows %s to %s; use a value in that range", d.name,
+			return topology.Attribute(d.name).Errorf("%s: SQS allows %s to %s; use a value in that range",
 				topology.FormatDuration(d.value), topology.FormatDuration(d.minValue), topology.FormatDuration(d.maxValue))
 		}
 	}
 	if q.MaxMessageSize != 0 && (q.MaxMessageSize < MinMessageSize || q.MaxMessageSize > MaxMessageSize) {
-		return fmt.Errorf("max_message_size %d: SQS allows %d to %d bytes; use a value in that range", q.MaxMessageSize, MinMessageSize, MaxMessageSize)
+		return topology.Attribute("max_message_size").Errorf("%d: SQS allows %d to %d bytes; use a value in that range", q.MaxMessageSize, MinMessageSize, MaxMessageSize)
 	}
 	if _, err := CanonicalPolicy(q.Policy); err != nil {
 		return err
@@ -310,9 +310,9 @@ func (q QueueSettings) validateEncryption() error {
 	case q.SSE == SSEKMS && q.KMSKey == "":
 		return fmt.Errorf("encryption = %q needs a key; set kms_key to a key's id, ARN or alias (%q is the AWS managed key)", q.SSE, managedKMSAlias)
 	case q.KMSKey != "" && q.sse() != SSEKMS:
-		return fmt.Errorf("kms_key %q: encryption = %q does not use a KMS key; leave one of them out", q.KMSKey, q.SSE)
+		return topology.Attribute("kms_key").Errorf("%q: encryption = %q does not use a KMS key; leave one of them out", q.KMSKey, q.SSE)
 	case q.KMSDataKeyReuse != 0 && q.KMSKey == "":
-		return fmt.Errorf("kms_data_key_reuse %s has no effect without kms_key; leave it out, or set kms_key", topology.FormatDuration(q.KMSDataKeyReuse))
+		return topology.Attribute("kms_data_key_reuse").Errorf("%s has no effect without kms_key; leave it out, or set kms_key", topology.FormatDuration(q.KMSDataKeyReuse))
 	}
 	return nil
 }
@@ -328,18 +328,18 @@ func (q QueueSettings) validateFIFO(fifo bool) error {
 			{"throughput_limit", q.ThroughputLimit != ""},
 		} {
 			if a.set {
-				return fmt.Errorf("%s: SQS allows it only on FIFO queues; leave it out, or set fifo = true", a.name)
+				return topology.Attribute(a.name).Problemf("SQS allows it only on FIFO queues; leave it out, or set fifo = true")
 			}
 		}
 		return nil
 	}
 	switch {
 	case q.DeduplicationScope != "" && !slices.Contains(DeduplicationScopes(), q.DeduplicationScope):
-		return fmt.Errorf("deduplication_scope %q: use one of %s", q.DeduplicationScope, topology.QuotedList(DeduplicationScopes()))
+		return topology.Attribute("deduplication_scope").Errorf("%q: use one of %s", q.DeduplicationScope, topology.QuotedList(DeduplicationScopes()))
 	case q.ThroughputLimit != "" && !slices.Contains(ThroughputLimits(), q.ThroughputLimit):
-		return fmt.Errorf("throughput_limit %q: use one of %s", q.ThroughputLimit, topology.QuotedList(ThroughputLimits()))
+		return topology.Attribute("throughput_limit").Errorf("%q: use one of %s", q.ThroughputLimit, topology.QuotedList(ThroughputLimits()))
 	case q.ThroughputLimit == LimitPerGroupID && q.DeduplicationScope != ScopeMessageGroup:
-		return fmt.Errorf("throughput_limit %q: SQS requires deduplication per message group for it; "+
+		return topology.Attribute("throughput_limit").Errorf("%q: SQS requires deduplication per message group for it; "+
 			"set deduplication_scope = %q, or leave throughput_limit out",
 			q.ThroughputLimit, ScopeMessageGroup)
 	}

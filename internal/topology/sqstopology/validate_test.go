@@ -245,12 +245,12 @@ func TestSQSWarnings(t *testing.T) {
 		}
 		var ids, texts []string
 		for _, w := range s.Warnings() {
-			ids, texts = append(ids, w.ID), append(texts, w.Detail)
-			if !slices.Contains(WarningIDs(), w.ID) {
-				t.Errorf("%s: warning %q is not listed", name, w.ID)
+			ids, texts = append(ids, w.ID()), append(texts, w.String())
+			if !slices.Contains(WarningIDs(), w.ID()) {
+				t.Errorf("%s: warning %q is not listed", name, w.ID())
 			}
-			if w.Summary == "" || strings.HasSuffix(w.Summary, ".") || strings.Contains(w.Summary, "orders") || !strings.HasSuffix(w.Detail, ".") {
-				t.Errorf("%s: %q: %q", name, w.Summary, w.Detail)
+			if w.Title == "" || strings.HasSuffix(w.Title, ".") || strings.Contains(w.Title, "orders") || !strings.HasSuffix(w.String(), ".") {
+				t.Errorf("%s: %q: %q", name, w.Title, w.String())
 			}
 		}
 		if strings.Join(ids, " ") != tc.ids {

@@ -37,51 +37,45 @@ func WarningIDs() []string {
 }
 
 // Warnings reports settings that are valid but may be unintended. Call it only if [Spec.Validate] succeeds.
-func (s Spec) Warnings() []Warning {
-	var out []Warning
+func (s Spec) Warnings() []topology.Finding {
+	var out []topology.Finding
+	warn := func(rule topology.Rule, title, effect string) {
+		out = append(out, topology.Finding{Rule: rule, Topic: s.Topic, Title: title, Effect: effect})
+	}
+
 	if count := s.MaxReceiveCount(); count > 0 && s.Retry.MaxRetries < fewRetries {
 		deferClause := "Defer, "
 		if s.FIFO {
 			// Do not mention Defer: on a FIFO queue a deferral, like a retry, waits without another receive.
 			deferClause = ""
 		}
-		out = append(out, Warning{
-			WarnFewReceives, "Every receive counts as a retry",
+		warn(WarnFewReceives, "Every receive counts as a retry",
 			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries "+
 				"= %d). SQS counts every receive, including one after %sa crash, a shutdown that released the message, "+
 				"or an expired visibility timeout.",
-				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferClause),
-		})
+				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferClause))
 	}
 	retryTime := s.maxMessageAge()
 	if retryTime >= float64(longRetryTime) && s.Retry.MaxRetries > 0 {
-		out = append(out, Warning{
-			WarnInFlight, "Messages that wait for a retry are in flight",
+		warn(WarnInFlight, "Messages that wait for a retry are in flight",
 			fmt.Sprintf("A message of topic %q that always fails waits up to %s in total, "+
 				"and counts toward the SQS quota of %d messages in flight per queue. "+
 				"At %s or more failing messages per second, the queue stops delivering until some finish.", s.Topic,
-				topology.FormatWait(retryTime), MaxInFlight, formatSaturationRate(retryTime)),
-		})
+				topology.FormatWait(retryTime), MaxInFlight, formatSaturationRate(retryTime)))
 	}
 	if err := s.validateRetention(); err != nil {
 		text := err.Error()
-		out = append(out, Warning{
-			WarnShortLife, "Retries may outlast the queue's retention", strings.ToUpper(text[:1]) + text[1:] + ".",
-		})
+		warn(WarnShortLife, "Retries may outlast the queue's retention", strings.ToUpper(text[:1])+text[1:]+".")
 	}
 	if s.FIFO && s.MaxReceiveCount() > 1 && s.DeadLetterVia != ViaSend {
-		out = append(out, Warning{
-			WarnFIFORedrive, "A permanently failed message may be handled again, out of order",
-			s.explainFIFORedrive(),
-		})
+		warn(WarnFIFORedrive, "A permanently failed message may be handled again, out of order",
+			s.explainFIFORedrive())
 	}
 	if count := s.MaxReceiveCount(); s.Convention == topology.Shove && count > 0 && count != shoveReceives {
-		out = append(out, Warning{
-			WarnShoveRedrive, "shove declares another redrive policy",
+		warn(WarnShoveRedrive, "shove declares another redrive policy",
 			fmt.Sprintf("Topic %q has maxReceiveCount %d. shove declares its queues with %d, and cannot start if SQS "+
 				"has another value. If shove uses this topic, set retry.max_retries = %d and dead_letter_via = %q.",
-				s.Topic, count, shoveReceives, shoveReceives-1, ViaRedrive),
-		})
+				s.Topic, count, shoveReceives, shoveReceives-1, ViaRedrive))
 	}
 	return out
 }

@@ -334,8 +334,8 @@ func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic
 		c.RunningConsumerLosses++
 		appendf(&c.Losses,
 			"Topic %q has consumers whose retries can take %s, which a retention of %s does not cover. Shorten "+
-				"the retries and redeploy the consumers first.", t.Name, topology.FormatDuration(c.FormerWait.Round(time.Second)),
-			topology.FormatDuration(retention))
+				"the retries and redeploy the consumers first.", t.Name, topology.ShowDuration(c.FormerWait.Round(time.Second)),
+			topology.ShowDuration(retention))
 	}
 	return err
 }
@@ -357,7 +357,7 @@ func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, ret
 	if err := c.readGroups(ctx); err != nil {
 		return err
 	}
-	limit := topology.FormatDuration(retention)
+	limit := topology.ShowDuration(retention)
 	appendf(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, plural.Messages(n), t.Name)
 	c.checkUnknownReaders(t)
 	for _, g := range c.readers(t.Name) {

@@ -47,7 +47,7 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 			if work := m.WorkQueue.Kafka.Topic; q.Topic != work {
 				use.Source.Name = work
 			}
-			o.Effect = kafkatopology.DeletionEffect(use)
+			o.Absence = topology.Finding{Loss: topology.LossCertain, Effect: kafkatopology.DeletionEffect(use)}
 		}
 		v.Objects = append(v.Objects, o)
 	}
@@ -109,10 +109,10 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 		isListed := slices.ContainsFunc(diffs, func(d topology.Difference) bool { return d.Key == r.Difference.Key })
 		switch {
 		case isListed:
-		case r.IsFault, r.Rule == string(kafkatopology.RuleSizeLimit) && !work.AcceptsSizeLimits:
+		case r.IsFault, r.Rule == kafkatopology.RuleSizeLimit && !work.AcceptsSizeLimits:
 			diffs = append(diffs, r.Difference)
 		default:
-			v.AddHazards(r.Hazard)
+			v.AddHazards(r.Finding)
 		}
 	}
 

@@ -144,7 +144,7 @@ func (c *targetChecker) checkReaders(ctx context.Context) error {
 		groupsNote = "The others that this user can see are " + topology.QuotedList(groups) + "."
 	} else if c.Work == nil && c.retention > 0 {
 		c.risk("Kafka topic %q deletes records after %s, and this user can see no group that reads it: set its %s to -1",
-			c.Topic, topology.FormatDuration(c.retention), kafkatopology.RetentionMs)
+			c.Topic, topology.ShowDuration(c.retention), kafkatopology.RetentionMs)
 	}
 	if c.Replay || len(groups) > 0 {
 		c.warn("every group that reads Kafka topic %q receives these messages. %s", c.Topic, groupsNote)

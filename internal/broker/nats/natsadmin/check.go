@@ -92,7 +92,7 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		return c.checkRename(ctx, live)
 	}
 	if live.renameTarget != nil {
-		appendIf(&c.Repeats, true, "An interrupted rename is undone: the messages of stream %q move back.",
+		appendIf(&c.Repeats, true, "An interrupted rename is undone, so the messages of stream %q move back.",
 			live.renameTarget.Name())
 	}
 	if !c.To.Existing {

@@ -35,7 +35,7 @@ func (c Change) Obstacle() string {
 			return ""
 		}
 		return fmt.Sprintf("NATS cannot change %s of stream %q, and publishes fail while a stream is replaced. If the "+
-			"queue's subject may change, give the queue a new name too, which moves its messages. Otherwise: %s",
+			"queue's subject may change, give the queue a new name too, which moves its messages. There is also another way. %s",
 			differences[0].Key, from.Stream, recreateAdvice)
 	}
 	oldSubjects, newSubjects := natstopology.ListOf(from.StreamSettings, natstopology.Subjects), to.Subjects

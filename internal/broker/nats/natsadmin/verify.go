@@ -87,10 +87,14 @@ func (r *report) addQueue(ctx context.Context, conn *natsapi.Conn, m topology.Ma
 		return err
 	}
 
-	r.Warnings = append(r.Warnings, stream.Config.CapWarnings("Stream "+strconv.Quote(q.Stream))...)
-	r.Warnings = append(r.Warnings, consumer.Config.CapWarnings("Consumer "+strconv.Quote(q.Consumer))...)
+	r.Caution(stream.Config.CapWarnings("Stream " + strconv.Quote(q.Stream))...)
+	r.Caution(consumer.Config.CapWarnings("Consumer " + strconv.Quote(q.Consumer))...)
 
 	o = verify.Object{Kind: Consumer, Name: q.Stream + "/" + q.Consumer, Role: role}
+	if natsapi.IsMissing(consumerErr) && err == nil && role == topology.RoleWork {
+		o.Absence = natstopology.DeletedConsumerEffect(
+			stream.Settings()[natstopology.Retention], q.ConsumerSettings[natstopology.DeliverPolicy])
+	}
 	if consumerErr == nil && q.ConsumerSettings != nil {
 		var live topology.JetStreamSettings
 		live, consumerErr = conn.ComparableSettings(ctx, stream, consumer, q.ConsumerSettings)
@@ -106,7 +110,7 @@ func (r *report) add(o verify.Object, err error) error {
 	case natsapi.IsMissing(err):
 		o.Status = verify.Missing
 		if o.Kind == Stream {
-			o.Effect = natstopology.DeletedStreamEffect(o.Role)
+			o.Absence = topology.Finding{Loss: topology.LossCertain, Effect: natstopology.DeletedStreamEffect(o.Role)}
 		}
 	case err != nil:
 		return err
@@ -137,7 +141,9 @@ func (r *report) judge(m topology.Manifest, q natstopology.LiveQueue) []topology
 	live := natstopology.Stream.Read(q.Stream)
 	if err := natstopology.CheckMaxAge(m.Topic, natstopology.DurationOf(live, natstopology.MaxAge), m.Retry); err != nil {
 		return []topology.Difference{{
-			Key: natstopology.MaxAge, Want: "longer than the retries", Live: live[natstopology.MaxAge], Meaning: topology.ChangesBehaviour, Explanation: err.Error(),
+			Key: natstopology.MaxAge, Want: "longer than the retries", Live: live[natstopology.MaxAge],
+			Meaning: topology.ChangesBehaviour, Loss: topology.LossPossible,
+			Explanation: "The stream deletes messages before their last retry.", Cause: err.Error() + ".",
 		}}
 	}
 	return nil

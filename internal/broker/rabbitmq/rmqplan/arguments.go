@@ -1,7 +1,6 @@
 package rmqplan
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -87,29 +86,6 @@ func PlanArguments(
 // DescribeDifferences lists differences for an error or a warning.
 func DescribeDifferences(differences []topology.Difference) string {
 	lines := each.Map(differences, func(d topology.Difference) string { return "  " + d.String() })
-	return strings.Join(lines, "\n")
-}
-
-// describeQueue is [DescribeDifferences] for a queue that may have its own policy. An argument that moves to the policy
-// is described as moved instead of removed.
-func describeQueue(q rmqtopology.Queue, differences []topology.Difference) string {
-	if q.Policy == nil {
-		return DescribeDifferences(differences)
-	}
-	policyArgs := q.Policy.MergeWithArguments(nil)
-	lines := make([]string, len(differences))
-	for i, d := range differences {
-		value, movesToPolicy := policyArgs[d.Key]
-		switch {
-		case !movesToPolicy || d.Want != "":
-			lines[i] = "  " + d.String()
-		case topology.CanonicalJSON(value) == d.Live:
-			lines[i] = fmt.Sprintf("  %s: %s moves to policy %q", d.Key, d.Live, q.Policy.Name)
-		default:
-			lines[i] = fmt.Sprintf("  %s: moves to policy %q, as %s instead of %s",
-				d.Key, q.Policy.Name, topology.CanonicalJSON(value), d.Live)
-		}
-	}
 	return strings.Join(lines, "\n")
 }
 

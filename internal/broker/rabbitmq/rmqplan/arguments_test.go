@@ -135,13 +135,16 @@ func TestBeyondIsWhatAllQueuesHaveMore(t *testing.T) {
 func TestAnArgumentMovesToAPolicy(t *testing.T) {
 	t.Parallel()
 	q := quorum(topology.Arguments{"x-max-length": int64(5)}).ViaPolicy()
-	for want, d := range map[string]topology.Difference{
-		"x-max-length: 5 moves to policy": {Key: "x-max-length", Live: "5"},
-		"as 5 instead of 7":               {Key: "x-max-length", Live: "7"},
-		"x-other: ":                       {Key: "x-other", Live: "7"},
+	for want, live := range map[string]map[string]string{
+		"x-max-length moves to policy":    {"x-max-length": "5"},
+		"at most 5 messages instead of 7": {"x-max-length": "7"},
+		"The plan removes x-other":        {"x-other": "7"},
 	} {
-		got := describeQueue(q, []topology.Difference{d})
-		if !strings.Contains(got, want) || strings.Contains(got, "moves") != (d.Key == "x-max-length") {
+		live[rmqtopology.ArgQueueType] = `"quorum"`
+		c := Change{LiveArguments: map[string]map[string]string{q.Name: live}}
+
+		got := indented(c.describeChanges(q))
+		if !strings.Contains(got, want) || strings.Contains(got, " moves") != (live["x-max-length"] == "5") {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

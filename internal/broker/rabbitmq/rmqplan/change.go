@@ -17,6 +17,8 @@ type Change struct {
 	VHost string
 	// Before has the state's objects, and After the plan's.
 	Before, After rmqtopology.Objects
+	// Applied has the queues of the last apply with all their settings, which tell an edit from drift.
+	Applied []rmqtopology.Queue
 	// LiveArguments holds the arguments of the resource's live queues, by name.
 	LiveArguments map[string]map[string]string
 	// LivePolicies holds their own policies, as the plan saw them.

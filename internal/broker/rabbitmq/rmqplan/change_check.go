@@ -43,48 +43,56 @@ func (c Change) Explain(s Step, consumers Consumers) Findings {
 	if len(c.LiveArguments[s.From]) == 0 {
 		return nil // an interrupted migration has deleted it
 	}
-	q, pauseNote := s.Queue(), describePause(s, consumers)
-	messagesNote := "Its stored messages are moved, which resets their delivery counts."
-	switch {
-	case s.Options.Discard:
-		messagesNote = "delete_non_empty is true, so its stored messages are deleted."
-	case c.KeepsBacklog && ParseStateArguments(s.From, c.LiveArguments[s.From]).Type == rmqtopology.Stream:
-		messagesNote = "All messages of the stream are copied, including those that consumers have read. An " +
-			"interrupted apply duplicates them."
-	case s.Role == topology.RoleHold:
-		messagesNote = "Its stored messages are moved, and wait the new queue's full delay."
-	case !c.KeepsBacklog:
-		messagesNote = fmt.Sprintf("It must have no backlog, because on_argument_change is %q.", OnChangeReplace)
-	}
-	if c.MayDiscard && !s.Options.Discard {
-		messagesNote += " delete_non_empty lets apply lose messages that it can no longer move by then, or that arrive " +
-			"through the default exchange."
-	}
+
+	q := s.Queue()
+	changes := c.describeChanges(q)
+	backlog := c.backlog(s, changes).Effect()
+	pause := describePause(s, consumers)
+	qualifiers := backlog.Title + pauseTitles[consumers]
+
 	if s.Kind == Move {
-		return Findings{newWarning(fmt.Sprintf("Queue %q moves to %q", s.From, s.To),
-			fmt.Sprintf("In vhost %q apply moves all bindings of queue %q to queue %q, including those of other "+
+		return Findings{newWarning(fmt.Sprintf("A %s moves to another name%s", s.Role.Text(), qualifiers),
+			fmt.Sprintf("Queue %q moves to %q in vhost %q, with all its bindings, including those of other "+
 				"configurations. %s The old queue is deleted once no other queue dead-letters to it by name.%s",
-				c.VHost, s.From, s.To, messagesNote, pauseNote))}
+				s.From, s.To, c.VHost, backlog.Effect, pause))}
 	}
+
 	effect := "Its consumers are cancelled, and get no more messages unless they subscribe again."
 	if s.Role == topology.RoleHold {
 		effect = "Consumers keep running, and some retries may come late."
 	}
-	return Findings{newWarning(fmt.Sprintf("Queue %q will be recreated", q.Name),
-		fmt.Sprintf("%s RabbitMQ cannot change a queue's arguments:\n%s\nApply recreates queue %q in vhost %q. %s "+
-			"Messages published to its exchanges meanwhile wait in queue %q. To keep the queue with its live "+
+	return Findings{newWarning(fmt.Sprintf("A %s will be recreated with %s%s", s.Role.Text(), c.titleOf(q), qualifiers),
+		fmt.Sprintf("Queue %q will be recreated in vhost %q, because RabbitMQ cannot change a queue's arguments.\n%s\n"+
+			"%s %s Messages published to its exchanges meanwhile wait in queue %q. To keep the queue with its live "+
 			"value, add the argument to ignore_arguments.%s",
-			effect, describeQueue(q, c.Differences(q)), q.Name, c.VHost, messagesNote, q.Migrating().TempQueue.Name, pauseNote),
+			q.Name, c.VHost, indented(changes), effect, backlog.Effect, q.Migrating().TempQueue.Name, pause),
 	).at("arguments")}
+}
+
+var pauseTitles = map[Consumers]string{
+	RequeueingConsumers: ", while its consumers pause",
+	OtherConsumers:      ", while other clients consume it",
+}
+
+func (c Change) backlog(s Step, changes []topology.Finding) rmqtopology.Backlog {
+	return rmqtopology.Backlog{
+		Role:           s.Role,
+		IsStream:       ParseStateArguments(s.From, c.LiveArguments[s.From]).Type == rmqtopology.Stream,
+		IsMoved:        c.KeepsBacklog,
+		IsDiscarded:    s.Options.Discard,
+		MayBeDiscarded: c.MayDiscard,
+		MayLoseByName:  s.Options.AllowDefaultExchangeLoss,
+		HasNewLimit:    slices.ContainsFunc(changes, isLossyEdit),
+	}
 }
 
 // ExplainRefused replaces [Change.Explain] in a plan that fails. It promises no repair.
 func (c Change) ExplainRefused(s Step) Findings {
 	q := s.Queue()
-	return newWarning(fmt.Sprintf("Queue %q differs from its configuration", q.Name),
-		fmt.Sprintf("RabbitMQ cannot change a queue's arguments:\n%s\nThe error says what keeps apply from recreating "+
-			"the queue in vhost %q. To keep the queue with its live value, add the argument to ignore_arguments.",
-			describeQueue(q, c.Differences(q)), c.VHost),
+	return newWarning(fmt.Sprintf("A %s differs from its configuration, which has %s", s.Role.Text(), c.titleOf(q)),
+		fmt.Sprintf("RabbitMQ cannot change the arguments of queue %q.\n%s\nThe error says what keeps apply from "+
+			"recreating the queue in vhost %q. To keep the queue with its live value, add the argument to ignore_arguments.",
+			q.Name, indented(c.describeChanges(q)), c.VHost),
 	).at("arguments").when(s.Kind == Update && len(c.LiveArguments[s.From]) > 0)
 }
 

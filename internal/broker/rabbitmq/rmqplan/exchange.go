@@ -11,7 +11,7 @@ import (
 // DescribeRecreateRefusal explains why an exchange that is in use cannot be changed.
 func DescribeRecreateRefusal(vhost, name, users string) string {
 	return fmt.Sprintf("RabbitMQ cannot change an exchange, and exchange %q in vhost %q would drop messages while it is "+
-		"recreated. It is used by:\n%s\nChange its name too: apply then builds the new exchange beside the old one, "+
+		"recreated. It is used by:\n%s\nChange its name too. Apply then builds the new exchange beside the old one, "+
 		"and publishers must use the new name. To accept the loss instead, set delete_in_use = true", name, vhost, users)
 }
 
@@ -33,8 +33,8 @@ func CheckExchangeRepair(vhost string, e rmqtopology.Exchange, live string, obst
 	}
 
 	return newWarning(fmt.Sprintf("Exchange %q will be recreated", e.Name),
-		problem+" Apply recreates it with all its bindings, and stored messages stay. For a moment it routes nothing: "+
-			"the Go library and the sidecar then keep their retries in the consumer, and may duplicate those in flight. "+
+		problem+" Apply recreates it with all its bindings, and stored messages stay. For a moment it routes nothing. "+
+			"The Go library and the sidecar then keep their retries in the consumer, and may duplicate those in flight. "+
 			"Other clients must use confirms and the mandatory flag. "+
 			"A message that RabbitMQ dead-letters in that moment arrives up to three minutes late.",
 	).once("recreated exchange " + vhost + "/" + e.Name)

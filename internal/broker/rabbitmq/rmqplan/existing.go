@@ -34,7 +34,7 @@ func (e Existing) CheckExchange(name, live, want string) Finding {
 				"Change the configuration to match, or delete the exchange.", e.VHost, live, want))
 	}
 	return newWarning(fmt.Sprintf("Exchange %q exists and is adopted", name),
-		fmt.Sprintf("adopt_existing is true: apply takes over exchange %q in vhost %q with its bindings.", name, e.VHost))
+		fmt.Sprintf("adopt_existing is true, so apply takes over exchange %q in vhost %q with its bindings.", name, e.VHost))
 }
 
 // CheckBinding refuses the binding unless it is adopted.
@@ -43,7 +43,7 @@ func (e Existing) CheckBinding(b rmqtopology.Binding) Finding {
 		topology.CanonicalJSON(b.Arguments))
 	if e.Adopt {
 		return newWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination),
-			text+"adopt_existing is true: apply takes it over.")
+			text+"adopt_existing is true, so apply takes it over.")
 	}
 	return e.refuse(fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
 		text+"It may belong to a topic's bindings, or to another resource. ")

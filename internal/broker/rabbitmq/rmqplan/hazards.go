@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -16,9 +16,9 @@ import (
 // The checks of this file pass a planned resource to package judge, and turn its hazards into findings.
 
 // hazardFindings returns one finding for each title among the hazards that are not acknowledged.
-func (r Resource) hazardFindings(hazards []drift.Hazard) (found Findings) {
+func (r Resource) hazardFindings(hazards []topology.Finding) (found Findings) {
 	var titles []string
-	byTitle := map[string][]drift.Hazard{}
+	byTitle := map[string][]topology.Finding{}
 	for _, h := range hazards {
 		if !h.IsAcknowledged(r.Acknowledged) {
 			titles = appendNew(titles, h.Title)
@@ -27,16 +27,13 @@ func (r Resource) hazardFindings(hazards []drift.Hazard) (found Findings) {
 	}
 
 	for _, title := range titles {
-		var effects, fixes, ids []string
+		var ids []string
 		for _, h := range byTitle[title] {
-			effects = appendNew(effects, h.Effect)
-			fixes = appendNew(fixes, h.Fix)
 			ids = appendNew(ids, strconv.Quote(h.ID()))
 		}
 
 		accept := fmt.Sprintf("To accept this, set acknowledge_warnings = [%s].", strings.Join(ids, ", "))
-		detail := strings.Join(slices.Concat(effects, fixes, []string{accept}), "\n")
-		found = append(found, newWarning(title, detail).asHazard())
+		found = append(found, newWarning(title, findings.Plain.Detail(byTitle[title])+"\n"+accept).asHazard())
 	}
 	return found
 }
@@ -82,7 +79,7 @@ func (r Resource) checkPolicies(f Facts) Findings {
 	}
 
 	// No resource manages an operator policy, so its hazards need no wait.
-	var hazards, ofOperators []drift.Hazard
+	var hazards, ofOperators []topology.Finding
 	for _, q := range r.Objects.Queues {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
@@ -138,7 +135,7 @@ func (r Resource) CheckDrops(around rmqtopology.Surroundings) Findings {
 
 // checkConsumers warns of consumers on hold queues.
 func (r Resource) checkConsumers(f Facts) Findings {
-	var hazards []drift.Hazard
+	var hazards []topology.Finding
 	for _, q := range r.Objects.Queues {
 		hazards = append(hazards, r.judged(q, f).Consumers(r.VHost, f.HoldConsumers[q.Name])...)
 	}
@@ -147,7 +144,7 @@ func (r Resource) checkConsumers(f Facts) Findings {
 
 // checkOneReplica warns of quorum queues that have one replica in a cluster.
 func (r Resource) checkOneReplica(f Facts) Findings {
-	var hazards []drift.Hazard
+	var hazards []topology.Finding
 	for _, q := range r.Objects.Queues {
 		if live := f.Queues.Value[q.Name]; len(f.NodeNames) > 1 {
 			hazards = append(hazards, judge.OneReplica(r.VHost, r.keptQueue(q, live), live.Members, f.NodeNames)...)
@@ -158,7 +155,7 @@ func (r Resource) checkOneReplica(f Facts) Findings {
 
 // checkSources warns of other owners' exchanges that lose a topic's messages.
 func (r Resource) checkSources(f Facts) Findings {
-	var hazards []drift.Hazard
+	var hazards []topology.Finding
 	for _, b := range r.Objects.Bindings {
 		if live, found := f.Sources[b.Source]; found {
 			hazards = append(hazards, judge.Source(f.Version.Value, b, live)...)

@@ -117,7 +117,7 @@ func (l Loss) Check(depths []Depth) (found Findings) {
 	}
 	if len(unknown) > 0 {
 		found = append(found, newWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue),
-			fmt.Sprintf("In vhost %q %s: the queue was just created, or its leader's node is down. %s",
+			fmt.Sprintf("In vhost %q %s. The queue was just created, or its leader's node is down. %s",
 				l.VHost, ListDepths(unknown), consequence)))
 	}
 	return found

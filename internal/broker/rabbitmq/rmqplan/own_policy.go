@@ -8,6 +8,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // MergePolicies copies the keys of the other policy that matches each queue into the queue's own policy.
@@ -24,8 +25,8 @@ func MergePolicies(
 		}
 		queues[i] = mergedQueue
 		for _, d := range conflicts {
-			texts = append(texts, fmt.Sprintf("  queue %q: %s sets %s to %s, and the queue's own policy keeps %s", q.Name,
-				otherPolicies[0], d.Key, d.Live, d.Want))
+			texts = append(texts, fmt.Sprintf("  Queue %q keeps %s = %s, although %s sets it to %s.",
+				q.Name, d.Key, d.Want, otherPolicies[0], d.Live))
 		}
 	}
 	if len(texts) == 0 || slices.Contains(acknowledged, WarningPolicy) {
@@ -37,19 +38,29 @@ func MergePolicies(
 }
 
 // CheckOwnPolicies returns the queues whose own policies differ from those in the state, and says what apply does about
-// it. statePolicies is nil if there is nothing to compare with.
+// it. applied has the queues of the last apply. statePolicies is nil if there is nothing to compare with.
 func CheckOwnPolicies(
-	queues []rmqtopology.Queue, statePolicies map[string]map[string]string, usesPolicy bool,
+	queues, applied []rmqtopology.Queue, statePolicies map[string]map[string]string, usesPolicy bool,
 ) (changed []rmqtopology.Queue, found Findings) {
 	var texts []string
-	effect := "Apply updates it in place and keeps the queue's messages."
+	var all []topology.Difference
+	effect := "Apply updates it in place."
 	changesDelay := false
+
 	for _, q := range queues {
-		if differences := rmqtopology.DiffPolicy(q.Policy, statePolicies[q.Name]); len(differences) > 0 {
-			changed, texts = append(changed, q), append(texts, fmt.Sprintf("%q:\n%s", q.Name, DescribeDifferences(differences)))
-			changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
+		differences := q.DiffPolicy(statePolicies[q.Name])
+		if len(differences) == 0 {
+			continue
 		}
+
+		old := appliedVersion(q, applied)
+		changed = append(changed, q)
+		all = append(all, each.Map(differences, reversed)...)
+		texts = append(texts, fmt.Sprintf("Policy %q differs from the configuration.\n%s",
+			rmqtopology.OwnPolicyName(q.Name), indented(describePolicy(q, old, statePolicies[q.Name]))))
+		changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 	}
+
 	switch {
 	case statePolicies == nil || len(changed) == 0:
 		return nil, nil
@@ -58,9 +69,9 @@ func CheckOwnPolicies(
 	case changesDelay:
 		effect += " Existing messages keep their old delay, and newer messages wait behind them."
 	}
-	name := rmqtopology.OwnPolicyName(changed[0].Name)
-	return changed, Findings{newWarning(fmt.Sprintf("Policy %q differs from the configuration", name),
-		effect+"\n"+strings.Join(texts, "\n")).at("settings_via")}
+
+	title := fmt.Sprintf("The policy of a %s will have %s", changed[0].Role.Text(), topology.TitleOf(changed[0].Name, all))
+	return changed, Findings{newWarning(title, strings.Join(append(texts, effect), "\n")).at("settings_via")}
 }
 
 // CheckOverflow refuses a change of a queue's own policy that drops messages. loss describes them, or is "". It only

@@ -39,7 +39,7 @@ func TestOwnPolicies(t *testing.T) {
 		p[key] = value
 		return map[string]map[string]string{own[0].Name: p}
 	}
-	const differs = `Warning[settings_via]: Policy "redeliver:t-hold-60s" differs|`
+	const differs = `Warning[settings_via]: The policy of a hold queue will have|`
 	for _, test := range []struct {
 		queues []rmqtopology.Queue
 		state  map[string]map[string]string
@@ -47,11 +47,11 @@ func TestOwnPolicies(t *testing.T) {
 	}{
 		{own, nil, ""},
 		{own, state("message-ttl", "60000"), ""},
-		{own, state("max-length", "5"), differs + "keeps the queue's messages.\n"},
+		{own, state("max-length", "5"), differs + "Apply updates it in place."},
 		{own, state("message-ttl", "5"), differs + "keep their old delay"},
 		{plain, state("message-ttl", "60000"), differs + "Apply deletes it"},
 	} {
-		changed, found := CheckOwnPolicies(test.queues, test.state, test.queues[0].Policy != nil)
+		changed, found := CheckOwnPolicies(test.queues, test.queues, test.state, test.queues[0].Policy != nil)
 		if expect(t, fmt.Sprint(test.state), found, test.want); len(changed) != len(found) {
 			t.Errorf("%v changes %v", test.state, changed)
 		}

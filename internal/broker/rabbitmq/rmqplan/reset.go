@@ -35,7 +35,7 @@ func (t Tightening) Risk(messages int64) string {
 		return after, messages > 0 && hasLimit && (!hadLimit || after < before)
 	}
 	effect := "drops its oldest messages"
-	if overflow, _ := t.After[rmqtopology.ArgOverflow].(string); strings.HasPrefix(overflow, "reject-publish") {
+	if t.rejects() {
 		effect = "refuses new messages"
 	}
 	if limit, isLower := lowered(rmqtopology.ArgMaxLength); isLower && messages >= limit {
@@ -48,6 +48,11 @@ func (t Tightening) Risk(messages int64) string {
 		return fmt.Sprintf("at message-ttl = %d messages may expire behind them", ttl)
 	}
 	return ""
+}
+
+func (t Tightening) rejects() bool {
+	overflow, _ := t.After[rmqtopology.ArgOverflow].(string)
+	return strings.HasPrefix(overflow, "reject-publish")
 }
 
 // CheckReset reports the resets of a policy. It refuses them if there are risks, unless these are accepted.
@@ -69,5 +74,5 @@ func CheckFull(vhost string, t Tightening, depth string, messages int64) Finding
 	delete(t.After, rmqtopology.ArgMessageTTL)
 	risk := t.Risk(messages)
 	return newWarning(fmt.Sprintf("Queue %q will be full", t.Queue), fmt.Sprintf("In vhost %q %s, and %s. Let consumers "+
-		"drain it first, or set a higher limit.", vhost, depth, risk)).when(strings.HasSuffix(risk, "refuses new messages"))
+		"drain it first, or set a higher limit.", vhost, depth, risk)).when(risk != "" && t.rejects())
 }

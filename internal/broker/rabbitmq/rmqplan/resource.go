@@ -25,6 +25,8 @@ type Resource struct {
 	Extra                topology.Arguments
 	StateArguments       map[string]map[string]string
 	Ignore, Acknowledged []string
+	// StateQueues are the queues that the state describes.
+	StateQueues []rmqtopology.Queue
 	// StateBindings are the bindings that a topic owns before the apply.
 	StateBindings []rmqtopology.Binding
 	// ExclusiveBindings is the value of a topic's exclusive_bindings.
@@ -124,7 +126,7 @@ func (r Resource) checkExisting(f Facts) Findings {
 				r.VHost, strings.Join(texts, "\n"), r.ImportBlock))}
 	default:
 		return Findings{newWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
-			fmt.Sprintf("adopt_existing is true: apply takes over %s in vhost %q, with existing messages, bindings and "+
+			fmt.Sprintf("adopt_existing is true, so apply takes over %s in vhost %q, with existing messages, bindings and "+
 				"consumers, and creates any missing objects.", topology.QuotedList(names), r.VHost))}
 	}
 }

@@ -40,7 +40,7 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 	if spec.ParkedQueue != "" && spec.Park == topology.ParkReject {
 		add(WarningUnusedParkedQueue, newWarning("Nothing is parked", fmt.Sprintf("has the parked queue %q, but with "+
 			"park = %q consumers dead-letter unreadable messages. Set park = %q, which needs write permission, or remove "+
-			"parked_queue. Only redeliver's consumer obeys park: RabbitMQ itself parks nothing. "+
+			"parked_queue. Only redeliver's consumer obeys park, and RabbitMQ itself parks nothing. "+
 			"If other applications publish to the queue, set acknowledge_warnings = [%q].",
 			spec.ParkedQueue, topology.ParkReject, topology.ParkPublish, WarningUnusedParkedQueue)).at("parked_queue"))
 	}
@@ -49,8 +49,8 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 		add(WarningUnusedHoldQueues, newWarning("No retry waits in a hold queue", fmt.Sprintf("has the strategy %q and "+
 			"hold_from %s, but its longest delay is %s. Every retry therefore waits in the consumer, as with %q. Lower "+
 			"retry.hold_from to the shortest delay that should use a hold queue. If the hold queues are for longer delays "+
-			"that handlers request, set acknowledge_warnings = [%q].", topology.Hybrid, topology.FormatDuration(holdFrom),
-			topology.FormatDuration(slices.Max(retry.Delays)), topology.InPlace, WarningUnusedHoldQueues),
+			"that handlers request, set acknowledge_warnings = [%q].", topology.Hybrid, topology.ShowDuration(holdFrom),
+			topology.ShowDuration(slices.Max(retry.Delays)), topology.InPlace, WarningUnusedHoldQueues),
 		).at("retry.hold_from"))
 	}
 	isInPlace := retry.Strategy == "" || retry.Strategy == topology.InPlace
@@ -67,7 +67,7 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 		add(WarningNoSpareDelivery, newWarning("No delivery is spare for a crash", fmt.Sprintf("has delivery_limit %d "+
 			"and max_retries %d. A message that crashes its consumer can take healthy messages with it to the dead-letter "+
 			"queue. Set delivery_limit to %d or more, or set acknowledge_warnings = [%q]. Only redeliver's consumer "+
-			"stops at max_retries: RabbitMQ redelivers to other consumers up to the new limit.", spec.DeliveryLimit,
+			"stops at max_retries. RabbitMQ redelivers to other consumers up to the new limit.", spec.DeliveryLimit,
 			retry.MaxRetries, retry.MaxRetries+topology.DeliveryHeadroom, WarningNoSpareDelivery)).at("delivery_limit"))
 	}
 	for _, q := range []struct{ attribute, name string }{

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
@@ -18,7 +17,7 @@ import (
 // OneReplica describes a live quorum queue that has only one of these members, although the cluster has more nodes.
 func OneReplica(
 	ctx context.Context, view *rmqadmin.View, vhost string, live rmqtopology.Queue, members []string,
-) []drift.Hazard {
+) []topology.Finding {
 	if !live.HasOneReplica(members) {
 		return nil
 	}
@@ -29,7 +28,7 @@ func OneReplica(
 // TransientExchanges describes the exchanges of a topic's bindings that a restart of this RabbitMQ version can delete.
 func TransientExchanges(
 	ctx context.Context, reader rmqadmin.ExchangeReader, version string, m topology.Manifest,
-) (hazards []drift.Hazard) {
+) (hazards []topology.Finding) {
 	names := each.Map(m.Bindings, func(b topology.ManifestBinding) string { return b.Exchange })
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		ifTransient := judge.TransientExchange(version, name)

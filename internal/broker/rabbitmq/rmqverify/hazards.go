@@ -27,15 +27,10 @@ func (v *verification) judgeQueue(o *verify.Object, want rmqtopology.Queue, live
 
 	harmful, ordinary := q.PolicyEffects()
 	for _, e := range harmful {
-		if slices.ContainsFunc(o.OverriddenBy, func(override rmqtopology.Effect) bool { return override.Key == e.Key }) {
-			// The object already shows it, so it needs no warning.
-			v.report.Hazards = append(v.report.Hazards, e.Hazard(q.Name))
-		} else {
-			v.report.AddHazards(e.Hazard(q.Name))
-		}
+		v.report.AddHazards(e.Hazard(q.Name))
 	}
 	for _, e := range ordinary {
-		v.report.Tolerated = append(v.report.Tolerated, e.Sentence(q.Name))
+		v.report.Tolerated = append(v.report.Tolerated, e.Note(q.Name))
 	}
 
 	isFailureQueue := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
@@ -113,8 +108,10 @@ func (v *verification) noteTaps(objects rmqtopology.Objects) {
 		outbound, _, _ := v.view.ExchangeBindings(v.ctx, v.vhost, e.Name) // checkExchange has reported an error
 		for _, b := range outbound {
 			if v.queue(b.Destination) == nil && v.queue(b.RoutingKey) != nil {
-				v.report.Tolerated = append(v.report.Tolerated,
-					fmt.Sprintf("The binding %s gets copies of the messages for queue %q.", b.Describe(), b.RoutingKey))
+				v.report.Tolerated = append(v.report.Tolerated, topology.Finding{
+					Object: b.RoutingKey,
+					Effect: fmt.Sprintf("The binding %s gets copies of the messages for queue %q.", b.Describe(), b.RoutingKey),
+				})
 			}
 		}
 	}
@@ -139,11 +136,11 @@ func (v *verification) explainMissing(objects rmqtopology.Objects) {
 		switch {
 		case o.Status != verify.Missing || isMigrating:
 		case o.Kind == verify.Queue:
-			o.Effect = rmqtopology.MissingQueueEffect(v.convention, o.Role)
+			o.Absence = rmqtopology.MissingQueueEffect(v.convention, o.Role)
 		case o.Kind == verify.Exchange:
-			o.Effect = rmqtopology.MissingExchangeEffect(v.convention)
+			o.Absence = rmqtopology.MissingExchangeEffect(v.convention)
 		case !v.isMigrating(o.Binding.Destination):
-			o.Effect = objects.MissingBindingEffect(v.convention, *o.Binding)
+			o.Absence = objects.MissingBindingEffect(v.convention, *o.Binding)
 		}
 	}
 }

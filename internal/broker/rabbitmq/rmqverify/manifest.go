@@ -159,7 +159,8 @@ func (v *verification) checkQueue(o *verify.Object, want rmqtopology.Queue, arou
 	if o.Role == topology.RoleHold && len(consumers) > 0 {
 		o.Differences = append(o.Differences, topology.Difference{
 			Key: verify.KeyConsumers, Want: "0", Live: strconv.Itoa(len(consumers)), Meaning: topology.ChangesBehaviour,
-			Explanation: "consumed messages skip the delay, and acknowledged ones never return to the work queue",
+			Explanation: "Consumed messages skip the delay, and acknowledged ones never return to the work queue.",
+			Cause:       "A client consumes the hold queue.", Loss: topology.LossPossible,
 		})
 	}
 	if topology.Breaking(o.Differences) || len(o.OverriddenBy) > 0 {

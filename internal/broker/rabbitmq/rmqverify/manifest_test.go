@@ -328,12 +328,12 @@ func TestLowDeliveryLimit(t *testing.T) {
 		setLimit(20)
 	}
 	r := b.report(m)
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `"orders.dlq" has a delivery limit of 20`) ||
+	if len(r.Warnings()) != 1 || !strings.Contains(r.Warnings()[0], `"orders.dlq" has a delivery limit of 20`) ||
 		hasDefault && !r.AllPresent() {
-		t.Errorf("warnings %q, findings %q", r.Warnings, statusesOf(r))
+		t.Errorf("warnings %q, findings %q", r.Warnings(), statusesOf(r))
 	}
 	setLimit(1_000_000)
-	if r := b.report(m); len(r.Warnings) > 0 || !r.AllPresent() {
-		t.Errorf("with a high limit: warnings %q, findings %q", r.Warnings, statusesOf(r))
+	if r := b.report(m); len(r.Warnings()) > 0 || !r.AllPresent() {
+		t.Errorf("with a high limit: warnings %q, findings %q", r.Warnings(), statusesOf(r))
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -19,7 +18,7 @@ import (
 func (v *verification) checkCustomRoutes(m topology.Manifest, routing *routes.Map, settings routes.SettingsOf) {
 	warn := func(queue, effect string) {
 		title := fmt.Sprintf("Dead letters of queue %q may be lost", queue)
-		v.report.AddHazards(drift.Hazard{Rule: judge.RuleRoute, Title: title, Effect: effect})
+		v.report.AddHazards(topology.Finding{Rule: judge.RuleRoute, Loss: topology.LossPossible, Object: queue, Title: title, Effect: effect})
 	}
 
 	if route, hasRoute := routes.RouteOf(settings(m.WorkQueue.Name)); hasRoute && rmqtopology.RejectsTo(m) == "" &&
@@ -31,29 +30,31 @@ func (v *verification) checkCustomRoutes(m topology.Manifest, routing *routes.Ma
 		switch source := v.queue(brokenRoute.From); {
 		case source.Status == verify.Missing || v.queue(brokenRoute.To).Status == verify.Missing:
 		case brokenRoute.Certain || brokenRoute.Unpublishable:
+			fate := fateOf(brokenRoute, settings)
 			source.Status = verify.Drifted
 			source.Differences = append(source.Differences, topology.Difference{
 				Key: verify.KeyRoute, Want: topology.CanonicalJSON(brokenRoute.To), Meaning: topology.ChangesBehaviour,
-				Explanation: "messages do not reach that queue: " + brokenRoute.Why + "; " + fateOf(brokenRoute, settings),
+				Explanation: fmt.Sprintf("Messages do not reach queue %q. %s", brokenRoute.To, fate.Effect), Loss: fate.Loss,
+				Cause: "The route is broken, because " + brokenRoute.Why + ".",
 			})
 		default:
-			warn(brokenRoute.From, fmt.Sprintf("Some messages of queue %q may not reach queue %q: %s.",
+			warn(brokenRoute.From, fmt.Sprintf("Some messages of queue %q may not reach queue %q, because %s.",
 				brokenRoute.From, brokenRoute.To, brokenRoute.Why))
 		}
 	}
 }
 
 // fateOf says what happens to the messages that take a broken route.
-func fateOf(b routes.Break, settings routes.SettingsOf) string {
+func fateOf(b routes.Break, settings routes.SettingsOf) topology.Finding {
 	source := settings(b.From)
 	_, hasRoute := routes.RouteOf(source)
 	isAtLeastOnce := hasRoute && source[rmqtopology.ArgDeadLetterStrategy] == "at-least-once" &&
 		source[rmqtopology.ArgOverflow] == "reject-publish"
 
 	if b.Unpublishable || isAtLeastOnce {
-		return fmt.Sprintf("messages that reach no queue are stuck in queue %q", b.From)
+		return topology.Finding{Effect: fmt.Sprintf("Messages that reach no queue are stuck in queue %q.", b.From)}
 	}
-	return "messages that reach no queue are lost"
+	return topology.Finding{Loss: topology.LossPossible, Effect: "Messages that reach no queue are lost."}
 }
 
 // ExtraBindings returns the bindings that a manifest lacks, to its queues and to the hash exchange of its shards. The

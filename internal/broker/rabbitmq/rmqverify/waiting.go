@@ -8,6 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // checkStuckDeadLetters finds queues whose messages wait to be dead-lettered to a missing target. A quorum queue that
@@ -31,8 +32,9 @@ func (v *verification) checkStuckDeadLetters(objects rmqtopology.Objects) {
 		o.Status = verify.Drifted
 		o.Differences = append(o.Differences, topology.Difference{
 			Key: verify.KeyWaiting, Want: "0", Live: strconv.FormatInt(stuckCount, 10), Meaning: topology.ChangesBehaviour,
-			Explanation: fmt.Sprintf("these messages are being dead-lettered to %s, which does not exist: no consumer "+
-				"receives them, and RabbitMQ retries every few minutes until it exists", target),
+			Explanation: fmt.Sprintf("No consumer receives the messages that are being dead-lettered to %s, which does "+
+				"not exist. RabbitMQ tries again every few minutes.", target),
+			Cause: fmt.Sprintf("The queue has %s in that state.", plural.Messages(stuckCount)),
 		})
 	}
 }

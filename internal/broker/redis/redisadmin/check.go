@@ -81,7 +81,7 @@ func Check(ctx context.Context, conn *redisapi.Conn, c Change) (r Report, err er
 		r.NoStream = c.To.Existing
 	case key.Type != redisapi.TypeStream:
 		r.Conflicts = append(r.Conflicts, fmt.Sprintf("Key %q is a %s, so nothing can be added to it or read from it as a stream. "+
-			"The provider deletes no such key: rename or delete it, or choose another name.", key.Name, key.Type))
+			"The provider deletes no such key. Rename or delete it, or choose another name.", key.Name, key.Type))
 	case c.From == nil || c.Replace:
 		r.checkCreate(key, c)
 	default:
@@ -188,7 +188,7 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 	}
 	adoptsStream := c.From.Existing && !c.To.Existing
 	if adoptsStream {
-		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own: consumers trim its acked entries, and a destroy deletes it.", key.Name))
+		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own. Consumers trim its acked entries, and a destroy deletes it.", key.Name))
 	}
 	if adoptsStream && hadGroup {
 		lastID := old.LastDeliveredID

@@ -50,7 +50,7 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 			if _, found := live.Group(q.Group); found {
 				group.Status = verify.Present
 			} else if role == topology.RoleWork {
-				group.Effect = redistopology.DeletedGroupEffect
+				group.Absence.Effect = redistopology.DeletedGroupEffect
 			}
 			if role != topology.RoleWork {
 				stream.Messages = &verify.Depth{Queue: q.Stream, Total: live.Length, Exists: true, Known: true}
@@ -60,7 +60,7 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 			r.AddHazards(queue.Hazards()...)
 			r.Tolerated = append(r.Tolerated, queue.Tolerated()...)
 		default:
-			stream.Effect = redistopology.DeletedStreamEffect(role)
+			stream.Absence = topology.Finding{Loss: topology.LossCertain, Effect: redistopology.DeletedStreamEffect(role)}
 		}
 		r.Objects = append(r.Objects, stream, group)
 	}
@@ -83,13 +83,15 @@ func streamDrift(
 		})
 	}
 	if keyType != redisapi.TypeStream {
-		add("type", redisapi.TypeStream, keyType, "the key cannot receive messages; rename or delete it, and run terraform apply")
+		add("type", redisapi.TypeStream, keyType, "The key cannot receive messages. Rename or delete it, and run terraform apply.")
 	}
 	if live.Expiry > 0 {
-		add("expiry", "", topology.FormatDuration(live.Expiry.Round(time.Second)), "Redis will delete the stream with all its messages; run PERSIST")
+		add("expiry", "", topology.FormatDuration(live.Expiry.Round(time.Second)),
+			"Redis will delete the stream with all its messages. Run PERSIST.")
+		out[len(out)-1].Loss = topology.LossPossible
 	}
 	if err := redistopology.CheckCluster(m); err != nil && conn.Cluster && role == topology.RoleWork {
-		add("hash_tag", "one for all streams", "several", err.Error())
+		add("hash_tag", "one for all streams", "several", "Consumers cannot start, because "+err.Error()+".")
 	}
 	return out
 }

@@ -2,7 +2,6 @@ package sqsadmin
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/aws-sdk-go-v2/service/sts/types"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // AssumeRole is a role to assume, with the parameters of its session. Empty fields have the SDK's defaults.
@@ -72,7 +73,7 @@ func (w WebIdentity) GetIdentityToken() ([]byte, error) {
 
 func (w WebIdentity) validate() error {
 	if w.Role.ARN != "" && w.Token == "" && w.TokenFile == "" {
-		return errors.New("assume_role_with_web_identity has no token: " +
+		return topology.Attribute("assume_role_with_web_identity").Errorf("has no token: " +
 			"set web_identity_token or web_identity_token_file")
 	}
 	return nil

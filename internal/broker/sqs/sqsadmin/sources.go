@@ -3,7 +3,6 @@ package sqsadmin
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -12,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/awslogin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Metadata has the settings of the instance metadata service. Empty fields come from the SDK's sources.
@@ -55,7 +55,7 @@ func (cfg Config) override(o *config.LoadOptions) error {
 	if cfg.Network.CABundle != "" {
 		bundle, err := os.ReadFile(cfg.Network.CABundle)
 		if err != nil {
-			return fmt.Errorf("custom_ca_bundle must be the path of a PEM file: %w", err)
+			return topology.Attribute("custom_ca_bundle").Errorf("must be the path of a PEM file: %w", err)
 		}
 		o.CustomCABundle = bytes.NewReader(bundle)
 	}

@@ -61,7 +61,7 @@ func (q sqsQueue) compare(
 	switch {
 	case errors.Is(err, ErrNotFound):
 		o.Status = verify.Missing
-		o.Effect = sqstopology.DeletionEffect(q.role)
+		o.Absence = topology.Finding{Loss: topology.LossCertain, Effect: sqstopology.DeletionEffect(q.role)}
 		return o, nil
 	case err != nil:
 		o.Status = verify.Unknown
@@ -81,7 +81,7 @@ func (q sqsQueue) compare(
 		if r.Fault != nil {
 			o.Differences = append(o.Differences, *r.Fault)
 		} else {
-			report.AddHazards(r.Hazard)
+			report.AddHazards(r.Finding)
 		}
 	}
 	return o, nil
@@ -105,7 +105,7 @@ func (q sqsQueue) differences(have sqstopology.Attributes, m topology.Manifest) 
 	return []topology.Difference{{
 		Key: sqstopology.AttrFIFO, Want: strconv.FormatBool(isFIFO), Live: strconv.FormatBool(have.FIFO()),
 		Meaning:     topology.ChangesBehaviour,
-		Explanation: "SQS moves messages only between queues of the same type, and a queue's type cannot be changed",
+		Explanation: "SQS moves messages only between queues of the same type, and a queue's type cannot be changed.",
 	}}
 }
 
@@ -118,8 +118,9 @@ func checkRedriveTarget(r *verify.Report, m topology.Manifest) {
 	work.Status = verify.Drifted
 	work.Differences = append(work.Differences, topology.Difference{
 		Key: verify.KeyRedriveTarget, Want: m.DeadLetter.ARN, Meaning: topology.ChangesBehaviour,
-		Explanation: fmt.Sprintf("the dead-letter queue does not exist: failed messages stay in the work queue, "+
-			"and are redelivered until their retention period of %s ends",
+		Loss: topology.LossPossible, Cause: "The dead-letter queue does not exist.",
+		Explanation: fmt.Sprintf("Failed messages stay in the work queue, "+
+			"and are redelivered until their retention period of %s ends.",
 			topology.FormatDuration(sqstopology.Attributes(m.WorkQueue.Attributes).Retention())),
 	})
 }

@@ -3,19 +3,25 @@ package rmqaccess
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
-// maxListedEffects is how many effects a warning about a policy lists.
-const maxListedEffects = 10
+// effectPrinter names each object before its effect.
+var effectPrinter = findings.Printer{
+	Heading: func(f topology.Finding) string { return fmt.Sprintf("%s %q", f.Kind, f.Object) },
+	Name:    findings.Plain.Name,
+	Prose:   findings.Plain.Prose,
+	Indent:  "  ",
+}
 
 // warnOfDrift states the effect of a policy that was edited outside Terraform. live is nil if it was deleted.
 func (r *policyResource) warnOfDrift(
@@ -34,15 +40,12 @@ func (r *policyResource) warnOfDrift(
 		return
 	}
 
-	lines := judge.PolicyDrift(*applied, objects, r.Runtime.Surroundings(ctx, vhost))
-	if unlisted := len(lines) - maxListedEffects; unlisted > 0 {
-		lines = append(lines[:maxListedEffects], fmt.Sprintf("and %d more", unlisted))
-	}
+	effects := judge.PolicyDrift(*applied, objects, r.Runtime.Surroundings(ctx, vhost))
 
 	object := fmt.Sprintf("Policy %q", applied.Name)
-	detail := fmt.Sprintf("In vhost %q this has changed:\n  %s", vhost, strings.Join(lines, "\n  "))
+	detail := fmt.Sprintf("In vhost %q this has changed.\n%s", vhost, effectPrinter.Detail(effects))
 	switch {
-	case len(lines) == 0:
+	case len(effects) == 0:
 	case live == nil:
 		tfutil.WarnOfDeletion(object, detail, diags)
 	default:

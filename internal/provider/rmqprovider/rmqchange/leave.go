@@ -10,7 +10,7 @@ import (
 // LeftInPlaceDetail returns the detail of the warning about an object that Delete has left on the broker.
 func LeftInPlaceDetail(o Object, users string) string {
 	return fmt.Sprintf("The %s %q in vhost %q was not deleted, because it is still used by:\n  %s\nIt is deleted if this "+
-		"apply changes those. Otherwise Terraform no longer manages it: delete it by hand when nothing uses it.",
+		"apply changes those. Otherwise Terraform no longer manages it. Delete it by hand when nothing uses it.",
 		o.Kind, o.Name, o.VHost, users)
 }
 
@@ -41,5 +41,5 @@ func (rt *Runtime) retryDeletes(ctx context.Context, vhost string) {
 // under its old name, because other objects still use it.
 func WarnOfLeftover(o Object, diags *diag.Diagnostics) {
 	diags.AddWarning(fmt.Sprintf("The old %q was left in place", o.Name), fmt.Sprintf("The %s in vhost %q is still used "+
-		"under its old name. Terraform no longer manages it: delete it by hand when nothing uses it.", o.Kind, o.VHost))
+		"under its old name. Terraform no longer manages it. Delete it by hand when nothing uses it.", o.Kind, o.VHost))
 }

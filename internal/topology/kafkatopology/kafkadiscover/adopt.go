@@ -157,7 +157,7 @@ func (f Found) checkDerivedQueues(t Topic) error {
 		use := kafkatopology.Use{Role: part.Role, Source: f.Cluster.Topics[t.Topic], Delay: part.Wait}
 		for _, finding := range kafkatopology.AuditTopic(f.Cluster.Topics[part.Topic], use, 0) {
 			if finding.Severity == topology.SeverityError || finding.Rule == kafkatopology.RuleSizeLimit {
-				return errors.New(finding.Consequence + " " + finding.Fix)
+				return errors.New(finding.Effect + " " + finding.Fix)
 			}
 		}
 	}

@@ -139,7 +139,7 @@ func TestAudit(t *testing.T) {
 		c.Topics[words[0]].Configs[words[1]] = words[2]
 		got := ""
 		for _, f := range kafkadiscover.Find(c, "").Audit(3) {
-			got += f.ID()
+			got += f.AuditID()
 		}
 		if got != want {
 			t.Errorf("%s: got %q, want %q", change, got, want)

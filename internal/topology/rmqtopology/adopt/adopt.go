@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -107,7 +106,7 @@ type Queue struct {
 	// ViaPolicy is true if the queue has a policy that the provider wrote. Arguments include its settings.
 	ViaPolicy bool
 	// Hazards are those of operator policies, which no resource can manage. An import acknowledges them.
-	Hazards []drift.Hazard
+	Hazards []topology.Finding
 }
 
 // Queue describes a queue in a role. Bindings with arguments are left out: they are resources of their own.

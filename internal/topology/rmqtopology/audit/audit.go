@@ -11,30 +11,30 @@ import (
 
 // The audit rules of RabbitMQ.
 const (
-	RuleUnroutable       topology.AuditRule = "dead-letter-unroutable"
-	RuleCycle            topology.AuditRule = "dead-letter-cycle"
-	RuleDeliveryLimit    topology.AuditRule = "delivery-limit-drops"
-	RuleExpires          topology.AuditRule = "dlq-expires"
-	RuleOverflows        topology.AuditRule = "dlq-overflows"
-	RuleTemporary        topology.AuditRule = "dlq-temporary"
-	RuleHoldConsumed     topology.AuditRule = "hold-queue-consumed"
-	RuleHoldNoReturn     topology.AuditRule = "hold-queue-no-return"
-	RuleNoExit           topology.AuditRule = "retry-loop-no-exit"
-	RulePolicyShadowed   topology.AuditRule = "policy-shadowed"
-	RulePolicyNotApplied topology.AuditRule = "policy-not-applied"
-	RuleWorkDrops        topology.AuditRule = "work-queue-drops"
-	RuleRouteMissing     topology.AuditRule = "dead-letter-route-missing"
-	RuleFanout           topology.AuditRule = "dead-letter-fanout"
-	RuleAlternate        topology.AuditRule = "alternate-exchange-unroutable"
+	RuleUnroutable       topology.Rule = "dead-letter-unroutable"
+	RuleCycle            topology.Rule = "dead-letter-cycle"
+	RuleDeliveryLimit    topology.Rule = "delivery-limit-drops"
+	RuleExpires          topology.Rule = "dlq-expires"
+	RuleOverflows        topology.Rule = "dlq-overflows"
+	RuleTemporary        topology.Rule = "dlq-temporary"
+	RuleHoldConsumed     topology.Rule = "hold-queue-consumed"
+	RuleHoldNoReturn     topology.Rule = "hold-queue-no-return"
+	RuleNoExit           topology.Rule = "retry-loop-no-exit"
+	RulePolicyShadowed   topology.Rule = "policy-shadowed"
+	RulePolicyNotApplied topology.Rule = "policy-not-applied"
+	RuleWorkDrops        topology.Rule = "work-queue-drops"
+	RuleRouteMissing     topology.Rule = "dead-letter-route-missing"
+	RuleFanout           topology.Rule = "dead-letter-fanout"
+	RuleAlternate        topology.Rule = "alternate-exchange-unroutable"
 
-	RuleOneReplica        topology.AuditRule = "quorum-one-replica"
-	RuleTransientExchange topology.AuditRule = "exchange-transient"
-	RuleMisspelled        topology.AuditRule = "argument-misspelled"
+	RuleOneReplica        topology.Rule = "quorum-one-replica"
+	RuleTransientExchange topology.Rule = "exchange-transient"
+	RuleMisspelled        topology.Rule = "argument-misspelled"
 )
 
 // Rules lists the audit rules of RabbitMQ.
-func Rules() []topology.AuditRule {
-	return []topology.AuditRule{
+func Rules() []topology.Rule {
+	return []topology.Rule{
 		RuleUnroutable, RuleCycle, RuleDeliveryLimit, RuleExpires, RuleOverflows, RuleTemporary, RuleHoldConsumed, RuleHoldNoReturn, RuleNoExit,
 		RulePolicyShadowed, RulePolicyNotApplied, RuleWorkDrops, RuleRouteMissing, RuleFanout, RuleAlternate,
 		RuleOneReplica, RuleTransientExchange, RuleMisspelled,
@@ -98,8 +98,10 @@ func Run(s definitions.Snapshot) []topology.Finding {
 	return v.findings
 }
 
-func (v *vhost) report(rule topology.AuditRule, severity topology.Severity, object, consequence, fix string) {
-	v.findings = append(v.findings, topology.Finding{Rule: rule, Severity: severity, Scope: v.VHost, Object: object, Consequence: consequence, Fix: fix})
+func (v *vhost) report(rule topology.Rule, severity topology.Severity, object, effect, fix string, related ...string) {
+	v.findings = append(v.findings, topology.Finding{
+		Rule: rule, Severity: severity, Scope: v.VHost, Object: object, Related: related, Effect: effect, Fix: fix,
+	})
 }
 
 func (v *vhost) reportMisspellings(object string, misspellings []rmqtopology.Misspelling) {

@@ -192,8 +192,8 @@ func TestRules(t *testing.T) {
 			}
 			got := audit.Run(s)
 			if !slices.EqualFunc(got, tc.want, func(f topology.Finding, want string) bool {
-				text, found := strings.CutPrefix(want, fmt.Sprintf("%s %s ", f.Severity, f.ID()))
-				return found && strings.Contains(f.Consequence, text) && f.Fix != "" && slices.Contains(audit.Rules(), f.Rule)
+				text, found := strings.CutPrefix(want, fmt.Sprintf("%s %s ", f.Severity, f.AuditID()))
+				return found && strings.Contains(f.Effect, text) && f.Fix != "" && slices.Contains(audit.Rules(), f.Rule)
 			}) {
 				t.Errorf("got %+v, want %q", got, tc.want)
 			}
@@ -211,10 +211,10 @@ func FuzzRun(f *testing.F) {
 		seen := map[string]bool{}
 		for _, s := range all {
 			for _, finding := range audit.Run(s) {
-				if seen[finding.ID()] || strings.ContainsFunc(finding.ID()+finding.Consequence+finding.Fix, func(r rune) bool { return !unicode.IsPrint(r) }) {
+				if seen[finding.AuditID()] || strings.ContainsFunc(finding.AuditID()+finding.Effect+finding.Fix, func(r rune) bool { return !unicode.IsPrint(r) }) {
 					t.Errorf("%q is reported twice, or is not printable", finding)
 				}
-				seen[finding.ID()] = true
+				seen[finding.AuditID()] = true
 			}
 		}
 	})

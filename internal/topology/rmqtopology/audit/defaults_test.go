@@ -53,7 +53,7 @@ func TestOwnTopology(t *testing.T) {
 			for _, version := range []string{"", "3.10.8", "4.3.6"} {
 				var want []string
 				for _, q := range objects.Queues {
-					if c != topology.Redeliver && (rmqtopology.Deliveries{Queue: q}).Warning(version) != "" {
+					if c != topology.Redeliver && (rmqtopology.Deliveries{Queue: q}).DropsFailures(version) {
 						want = append(want, "delivery-limit-drops:"+q.Name)
 					}
 				}
@@ -77,7 +77,7 @@ func TestOwnTopology(t *testing.T) {
 func ids(s definitions.Snapshot) []string {
 	var out []string
 	for _, f := range audit.Run(s) {
-		out = append(out, f.ID())
+		out = append(out, f.AuditID())
 	}
 	return out
 }
@@ -85,7 +85,7 @@ func ids(s definitions.Snapshot) []string {
 // TestOwnVariants checks the rules about limits and bindings on two topics in one vhost, with each strategy.
 func TestOwnVariants(t *testing.T) {
 	t.Parallel()
-	rules := []topology.AuditRule{audit.RuleWorkDrops, audit.RuleRouteMissing, audit.RuleFanout, audit.RuleAlternate}
+	rules := []topology.Rule{audit.RuleWorkDrops, audit.RuleRouteMissing, audit.RuleFanout, audit.RuleAlternate}
 	for _, c := range []topology.Convention{
 		topology.Redeliver, topology.Shove, topology.AceMQ, topology.RabbitKit, topology.Queuey,
 	} {
@@ -119,7 +119,7 @@ func TestOwnVariants(t *testing.T) {
 				}
 				for _, f := range audit.Run(snapshotOf(all, "4.3.6")) {
 					if slices.Contains(rules, f.Rule) {
-						t.Errorf("%s, %s: %s", c, strategy, f.Consequence)
+						t.Errorf("%s, %s: %s", c, strategy, f.Effect)
 					}
 				}
 			}

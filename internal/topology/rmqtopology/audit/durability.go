@@ -7,7 +7,7 @@ import (
 
 func (v *vhost) checkReplicas(q *queue) {
 	if risk, found := q.Topology().OneReplicaRisk(v.VHost, q.Members, v.Nodes); found {
-		v.report(RuleOneReplica, topology.SeverityWarning, q.Name, risk.Consequence, risk.Fix)
+		v.report(RuleOneReplica, topology.SeverityWarning, q.Name, risk.Effect, risk.Fix)
 	}
 }
 
@@ -25,7 +25,7 @@ func (v *vhost) checkTransientExchanges() {
 			continue
 		}
 		if risk, found := rmqtopology.TransientExchangeRisk(v.Version, e.Name); found {
-			v.report(RuleTransientExchange, topology.SeverityWarning, e.Name, risk.Consequence, risk.Fix)
+			v.report(RuleTransientExchange, topology.SeverityWarning, e.Name, risk.Effect, risk.Fix)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
-func finds(s definitions.Snapshot, rule topology.AuditRule) bool {
+func finds(s definitions.Snapshot, rule topology.Rule) bool {
 	return slices.ContainsFunc(audit.Run(s), func(f topology.Finding) bool { return f.Rule == rule })
 }
 

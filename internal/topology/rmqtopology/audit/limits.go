@@ -23,7 +23,7 @@ func (v *vhost) deliveryLimit(q *queue) (limit int64, isReachable bool) {
 }
 
 func (v *vhost) checkDeliveryLimit(q *queue) {
-	if q.isHold || q.deliveries().Warning(v.Version) == "" {
+	if q.isHold || !q.deliveries().DropsFailures(v.Version) {
 		return
 	}
 	limit, _ := v.deliveryLimit(q)
@@ -87,7 +87,7 @@ func (v *vhost) checkExpiry(q *queue) {
 func (v *vhost) checkOverflow(q *queue) {
 	capacity := q.capacity()
 	limit := lengthLimit(capacity)
-	var loss string
+	var loss, source string
 	switch {
 	case limit == "":
 		return
@@ -96,12 +96,14 @@ func (v *vhost) checkOverflow(q *queue) {
 	case capacity.RejectsWhenFull && q.lossySource != nil &&
 		(!q.hasRoute || q.settings[rmqtopology.ArgOverflow] != "reject-publish-dlx"):
 		loss = fmt.Sprintf("discards new dead letters of %s", q.lossySource)
+		source = q.lossySource.Name
 	default:
 		return
 	}
 	v.report(RuleOverflows, topology.SeverityWarning, q.Name,
 		fmt.Sprintf("Dead-letter %s %s when it reaches its length limit of %s.", q, loss, limit),
-		"Remove the limit, or combine overflow reject-publish with at-least-once dead-lettering from quorum queues.")
+		"Remove the limit, or combine overflow reject-publish with at-least-once dead-lettering from quorum queues.",
+		source)
 }
 
 func (v *vhost) checkTemporary(q *queue) {
@@ -125,5 +127,5 @@ func (v *vhost) checkTemporary(q *queue) {
 
 // formatMillis formats milliseconds.
 func formatMillis(ms int64) string {
-	return topology.FormatDuration(time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
+	return topology.ShowDuration(time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
 }

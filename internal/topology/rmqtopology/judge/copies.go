@@ -5,14 +5,13 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
 // Copies finds the added bindings that copy a topic's messages into a second one of its queues. A binding that only
 // brings other messages is ordinary.
-func (t Topic) Copies() (hazards []drift.Hazard) {
+func (t Topic) Copies() (hazards []topology.Finding) {
 	inbound := t.inbound()
 	_, added := rmqtopology.DiffBindings(t.Objects.Bindings, inbound)
 	if len(added) == 0 {
@@ -29,7 +28,7 @@ func (t Topic) Copies() (hazards []drift.Hazard) {
 
 		for _, b := range t.culprits(p, added, receivers) {
 			h := t.copyHazard(b, p, receivers)
-			if !slices.ContainsFunc(hazards, func(other drift.Hazard) bool { return other.Title == h.Title }) {
+			if !slices.ContainsFunc(hazards, func(other topology.Finding) bool { return other.Title == h.Title }) {
 				hazards = append(hazards, h)
 			}
 		}
@@ -119,7 +118,7 @@ func (t Topic) culprits(
 	return toWork
 }
 
-func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmqtopology.Queue) drift.Hazard {
+func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmqtopology.Queue) topology.Finding {
 	var names []string
 	deliveries := 0
 	for _, q := range receivers {
@@ -137,13 +136,15 @@ func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmq
 		result = "Consumers get one copy, and another is stored as a failed message"
 	}
 
-	return drift.Hazard{
+	return topology.Finding{
 		Rule:    RuleDuplicates,
-		Cause:   b.Destination,
+		Key:     b.Destination,
 		Setting: b.Source + "=" + b.RoutingKey,
 		Title:   "A binding duplicates messages: " + b.Describe(),
-		Effect: fmt.Sprintf("In vhost %q the binding %s duplicates messages: exchange %q routes the key %q to the "+
-			"queues %s. %s.", t.VHost, b.Describe(), p.Exchange, p.Message.Key, topology.QuotedList(names), result),
+		Object:  b.Destination,
+		Effect:  fmt.Sprintf("The binding %s duplicates messages. %s.", b.Describe(), result),
+		Cause: fmt.Sprintf("In vhost %q exchange %q routes the key %q to the queues %s.",
+			t.VHost, p.Exchange, p.Message.Key, topology.QuotedList(names)),
 		Fix: "Remove the binding, or narrow its key.",
 	}
 }

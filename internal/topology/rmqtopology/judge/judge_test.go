@@ -90,13 +90,13 @@ func TestUnstatedSettings(t *testing.T) {
 		live       args
 		want       string
 	}{
-		{dead, topology.Redeliver, args{"x-message-ttl": high}, "they are dropped"},
+		{dead, topology.Redeliver, args{"x-message-ttl": high}, "deletes the dead letters"},
 		{dead, topology.Redeliver, args{"x-message-ttl": high, "x-dead-letter-exchange": "archive"}, ""},
-		{dead, topology.Redeliver, args{"x-max-length": high}, "the oldest messages are dropped"},
+		{dead, topology.Redeliver, args{"x-max-length": high}, "deletes its oldest ones"},
 		{dead, topology.Redeliver, args{"x-max-length": high, "x-overflow": "reject-publish"}, ""},
-		{dead, topology.Redeliver, args{"x-max-length": low, "x-overflow": "reject-publish"}, "rejects new"},
-		{hold, topology.Redeliver, args{"x-max-length": low, "x-overflow": "reject-publish"}, "rejects new"},
-		{dead, topology.Custom, args{"x-expires": high}, "deletes this queue"},
+		{dead, topology.Redeliver, args{"x-max-length": low, "x-overflow": "reject-publish"}, "refuses new"},
+		{hold, topology.Redeliver, args{"x-max-length": low, "x-overflow": "reject-publish"}, "refuses new"},
+		{dead, topology.Custom, args{"x-expires": high}, `deletes queue "q"`},
 		{dead, topology.Custom, args{"x-queue-type": "quorum"}, ""},
 	} {
 		q := Queue{Convention: test.convention, Around: under(nil)}
@@ -147,7 +147,7 @@ func TestCopies(t *testing.T) {
 
 		switch copies := topic.Copies(); {
 		case test.want == "" && len(copies) == 0:
-		case test.want == "" || len(copies) != 1 || !strings.Contains(copies[0].Effect, test.want):
+		case test.want == "" || len(copies) != 1 || !strings.Contains(copies[0].Problem(), test.want):
 			t.Errorf("%+v: got %v", test, copies)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -49,7 +48,7 @@ func queueOf(name string, settings topology.Arguments) rmqtopology.Queue {
 
 // Overflows finds the topic's queues that reject messages when they are full, and get them from a queue that does not
 // keep what they reject.
-func (t Topic) Overflows() (hazards []drift.Hazard) {
+func (t Topic) Overflows() (hazards []topology.Finding) {
 	for _, source := range t.Objects.Queues {
 		settings := t.Settings(source.Name)
 		route, hasRoute := routes.RouteOf(settings)
@@ -67,7 +66,7 @@ func (t Topic) Overflows() (hazards []drift.Hazard) {
 	return hazards
 }
 
-func (t Topic) overflows(source, target rmqtopology.Queue) (hazards []drift.Hazard) {
+func (t Topic) overflows(source, target rmqtopology.Queue) (hazards []topology.Finding) {
 	lost := "dead letters"
 	if source.Role == topology.RoleHold {
 		lost = "retries"
@@ -76,19 +75,20 @@ func (t Topic) overflows(source, target rmqtopology.Queue) (hazards []drift.Haza
 	settings := t.Settings(target.Name)
 	for _, key := range RejectingLimits(settings) {
 		limit := topology.CanonicalValue(settings[key])
-		h := drift.Hazard{
+		h := topology.Finding{
 			Rule:    RuleMessagesDropped,
-			Cause:   target.Name,
+			Key:     target.Name,
 			Setting: key + "=" + limit,
 			Title:   fmt.Sprintf("A full queue loses %s: %s", lost, key),
-			Effect: fmt.Sprintf("While queue %q is at its %s of %s, the %s from queue %q are lost. The full queue rejects "+
-				"them, and the other dead-letters at most once.",
+			Loss:    topology.LossPossible, Object: target.Name, Related: []string{source.Name},
+			Effect: fmt.Sprintf("While queue %q is at its %s of %s, the %s from queue %q are lost.",
 				target.Name, rmqtopology.PolicyKey(key), limit, lost, source.Name),
-			Fix: "Remove the limit, or use quorum queues.",
+			Cause: "The full queue rejects them, and the other queue dead-letters at most once.",
+			Fix:   "Remove the limit, or use quorum queues.",
 		}
 
 		if p, found := t.policyWith(queueOf(target.Name, settings), key); found {
-			h.Rule, h.Cause, h.Setting = rmqtopology.RulePolicy, p.Name, rmqtopology.PolicyKey(key)+"="+limit
+			h.Rule, h.Key, h.Setting = rmqtopology.RulePolicy, p.Name, rmqtopology.PolicyKey(key)+"="+limit
 			h.Title = fmt.Sprintf("A full queue loses %s: %s", lost, p)
 			h.Fix = "Exclude the queue from the policy, or use quorum queues."
 		}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -45,7 +44,7 @@ func (q Queue) sortEffects() (harmful, ordinary []rmqtopology.Effect) {
 
 // DelayByPolicy judges a hold queue that has no TTL argument, and so depends on a policy for its delay.
 // [Queue.PolicyEffects] reports a shorter delay.
-func (q Queue) DelayByPolicy() []drift.Hazard {
+func (q Queue) DelayByPolicy() []topology.Finding {
 	bare := rmqtopology.Queue{Name: q.Name, Type: q.Type}
 	for _, e := range bare.Effects(q.Around.Policies, q.LivePolicy) {
 		if e.Key != rmqtopology.ArgMessageTTL {
@@ -59,20 +58,21 @@ func (q Queue) DelayByPolicy() []drift.Hazard {
 		e.Argument = topology.CanonicalJSON(q.Delay.Milliseconds())
 		h := e.Hazard(q.Name)
 		h.Fix = "Give the policy and the hold ladder the same delay."
-		return []drift.Hazard{h}
+		return []topology.Finding{h}
 	}
 
-	return []drift.Hazard{{
+	return []topology.Finding{{
 		Rule:   RuleNoDelay,
-		Cause:  q.Name,
-		Title:  fmt.Sprintf("Hold queue %q has no TTL", q.Name),
+		Key:    q.Name,
+		Object: q.Name,
+		Title:  "A hold queue has no TTL",
 		Effect: fmt.Sprintf("No argument and no policy gives hold queue %q a TTL, so retries stay in it.", q.Name),
 		Fix:    "Restore its policy, or remove x-message-ttl from ignore_arguments.",
 	}}
 }
 
 // Drops judges the limits that a dead-letter or parked queue has by its arguments or its own policy.
-func (q Queue) Drops() (hazards []drift.Hazard) {
+func (q Queue) Drops() (hazards []topology.Finding) {
 	if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
 		return nil
 	}
@@ -99,31 +99,34 @@ func (q Queue) isRetention(key string) bool {
 	return isFailureQueue && key == rmqtopology.ArgMessageTTL && ttl >= leastRetention.Milliseconds()
 }
 
-func (q Queue) settingHazard(key string) drift.Hazard {
+func (q Queue) settingHazard(key string) topology.Finding {
 	title := "Dead-lettered or parked messages can be dropped"
 	if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
 		title = "A limit removes or rejects messages"
 	}
 
-	return drift.Hazard{
-		Rule:    RuleMessagesDropped,
-		Cause:   q.Name,
-		Setting: key + "=" + topology.CanonicalValue(q.Settings()[key]),
-		Title:   title + ": " + key,
-		Effect:  q.describeSetting(key),
-	}
+	h := q.describeSetting(key)
+	h.Rule = RuleMessagesDropped
+	h.Key = q.Name
+	h.Setting = key + "=" + topology.CanonicalValue(q.Settings()[key])
+	h.Title = title + ": " + h.Setting
+	return h
 }
 
-func (q Queue) describeSetting(key string) string {
-	return fmt.Sprintf("The %s %q has %s = %s: %s.",
-		q.Role.Text(), q.Name, key, topology.CanonicalValue(q.Settings()[key]), q.Explain(key, q.Around))
+func (q Queue) describeSetting(key string) topology.Finding {
+	d := q.Explain(key, q.Around)
+	return topology.Finding{
+		Loss: d.Loss, Object: q.Name,
+		Effect: d.Explanation,
+		Cause:  fmt.Sprintf("The %s %q has %s = %s.", q.Role.Text(), q.Name, key, d.Live),
+	}
 }
 
 // Unstated judges what a live queue has beyond its manifest, for a caller that cannot see the queue's resource. q is
 // the manifest's queue, and differences are those of [rmqtopology.Queue.Drift].
 func (q Queue) Unstated(
 	live rmqtopology.LiveQueue, differences []topology.Difference,
-) (hazards []drift.Hazard, notes []string) {
+) (hazards, notes []topology.Finding) {
 	unstated := q.unstatedSettings(live, differences)
 
 	// From here on, q is the live queue.
@@ -199,7 +202,7 @@ func (q Queue) isHarmful(key string) bool {
 }
 
 // Consumers judges the consumers of a hold queue.
-func (q Queue) Consumers(vhost string, consumers []string) []drift.Hazard {
+func (q Queue) Consumers(vhost string, consumers []string) []topology.Finding {
 	if q.Role != topology.RoleHold || len(consumers) == 0 {
 		return nil
 	}
@@ -209,25 +212,28 @@ func (q Queue) Consumers(vhost string, consumers []string) []drift.Hazard {
 		noun = "consumer"
 	}
 
-	return []drift.Hazard{{
-		Rule:  RuleHoldConsumers,
-		Cause: q.Name,
-		Title: fmt.Sprintf("Hold queue %q has consumers", q.Name),
-		Effect: fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s. Consumed messages skip their delay of %s, and "+
-			"acknowledged ones never return to the work queue.", vhost, q.Name, len(consumers),
-			noun, strings.Join(consumers, ", "), topology.FormatDuration(q.Delay)),
+	return []topology.Finding{{
+		Rule:   RuleHoldConsumers,
+		Key:    q.Name,
+		Title:  fmt.Sprintf("Hold queue %q has consumers", q.Name),
+		Object: q.Name, Scope: vhost, Loss: topology.LossPossible,
+		Effect: fmt.Sprintf("Consumed messages skip their delay of %s, and acknowledged ones never return to the work queue.",
+			topology.ShowDuration(q.Delay)),
+		Cause: fmt.Sprintf("In vhost %q hold queue %q has %d %s: %s.",
+			vhost, q.Name, len(consumers), noun, strings.Join(consumers, ", ")),
 		Fix: "Consume from the work queue instead.",
 	}}
 }
 
 // OneReplica judges the members of a live quorum queue, on a cluster with these nodes.
-func OneReplica(vhost string, live rmqtopology.Queue, members, nodes []string) []drift.Hazard {
+func OneReplica(vhost string, live rmqtopology.Queue, members, nodes []string) []topology.Finding {
 	risk, found := live.OneReplicaRisk(vhost, members, nodes)
 	if !found {
 		return nil
 	}
 
 	// The queues share their cause: the other nodes joined later.
-	const title = "A quorum queue has one replica"
-	return []drift.Hazard{{Rule: RuleOneReplica, Cause: live.Name, Title: title, Effect: risk.Consequence, Fix: risk.Fix}}
+	risk.Title = "A quorum queue has one replica"
+	risk.Rule, risk.Key = RuleOneReplica, live.Name
+	return []topology.Finding{risk}
 }

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // Source judges the exchange of one of a topic's bindings, if the topic does not own that exchange.
-func Source(version string, b rmqtopology.Binding, live rmqtopology.ExchangeProperties) (hazards []drift.Hazard) {
+func Source(version string, b rmqtopology.Binding, live rmqtopology.ExchangeProperties) (hazards []topology.Finding) {
 	if !live.Durable {
 		hazards = TransientExchange(version, b.Source)
 	}
@@ -20,23 +20,25 @@ func Source(version string, b rmqtopology.Binding, live rmqtopology.ExchangeProp
 		return hazards
 	}
 
-	return append(hazards, drift.Hazard{
+	return append(hazards, topology.Finding{
 		Rule:  RuleWildcard,
-		Cause: b.Source,
+		Key:   b.Source,
 		Title: fmt.Sprintf("Exchange %q has no wildcards", b.Source),
-		Effect: fmt.Sprintf("Exchange %q is direct, so the binding %s routes only that exact key. Messages that match "+
-			"it as a pattern do not reach the topic.", b.Source, b.Describe()),
-		Fix: "Recreate the exchange with the type topic, or bind each key.",
+		Loss:  topology.LossPossible, Object: b.Destination, Related: []string{b.RoutingKey},
+		Effect: fmt.Sprintf("Messages that match the key %q as a pattern do not reach %q.", b.RoutingKey, b.Destination),
+		Cause:  fmt.Sprintf("Exchange %q is direct, so a binding routes only that exact key.", b.Source),
+		Fix:    "Recreate the exchange with the type topic, or bind each key.",
 	})
 }
 
 // TransientExchange judges an exchange that is not durable, and to which a topic is bound.
-func TransientExchange(version, name string) []drift.Hazard {
+func TransientExchange(version, name string) []topology.Finding {
 	risk, found := rmqtopology.TransientExchangeRisk(version, name)
 	if !found {
 		return nil
 	}
 
-	title := fmt.Sprintf("Exchange %q is not durable", name)
-	return []drift.Hazard{{Rule: RuleTransient, Cause: name, Title: title, Effect: risk.Consequence, Fix: risk.Fix}}
+	risk.Title = fmt.Sprintf("Exchange %q is not durable", name)
+	risk.Rule, risk.Key = RuleTransient, name
+	return []topology.Finding{risk}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -18,7 +17,7 @@ type tie struct {
 }
 
 // Ties judges the policies of equal priority whose winner is unknown.
-func (q Queue) Ties() (hazards []drift.Hazard) {
+func (q Queue) Ties() (hazards []topology.Finding) {
 	for _, t := range q.ties() {
 		var names []string
 		for _, p := range t.contenders {
@@ -31,8 +30,8 @@ func (q Queue) Ties() (hazards []drift.Hazard) {
 		for _, e := range t.stakes {
 			h := e.Hazard(q.Name)
 			h.Title = "Policies have the same priority: " + list
-			h.Effect = fmt.Sprintf("RabbitMQ applies either of them to queue %q, and does not say which. If it is %s, this "+
-				"holds. %s", q.Name, e.Policy, h.Effect)
+			h.Effect = fmt.Sprintf("This holds if %s applies. %s", e.Policy, h.Effect)
+			h.Cause += fmt.Sprintf(" RabbitMQ applies one of the policies with its priority to queue %q, and does not say which.", q.Name)
 			h.Fix = "Give the intended policy a higher priority."
 			hazards = append(hazards, h)
 		}

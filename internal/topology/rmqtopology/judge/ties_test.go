@@ -14,7 +14,7 @@ func TestTies(t *testing.T) {
 	harmless := args{"max-length": high, "overflow": "reject-publish"}
 	ttl := args{"message-ttl": low}
 	const (
-		known     = "A policy contradicts|policy:b:message-ttl=3"
+		known     = "A policy deletes|policy:b:message-ttl=3"
 		undecided = "Policies have the|policy:b:message-ttl=3"
 	)
 
@@ -36,7 +36,7 @@ func TestTies(t *testing.T) {
 		"a planned policy":        {role: dead, a: harmless, b: ttl, reported: "a", isPlanned: true, want: undecided},
 		"both are harmless":       {role: dead, a: harmless, b: args{"queue-mode": "lazy"}},
 		"both are as harmful": {
-			role: dead, a: ttl, b: ttl, reported: "b", isPlanned: true, want: "A policy contradicts|message-ttl=3",
+			role: dead, a: ttl, b: ttl, reported: "b", isPlanned: true, want: "A policy deletes|message-ttl=3",
 		},
 		"one has the route": {
 			role: work, a: harmless, b: args{"dead-letter-exchange": "x"},

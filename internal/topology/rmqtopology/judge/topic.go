@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/drift"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -24,7 +23,7 @@ type Topic struct {
 }
 
 // Cycles finds the queues whose dead letters can return to them. A work queue's cycle includes its hold queues.
-func (t Topic) Cycles() (hazards []drift.Hazard) {
+func (t Topic) Cycles() (hazards []topology.Finding) {
 	for _, q := range t.Objects.Queues {
 		// The strategy dead_letter_loop forms a cycle on purpose, which is safe while only consumers send messages into it.
 		isSafeLoop := q.Role == topology.RoleWork && t.Strategy == topology.DeadLetterLoop &&
@@ -39,23 +38,23 @@ func (t Topic) Cycles() (hazards []drift.Hazard) {
 		}
 
 		title := "Dead-lettering forms a cycle: " + topology.QuotedList(slices.Sorted(slices.Values(cycle)))
-		if slices.ContainsFunc(hazards, func(h drift.Hazard) bool { return h.Title == title }) {
+		if slices.ContainsFunc(hazards, func(h topology.Finding) bool { return h.Title == title }) {
 			continue
 		}
-		hazards = append(hazards, drift.Hazard{
+		hazards = append(hazards, topology.Finding{
 			Rule:  RuleCycle,
 			Title: title,
-			Effect: fmt.Sprintf("In vhost %q dead letters of queue %q can return to it: %s -> %[2]s. RabbitMQ silently "+
-				"drops a message that completes the cycle without a rejection, and a rejected message can loop forever.",
-				t.VHost, q.Name, strings.Join(cycle, " -> ")),
-			Fix: "Change or remove the dead-letter route of one of these queues.",
+			Loss:  topology.LossPossible, Object: q.Name, Related: cycle,
+			Effect: "RabbitMQ silently drops a message that completes a cycle without a rejection, and a rejected message can loop forever.",
+			Cause:  fmt.Sprintf("In vhost %q dead letters of queue %q can return to it, through %s.", t.VHost, q.Name, topology.QuotedList(cycle)),
+			Fix:    "Change or remove the dead-letter route of one of these queues.",
 		})
 	}
 	return hazards
 }
 
 // Archives finds the dead-letter and parked queues that pass messages on at a limit, by a route that reaches no queue.
-func (t Topic) Archives() (hazards []drift.Hazard) {
+func (t Topic) Archives() (hazards []topology.Finding) {
 	for _, q := range t.Objects.Queues {
 		if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
 			continue
@@ -70,11 +69,12 @@ func (t Topic) Archives() (hazards []drift.Hazard) {
 		if !hasRoute || len(limits) == 0 || !t.Routes.DeadLetters(q.Name, route).IsEmpty() {
 			continue
 		}
-		hazards = append(hazards, drift.Hazard{
+		hazards = append(hazards, topology.Finding{
 			Rule:    RuleMessagesDropped,
-			Cause:   q.Name,
+			Key:     q.Name,
 			Setting: rmqtopology.ArgDeadLetterExchange,
 			Title:   fmt.Sprintf("Dead-lettered or parked messages can be dropped: exchange %q", route.Exchange),
+			Loss:    topology.LossPossible, Object: q.Name,
 			Effect: fmt.Sprintf("Because of %s, the %s %q passes messages on to %s, which routes to no queue.",
 				strings.Join(limits, " and "), q.Role.Text(), q.Name, route),
 			Fix: "Bind an archive queue to that exchange, or remove the limit.",

@@ -41,15 +41,15 @@ func (v *Index) omittedHoldQueues(
 			}
 		}
 		if !nameHasDelay && !hasTTL {
-			reasons = append(reasons, rmqtopology.ArgMessageTTL+": want the delay in milliseconds, live absent")
+			reasons = append(reasons, "It has no "+rmqtopology.ArgMessageTTL+".")
 		}
 		if len(reasons) == 0 {
 			afterGap = append(afterGap, q.Name)
 			continue
 		}
 		driftNotes = append(driftNotes,
-			fmt.Sprintf("hold queue %q is omitted from the ladder, because it differs from the convention: %s",
-				q.Name, strings.Join(reasons, "; ")))
+			fmt.Sprintf("hold queue %q is omitted from the ladder, because it differs from the convention. %s",
+				q.Name, strings.TrimSuffix(strings.Join(reasons, " "), ".")))
 	}
 	return driftNotes, afterGap
 }

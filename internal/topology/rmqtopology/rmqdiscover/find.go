@@ -274,7 +274,8 @@ func (v *Index) Extra(queues []rmqtopology.Queue) (extra topology.Arguments, oth
 			value, exists := live.Arguments[d.Key]
 			switch {
 			case !exists || d.Want != "":
-				otherDiffs = append(otherDiffs, fmt.Sprintf("queue %q: %s", q.Name, d))
+				otherDiffs = append(otherDiffs, fmt.Sprintf("%s of queue %q is %s on the broker, and %s in the configuration",
+					d.Key, q.Name, topology.OrUnset(d.Live), topology.OrUnset(d.Want)))
 			case mergedSettings[d.Key] != nil && topology.CanonicalJSON(mergedSettings[d.Key]) == d.Live:
 			default:
 				queueExtra[d.Key] = value

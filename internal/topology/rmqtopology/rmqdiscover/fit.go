@@ -85,7 +85,7 @@ func (v *Index) firstMismatch(t Topic) string {
 				return fmt.Sprintf("queue %q has arguments that its library does not declare", q.Name)
 			}
 			if _, overrides := q.Drift(t.Convention, live, v.Policies, v.queues[q.Name].Policy); len(overrides) > 0 {
-				return fmt.Sprintf("queue %q: %s", q.Name, overrides[0])
+				return fmt.Sprintf("%s changes %s of queue %q", overrides[0].Policy, overrides[0].Key, q.Name)
 			}
 		}
 		if at := slices.IndexFunc(objects.Exchanges, func(e rmqtopology.Exchange) bool {

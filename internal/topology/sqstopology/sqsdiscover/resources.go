@@ -144,10 +144,10 @@ func (v *Region) mismatch(name string, compute func() (sqstopology.Attributes, e
 	}
 	var lines []string
 	for _, d := range sqstopology.DiffAttributes(want, v.Queues[name]) {
-		lines = append(lines, sqstopology.Describe(d))
+		lines = append(lines, d.String())
 	}
 	if len(lines) == 0 {
 		return nil
 	}
-	return errors.New("a plan would change it: " + strings.Join(lines, "; "))
+	return errors.New("a plan would change it. " + strings.TrimSuffix(strings.Join(lines, " "), "."))
 }

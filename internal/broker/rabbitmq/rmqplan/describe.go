@@ -1,0 +1,109 @@
+package rmqplan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
+)
+
+// The functions of this file tell an edit from drift, and describe each in its own way.
+
+// describeChanges describes the arguments for which a queue must be recreated.
+func (c Change) describeChanges(q rmqtopology.Queue) []topology.Finding {
+	live := ParseStateArguments(q.Name, c.LiveArguments[q.Name])
+	current := rmqtopology.Queue{Role: q.Role, Name: q.Name, Type: live.Type, Arguments: live.Arguments}
+	if own, err := rmqtopology.ParsePolicy(c.LivePolicies[q.Name]); err == nil && own.Name != "" {
+		current.Policy = &own
+	}
+
+	applied := appliedVersion(q, c.Applied)
+	movesSettings := (current.Policy == nil) != (q.Policy == nil)
+
+	edits := editsOf(current, q, c.Surroundings)
+	var found []topology.Finding
+	for _, d := range c.Differences(q) {
+		isEdited := movesSettings || applied.Settings().Canonical()[d.Key] != q.Settings().Canonical()[d.Key]
+		edit, changesSetting := edits[d.Key]
+
+		switch {
+		case !isEdited:
+			found = append(found, d.Drift())
+		case changesSetting:
+			found = append(found, edit)
+		case q.Policy != nil && q.Policy.Definition[rmqtopology.PolicyKey(d.Key)] != nil:
+			found = append(found, topology.Finding{Effect: fmt.Sprintf("%s moves to policy %q.", d.Key, q.Policy.Name)})
+		default:
+			found = append(found, reversed(d).Edit())
+		}
+	}
+	return found
+}
+
+// appliedVersion returns the queue as the last apply left it, or the queue itself if that is not known.
+func appliedVersion(q rmqtopology.Queue, applied []rmqtopology.Queue) rmqtopology.Queue {
+	if i := slices.IndexFunc(applied, func(old rmqtopology.Queue) bool { return old.Name == q.Name }); i >= 0 {
+		return applied[i]
+	}
+	return q
+}
+
+// reversed returns a difference from the live value to the wanted value, without an effect.
+func reversed(d topology.Difference) topology.Difference {
+	return topology.Difference{Key: d.Key, Want: d.Live, Live: d.Want}
+}
+
+// editsOf describes the settings that change from one version of a queue to the next, by argument name.
+func editsOf(before, after rmqtopology.Queue, around rmqtopology.Surroundings) map[string]topology.Finding {
+	others := slices.DeleteFunc(slices.Clone(around.Policies), func(p rmqtopology.Policy) bool {
+		return p.Name == rmqtopology.OwnPolicyName(after.Name)
+	})
+	version := func(q rmqtopology.Queue) rmqtopology.Version {
+		return rmqtopology.Version{Queue: q, Policies: others, IsComplete: around.Version != ""}
+	}
+
+	edits := map[string]topology.Finding{}
+	for _, d := range rmqtopology.Edit(version(before), version(after), around.Version) {
+		edits[d.Key] = d.Edit()
+	}
+	return edits
+}
+
+// isLossyEdit is false for drift, whose loss ends with the apply.
+func isLossyEdit(f topology.Finding) bool { return f.Severity == topology.SeverityNote && f.Loss != "" }
+
+// titleOf lists the planned values of the arguments for which a queue must be recreated.
+func (c Change) titleOf(q rmqtopology.Queue) string {
+	return topology.TitleOf(q.Name, each.Map(c.Differences(q), reversed))
+}
+
+// describePolicy describes the differences of a queue's own policy from the policy in the state. applied is the queue
+// as the last apply left it.
+func describePolicy(q, applied rmqtopology.Queue, live map[string]string) (found []topology.Finding) {
+	current := q
+	current.Policy = nil
+	if own, err := rmqtopology.ParsePolicy(live); err == nil && own.Name != "" {
+		current.Policy = &own
+	}
+
+	edits := editsOf(current, q, rmqtopology.Surroundings{})
+	for _, d := range q.DiffPolicy(live) {
+		argument := "x-" + d.Key
+		isEdited := applied.Settings().Canonical()[argument] != q.Settings().Canonical()[argument]
+
+		f := d.Drift()
+		if isEdited {
+			f = reversed(d).Edit()
+			f.Effect, f.Loss = edits[argument].Effect, edits[argument].Loss
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+func indented(found []topology.Finding) string {
+	return strings.Join(each.Map(found, func(f topology.Finding) string { return "  " + f.String() }), "\n")
+}
