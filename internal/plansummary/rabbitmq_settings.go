@@ -143,6 +143,7 @@ func (r *resource) addAffectedQueues(s *Resource) {
 
 	affected, matchesAQueue := r.affectedQueues()
 	if !matchesAQueue {
+		s.Objects = append(s.Objects, r.newPolicyLosses()...)
 		return
 	}
 
@@ -158,6 +159,25 @@ func (r *resource) addAffectedQueues(s *Resource) {
 
 	s.Objects = append(s.Objects, affected...)
 	s.Notes = append(s.Notes, "If the policy matches queues outside this plan, its effect depends on their settings.")
+}
+
+// newPolicyLosses returns the settings with which a new policy can delete the messages of unknown queues.
+func (r *resource) newPolicyLosses() []ObjectChange {
+	if r.action != actionCreate || !r.applied.isNull() {
+		return nil
+	}
+
+	change := ObjectChange{Object: Object{policyPart.kind, r.planned.get("name").text}, Action: actionCreate}
+	for _, d := range rmqtopology.DiffPolicy(nil, policySettings(r.planned)) {
+		if d.Loses() {
+			change.Settings = append(change.Settings, r.settingChange(d, d.Edit()))
+		}
+	}
+
+	if len(change.Settings) == 0 {
+		return nil
+	}
+	return []ObjectChange{change}
 }
 
 // affectedQueues compares each queue of the plan under the policy's old and new versions. The other policies are as

@@ -10,6 +10,13 @@ func (p *plan) setSensitiveVariable(value string) {
 	p.rest["configuration"] = object{"root_module": object{"variables": object{"secret": object{"sensitive": true}}}}
 }
 
+func (p *plan) setProviderReference(reference string) {
+	expressions := object{"rabbitmq": object{"references": []string{reference}}}
+	p.rest["configuration"].(object)["provider_config"] = object{
+		"redeliver": object{"name": "redeliver", "expressions": expressions},
+	}
+}
+
 func TestASensitiveNameIsHiddenInAllResources(t *testing.T) {
 	t.Parallel()
 	for _, broker := range brokers {
@@ -125,6 +132,33 @@ func TestSensitiveValues(t *testing.T) {
 			},
 			[]string{"on RabbitMQ in (sensitive)", "50 -> 70"},
 			[]string{"compat", "unused"},
+		},
+		"a secret of another provider": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, limit("70")...)
+				p.rest["variables"] = object{"db": object{"value": object{"user": "payments", "pool": "70"}}}
+				p.rest["configuration"] = object{"root_module": object{"variables": object{"db": object{"sensitive": true}}}}
+			},
+			[]string{"Topic payments", "50 -> 70"},
+			[]string{"sensitive"},
+		},
+		"a secret that equals the vhost, and that the provider block does not use": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, limit("70")...)
+				p.setSensitiveVariable("compat-95c36910")
+				p.setProviderReference("var.plain")
+			},
+			nil,
+			[]string{"sensitive"},
+		},
+		"a vhost through a local": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, limit("70")...)
+				p.setSensitiveVariable("95c36910")
+				p.setProviderReference("local.vhost")
+			},
+			[]string{"on RabbitMQ in (sensitive)"},
+			[]string{"95c36910"},
 		},
 		"a short password is no part of a word": {
 			"rabbitmq", func(p *plan) {

@@ -106,10 +106,15 @@ type expectation struct {
 	duplicatePlaces map[string]bool
 	// allowedDuplicates is how many other messages may arrive twice.
 	allowedDuplicates int
+	// isLossAccepted excuses every message, because the edit opts out of the promises.
+	isLossAccepted bool
 }
 
 // isExcused reports whether the message may be refused or lost.
 func (want expectation) isExcused(e *entry) bool {
+	if want.isLossAccepted {
+		return true
+	}
 	if e.phase == afterApply {
 		return false
 	}
@@ -147,6 +152,18 @@ func (l *ledger) isComplete(want expectation) bool {
 
 func (want expectation) isMissing(e *entry) bool {
 	return e.err == nil && len(e.foundIn) == 0 && !want.isExcused(e)
+}
+
+// describeLost describes the confirmed messages that have not arrived, whether they are excused or not.
+func (l *ledger) describeLost() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	lost := slices.DeleteFunc(slices.Clone(l.entries), func(e *entry) bool { return e.err != nil || len(e.foundIn) > 0 })
+	if len(lost) == 0 {
+		return ""
+	}
+	return l.describe(lost)
 }
 
 // describeMissing describes the missing messages of the earliest phase that has any.

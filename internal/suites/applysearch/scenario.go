@@ -23,6 +23,8 @@ type Step struct {
 	Outage       Outage       `json:"outage,omitzero"`
 	// MustApply makes a refused plan a failure.
 	MustApply bool `json:"must_apply,omitempty"`
+	// Loses says that the edit opts out of the promises. It must then lose messages, and its summary must say so.
+	Loses bool `json:"loses,omitempty"`
 	// PlanRevert also plans the old configuration, if the edit applies at the first try.
 	PlanRevert bool `json:"plan_revert,omitempty"`
 }

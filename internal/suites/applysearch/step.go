@@ -78,6 +78,8 @@ type stepRun struct {
 	// plans has every plan that passed, for its warnings and changes.
 	plans     []result
 	wasKilled bool
+	// review is nil unless the edit has applied at the first try.
+	review *review
 	// mayBeUnsaved is true if Terraform was killed after a finished rename, which its state may not yet record.
 	mayBeUnsaved bool
 	violations   []violation
@@ -139,6 +141,9 @@ func (s *stepRun) run(ctx context.Context) error {
 		return err
 	case apply.ok:
 		s.tally.count(editApplied, "")
+		if s.review, err = s.readSummary(ctx); err != nil {
+			return err
+		}
 		if err := s.checkSuccess(ctx, s.edited, nil); err != nil {
 			return err
 		}
@@ -316,7 +321,7 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 
 // expect returns what the ledger must show, if next is the result of the edit.
 func (s *stepRun) expect(next Deployment) expectation {
-	want := expectation{newRoutes: map[string]Route{}, duplicatePlaces: s.duplicatePlaces}
+	want := expectation{newRoutes: map[string]Route{}, duplicatePlaces: s.duplicatePlaces, isLossAccepted: s.Loses}
 	for _, route := range s.broker.Routes(next) {
 		want.newRoutes[route.Name] = route
 	}
@@ -346,6 +351,10 @@ func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) e
 	}
 	start := time.Now()
 	isComplete := func() bool {
+		mustHaveAll := s.review != nil && s.review.loss == ""
+		if mustHaveAll && s.ledger.describeLost() != "" {
+			return false
+		}
 		return s.ledger.isComplete(want) && (!warnedOfDuplicates || time.Since(start) > duplicateWait)
 	}
 	if err := s.drain(ctx, isComplete, current, next, s.old); err != nil {
@@ -359,5 +368,8 @@ func (s *stepRun) checkMessages(ctx context.Context, current, next Deployment) e
 	}
 	s.tally.countMessages(len(s.ledger.entries))
 	s.violations = append(s.violations, s.ledger.findViolations(want)...)
+	if s.review != nil {
+		s.checkSummary()
+	}
 	return nil
 }

@@ -28,6 +28,7 @@ const (
 	oldObjectKept     outcome = "old objects kept for their remaining users"
 	estateRefused     outcome = "estates refused"
 	scenarioAbandoned outcome = "scenarios abandoned"
+	summaryChecked    outcome = "summaries compared with the ledger"
 	promiseViolated   outcome = "violations"
 
 	// These are counted by [Fault].
@@ -84,7 +85,7 @@ func (t *tally) report() string {
 	var b strings.Builder
 	for _, o := range []outcome{
 		editTried, planRefused, applyRefused, adviceFollowed, editDropped, editApplied, applyInterrupted, applyFailed,
-		planEmpty, revertPlanned, recoveryRefused,
+		planEmpty, summaryChecked, revertPlanned, recoveryRefused,
 		outageTried, outageApplied, outagePlanRefused, outageApplyRefused, outageFailed, outageMessages,
 		oldObjectKept, estateRefused, scenarioAbandoned, promiseViolated,
 	} {

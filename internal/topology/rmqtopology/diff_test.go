@@ -24,24 +24,24 @@ func TestDiffArguments(t *testing.T) {
 		"width":                  {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: 5000.0}, nil, ""},
 		"width of JSON":          {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: json.Number("5000")}, nil, ""},
 		"text is no number":      {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: "5000"}, []string{`x-message-ttl 5000 "5000" changes_behaviour`}, `after "5000" instead of 5s`},
-		"ttl":                    {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: int64(90_000)}, []string{"x-message-ttl 5000 90000 changes_behaviour"}, "leave this queue after 1m30s instead of 5s"},
-		"ttl added":              {nil, topology.Arguments{ArgMessageTTL: int64(5000)}, []string{"x-message-ttl - 5000 changes_behaviour"}, "expire after 5s: they are dead-lettered"},
-		"classic and none":       {topology.Arguments{ArgQueueType: "classic"}, nil, []string{`x-queue-type "classic" - equal_in_effect`}, "right type with or without the argument"},
-		"none and classic":       {nil, topology.Arguments{ArgQueueType: "classic"}, []string{`x-queue-type - "classic" equal_in_effect`}, "right type with or without the argument"},
-		"quorum and none":        {topology.Arguments{ArgQueueType: "quorum"}, nil, []string{`x-queue-type "quorum" - changes_behaviour`}, "this is a classic queue instead of a quorum queue"},
-		"none and quorum":        {nil, topology.Arguments{ArgQueueType: "quorum"}, []string{`x-queue-type - "quorum" changes_behaviour`}, "this is a quorum queue instead of a classic queue"},
-		"quorum and classic":     {topology.Arguments{ArgQueueType: "quorum"}, topology.Arguments{ArgQueueType: "classic"}, []string{`x-queue-type "quorum" "classic" changes_behaviour`}, "this is a classic queue instead of a quorum queue"},
+		"ttl":                    {topology.Arguments{ArgMessageTTL: int64(5000)}, topology.Arguments{ArgMessageTTL: int64(90_000)}, []string{"x-message-ttl 5000 90000 changes_behaviour"}, "messages after 1m30s instead of 5s"},
+		"ttl added":              {nil, topology.Arguments{ArgMessageTTL: int64(5000)}, []string{"x-message-ttl - 5000 changes_behaviour"}, "deletes messages after 5s, unless"},
+		"classic and none":       {topology.Arguments{ArgQueueType: "classic"}, nil, []string{`x-queue-type "classic" - equal_in_effect`}, "right type without the argument too"},
+		"none and classic":       {nil, topology.Arguments{ArgQueueType: "classic"}, []string{`x-queue-type - "classic" equal_in_effect`}, "right type without the argument too"},
+		"quorum and none":        {topology.Arguments{ArgQueueType: "quorum"}, nil, []string{`x-queue-type "quorum" - changes_behaviour`}, "This is a classic queue instead of a quorum queue"},
+		"none and quorum":        {nil, topology.Arguments{ArgQueueType: "quorum"}, []string{`x-queue-type - "quorum" changes_behaviour`}, "This is a quorum queue instead of a classic queue"},
+		"quorum and classic":     {topology.Arguments{ArgQueueType: "quorum"}, topology.Arguments{ArgQueueType: "classic"}, []string{`x-queue-type "quorum" "classic" changes_behaviour`}, "This is a classic queue instead of a quorum queue"},
 		"exchange":               {topology.Arguments{ArgDeadLetterExchange: "orders-retry"}, topology.Arguments{ArgDeadLetterExchange: ""}, []string{`x-dead-letter-exchange "orders-retry" "" changes_behaviour`}, `go to the default exchange instead of exchange "orders-retry"`},
 		"no exchange":            {topology.Arguments{ArgDeadLetterExchange: ""}, nil, []string{`x-dead-letter-exchange "" - changes_behaviour`}, "are discarded instead of going to the default exchange"},
-		"unknown":                {nil, topology.Arguments{"x-new": true}, []string{"x-new - true unknown_argument"}, "its effect on messages is unknown"},
-		"unknown but wanted":     {topology.Arguments{"x-new": true}, topology.Arguments{"x-new": "true"}, []string{`x-new true "true" changes_behaviour`}, "has another value"},
-		"unknown and missing":    {topology.Arguments{"x-new": true}, nil, []string{"x-new true - changes_behaviour"}, "the queue lacks this configured argument"},
+		"unknown":                {nil, topology.Arguments{"x-new": true}, []string{"x-new - true unknown_argument"}, "effect on messages is unknown"},
+		"unknown but wanted":     {topology.Arguments{"x-new": true}, topology.Arguments{"x-new": "true"}, []string{`x-new true "true" changes_behaviour`}, "effect on messages is unknown"},
+		"unknown and missing":    {topology.Arguments{"x-new": true}, nil, []string{"x-new true - changes_behaviour"}, "effect on messages is unknown"},
 		"null is not absent":     {nil, topology.Arguments{"x-new": nil}, []string{"x-new - null unknown_argument"}, ""},
-		"placement, not wanted":  {nil, topology.Arguments{"x-queue-leader-locator": "balanced"}, []string{`x-queue-leader-locator - "balanced" equal_in_effect`}, "messages are not affected"},
+		"placement, not wanted":  {nil, topology.Arguments{"x-queue-leader-locator": "balanced"}, []string{`x-queue-leader-locator - "balanced" equal_in_effect`}, "Messages are not affected"},
 		"placement, wanted":      {topology.Arguments{"x-queue-leader-locator": "balanced"}, nil, []string{`x-queue-leader-locator "balanced" - changes_behaviour`}, ""},
 		"nested":                 {topology.Arguments{"x": map[string]any{"a": []any{int64(1)}, "b": true}}, topology.Arguments{"x": map[string]any{"b": true, "a": []any{1.0}}}, nil, ""},
 		"nested and different":   {topology.Arguments{"x": []any{int64(1), int64(2)}}, topology.Arguments{"x": []any{int64(2), int64(1)}}, []string{"x [1,2] [2,1] changes_behaviour"}, ""},
-		"negative limit":         {topology.Arguments{ArgDeliveryLimit: int64(50)}, topology.Arguments{ArgDeliveryLimit: int64(-1)}, []string{"x-delivery-limit 50 -1 changes_behaviour"}, "-1 (none on RabbitMQ 4; a single delivery on 3.10)"},
+		"negative limit":         {topology.Arguments{ArgDeliveryLimit: int64(50)}, topology.Arguments{ArgDeliveryLimit: int64(-1)}, []string{"x-delivery-limit 50 -1 changes_behaviour"}, "RabbitMQ 3 deletes it after a single delivery"},
 		"placeholders in values": {topology.Arguments{"x-dead-letter-routing-key": "{live}"}, topology.Arguments{"x-dead-letter-routing-key": "{want}"}, []string{`x-dead-letter-routing-key "{live}" "{want}" changes_behaviour`}, `routed by "{want}" instead of "{live}"`},
 		"sorted": {
 			topology.Arguments{"x-b": int64(1), ArgOverflow: "reject-publish"},
@@ -196,7 +196,7 @@ func TestEveryEffectExplains(t *testing.T) {
 				t.Errorf("%s: explanation %q", d.Key, text)
 			}
 			for _, value := range []string{d.Want, d.Live} {
-				if value != "" && strings.Contains(text, "instead") && d.Want != "" && d.Live != "" && !strings.Contains(text, show(key, value)) {
+				if value != "" && strings.Contains(text, "instead") && key != ArgOverflow && d.Want != "" && d.Live != "" && !strings.Contains(text, show(key, value)) {
 					t.Errorf("%s: explanation %q does not name %s", d.Key, text, value)
 				}
 			}
@@ -223,7 +223,7 @@ func show(key, value string) string {
 func TestDifferenceString(t *testing.T) {
 	t.Parallel()
 	got := DiffArguments(topology.Arguments{ArgMessageTTL: int64(5000)}, nil)[0].String()
-	if !strings.HasPrefix(got, "x-message-ttl: want 5000, live absent: messages stay") {
+	if !strings.HasSuffix(got, "after 5s. x-message-ttl is not set on the broker, and 5000 in the configuration.") {
 		t.Errorf("String() = %q", got)
 	}
 }

@@ -85,6 +85,7 @@ func (b Backlog) Effect() topology.Finding {
 
 	if b.HasNewLimit {
 		f.Loss = topology.LossPossible
+		f.Title += ", which can delete messages"
 		f.Effect += " The new settings then apply to them too, and can delete them."
 	}
 

@@ -178,7 +178,7 @@ func TestInPlaceTotal(t *testing.T) {
 	s := plain(t, topology.Shove)
 	s.Retry.MaxRetries = math.MaxInt
 	topologytest.ExpectError(t, s.Validate(), "max_retries 9223372036854775807", "classic queue",
-		"106751d23h47m16s854ms, but", `"republish" or "hybrid"`)
+		"106751d23h47m16.854s, but", `"republish" or "hybrid"`)
 	s.Retry.MaxRetries = 5000
 	topologytest.ExpectError(t, s.Validate(), "max_retries 5000", "8d7h55m54s")
 	s = plain(t, topology.RabbitKit)

@@ -133,7 +133,7 @@ func TestDiffPolicy(t *testing.T) {
 	}
 	gone := DiffPolicy(own, nil)
 	if len(gone) != 5 || !strings.Contains(gone[3].String(),
-		"message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s") {
+		"Messages stay in the queue instead of expiring after 5s") {
 		t.Errorf("without it: %v", gone)
 	}
 	live := own.Canonical()

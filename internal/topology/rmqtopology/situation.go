@@ -245,6 +245,9 @@ func implicitLimit(s situation, d topology.Difference) string {
 	switch {
 	case s.kind == Classic:
 		return forever + "a classic queue counts no deliveries."
+	case s.version == "" && isBelowZero:
+		return "RabbitMQ 4 [redelivers|will redeliver] a message{of} without limit. " +
+			"RabbitMQ 3 {removes} it after a single delivery{unless}."
 	case s.version == "":
 		return ""
 	case isAbsent && isV4:

@@ -70,8 +70,8 @@ func TestMoreReplicasThanNodes(t *testing.T) {
 		if err := q.CheckReplicas(1); !strings.Contains(err.Error(), key+` = 5 of queue "orders": the cluster has 1 node,`) {
 			t.Errorf("got %v", err)
 		}
-		const want = `policy "more" sets target-group-size to 5: the cluster has 3 nodes,`
-		if err := q.ReplicaHazards(policy, "", 3); !strings.Contains(err[0].Effect, want) {
+		const want = `size is 3. Policy "more" sets target-group-size to 5.`
+		if err := q.ReplicaHazards(policy, "", 3); !strings.Contains(err[0].Problem(), want) {
 			t.Errorf("got %v", err)
 		}
 		q.Type = Classic // which has no replicas

@@ -144,7 +144,7 @@ func TestResourceRules(t *testing.T) {
 			func(_ *Resource, f *Facts) { f.Queues.Value["t"] = LiveQueue{InState: true} },
 		},
 		{
-			`Error: Queue "t" exists and cannot be adopted|x-max-length: want 5`, work, "",
+			`Error: Queue "t" exists and cannot be adopted|and 5 in the configuration`, work, "",
 			[]edit{onBroker, refreshed, adopted, argument("x-max-length", 5)},
 			inState,
 		},
@@ -173,12 +173,12 @@ func TestResourceRules(t *testing.T) {
 		},
 		{"Warning: A policy contradicts|sets max-length", work, "", []edit{policy("max-length", 5)}, managed},
 		{
-			"Warning: A policy contradicts|1000 applies", hold, "",
+			"Warning: A policy contradicts|wait 1s instead of 1m", hold, "",
 			[]edit{policy("message-ttl", 1000), managed},
 			acknowledged(WarningPolicy),
 		},
 		{
-			"Warning: A policy contradicts|has 1 node", work, "",
+			"Warning: A policy contradicts|size is 1", work, "",
 			[]edit{policy("target-group-size", 3), managed},
 			func(_ *Resource, f *Facts) { f.VHost.Value.Nodes = 3 },
 		},

@@ -68,7 +68,7 @@ func TestBreaks(t *testing.T) {
 func TestCycles(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ key, acknowledged, want string }{
-		{"q", "", `Warning: Dead-lettering forms a cycle|: q -> dlq -> q. |["dead_letter_cycle"]`},
+		{"q", "", `Warning: Dead-lettering forms a cycle|through "q", "dlq".|["dead_letter_cycle"]`},
 		{"q", WarningCycle, ""},
 		{"other", "", ""},
 	} {
@@ -108,9 +108,9 @@ func TestRoutesOfRetries(t *testing.T) {
 		return r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
 	}
 	rules{
-		`Warning: Dead-lettering forms a cycle|p -> p`: {byPolicy("dead-letter-exchange"), byPolicy("overflow")},
+		`Warning: Dead-lettering forms a cycle|through "p".`: {byPolicy("dead-letter-exchange"), byPolicy("overflow")},
 
 		`Error[ignore_arguments]: Messages of hold queue "h" are lost|reach queue "t"`: {hold("hash"), hold("")},
-		`Warning: Dead-lettering forms a cycle|q -> h -> q`:                            {loop(true), loop(false)},
+		`Warning: Dead-lettering forms a cycle|through "q", "h"`:                       {loop(true), loop(false)},
 	}.check(t)
 }

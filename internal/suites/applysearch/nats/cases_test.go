@@ -68,6 +68,11 @@ func cases() map[string]search.Scenario {
 			edit(search.Live, orders, "subjects", `["sales.a"]`), edit(search.Live, billing, "name", `"invoices"`),
 		},
 	}
+	replacement := edit(search.Full, orders, "storage", `"memory"`)
+	replacement.Changes = append(replacement.Changes, search.Change{Address: orders, Attribute: "delete_non_empty", Value: "true"})
+	replacement.Loses = true
+	all["a replacement that deletes"] = search.Scenario{Estate: estate("log", nil), Steps: []search.Step{replacement}}
+
 	all["shared dead-letter queue rename"] = killedAtEachWrite(estate("log", nil), 7, shared, "name", `"failed"`, "")
 	for _, stream := range []string{"log", "bus", "jobs"} {
 		all[fmt.Sprint("consumer rename on ", stream)] = killedAtEachWrite(estate(stream, nil), 4, billing, "consumer",

@@ -38,7 +38,21 @@ func cases() map[string]search.Scenario {
 	maps.Copy(all, routeCases())
 	maps.Copy(all, policyCases())
 	maps.Copy(all, ordinaryCases())
+	maps.Copy(all, lossyCases())
 	return all
+}
+
+// lossyCases opt out of the promises, so that the summary has a loss to claim.
+func lossyCases() map[string]search.Scenario {
+	loses := func(changes ...search.Change) search.Scenario {
+		return scenario(plainTopic(), search.Step{Changes: changes, Load: search.Full, MustApply: true, Loses: true})
+	}
+
+	return map[string]search.Scenario{
+		"expire dead letters": loses(change(ordersDLQ, "extra_arguments", `{ "x-message-ttl" = 1 }`)),
+		"discard a backlog": loses(change(orders, "delivery_limit", "70"), change(orders, "delete_non_empty", "true"),
+			change(orders, "on_argument_change", `"replace"`)),
+	}
 }
 
 // ordinaryCases add a length limit on a busy or hosted broker.

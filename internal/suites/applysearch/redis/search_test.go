@@ -169,6 +169,10 @@ func cases() map[string]search.Scenario {
 	kill := search.Interruption{Signal: search.Kill, After: 1}
 	revert := search.Interruption{Signal: search.Kill, After: 1, Revert: true}
 	return map[string]search.Scenario{
+		"a rename that deletes": {Estate: baseEstate(), Steps: []search.Step{{
+			Changes: []search.Change{set(orders, "name", `"sales"`), set(orders, "delete_non_empty", "true")},
+			Load:    search.Full, MustApply: true, Loses: true,
+		}}},
 		"renames under traffic": {Estate: baseEstate(), Steps: []search.Step{
 			step(finish, set(dead, "name", `"failed"`)),
 			step(kill, set(orders, "name", `"sales"`)),
