@@ -164,10 +164,10 @@ func TestImportConfigOfDrift(t *testing.T) {
 	b.run("import-config", "--vhost", b.vhost).exits(0).says("13 of 13 queues")
 	r := b.run("import-config", "--vhost", b.vhost, "--convention", "redeliver,rabbitkit").exits(0).says("2 topics in vhost").lacks("x-max-length")
 	for _, want := range []string{
-		`topic "orders": hold queue "orders-hold-30s" is omitted from the ladder, because it differs from the convention: x-message-ttl: want 30000, live 45000`,
-		`hold queue "orders-hold-60s" is omitted from the ladder, because it differs from the convention: x-dead-letter-routing-key: want "orders", live "elsewhere"`,
-		`hold queue "orders-hold-90s" is omitted from the ladder, because it differs from the convention: x-message-ttl: want 90000, live absent`,
-		`hold queue "mails.retry.2" is omitted from the ladder, because it differs from the convention: x-dead-letter-routing-key: want "mails", live "orders"`,
+		`topic "orders": hold queue "orders-hold-30s" is omitted from the ladder, because it differs from the convention. `,
+		`hold queue "orders-hold-60s" is omitted from the ladder, because it differs from the convention. `,
+		`hold queue "orders-hold-90s" is omitted from the ladder, because it differs from the convention. `,
+		`hold queue "mails.retry.2" is omitted from the ladder, because it differs from the convention. `,
 		`x-message-ttl: want the delay in milliseconds, live absent`,
 		`topic "mails": these hold queues are skipped because the ladder has a gap: mails.retry.3`,
 	} {

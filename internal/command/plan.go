@@ -40,8 +40,8 @@ func (a *app) planSummaryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "summary FILE", Short: "Summarize a saved plan for each topic",
 		Long: `Summary reads the output of "terraform show -json PLAN" or "tofu show -json PLAN"; - is standard
-input. For each topic it lists edits, drift, recreated queues, the effect on messages, and when to
-redeploy the consumers. It hides sensitive values.
+input. It starts with the losses, the failed checks and the redeploys. Then it lists each topic's
+edits and drift, once for all topics that have the same ones. It hides sensitive values.
 
 It contacts no broker. The file lacks the plan's warnings, so read those in Terraform's output.
 

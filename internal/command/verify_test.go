@@ -45,7 +45,7 @@ func TestVerify(t *testing.T) {
 	}
 	testkit.WaitFor(t, func() (bool, string) { // the statistics are late
 		r := b.run("verify", "orders.json").exits(1)
-		return contains(r.out, "consumers: want 0, live 1"), r.out
+		return contains(r.out, "hold queue orders-hold-30s"), r.out
 	})
 	b.golden("verify_findings", b.run("verify", "orders.json").exits(1))
 	b.request("PUT", "operator-policies", "bounds", map[string]any{"pattern": "^orders$", "apply-to": "queues", "definition": map[string]any{"max-length": 5}})

@@ -83,7 +83,7 @@ func TestDrift(t *testing.T) {
 		t.Errorf("verify found %+v", report)
 	}
 	w.Apply().Says(`"retention.ms" = "60000" -> "604800000"`, "unread records after 1m", "replays are lost",
-		"cleanup.policy: want delete, live compact: Compaction keeps", "0 destroyed",
+		"Compaction keeps", "cleanup.policy is compact on the broker", "0 destroyed",
 		"deletes no record because of a partition's size") // compaction alone ignores the limit
 	w.hasConfigs("@", "segment.ms=3600000")
 	w.converged()
@@ -95,7 +95,7 @@ func TestMorePartitionsOnTheClusterBlockNothing(t *testing.T) {
 	_, err := w.adm.UpdatePartitions(t.Context(), 4, w.prefix)
 	w.Must(err)
 	w.cluster.Sync(t)
-	w.PlanIsEmpty().Says("cannot repair", "partitions: want 2, live 4")
+	w.PlanIsEmpty().Says("cannot repair", "has partitions=4, and the configuration has 2")
 	w.with(lone("partitions = 2", `retention = "2d"`)).Apply()
 	w.with(lone("partitions = 3")).PlanFails().Says("Set partitions to 4 or more")
 	w.with(lone("partitions = 4")).Apply().Omits("cannot repair")

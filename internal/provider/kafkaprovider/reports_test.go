@@ -47,7 +47,7 @@ func TestReplicasNeverPlanAReplacement(t *testing.T) {
 	reassign(0)
 	w.PlanIsEmpty().Omits("Warning")
 	reassign(1)
-	w.PlanIsEmpty().Says("replication_factor: want 2, live 3")
+	w.PlanIsEmpty().Says("replication_factor=3, and the configuration has 2")
 	w.with(lone("partitions = 2", "replication_factor = 3"), dlq()).Apply().Says("0 added, 1 changed, 0 destroyed")
 	w.Must(w.cluster.Stop(3))
 	w.PlanIsEmpty().Omits("Warning")

@@ -34,7 +34,7 @@ func lifecycle(w *workspace, replicas string) {
 	w.Must(w.js.DeleteConsumer(w.t.Context(), "orders-dlq", "orders-dlq-consumer"))
 	w.Must(w.js.DeleteStream(w.t.Context(), "orders-parked"))
 	w.Apply().Says("1 added, 2 changed, 0 destroyed", `- "max_age" = "1h" -> null`, `~ "discard" = "old" -> "new"`,
-		"stream max_age: want absent, live 1h: The server deletes older messages", "consumer max_deliver: want absent, live 5: After this many",
+		"The stream has drifted. The server deletes messages after 1h", "The consumer has drifted. After this many",
 		"consumer backoff: want absent", `consumer "orders-dlq-consumer" is missing`).Omits("redeployed")
 	w.PlanIsEmpty().Omits("Warning")
 	if got := w.info("orders").Config.Description; got != "theirs" {
@@ -130,7 +130,7 @@ func TestRedeployAdvice(t *testing.T) {
 	plan := func(resources ...string) tftest.Output { return w.Configure(resources...).Run(true, "plan") }
 	w.Configure(dlq(), orders(`max_age = "1d"`)).Apply()
 	plan(dlq(), orders(`max_age = "1d"`, "max_messages = 5")).Omits("redeployed", "differs")
-	plan(dlq(), orders()).Says(`Consumers of topic "orders" must be redeployed`, "Apply first")
+	plan(dlq(), orders()).Says("Consumers must be redeployed", "Apply first", `The topic is "orders"`)
 	plan(dlq(), orders(`max_age = "1h"`)).Says("beyond the retention of 1h", "Redeploy the consumers with the new manifest first")
 	plan(dlq(), orders(`max_age = "1d"`, `ack_wait = "5s"`)).Says("Apply first")
 	plan(dlq(), orders(`max_age = "1d"`, `consumer = "other"`)).Says("Stop the consumers")

@@ -199,6 +199,6 @@ func TestAdoptedDriftThatDriftsBack(t *testing.T) {
 	w.Configure(dlq("max_messages = 9")).Apply()
 
 	w.changeStream("orders-dlq", func(c *jetstream.StreamConfig) { c.MaxMsgs = 5 })
-	w.Apply().Says("want 9, live 5", "refuses new messages")
+	w.Apply().Says("refuses new messages", "is 5 on the broker, and 9 in")
 	w.Configure(dlq()).Apply().Omits("differs")
 }

@@ -110,7 +110,7 @@ func TestRedeployAdvice(t *testing.T) {
 	w.Configure(dlq(), orders()).Apply()
 	plan(dlq(), orders(`start_at = "end"`)).Omits("Warning")
 	for _, change := range []string{`lease = "5s"`, `keep_acked = "1h"`, `body_field = "data"`} {
-		plan(dlq(), orders(change)).Says(`Consumers of topic "orders" must be redeployed`, "Apply first")
+		plan(dlq(), orders(change)).Says("Consumers must be redeployed", "Apply first", `The topic is "orders"`)
 	}
 	plan(dlq(), orders(`lease = "5s"`)).Says("runs twice at once")
 	plan(dlq(), orders(`existing_stream = "orders"`)).Says("trim a stream that is managed elsewhere", "new manifest first")

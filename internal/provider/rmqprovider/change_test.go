@@ -86,7 +86,7 @@ func TestRenamedDeadLetterQueueKeepsItsMessages(t *testing.T) {
 	c.Apply()
 	b.sendTo("", "dead", 1, 20)
 	c.Configure(config("failed"))
-	tftest.Expect(t, c.Apply(), `Warning: Queue "dead" moves to "failed"`, "0 added, 2 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), `Queue "dead" moves to "failed"`, "0 added, 2 changed, 0 destroyed")
 	b.mustHave("queue orders", "queue failed")
 	tftest.Expect(t, c.Plan(), "No changes")
 	b.reject("orders")

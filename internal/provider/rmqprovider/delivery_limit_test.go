@@ -25,5 +25,5 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" {
 	const summary = "Warning: The queue drops messages at its delivery limit"
 	tftest.Expect(t, c.Plan(), summary, `"orders.dlq" has a delivery limit of 20`, `{"delivery-limit":1000000}`, `["delivery_limit"]`)
 	setLimit(1_000_000)
-	tftest.ExpectNot(t, c.Plan(), "Warning: The queue drops", "Warning: A policy contradicts")
+	tftest.ExpectNot(t, c.Plan(), "Warning: The queue drops", "Warning: A policy")
 }

@@ -57,8 +57,8 @@ func TestDriftOfAWorkQueueShowsEveryArgumentAndIsRepaired(t *testing.T) {
 		`- "x-made-up" = "\"1\"" -> null`,
 		`~ bindings = [ + { + exchange = "amq.topic" + routing_key = "order.*" }`,
 		"Plan: 0 to add, 1 to change, 0 to destroy",
-		`Warning: Queue "orders" will be recreated`, "RabbitMQ cannot change a queue's arguments",
-		`x-delivery-limit: want 50, live 20: after 20 redeliveries instead of 50, a message is dead-lettered`)
+		`Queue "orders" will be recreated`, "RabbitMQ cannot change a queue's arguments",
+		"dead-letters a message after 20 redeliveries instead of 50. x-delivery-limit is 20 on the broker, and 50 in")
 	c.Apply()
 	if got := b.argumentsOf("orders"); !reflect.DeepEqual(got, want) {
 		t.Errorf("repaired to %v, want %v", got, want)
@@ -120,9 +120,9 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	out := c.Plan()
 	tftest.Expect(t, out, "redeliver_rabbitmq_hold_ladder.orders will be updated in-place", `~ "x-message-ttl" = "9000" -> "5000"`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\""`,
 		"Plan: 0 to add, 1 to change, 0 to destroy")
-	tftest.Expect(t, out, `Warning: Queue "orders-hold-5s" will be recreated`,
+	tftest.Expect(t, out, `Queue "orders-hold-5s" will be recreated`,
 		"leave this queue after 9s instead of 5s", "Its stored messages are moved")
-	tftest.Expect(t, out, `Warning: Queue "orders-hold-600s" will be recreated`,
+	tftest.Expect(t, out, `Queue "orders-hold-600s" will be recreated`,
 		"this is a classic queue instead of a quorum queue")
 	c.Apply()
 	if got := b.argumentsOf("orders-hold-5s")["x-message-ttl"]; got != 5000.0 {

@@ -30,7 +30,7 @@ func TestPolicyToMergeChangesAfterThePlan(t *testing.T) {
 
 	// An update copies what is there by then, too, whether or not it is about the policy.
 	others(7000)
-	tftest.Expect(t, c.Plan("-out=saved"), "max-length: want 7000, live 6000")
+	tftest.Expect(t, c.Plan("-out=saved"), "changes max-length from 6000 to 7000")
 	others(8000)
 	c.Must("apply", "saved")
 	merged(8000)

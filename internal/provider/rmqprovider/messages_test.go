@@ -301,7 +301,7 @@ func TestTierThatIsRemovedAndStuckIsKept(t *testing.T) {
 	b.publish("orders-hold-300ms", 1)
 	b.waitCounted("orders-hold-300ms", 1)
 	c.Configure(config(`["1h", "2h"]`, `timeouts = { update = "30s" }`))
-	tftest.Expect(t, c.Plan(), `Warning: Queue "orders-hold-300ms" moves to "orders-hold-3600s"`)
+	tftest.Expect(t, c.Plan(), `Queue "orders-hold-300ms" moves to "orders-hold-3600s"`)
 	out := c.ApplyFails()
 	tftest.Expect(t, out, "Could not update the hold ladder", `queue "orders-hold-300ms" holds 1 message`, "apply again")
 	b.waitCounted("orders-hold-300ms", 1)

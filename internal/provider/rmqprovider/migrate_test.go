@@ -73,8 +73,8 @@ func TestQueueIsMigratedWhileMessagesArePublished(t *testing.T) {
 	c.Configure(b.provider + migratingOrders("delivery_limit = 200"))
 	out := c.Plan()
 	tftest.Expect(t, out, "will be updated in-place", `"x-delivery-limit" = "100" -> "200"`)
-	tftest.Expect(t, out, `Warning: Queue "orders" will be recreated`,
-		"RabbitMQ cannot change a queue's arguments", "x-delivery-limit: want 200, live 100",
+	tftest.Expect(t, out, `Queue "orders" will be recreated`,
+		"RabbitMQ cannot change a queue's arguments", "changes x-delivery-limit from 100 to 200",
 		"resets their delivery counts", `wait in queue "orders-migrating"`)
 	tftest.ExpectNot(t, out, "must be replaced")
 
@@ -428,7 +428,7 @@ func TestDriftIsRepairedByMigration(t *testing.T) {
 	b.remake("orders", map[string]any{"x-queue-type": "classic", "x-max-length": 100000})
 	b.request("POST", "bindings/%s/e/amq.topic/q/orders", map[string]any{"routing_key": "order.*"})
 	b.send(0, 300)
-	tftest.Expect(t, c.Plan(), `Warning: Queue "orders" will be recreated`, "x-queue-type")
+	tftest.Expect(t, c.Plan(), `Queue "orders" will be recreated`, "x-queue-type")
 	c.Apply()
 	b.limited(100)
 	tftest.Expect(t, c.Plan(), "No changes")
@@ -526,7 +526,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
 	tftest.Expect(t, c.Apply(), `Queue "orders" was migrated`)
 	tftest.Expect(t, c.Plan(), "No changes")
 	c.Configure(b.provider + shove(longer+"\n allow_default_exchange_loss = true\n settings_via = \"policy\""))
-	tftest.Expect(t, c.Plan(), `x-dead-letter-routing-key: "orders-dlq" moves to policy "`, `x-max-length: 100000 moves to policy "`)
+	tftest.Expect(t, c.Plan(), `x-dead-letter-routing-key moves to policy "`, `x-max-length moves to policy "`)
 	b.holdsEach("orders", 3)
 }
 

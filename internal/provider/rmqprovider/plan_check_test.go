@@ -63,7 +63,7 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	// Standing: a plan without changes says so too, until it is acknowledged.
 	tftest.Expect(t, c.Plan(), "No changes", `policy "mean" sets delivery-limit`)
 	c.Configure(b.provider + orders(`acknowledge_warnings = ["policy"]`))
-	tftest.ExpectNot(t, c.Plan(), "A policy contradicts")
+	tftest.ExpectNot(t, c.Plan(), "Warning: A policy")
 }
 
 func TestPlanSaysWhatAVHostsDefaultQueueTypeDoes(t *testing.T) {

@@ -42,7 +42,7 @@ func TestASavedPlanDoesNotResetALimitUnderABacklog(t *testing.T) {
 			if err != nil {
 				t.Fatal(out)
 			}
-			tftest.Expect(t, out, "changed after the plan", "max-length: want 5, live 1000")
+			tftest.Expect(t, out, "changed after the plan", "max-length is 1000 on the broker, and 5 in")
 
 			if out, err = applyAfterRaise(test.config, 18); err == nil {
 				t.Fatalf("the apply has reset the limit:\n%s", out)

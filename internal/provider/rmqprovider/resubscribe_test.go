@@ -33,7 +33,7 @@ func TestAnApplyNamesConsumersThatDoNotReturn(t *testing.T) {
 	}()
 	c.Configure(b.provider + migratingOrders("delivery_limit = 200"))
 	out := c.Apply()
-	tftest.Expect(t, out, `Warning: Queue "orders" will be recreated`, "Its consumers are cancelled")
+	tftest.Expect(t, out, `Queue "orders" will be recreated`, "Its consumers are cancelled")
 	tftest.ExpectNot(t, out, warning)
 	<-hasReturned
 

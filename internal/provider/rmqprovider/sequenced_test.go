@@ -161,7 +161,7 @@ func TestSequencedTopicOverShards(t *testing.T) {
 
 	// A shard that differs is recreated.
 	b.remake("orders-seq-1", map[string]any{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders-dlq"})
-	tftest.Expect(t, c.Apply(), `+ "x-single-active-consumer" = "true"`, `Warning: Queue "orders-seq-1" will be recreated`,
+	tftest.Expect(t, c.Apply(), `+ "x-single-active-consumer" = "true"`, `Queue "orders-seq-1" will be recreated`,
 		"0 added, 1 changed, 0 destroyed")
 	b.mustHave(objects(2, topicBinding)...)
 	tftest.Expect(t, c.Plan(), "No changes")

@@ -86,8 +86,8 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b.publish("orders", 20)
 	c.Configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
 	out := c.Apply()
-	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, `Warning: Policy "redeliver:orders" differs from the configuration`, "updates it in place",
-		"delivery-limit: want 77, live 50: after 50 redeliveries instead of 77, a message is dead-lettered",
+	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, "Warning: The policy of a work queue will have", `Policy "redeliver:orders" differs from the configuration`, "updates it in place",
+		"will dead-letter a message after 77 redeliveries instead of 50",
 		"0 added, 1 changed, 0 destroyed")
 	tftest.ExpectNot(t, out, "Apply recreates", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
@@ -143,8 +143,8 @@ func TestDriftOfPoliciesIsRepaired(t *testing.T) {
 	tftest.Expect(t, out, `~ "apply-to" = "\"all\"" -> "\"queues\""`, `~ "pattern" = "\"^orders-dlq\"" -> "\"^orders-dlq$\""`, `~ "priority" = "1" -> "1000"`)
 	tftest.Expect(t, out, `+ "dead-letter-exchange" = "\"orders-retry\""`, `~ "delivery-limit" = "7" -> "50"`, `- "expires" = "999999999" -> null`)
 	tftest.Expect(t, out, `+ "orders-hold-5s" = {`, `+ "message-ttl" = "5000"`)
-	tftest.Expect(t, out, `dead-letter-exchange: want "orders-retry", live absent: rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
-	tftest.Expect(t, out, `message-ttl: want 5000, live absent: messages stay in the queue instead of expiring after 5s`)
+	tftest.Expect(t, out, `Rejected and expired messages are discarded instead of going to exchange "orders-retry"`)
+	tftest.Expect(t, out, `Messages stay in the queue instead of expiring after 5s`)
 	tftest.ExpectNot(t, out, "Apply recreates")
 	tftest.Expect(t, c.Apply(), "0 added, 3 changed, 0 destroyed")
 	if got := b.policies(); fmt.Sprint(got) != fmt.Sprint(want) {
@@ -183,7 +183,8 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 
 	// Drift is that of both.
 	b.request("PUT", "policies/%s/everything", map[string]any{"pattern": ".*", "apply-to": "queues", "priority": 2000, "definition": map[string]any{"max-length": 6000}})
-	tftest.Expect(t, c.Plan(), "max-length: want 6000, live 5000", `overflow: want absent, live "drop-head"`, "priority: want 2001, live 1000")
+	tftest.Expect(t, c.Plan(), "max-length is 5000 on the broker", `overflow is "drop-head" on the broker`,
+		"priority is 1000 on the broker")
 	c.Apply()
 	if p := b.policies()[rmqtopology.OwnPolicyName("orders")]; p.Priority != 2001 || p.Definition["max-length"] != 6000.0 {
 		t.Errorf("the policy is %+v", p)

@@ -53,7 +53,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "imported" {
 	tftest.Expect(t, c.PlanFails(), "messages expire after 1m: they are dropped", advice)
 
 	c.Edit("# accepted", advice)
-	tftest.ExpectNot(t, c.Plan(), "A policy contradicts")
+	tftest.ExpectNot(t, c.Plan(), ": A policy")
 
 	expireAfter(1000)
 	tftest.Expect(t, c.PlanFails(), "messages expire after 1s")

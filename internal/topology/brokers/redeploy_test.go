@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -12,6 +13,7 @@ import (
 
 func TestRedeploy(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "All brokers: redeploys")
 	type (
 		rmqSpec = rmqtopology.Spec
 		sqsSpec = sqstopology.Spec
@@ -89,6 +91,7 @@ func TestRedeploy(t *testing.T) {
 		"SQS sends":       {queue, sqs(func(s *sqsSpec) { s.DeadLetterVia = sqstopology.ViaSend }), after, after, "write permissions"},
 		"SQS without DLQ": {queue, sqs(func(s *sqsSpec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }), before, after, "expect the queue to dead-letter"},
 	} {
+		examples.Add(redeployExample(All.Redeploy(test.old, test.changed))...)
 		if got := All.Redeploy(test.old, test.changed); got.Order != test.order || !strings.Contains(got.Advice(), test.says) {
 			t.Errorf("%s: got %+v, want %q with %q", name, got, test.order, test.says)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
@@ -21,6 +22,7 @@ func subjectWith(use Use, config string) Subject {
 
 func TestJudge(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "Kafka: configs")
 	work := Use{Role: topology.RoleWork}
 	source := subjectWith(work, "segment.ms=1").Topic
 	replay := Use{Role: topology.RoleWork, Source: source}
@@ -53,10 +55,12 @@ func TestJudge(t *testing.T) {
 		{work, "vendor.option=1", "", "not known"},
 	} {
 		j := Judge(subjectWith(c.use, c.config))
+		examples.Add(j.Tolerated...)
 
 		rule := ""
 		texts := each.Map(j.Tolerated, topology.Finding.String)
 		for _, r := range j.Risks {
+			examples.Add(r.Finding)
 			rule = string(r.Rule)
 			texts = append(texts, r.String())
 		}

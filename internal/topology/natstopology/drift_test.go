@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
@@ -46,6 +47,7 @@ func expectHazards(t *testing.T, name string, hazards []topology.Finding, want s
 
 func TestJudgeOwnStream(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "NATS: own streams")
 	want := natstopology.Spec{Names: topology.Names{Topic: "a"}}.Queue()
 	for members, ids := range map[string]string{
 		``:                                     "",
@@ -55,12 +57,14 @@ func TestJudgeOwnStream(t *testing.T) {
 		`"consumer_limits":{"max_ack_pending":5}`:      "nats-limit:max_ack_pending=5",
 		`"consumer_limits":{"max_ack_pending":100000}`: "",
 	} {
+		examples.Add(natstopology.Judge(liveQueue(t, topology.RoleWork, want, members)).Hazards...)
 		expectHazards(t, members, natstopology.Judge(liveQueue(t, topology.RoleWork, want, members)).Hazards, ids)
 	}
 }
 
 func TestJudgeExistingStream(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "NATS: existing streams")
 	want := natstopology.Spec{ExistingStream: "log", Subjects: []string{"a.b"}}.Queue()
 	const lost = "nats-subject-not-stored:a.b"
 	for members, ids := range map[string]string{
@@ -73,12 +77,14 @@ func TestJudgeExistingStream(t *testing.T) {
 		`"subjects":["a.*"],"subject_transform":{"src":"a.c","dest":"c"}`:                 "",
 		`"subjects":["a.*"],"subject_transform":{"src":"a.*","dest":"c.$1"}`:              lost,
 	} {
+		examples.Add(natstopology.Judge(liveQueue(t, topology.RoleWork, want, members)).Hazards...)
 		expectHazards(t, members, natstopology.Judge(liveQueue(t, topology.RoleWork, want, members)).Hazards, ids)
 	}
 }
 
 func TestJudgeFailureQueue(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "NATS: dead-letter and parked queues")
 	for members, ids := range map[string]string{
 		``:                               "",
 		`"num_replicas":3`:               "",
@@ -92,12 +98,14 @@ func TestJudgeFailureQueue(t *testing.T) {
 	} {
 		q := liveQueue(t, topology.RoleDeadLetter, *natstopology.Target("a-dlq").JetStream, members)
 		q.Messages = 95_000
+		examples.Add(natstopology.Judge(q).Hazards...)
 		expectHazards(t, members, natstopology.Judge(q).Hazards, ids)
 	}
 }
 
 func TestCopyHazards(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "NATS: copies")
 	work := liveQueue(t, topology.RoleWork, natstopology.Spec{Names: topology.Names{Topic: "a"}}.Queue(), "")
 	for members, ids := range map[string]string{
 		`"sources":[{"name":"a"}]`:                                "nats-copies:a/a-dlq",
@@ -106,12 +114,14 @@ func TestCopyHazards(t *testing.T) {
 		`"republish":{"src":"*","dest":"{{wildcard(1)}}.audit"}`:  "",
 	} {
 		dead := liveQueue(t, topology.RoleDeadLetter, *natstopology.Target("a-dlq").JetStream, members)
+		examples.Add(natstopology.CopyHazards([]natstopology.LiveQueue{work, dead})...)
 		expectHazards(t, members, natstopology.CopyHazards([]natstopology.LiveQueue{work, dead}), ids)
 	}
 }
 
 func TestGenerousLimitsAreNoted(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "NATS: notes")
 	for members, ids := range map[string]string{
 		`"max_age":345600000000000`: "",
 		`"max_age":259200000000000`: "nats-max-age:max_age=3d",
@@ -130,6 +140,7 @@ func TestGenerousLimitsAreNoted(t *testing.T) {
 		q.Bytes = 950_000_000
 
 		j := natstopology.Judge(q)
+		examples.Add(j.Tolerated...)
 		expectHazards(t, members, j.Hazards, ids)
 		if len(j.Hazards)+len(j.Tolerated) != 1 {
 			t.Errorf("%s: got the notes %q", members, j.Tolerated)

@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
 func TestEachHazardHasItsOwnTitleAndARule(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "Redis: hazards")
 	q := redistopology.LiveQueue{
 		Role: topology.RoleWork,
 		Want: topology.RedisQueue{Stream: "a", Group: "ours"},
@@ -23,6 +25,7 @@ func TestEachHazardHasItsOwnTitleAndARule(t *testing.T) {
 	server := redistopology.ServerSettings{redistopology.AppendOnly: "no", redistopology.EvictionPolicy: "allkeys-lru"}
 
 	var titles []string
+	examples.Add(append(q.Hazards(), redistopology.AuditServer("host", server)...)...)
 	for _, h := range append(q.Hazards(), redistopology.HazardsOf(redistopology.AuditServer("host", server))...) {
 		titles = append(titles, h.Title)
 		if !slices.Contains(redistopology.HazardRules(), string(h.Rule)) {

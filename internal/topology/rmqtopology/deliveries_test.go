@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestDeliveryLimitWarning(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: delivery limits")
 	for name, test := range map[string]struct {
 		role              topology.Role
 		version           string
@@ -27,6 +29,7 @@ func TestDeliveryLimitWarning(t *testing.T) {
 		"archive, policy": {topology.RoleDeadLetter, "4.3.6", nil, topology.Arguments{"dead-letter-exchange": "archive"}, false},
 	} {
 		d := Deliveries{Queue: Queue{Role: test.role, Name: "q", Type: Quorum, Arguments: test.arguments}, Policies: []Policy{{Name: "p", Definition: test.policy}}}
+		examples.Add(d.Hazards(test.version)...)
 		if got := fmt.Sprint(d.Hazards(test.version)); strings.Contains(got, "delivery limit of 20") != test.warns {
 			t.Errorf("%s: the warning is %q", name, got)
 		}

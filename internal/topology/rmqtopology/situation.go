@@ -230,7 +230,7 @@ func deadLetterMode(s situation, d topology.Difference) string {
 
 func quorumPriorities(s situation, _ topology.Difference) string {
 	if s.kind == Quorum && AtLeast(s.version, "4.0") {
-		return "A quorum queue has its own priority levels instead of {want}."
+		return "A quorum queue has its own priority levels, and no such setting."
 	}
 	return ""
 }

@@ -4,12 +4,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 func TestAudit(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "SQS: audit")
 	const redrive = `{"deadLetterTargetArn":"arn:aws:sqs:eu-west-1:123456789012:dlq","maxReceiveCount":7}`
 	source, hour := sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive}, sqstopology.Attributes{sqstopology.AttrRetention: "3600"}
 	for name, tc := range map[string]struct {
@@ -25,6 +27,7 @@ func TestAudit(t *testing.T) {
 		"long retries":      {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive, sqstopology.AttrVisibilityTimeout: "43200"}, sqstopology.Attributes{}, []topology.Rule{sqstopology.RuleRetentionShort}},
 	} {
 		got := sqstopology.Audit("orders", tc.queue, tc.target)
+		examples.Add(got...)
 		if !slices.EqualFunc(got, tc.want, func(f topology.Finding, rule topology.Rule) bool { return f.Rule == rule && f.Object == "orders" }) {
 			t.Errorf("%s: got %+v, want %q", name, got, tc.want)
 		}

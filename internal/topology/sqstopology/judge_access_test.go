@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -70,6 +71,7 @@ func TestSoundDenialsAreNoted(t *testing.T) {
 
 func TestDenialsThatStopEveryoneAreHazards(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "SQS: access policies")
 	const work, dead = topology.RoleWork, topology.RoleDeadLetter
 	const accountAndRole = `"Principal":{"AWS":["123456789012","arn:aws:iam::123456789012:role/a"]}`
 
@@ -94,6 +96,7 @@ func TestDenialsThatStopEveryoneAreHazards(t *testing.T) {
 			denyAll + toAccount, allowSNS,
 		}},
 	} {
+		examples.Add(judgePolicy(t, c.role, c.statements...).Hazards()...)
 		if got := idsOf(judgePolicy(t, c.role, c.statements...).Hazards()); got != HazardPolicyDenies+":"+c.cause {
 			t.Errorf("%s: got %q, want %q", c.statements, got, c.cause)
 		}
@@ -102,6 +105,7 @@ func TestDenialsThatStopEveryoneAreHazards(t *testing.T) {
 
 func TestOneKeyHasSeveralSpellings(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "SQS: keys")
 	const own, foreign = "arn:aws:kms:eu-central-1:123456789012:", "arn:aws:kms:eu-central-1:111122223333:"
 
 	for _, c := range []struct{ named, live, want string }{
@@ -114,6 +118,7 @@ func TestOneKeyHasSeveralSpellings(t *testing.T) {
 		s.DeadLetterKMSKey = c.named
 
 		hazards := Judge(subjectOf(t, s, topology.RoleDeadLetter, Attributes{AttrKMSKey: c.live})).Hazards()
+		examples.Add(hazards...)
 		if got := idsOf(hazards); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -125,11 +130,13 @@ func TestOneKeyHasSeveralSpellings(t *testing.T) {
 
 func TestSmallParkedQueueMattersOnlyIfConsumersSendToIt(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "SQS: senders")
 	for via, want := range map[DeadLetterVia]string{ViaRedrive: "", ViaSend: WarnSmallDeadSize + ":1024"} {
 		s := plain(t)
 		s.DeadLetterVia = via
 
 		subject := subjectOf(t, s, topology.RoleParked, Attributes{AttrMaxMessageSize: "1024"})
+		examples.Add(Judge(subject).Hazards()...)
 		if got := idsOf(Judge(subject).Hazards()); got != want {
 			t.Errorf("%s: got %q, want %q", via, got, want)
 		}

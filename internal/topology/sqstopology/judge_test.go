@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -33,6 +34,7 @@ func idsOf(hazards []topology.Finding) string {
 
 func TestJudgeFailureQueues(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "SQS: hazards")
 	const dead, parked = topology.RoleDeadLetter, topology.RoleParked
 	const redrive = `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:123456789012:other","maxReceiveCount":1}`
 
@@ -56,6 +58,7 @@ func TestJudgeFailureQueues(t *testing.T) {
 	} {
 		s := plain(t)
 		s.DeadLetterVia = c.via
+		examples.Add(Judge(subjectOf(t, s, c.role, Attributes{c.key: c.value})).Hazards()...)
 		if got := idsOf(Judge(subjectOf(t, s, c.role, Attributes{c.key: c.value})).Hazards()); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

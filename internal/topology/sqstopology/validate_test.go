@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/topologytest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -221,14 +222,15 @@ func TestSQSSettingsRefused(t *testing.T) {
 
 func TestSQSWarnings(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "SQS: warnings of a configuration")
 	for name, tc := range map[string]struct {
 		change func(*Spec)
 		ids    string
 		says   []string
 	}{
 		"plain":           {func(*Spec) {}, "", nil},
-		"few retries":     {func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives, []string{`"orders"`, "received 3 times", "retry.max_retries = 2", "Defer"}},
-		"no retries":      {func(s *Spec) { s.Retry = topology.RetryPolicy{} }, WarnFewReceives, []string{"received 1 times"}},
+		"few retries":     {func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives, []string{`"orders"`, "after 3 receives", "retry.max_retries = 2", "Defer"}},
+		"no retries":      {func(s *Spec) { s.Retry = topology.RetryPolicy{} }, WarnFewReceives, []string{"after 1 receive"}},
 		"few, FIFO":       {func(s *Spec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"including one after a crash", `dead_letter_via = "send"`}},
 		"nothing to lose": {func(s *Spec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},
 		"long waits":      {func(s *Spec) { s.Retry.Delays, s.Retry.Jitter = topologytest.Durations(t, "10m"), 0 }, WarnInFlight, []string{"up to 1h40m", "120000", "At 20 or more failing messages per second"}},
@@ -244,6 +246,7 @@ func TestSQSWarnings(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		var ids, texts []string
+		examples.Add(s.Warnings()...)
 		for _, w := range s.Warnings() {
 			ids, texts = append(ids, w.ID()), append(texts, w.String())
 			if !slices.Contains(WarningIDs(), w.ID()) {

@@ -50,10 +50,10 @@ func (s Spec) Warnings() []topology.Finding {
 			deferClause = ""
 		}
 		warn(WarnFewReceives, "Every receive counts as a retry",
-			fmt.Sprintf("Topic %q dead-letters a message that was received %d times without success (retry.max_retries "+
+			fmt.Sprintf("Topic %q dead-letters a message after %s without success (retry.max_retries "+
 				"= %d). SQS counts every receive, including one after %sa crash, a shutdown that released the message, "+
 				"or an expired visibility timeout.",
-				s.Topic, s.Retry.MaxRetries+1, s.Retry.MaxRetries, deferClause))
+				s.Topic, receives(s.Retry.MaxRetries+1), s.Retry.MaxRetries, deferClause))
 	}
 	retryTime := s.maxMessageAge()
 	if retryTime >= float64(longRetryTime) && s.Retry.MaxRetries > 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology/kafkadiscover"
@@ -113,6 +114,7 @@ func FuzzFind(f *testing.F) {
 
 func TestAudit(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "Kafka: audit")
 	for change, want := range map[string]string{
 		"o cleanup.policy compact":                   "",
 		"o retention.ms 1000":                        "",
@@ -138,6 +140,7 @@ func TestAudit(t *testing.T) {
 		c.Topics["o"].Configs[kafkatopology.MaxMessageBytes] = "100"
 		c.Topics[words[0]].Configs[words[1]] = words[2]
 		got := ""
+		examples.Add(kafkadiscover.Find(c, "").Audit(3)...)
 		for _, f := range kafkadiscover.Find(c, "").Audit(3) {
 			got += f.AuditID()
 		}

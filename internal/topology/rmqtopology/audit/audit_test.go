@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/audittest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/audit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
@@ -182,6 +183,7 @@ var cases = map[string]struct {
 
 func TestRules(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: audit")
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -191,6 +193,7 @@ func TestRules(t *testing.T) {
 				s.Queues[at].Consumers = new(1)
 			}
 			got := audit.Run(s)
+			examples.Add(got...)
 			if !slices.EqualFunc(got, tc.want, func(f topology.Finding, want string) bool {
 				text, found := strings.CutPrefix(want, fmt.Sprintf("%s %s ", f.Severity, f.AuditID()))
 				return found && strings.Contains(f.Effect, text) && f.Fix != "" && slices.Contains(audit.Rules(), f.Rule)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/audittest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/audit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
@@ -12,6 +13,14 @@ import (
 
 func finds(s definitions.Snapshot, rule topology.Rule) bool {
 	return slices.ContainsFunc(audit.Run(s), func(f topology.Finding) bool { return f.Rule == rule })
+}
+
+func TestExamplesOfSingleObjects(t *testing.T) {
+	t.Parallel()
+	s := read(t, audittest.Definitions("queue work maxlength=5"+quorum))
+	s.Queues[0].Members, s.Nodes = []string{"a"}, []string{"a", "b", "c"}
+
+	findingtest.Collect(t, "RabbitMQ: audit of one queue").Add(audit.Run(s)...)
 }
 
 func TestOneReplica(t *testing.T) {
@@ -38,6 +47,7 @@ func TestOneReplica(t *testing.T) {
 
 func TestTransientExchange(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: audit of exchanges")
 	for name, test := range map[string]struct {
 		queue, version  string
 		isDurable, want bool
@@ -50,6 +60,7 @@ func TestTransientExchange(t *testing.T) {
 	} {
 		s := read(t, audittest.Definitions("exchange events topic; bind events work; queue work"+test.queue))
 		s.Version, s.Exchanges[len(s.Exchanges)-1].Durable = test.version, test.isDurable
+		examples.Add(audit.Run(s)...)
 		if got := finds(s, audit.RuleTransientExchange); got != test.want {
 			t.Errorf("%s: found: %t", name, got)
 		}

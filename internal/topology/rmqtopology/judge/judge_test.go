@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -65,6 +66,7 @@ func TestPoliciesOnCustomQueues(t *testing.T) {
 
 func TestDelayByPolicy(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: delays by policy")
 	for want, policy := range map[string]args{
 		"":                          {"message-ttl": int64(1000)},
 		"policy:p:message-ttl=2000": {"message-ttl": int64(2000)},
@@ -74,6 +76,7 @@ func TestDelayByPolicy(t *testing.T) {
 
 		got := ""
 		for _, h := range q.DelayByPolicy() {
+			examples.Add(h)
 			got += h.ID()
 		}
 		if got != want {
@@ -84,6 +87,7 @@ func TestDelayByPolicy(t *testing.T) {
 
 func TestUnstatedSettings(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: settings that a manifest does not state")
 	for _, test := range []struct {
 		role       topology.Role
 		convention topology.Convention
@@ -105,6 +109,7 @@ func TestUnstatedSettings(t *testing.T) {
 		differences, _ := q.Drift(test.convention, live, nil, "")
 
 		hazards, _ := q.Unstated(live, differences)
+		examples.Add(hazards...)
 		if len(hazards) > 0 != (test.want != "") || len(hazards) > 0 && !strings.Contains(hazards[0].Effect, test.want) {
 			t.Errorf("%+v: got %v", test, hazards)
 		}
@@ -113,6 +118,7 @@ func TestUnstatedSettings(t *testing.T) {
 
 func TestCopies(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: copies")
 	objects, err := rmqtopology.Spec{
 		Identity:        rmqtopology.Identity{Topic: "t"},
 		DeadLetterQueue: "t-dlq",
@@ -145,6 +151,7 @@ func TestCopies(t *testing.T) {
 		bindings := append(slices.Clone(objects.Bindings), mirror, added)
 		topic := Topic{Objects: objects, Routes: routes.New(routes.VHost{Exchanges: exchanges, Bindings: bindings})}
 
+		examples.Add(topic.Copies()...)
 		switch copies := topic.Copies(); {
 		case test.want == "" && len(copies) == 0:
 		case test.want == "" || len(copies) != 1 || !strings.Contains(copies[0].Problem(), test.want):

@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/findingtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func TestTies(t *testing.T) {
 	t.Parallel()
+	examples := findingtest.Collect(t, "RabbitMQ: policies")
 	harmless := args{"max-length": high, "overflow": "reject-publish"}
 	ttl := args{"message-ttl": low}
 	const (
@@ -66,6 +68,7 @@ func TestTies(t *testing.T) {
 				hazards = append(hazards, e.Hazard("q"))
 			}
 
+			examples.Add(hazards...)
 			title, id, wantsOne := strings.Cut(test.want, "|")
 			isRight := len(hazards) == 1 && strings.HasPrefix(hazards[0].Title, title) && strings.HasSuffix(hazards[0].ID(), id)
 			if wantsOne && !isRight || !wantsOne && len(hazards) > 0 {
