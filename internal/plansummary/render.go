@@ -22,7 +22,8 @@ func (s Summary) Text() string {
 	return strings.Join(blocks, "\n")
 }
 
-// Markdown returns the summary for a comment on a pull request. It folds the details, and ends early if they do not fit.
+// Markdown returns the summary for a comment on a pull request. It folds the details, and ends early if they do not
+// fit.
 func (s Summary) Markdown() string {
 	findings, details := markdown.findings(s), markdown.details(s)
 	shown := countFitting(slices.Concat(findings, details), maxComment)

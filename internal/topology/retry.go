@@ -147,7 +147,8 @@ func (r RetryPolicy) HoldFromOrDefault() time.Duration {
 func (r RetryPolicy) ValidateInPlace(topic, broker string) error {
 	switch {
 	case r.StrategyOrDefault() != InPlace:
-		return Attribute("retry.strategy").Errorf("%q: on %s a message waits invisible in the queue itself; use %q, or leave it out", r.Strategy, broker, InPlace)
+		return Attribute("retry.strategy").Errorf(
+			"%q: on %s a message waits invisible in the queue itself; use %q, or leave it out", r.Strategy, broker, InPlace)
 	case r.DelayMin != 0 || r.DelayMax != 0 || r.HoldFrom != 0 || r.LastDelayRepeats:
 		return fmt.Errorf("retry.delay_min, delay_max, hold_from and last_delay_repeats of topic %q: "+
 			"they do not apply to %s; leave them out", topic, broker)
@@ -156,9 +157,11 @@ func (r RetryPolicy) ValidateInPlace(topic, broker string) error {
 	case r.MaxRetries > 0 && len(r.Delays) == 0:
 		return fmt.Errorf("topic %q retries %d times but has no delays; set retry.delays, or set retry.max_retries = 0", topic, r.MaxRetries)
 	case !(r.Jitter >= 0 && r.Jitter < 1):
-		return Attribute("retry.jitter").Errorf("%v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
+		return Attribute("retry.jitter").Errorf(
+			"%v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
 	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
-		return Attribute("retry.give_up_after").Errorf("%s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
+		return Attribute("retry.give_up_after").Errorf(
+			"%s: use a positive duration in whole milliseconds, or leave it out to never give up by age", r.GiveUpAfter)
 	}
 	return nil
 }

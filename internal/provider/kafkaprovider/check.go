@@ -131,7 +131,8 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 	for _, name := range slices.Sorted(maps.Keys(report.Retired)) {
 		diags.AddWarning(fmt.Sprintf("Topic %q is retired", name),
 			report.Retired[name]+" Clients with an old manifest still use it, and no record moves by itself. "+
-				topology.RetiredSteps(c.edit.Plan.Common().Role)+" Then delete the Kafka topic, or apply once with delete_non_empty = true. "+
+				topology.RetiredSteps(c.edit.Plan.Common().Role)+
+				" Then delete the Kafka topic, or apply once with delete_non_empty = true. "+
 				"To use it again, restore the old configuration.")
 	}
 }

@@ -210,8 +210,9 @@ func (m *topicModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diag
 	})
 	m.SetOutputs(kafkatopology.Broker, func() (topology.Manifest, error) {
 		if s.Retry.Strategy == topology.Republish && len(s.Ladder) == 0 {
-			return topology.Manifest{}, topology.Attribute("retry.strategy").Errorf("\"republish\" needs hold queues: set hold_queues to the " +
-				"queues of a redeliver_kafka_hold_ladder")
+			return topology.Manifest{}, topology.Attribute("retry.strategy").Errorf(
+				"\"republish\" needs hold queues: set hold_queues to the " +
+					"queues of a redeliver_kafka_hold_ladder")
 		}
 		manifest, err := s.Manifest()
 		return manifest, cmp.Or(err, m.checkHoldNames(s))
@@ -223,8 +224,9 @@ func (m *topicModel) checkHoldNames(s kafkatopology.Spec) error {
 	names, _ := m.parseHoldQueues(&diag.Diagnostics{})
 	for tier, q := range (kafkatopology.Ladder{Identity: s.Identity, Delays: s.Ladder}).Queues() {
 		if q.Topic != names[tier] {
-			return topology.Attribute("hold_queues").Errorf("has %q, and this topic calls that tier %q: give the ladder the topic's name, "+
-				"convention and consumer_group, and pass all its queues", names[tier], q.Topic)
+			return topology.Attribute("hold_queues").Errorf(
+				"has %q, and this topic calls that tier %q: give the ladder the topic's name, "+
+					"convention and consumer_group, and pass all its queues", names[tier], q.Topic)
 		}
 	}
 	return nil

@@ -33,7 +33,8 @@ func (rt *runtime) reportHazards(ctx context.Context, conn *redisapi.Conn, c cha
 
 	rt.ReportHazards(redistopology.HazardsOf(findings), tfutil.StringsOf(ctx, c.model.AcknowledgeWarnings), diags)
 
-	c.asker.ReportHazards(ctx, func(context.Context) ([]topology.Finding, bool) { return rt.failureQueueHazards(c), false })
+	c.asker.ReportHazards(ctx,
+		func(context.Context) ([]topology.Finding, bool) { return rt.failureQueueHazards(c), false })
 	return rt.reportQueueHazards(ctx, conn, c)
 }
 

@@ -66,7 +66,8 @@ func warnOfLease(state, plan types.String, diags *diag.Diagnostics) {
 		return
 	}
 	diags.AddAttributeWarning(path.Root("lease"), "The lease of a topic changes",
-		fmt.Sprintf("Topic %q gets another lease. ", after.Topic)+"Consumers with different leases can run side by side if XINFO CONSUMERS shows names that end in a dash and a "+
+		fmt.Sprintf("Topic %q gets another lease. ", after.Topic)+
+			"Consumers with different leases can run side by side if XINFO CONSUMERS shows names that end in a dash and a "+
 			"number. Other consumers have an earlier library, and can claim a message that is still being handled, "+
 			"so that it runs twice at once. Upgrade them first, or stop them before you start the new ones.")
 }

@@ -43,7 +43,8 @@ resource "redeliver_rabbitmq_binding" "orders" {
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
 	// Different: what differs as well, and no tier is made.
 	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "Its arguments differ from the configuration",
-		"x-dead-letter-routing-key is not set on the broker", "x-message-ttl is 31000 on the broker", "import { to = redeliver_rabbitmq_hold_ladder.NAME")
+		"x-dead-letter-routing-key is not set on the broker", "x-message-ttl is 31000 on the broker",
+		"import { to = redeliver_rabbitmq_hold_ladder.NAME")
 	b.mustBeGone("queues/%s/orders-hold-5s")
 	tftest.Expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists as direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
 	tftest.Expect(t, out, "Could not create the binding", "already exists", "import { to = redeliver_rabbitmq_binding.NAME",
@@ -117,7 +118,8 @@ resource "redeliver_rabbitmq_binding" "shop" {
 	}
 	c := b.commandLine(config(""))
 	out := c.ApplyFails()
-	tftest.Expect(t, out, `Queue "orders-hold-30s"`, "exists and cannot be adopted", "x-made-up is 1 on the broker", "Accept a difference with ignore_arguments")
+	tftest.Expect(t, out, `Queue "orders-hold-30s"`, "exists and cannot be adopted", "x-made-up is 1 on the broker",
+		"Accept a difference with ignore_arguments")
 	tftest.ExpectNot(t, out, "x-queue-mode")
 	tftest.Expect(t, out, `Warning: Exchange "shop" exists and is adopted`)
 	tftest.Expect(t, out, `to "orders-hold-30s" exists and is adopted`)

@@ -253,7 +253,8 @@ func (r *topicResource) refuseIDs(plan *topicModel, diags *diag.Diagnostics) {
 	queues := map[string]types.String{"dead_letter_queue": plan.DeadLetterQueue, "parked_queue": plan.ParkedQueue}
 	for attribute, name := range queues {
 		if r.Runtime.Claims.Has(failureIDKey(name), rmqchange.Keeps) {
-			tfutil.AddError(diags, "Invalid topic", topology.Attribute(attribute).Problemf("%w", tfutil.IDError(name.ValueString())))
+			tfutil.AddError(diags, "Invalid topic",
+				topology.Attribute(attribute).Problemf("%w", tfutil.IDError(name.ValueString())))
 		}
 	}
 }

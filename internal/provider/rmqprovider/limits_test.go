@@ -129,7 +129,7 @@ func TestBindingToATransientExchange(t *testing.T) {
 func TestQuorumQueueWithOneReplica(t *testing.T) {
 	b := setup(t)
 	b.broker = rmqtest.Cluster(t, 2, rmqtest.Options{Settings: []string{"quorum_cluster_size 1"}})[0]
-	const text = `queue "orders" has one replica on a cluster of 2 nodes`
+	const text = `has one replica on a cluster of 2 nodes`
 	for size, isReported := range map[string]bool{"": true, "1": false, "2": false} {
 		b.vhost = rmqtest.VHost(t, b.broker)
 		more := ""

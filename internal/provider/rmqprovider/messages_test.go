@@ -114,7 +114,8 @@ func TestPlanSaysWhatItCouldNotCount(t *testing.T) {
 	counts(http.StatusOK, none)
 	out := c.Plan("-destroy")
 	for _, queue := range []string{"orders", "orders-dlq"} {
-		tftest.Expect(t, out, fmt.Sprintf(`Warning: Queue %q may hold messages`, queue), fmt.Sprintf(`queue %q may hold messages (no count): the queue was just created`, queue), "This plan destroys it")
+		tftest.Expect(t, out, fmt.Sprintf(`Warning: Queue %q may hold messages`, queue),
+			"may hold messages (no count). The queue was just created", "This plan destroys it")
 	}
 	tftest.ExpectNot(t, out, "was not checked")
 	counts(http.StatusInternalServerError, `{"error":"Internal Server Error","reason":"out of sorts"}`)

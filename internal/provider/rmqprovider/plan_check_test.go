@@ -54,14 +54,11 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	b.policy("policies", "mean", "^orders$", map[string]any{"overflow": "drop-head", "delivery-limit": 5, "dead-letter-exchange": "another-dlx"})
 	b.policy("operator-policies", "cap", "^orders$", map[string]any{"max-length": 10})
 	out := c.Apply()
-	tftest.Expect(t, out, `queue "orders": policy "mean" sets delivery-limit: the queue's argument is 50, but 5 applies`,
-		`queue "orders": policy "mean" sets overflow: the queue's argument is "reject-publish", but "drop-head" applies`)
-	tftest.Expect(t, out, `A policy contradicts the configuration: operator policy "cap"`,
-		`queue "orders": operator policy "cap" sets max-length: the queue's argument is absent, but 10 applies:`,
-		"the queue holds at most 10 messages")
+	tftest.Expect(t, out, `Policy "mean" sets delivery-limit to 5`, `Policy "mean" sets overflow to "drop-head"`)
+	tftest.Expect(t, out, `: operator policy "cap"`, `Operator policy "cap" sets max-length to 10`, "at most 10 messages")
 	tftest.ExpectNot(t, out, "another-dlx") // the queue's own argument wins
 	// Standing: a plan without changes says so too, until it is acknowledged.
-	tftest.Expect(t, c.Plan(), "No changes", `policy "mean" sets delivery-limit`)
+	tftest.Expect(t, c.Plan(), "No changes", `Policy "mean" sets delivery-limit`)
 	c.Configure(b.provider + orders(`acknowledge_warnings = ["policy"]`))
 	tftest.ExpectNot(t, c.Plan(), "Warning: A policy")
 }
@@ -102,8 +99,9 @@ func TestPlanSaysWhereDeadLettersGoInACircle(t *testing.T) {
 	}
 	// Planned, before any of it is there.
 	c := b.commandLine(circle(""))
-	tftest.Expect(t, c.Plan(), "Warning: Dead-lettering forms a cycle", `dead letters of queue "orders" can return to it: orders -> orders-dlq -> orders`,
-		"completes the cycle without a rejection", `acknowledge_warnings = ["dead_letter_cycle"]`)
+	tftest.Expect(t, c.Plan(), "Warning: Dead-lettering forms a cycle",
+		`dead letters of queue "orders" can return to it, through "orders", "orders-dlq"`,
+		"completes a cycle without a rejection", `acknowledge_warnings = ["dead_letter_cycle"]`)
 	// There: by a policy, through an exchange.
 	c.Configure(b.provider + orders(""))
 	tftest.ExpectNot(t, c.Apply(), "forms a cycle")

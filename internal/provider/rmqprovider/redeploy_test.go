@@ -12,5 +12,6 @@ func TestRedeployWarning(t *testing.T) {
 	c := b.commandLine(b.provider + orders(`retry = { strategy = "republish" }`))
 	tftest.ExpectNot(t, c.Apply(), "must be redeployed")
 	c.Configure(strings.Replace(b.provider+orders(`retry = { strategy = "republish" }`), `, "2m"`, "", 1))
-	tftest.Expect(t, c.Plan(), "Warning: Consumers must be redeployed", `"orders-hold-120s"`, "first, then apply")
+	tftest.Expect(t, c.Plan(), "Warning: Consumers must be redeployed before the apply", `"orders-hold-120s"`,
+		"first, then apply")
 }

@@ -86,7 +86,9 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	b.publish("orders", 20)
 	c.Configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
 	out := c.Apply()
-	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`, "Warning: The policy of a work queue will have", `Policy "redeliver:orders" differs from the configuration`, "updates it in place",
+	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`,
+		"Warning: The policy of a work queue will have", `Policy "redeliver:orders" differs from the configuration`,
+		"updates it in place",
 		"will dead-letter a message after 77 redeliveries instead of 50",
 		"0 added, 1 changed, 0 destroyed")
 	tftest.ExpectNot(t, out, "Apply recreates", "holds messages")

@@ -50,12 +50,12 @@ resource "redeliver_rabbitmq_dead_letter_queue" "imported" {
 	}
 	expireAfter(60_000)
 	const advice = `acknowledge_warnings = ["policy:expiry:message-ttl=60000"]`
-	tftest.Expect(t, c.PlanFails(), "messages expire after 1m: they are dropped", advice)
+	tftest.Expect(t, c.PlanFails(), `A policy deletes messages: policy "expiry"`, "after 1m", advice)
 
 	c.Edit("# accepted", advice)
 	tftest.ExpectNot(t, c.Plan(), ": A policy")
 
 	expireAfter(1000)
-	tftest.Expect(t, c.PlanFails(), "messages expire after 1s")
+	tftest.Expect(t, c.PlanFails(), `A policy deletes messages: policy "expiry"`, "after 1s")
 	tftest.Expect(t, c.Must("destroy", "-auto-approve"), "13 destroyed")
 }

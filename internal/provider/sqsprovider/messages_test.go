@@ -45,7 +45,7 @@ func TestSQSMessagesAreKept(t *testing.T) {
 	c.Apply()
 	// In the apply that renames it, what the configuration says now counts.
 	c.Configure(strings.Replace(other, "topic ", "delete_non_empty = true\n  topic ", 1))
-	tftest.Expect(t, c.Plan(), "delete_non_empty is true: they will be lost")
+	tftest.Expect(t, c.Plan(), "delete_non_empty is true, so they will be lost")
 	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	if b.live(dead) != nil || b.live(b.name("-graveyard")) == nil {
 		t.Error("the queue was not replaced")

@@ -16,7 +16,8 @@ func (rt *Run) ReportHazards(hazards []topology.Finding, acknowledged []string, 
 	rt.reportHazards(hazards, acknowledged, "", diags)
 }
 
-func (rt *Run) reportHazards(hazards []topology.Finding, acknowledged []string, advice string, diags *diag.Diagnostics) {
+func (rt *Run) reportHazards(hazards []topology.Finding, acknowledged []string, advice string,
+	diags *diag.Diagnostics) {
 	for _, h := range hazards {
 		if h.IsAcknowledged(acknowledged) {
 			continue

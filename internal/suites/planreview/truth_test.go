@@ -57,14 +57,15 @@ func TestCreateBeforeDestroy(t *testing.T) {
 		"rabbitmq_parked_queue.adopts":  "topic = \"b\"\nadopt_existing = true",
 		"rabbitmq_exchange.refuses":     "name = \"a\"\ntype = \"topic\"",
 		"rabbitmq_policy.refuses":       "name = \"a\"\npattern = \"^none\"\ndefinition = { max-length = 100000 }",
-		"rabbitmq_binding.refuses":      "source = \"amq.topic\"\ndestination = \"amq.direct\"\ndestination_type = \"exchange\"",
-		"rabbitmq_user.refuses":         "name = var.name",
-		"rabbitmq_vhost.refuses":        "name = var.name",
-		"sqs_parked_queue.refuses":      `topic = "a"`,
-		"sqs_parked_queue.adopts":       "topic = \"b\"\nadopt_existing = true",
-		"nats_parked_queue.refuses":     `topic = "a"`,
-		"redis_parked_queue.refuses":    `topic = "a"`,
-		"kafka_parked_queue.refuses":    "topic = var.name",
+		"rabbitmq_binding.refuses": "source = \"amq.topic\"\ndestination = \"amq.direct\"\ndestination_type = " +
+			"\"exchange\"",
+		"rabbitmq_user.refuses":      "name = var.name",
+		"rabbitmq_vhost.refuses":     "name = var.name",
+		"sqs_parked_queue.refuses":   `topic = "a"`,
+		"sqs_parked_queue.adopts":    "topic = \"b\"\nadopt_existing = true",
+		"nats_parked_queue.refuses":  `topic = "a"`,
+		"redis_parked_queue.refuses": `topic = "a"`,
+		"kafka_parked_queue.refuses": "topic = var.name",
 	}
 
 	var config string

@@ -134,10 +134,13 @@ func TestExamplesOfSQS(t *testing.T) {
 	} {
 		addDrift(examples, sqstopology.DiffAttributes(sqstopology.Attributes{}, sqstopology.Attributes{key: value}))
 	}
-	addDrift(examples, sqstopology.DiffAttributes(sqstopology.Attributes{"RedrivePolicy": redrive}, sqstopology.Attributes{}))
+	addDrift(examples, sqstopology.DiffAttributes(sqstopology.Attributes{"RedrivePolicy": redrive},
+		sqstopology.Attributes{}))
 
-	const fromSNS = `{"Statement":[{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}]}`
-	examples.Add(sqstopology.BlockedSenders("orders", sqstopology.Attributes{"Policy": fromSNS, "KmsMasterKeyId": "alias/aws/sqs"})...)
+	const fromSNS = `{"Statement":[{"Effect":"Allow",` +
+		`"Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}]}`
+	examples.Add(sqstopology.BlockedSenders("orders",
+		sqstopology.Attributes{"Policy": fromSNS, "KmsMasterKeyId": "alias/aws/sqs"})...)
 	examples.Add(sqstopology.MissingQueue("orders-dlq", topology.RoleDeadLetter))
 	for _, role := range allRoles {
 		examples.Add(topology.Finding{Effect: sqstopology.DeletionEffect(role)})

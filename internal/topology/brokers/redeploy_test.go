@@ -92,7 +92,8 @@ func TestRedeploy(t *testing.T) {
 		"SQS without DLQ": {queue, sqs(func(s *sqsSpec) { s.DeadLetterQueue, s.AllowMessageLoss = "", true }), before, after, "expect the queue to dead-letter"},
 	} {
 		examples.Add(redeployExample(All.Redeploy(test.old, test.changed))...)
-		if got := All.Redeploy(test.old, test.changed); got.Order != test.order || !strings.Contains(got.Advice(), test.says) {
+		if got := All.Redeploy(test.old, test.changed); got.Order != test.order ||
+			!strings.Contains(got.Advice(), test.says) {
 			t.Errorf("%s: got %+v, want %q with %q", name, got, test.order, test.says)
 		}
 		if got := All.Redeploy(test.changed, test.old); got.Order != test.reverse {

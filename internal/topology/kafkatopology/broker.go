@@ -11,10 +11,9 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "Apache Kafka", QueueObject: "kafka", OwnConventions: []topology.Convention{topology.Spring},
-	RetiresQueues: true,
-	Names:         queueNames, Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
+	Names: queueNames, Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
 	AddGrant: topology.AddPolicies(topology.Union[ACL]), IAMGrant: iamGrant,
-	QueueOf: queueOf, MarksDone: true, GroupTitle: "Key", Sandbox: sandbox, TakesAnyKey: true,
+	QueueOf: queueOf, MarksDone: true, GroupTitle: "Key", Sandbox: sandbox, TakesAnyKey: true, RetiresQueues: true,
 	ContentHeaders: [2]string{"content-type", "content-encoding"},
 	Schedule:       func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {

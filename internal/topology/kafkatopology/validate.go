@@ -50,8 +50,9 @@ func (id Identity) validate() error {
 		return err
 	}
 	if id.ConsumerGroup != "" && !legalName.MatchString(id.ConsumerGroup) {
-		return topology.Attribute("consumer_group").Errorf(`%q becomes part of topic names: use letters, digits, ".", "_" and "-", `+
-			"and set group_id for another id", id.ConsumerGroup)
+		return topology.Attribute("consumer_group").Errorf(
+			`%q becomes part of topic names: use letters, digits, ".", "_" and "-", `+
+				"and set group_id for another id", id.ConsumerGroup)
 	}
 	if id.ConsumerGroup != "" {
 		return cmp.Or(id.refuseReserved(id.Base()), ValidateGroup(id.Group()))
@@ -82,7 +83,8 @@ func (o TopicOptions) refuseSizeLimit(allowLoss bool, hint string) error {
 	if value, set := o.ExtraConfigs[RetentionBytes]; !set || value == "-1" || allowLoss {
 		return nil
 	}
-	return topology.Attribute("extra_configs").Errorf("must not set %q: a size limit deletes unread records, so remove it%s",
+	return topology.Attribute("extra_configs").Errorf(
+		"must not set %q: a size limit deletes unread records, so remove it%s",
 		RetentionBytes, hint)
 }
 

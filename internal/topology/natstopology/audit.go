@@ -38,7 +38,8 @@ func AuditStream(name string, s topology.JetStreamSettings, consumers int) []top
 		fmt.Sprintf("Stream %q confirms messages that are only in memory, so a crash can lose them.", name),
 		"Recreate the stream with file storage and the default persist_mode.")
 	f.Add(s[MaxAge] != "", RuleMaxAge, topology.SeverityWarning,
-		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name, topology.ShowDuration(DurationOf(s, MaxAge))),
+		fmt.Sprintf("Stream %q deletes messages after %s, even if they are unread or wait for a retry.", name,
+			topology.ShowDuration(DurationOf(s, MaxAge))),
 		"Remove max_age, or keep it above the longest backlog plus all retry delays.")
 	f.Add(s[Discard] != DiscardNew && s[MaxMessages]+s[MaxBytes] != "" || s[MaxPerSubject] != "",
 		RuleDiscardOld, topology.SeverityWarning,

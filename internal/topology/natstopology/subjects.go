@@ -24,7 +24,8 @@ func ValidateName(attribute, name string) error {
 	case name == "":
 		return topology.Attribute(attribute).Errorf("is empty: give it a name")
 	case len(name) > maxNameBytes:
-		return topology.Attribute(attribute).Errorf("%q is %d bytes long, and NATS allows %d; shorten it", name, len(name), maxNameBytes)
+		return topology.Attribute(attribute).Errorf(
+			"%q is %d bytes long, and NATS allows %d; shorten it", name, len(name), maxNameBytes)
 	case strings.ContainsAny(name, `.*>/\"`) || strings.ContainsFunc(name, isUnprintable) || name[0] == '$':
 		return fmt.Errorf(`%s %q: a name on NATS cannot start with $ or contain spaces or any of . * > / \ "; `+
 			`use - or _ instead`, attribute, name)

@@ -39,8 +39,9 @@ func (q FailureQueue) Validate() error {
 // CheckMaxAge refuses a max_age at which the server deletes a message before its retries are spent.
 func CheckMaxAge(topic string, maxAge time.Duration, retry topology.ManifestRetry) error {
 	if totalWait := retry.MaxMessageAge(0, 0); maxAge > 0 && totalWait > float64(topology.MaxWaitAge(maxAge)) {
-		return topology.Attribute("max_age").Errorf("%s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
-			"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(totalWait))
+		return topology.Attribute("max_age").Errorf(
+			"%s is too short for topic %q: its retries take up to %s, and NATS deletes a waiting retry at max_age; "+
+				"raise max_age, or shorten the retries", topology.FormatDuration(maxAge), topic, topology.FormatWait(totalWait))
 	}
 	return nil
 }
@@ -151,11 +152,14 @@ func (s Spec) validateConsumer() error {
 	case s.AckWait != 0 && s.AckWait < MinAckWait:
 		return topology.Attribute("ack_wait").Errorf("%s is too short: use at least %s", s.AckWait, MinAckWait)
 	case s.MaxAckPending < -1:
-		return topology.Attribute("max_ack_pending").Errorf("%d is out of range: use a positive number, or -1 for no limit", s.MaxAckPending)
+		return topology.Attribute("max_ack_pending").Errorf(
+			"%d is out of range: use a positive number, or -1 for no limit", s.MaxAckPending)
 	case s.DeliverPolicy != "" && s.DeliverPolicy != DeliverAll && s.DeliverPolicy != DeliverNew:
-		return topology.Attribute("deliver_policy").Errorf("%q is not supported: use %q or %q", s.DeliverPolicy, DeliverAll, DeliverNew)
+		return topology.Attribute("deliver_policy").Errorf(
+			"%q is not supported: use %q or %q", s.DeliverPolicy, DeliverAll, DeliverNew)
 	case s.DeliverPolicy == DeliverNew && s.ExistingStream == "":
-		return topology.Attribute("deliver_policy").Errorf("%q needs existing_stream, because a work-queue stream delivers all its messages; leave it out", s.DeliverPolicy)
+		return topology.Attribute("deliver_policy").Errorf(
+			"%q needs existing_stream, because a work-queue stream delivers all its messages; leave it out", s.DeliverPolicy)
 	}
 	return ValidateName("consumer", s.Queue().Consumer)
 }

@@ -82,7 +82,8 @@ func validateQueue(q topology.RedisQueue) error {
 	case lease < MinLease || lease > MaxLease:
 		return fmt.Errorf("lease %s is out of range: use %s to %s", q.Lease, topology.FormatDuration(MinLease), topology.FormatDuration(MaxLease))
 	case q.KeepAcked < 0 || q.KeepAcked > 0 && q.Existing:
-		return topology.Attribute("keep_acked").Errorf("%s needs a stream of the topic's own, because an existing stream is never trimmed; leave it out", q.KeepAcked)
+		return topology.Attribute("keep_acked").Errorf(
+			"%s needs a stream of the topic's own, because an existing stream is never trimmed; leave it out", q.KeepAcked)
 	case q.BodyField == topology.HeaderMessageID || strings.HasPrefix(q.BodyField, ownFieldPrefix) ||
 		slices.Contains(shoveFields(), q.BodyField):
 		return topology.Attribute("body_field").Errorf("%q is a field that consumers write: choose another", q.BodyField)

@@ -303,8 +303,9 @@ func (s Spec) withExtra(o Objects) (Objects, error) {
 		for _, key := range slices.Sorted(maps.Keys(extra)) {
 			computed, isComputed := args[key]
 			if isComputed && topology.CanonicalJSON(computed) != topology.CanonicalJSON(extra[key]) {
-				return Objects{}, topology.Attribute("extra_arguments").Errorf("%q: the provider computes this argument of queue %q as %s; remove it, "+
-					"and change the attribute that sets it%s",
+				return Objects{}, topology.Attribute("extra_arguments").Errorf(
+					"%q: the provider computes this argument of queue %q as %s; remove it, "+
+						"and change the attribute that sets it%s",
 					key, q.Name, topology.CanonicalJSON(computed), map[string]string{ArgQueueType: " (queue_type)", ArgMessageTTL: " (delays)"}[key])
 			}
 			args[key] = extra[key]

@@ -32,9 +32,11 @@ func (s Spec) validateDeadLetterVia() error {
 	case via != ViaReject && via != ViaPublish:
 		return topology.Attribute("dead_letter_via").Errorf("%q: use %q or %q", via, ViaReject, ViaPublish)
 	case s.DeadLetterQueue == "":
-		return topology.Attribute("dead_letter_via").Errorf("= %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", via, s.Topic)
+		return topology.Attribute("dead_letter_via").Errorf(
+			"= %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", via, s.Topic)
 	case via == ViaReject && s.finalMode() == topology.FinalPublish:
-		return topology.Attribute("dead_letter_via").Errorf("= %q: with strategy %q and convention %q, consumers always publish dead letters; leave dead_letter_via out",
+		return topology.Attribute("dead_letter_via").Errorf(
+			"= %q: with strategy %q and convention %q, consumers always publish dead letters; leave dead_letter_via out",
 			via, s.Retry.StrategyOrDefault(), s.Convention.OrDefault())
 	}
 	return nil

@@ -51,7 +51,8 @@ func (s Spec) validateSequence() error {
 	scheme := schemeOf(s.Convention)
 	switch strategy := s.Retry.StrategyOrDefault(); {
 	case !s.Sequenced && s.SequenceShards > 0:
-		return topology.Attribute("sequence_shards").Errorf("%d has no effect: topic %q is not sequenced; set sequenced = true, or leave it out", s.SequenceShards, s.Topic)
+		return topology.Attribute("sequence_shards").Errorf(
+			"%d has no effect: topic %q is not sequenced; set sequenced = true, or leave it out", s.SequenceShards, s.Topic)
 	case !s.Sequenced:
 		return nil
 	case scheme.noSequenceReason != "":
@@ -64,7 +65,9 @@ func (s Spec) validateSequence() error {
 		return fmt.Errorf("retry strategy %q: topic %q is sequenced, and %s; use %q, or leave sequenced out",
 			strategy, s.Topic, reorderReasons[strategy], topology.InPlace)
 	case s.maxPriority() > 0:
-		return topology.Attribute("max_priority").Errorf("%d: topic %q is sequenced, and a higher-priority message would overtake others with the same key; leave it out", s.maxPriority(), s.Topic)
+		return topology.Attribute("max_priority").Errorf(
+			"%d: topic %q is sequenced, and a higher-priority message would overtake others with the same key; leave it out",
+			s.maxPriority(), s.Topic)
 	}
 	return nil
 }
@@ -83,7 +86,9 @@ func (s Spec) validateShards() error {
 	case s.SequenceShards < 0 || s.SequenceShards > MaxSequenceShards:
 		return topology.Attribute("sequence_shards").Errorf("%d: use 1 to %d", s.SequenceShards, MaxSequenceShards)
 	case s.SequenceShards > 0 && scheme.shard == nil:
-		return topology.Attribute("sequence_shards").Errorf("%d: under the %s convention a sequenced topic has one work queue, only %s has shards; leave it out", s.SequenceShards, s.Convention.OrDefault(), topology.Shove)
+		return topology.Attribute("sequence_shards").Errorf(
+			"%d: under the %s convention a sequenced topic has one work queue, only %s has shards; leave it out",
+			s.SequenceShards, s.Convention.OrDefault(), topology.Shove)
 	case s.SequenceShards == 0:
 		return nil
 	}

@@ -26,7 +26,9 @@ func (s Spec) Validate() error {
 func (s Spec) validateQueueType() error {
 	types := schemeOf(s.Convention).workTypes
 	if !slices.Contains(types, s.queueType()) {
-		return topology.Attribute("queue_type").Errorf("%q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType, s.Convention.OrDefault(), topology.QuotedList(types))
+		return topology.Attribute("queue_type").Errorf(
+			"%q: under the %s convention a work queue is %s; use that or leave queue_type out", s.QueueType,
+			s.Convention.OrDefault(), topology.QuotedList(types))
 	}
 	return nil
 }
@@ -84,13 +86,16 @@ func (s Spec) ValidateLadder() error {
 	}
 	if s.JitterShards > 1 {
 		if !scheme.allowsJitterShards {
-			return topology.Attribute("jitter_shards").Errorf("%d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
+			return topology.Attribute("jitter_shards").Errorf(
+				"%d: the %s convention has one hold queue per tier; leave it out", s.JitterShards, s.Convention.OrDefault())
 		}
 		if s.shardDelays == nil && !(s.JitterFactor > 0 && s.JitterFactor < 1) {
-			return topology.Attribute("jitter_factor").Errorf("%v: with jitter_shards it must be above 0 and below 1", s.JitterFactor)
+			return topology.Attribute("jitter_factor").Errorf(
+				"%v: with jitter_shards it must be above 0 and below 1", s.JitterFactor)
 		}
 	} else if s.JitterFactor != 0 {
-		return topology.Attribute("jitter_factor").Errorf("%v has no effect without jitter_shards above 1; leave it out or set jitter_shards", s.JitterFactor)
+		return topology.Attribute("jitter_factor").Errorf(
+			"%v has no effect without jitter_shards above 1; leave it out or set jitter_shards", s.JitterFactor)
 	}
 	if err := s.validateShards(); err != nil {
 		return err
@@ -146,18 +151,21 @@ func (s Spec) extraArguments(role topology.Role) (topology.Arguments, error) {
 		return nil, topology.Attribute("extra_arguments").Problemf("%w", err)
 	}
 	if value, ok := args[ArgExpires]; ok {
-		return nil, topology.Attribute("extra_arguments").Errorf("%q = %s: RabbitMQ would delete the queue with its messages while it has no consumers; leave it out",
+		return nil, topology.Attribute("extra_arguments").Errorf(
+			"%q = %s: RabbitMQ would delete the queue with its messages while it has no consumers; leave it out",
 			ArgExpires, topology.CanonicalJSON(value))
 	}
 	if value, ok := args[ArgConsumerTimeout]; ok {
 		if ms, isInt := value.(int64); !isInt || ms < 1 || ms > maxTimeoutMillis {
-			return nil, topology.Attribute("extra_arguments").Errorf("%q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
+			return nil, topology.Attribute("extra_arguments").Errorf(
+				"%q = %s: a consumer timeout must be a whole number of milliseconds from 1 to %d",
 				ArgConsumerTimeout, topology.CanonicalJSON(value), maxTimeoutMillis)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
 		if rule := knownSettings[key].value; rule.isValid != nil && !rule.isValid(args[key]) {
-			return nil, topology.Attribute("extra_arguments").Errorf("%q = %s: it must be %s, or the broker would refuse the queue",
+			return nil, topology.Attribute("extra_arguments").Errorf(
+				"%q = %s: it must be %s, or the broker would refuse the queue",
 				key, topology.CanonicalJSON(args[key]), rule.text)
 		}
 	}

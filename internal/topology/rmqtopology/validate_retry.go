@@ -25,11 +25,14 @@ func (s Spec) validateRetry() error {
 	case r.MaxRetries < 0:
 		return topology.Attribute("retry.max_retries").Errorf("%d: use 0 (never retry) or more", r.MaxRetries)
 	case r.GiveUpAfter < 0 || r.GiveUpAfter%time.Millisecond != 0:
-		return topology.Attribute("retry.give_up_after").Errorf("%s: use a positive duration in whole milliseconds, or omit it for no age limit", r.GiveUpAfter)
+		return topology.Attribute("retry.give_up_after").Errorf(
+			"%s: use a positive duration in whole milliseconds, or omit it for no age limit", r.GiveUpAfter)
 	case !(r.Jitter >= 0 && r.Jitter < 1):
-		return topology.Attribute("retry.jitter").Errorf("%v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
+		return topology.Attribute("retry.jitter").Errorf(
+			"%v is out of range: use a fraction from 0 to below 1, such as 0.2 for 20%%", r.Jitter)
 	case r.HoldFrom != 0 && strategy != topology.Hybrid:
-		return topology.Attribute("retry.hold_from").Errorf("is for the %s strategy, not %s; leave it out", topology.Hybrid, strategy)
+		return topology.Attribute("retry.hold_from").Errorf(
+			"is for the %s strategy, not %s; leave it out", topology.Hybrid, strategy)
 	case r.HoldFrom != 0:
 		if err := ValidateHoldFrom(r.HoldFrom); err != nil {
 			return err
@@ -48,8 +51,9 @@ func (s Spec) validateRetry() error {
 // instead of waiting in the consumer. It also refuses zero, which a [topology.RetryPolicy] would read as the default.
 func ValidateHoldFrom(holdFrom time.Duration) error {
 	if holdFrom <= 0 || holdFrom%time.Millisecond != 0 {
-		return topology.Attribute("retry.hold_from").Errorf("%s: use a positive duration in whole milliseconds. To never or always use hold queues, "+
-			"use the strategy %s or %s",
+		return topology.Attribute("retry.hold_from").Errorf(
+			"%s: use a positive duration in whole milliseconds. To never or always use hold queues, "+
+				"use the strategy %s or %s",
 			topology.FormatDuration(holdFrom), topology.InPlace, topology.Republish)
 	}
 	return nil
@@ -62,9 +66,11 @@ func (s Spec) validateRetryDelays() error {
 	}
 	switch {
 	case r.DelayMin != 0 || r.DelayMax != 0:
-		return topology.Attribute("retry.delay_min").Errorf("and retry.delay_max are for the %s strategy, not %s; leave them out", topology.BrokerDelayed, r.StrategyOrDefault())
+		return topology.Attribute("retry.delay_min").Errorf(
+			"and retry.delay_max are for the %s strategy, not %s; leave them out", topology.BrokerDelayed, r.StrategyOrDefault())
 	case len(s.HoldDelays) > 0 && len(r.Delays) > 0 && !slices.Equal(r.Delays, s.HoldDelays):
-		return topology.Attribute("retry.delays").Errorf("(%s) differ from the delays of hold_queues (%s); remove retry.delays to use the ladder's",
+		return topology.Attribute("retry.delays").Errorf(
+			"(%s) differ from the delays of hold_queues (%s); remove retry.delays to use the ladder's",
 			topology.JoinDurations(r.Delays), topology.JoinDurations(s.HoldDelays))
 	case r.MaxRetries > 0 && len(delays) == 0:
 		return fmt.Errorf("topic %q retries %d times but has no delays; set hold_queues, retry.delays, or retry.max_retries = 0",
@@ -87,14 +93,18 @@ func (s Spec) validateBrokerDelayed() error {
 		return fmt.Errorf("retry strategy %q: only quorum queues delay returned messages and the work queue of topic %q is %s; use %q",
 			topology.BrokerDelayed, s.Topic, s.queueType(), topology.InPlace)
 	case len(r.Delays) > 0:
-		return topology.Attribute("retry.delays").Errorf("are not for the %s strategy: the broker waits min(delay_min * retries, delay_max); set retry.delay_min and retry.delay_max instead", topology.BrokerDelayed)
+		return topology.Attribute("retry.delays").Errorf(
+			"are not for the %s strategy: the broker waits min(delay_min * retries, delay_max); set retry.delay_min and "+
+				"retry.delay_max instead", topology.BrokerDelayed)
 	case len(s.HoldDelays) > 0:
 		return fmt.Errorf("retry strategy %q: messages wait in the work queue itself and hold queues would stay empty; leave hold_queues out, or use %q", topology.BrokerDelayed, topology.Republish)
 	case r.DelayMin <= 0 || r.DelayMin%time.Millisecond != 0:
-		return topology.Attribute("retry.delay_min").Errorf("%s: the %s strategy needs a positive duration in whole milliseconds", r.DelayMin, topology.BrokerDelayed)
+		return topology.Attribute("retry.delay_min").Errorf(
+			"%s: the %s strategy needs a positive duration in whole milliseconds", r.DelayMin, topology.BrokerDelayed)
 	case r.DelayMax < r.DelayMin || r.DelayMax > topology.MaxDelay || r.DelayMax%time.Millisecond != 0:
-		return topology.Attribute("retry.delay_max").Errorf("%s: the %s strategy needs a duration from retry.delay_min (%s) to %s in whole milliseconds; "+
-			"without it the delay would not grow",
+		return topology.Attribute("retry.delay_max").Errorf(
+			"%s: the %s strategy needs a duration from retry.delay_min (%s) to %s in whole milliseconds; "+
+				"without it the delay would not grow",
 			r.DelayMax, topology.BrokerDelayed, topology.FormatDuration(r.DelayMin), topology.FormatDuration(topology.MaxDelay))
 	}
 	return nil
@@ -127,9 +137,10 @@ func (s Spec) validateInPlaceWaits(raiseAdvice string) error {
 		return nil // each retry is a delivery of its own
 	}
 	if total := s.inPlaceTotal(); total > float64(bound) {
-		return topology.Attribute("retry.max_retries").Errorf("%d is too high for in-place retries. %s all retries share one delivery. With jitter they take up to %s, "+
-			"but RabbitMQ's consumer timeout of %s allows only %s. Lower retry.max_retries or the delays, "+
-			"%sor %s",
+		return topology.Attribute("retry.max_retries").Errorf(
+			"%d is too high for in-place retries. %s all retries share one delivery. With jitter they take up to %s, "+
+				"but RabbitMQ's consumer timeout of %s allows only %s. Lower retry.max_retries or the delays, "+
+				"%sor %s",
 			s.Retry.MaxRetries, reason, topology.FormatWait(total), topology.ShowDuration(timeout),
 			topology.ShowDuration(bound), strategyHint, raiseAdvice)
 	}
@@ -195,9 +206,12 @@ func (s Spec) validateLimits() error {
 	}
 	switch {
 	case s.DeliveryLimit < 0:
-		return topology.Attribute("delivery_limit").Errorf("%d: a negative limit drops a message after one delivery on RabbitMQ 3.10; use a large one, such as 1000000", s.DeliveryLimit)
+		return topology.Attribute("delivery_limit").Errorf(
+			"%d: a negative limit drops a message after one delivery on RabbitMQ 3.10; use a large one, such as 1000000",
+			s.DeliveryLimit)
 	case s.DeliveryLimit > 0 && !isQuorum:
-		return topology.Attribute("delivery_limit").Errorf("%d: classic queues do not count deliveries; leave it out", s.DeliveryLimit)
+		return topology.Attribute("delivery_limit").Errorf(
+			"%d: classic queues do not count deliveries; leave it out", s.DeliveryLimit)
 	case s.DeliveryLimit > 0 && brokerCountsRetries && s.DeliveryLimit < s.Retry.MaxRetries:
 		return topology.Attribute("delivery_limit").Errorf("%d is below retry.max_retries %d: "+
 			"the broker would dead-letter messages that still have retries; set it to %d or more. "+
@@ -205,16 +219,20 @@ func (s Spec) validateLimits() error {
 			s.DeliveryLimit, s.Retry.MaxRetries, s.Retry.MaxRetries+topology.DeliveryHeadroom)
 	case isQuorum && s.DeliveryLimit == 0 && schemeOf(s.Convention).preventsLoss &&
 		topology.DefaultDeliveryLimit(s.Retry.MaxRetries) == 0:
-		return topology.Attribute("retry.max_retries").Errorf("%d is beyond the default delivery limits; set delivery_limit to at least %d",
+		return topology.Attribute("retry.max_retries").Errorf(
+			"%d is beyond the default delivery limits; set delivery_limit to at least %d",
 			s.Retry.MaxRetries, s.Retry.MaxRetries+topology.DeliveryHeadroom)
 	case isQuorum && s.DeliveryLimit == 0 && !schemeOf(s.Convention).preventsLoss &&
 		brokerCountsRetries && s.Retry.MaxRetries > implicitDeliveryLimit:
-		return topology.Attribute("retry.max_retries").Errorf("%d: the %s convention states no delivery limit and RabbitMQ 4 then dead-letters after %d redeliveries; "+
-			"set delivery_limit to %d or more, or lower retry.max_retries", s.Retry.MaxRetries, s.Convention.OrDefault(), implicitDeliveryLimit, s.Retry.MaxRetries+topology.DeliveryHeadroom)
+		return topology.Attribute("retry.max_retries").Errorf(
+			"%d: the %s convention states no delivery limit and RabbitMQ 4 then dead-letters after %d redeliveries; "+
+				"set delivery_limit to %d or more, or lower retry.max_retries", s.Retry.MaxRetries, s.Convention.OrDefault(),
+			implicitDeliveryLimit, s.Retry.MaxRetries+topology.DeliveryHeadroom)
 	case s.MaxPriority != nil && (*s.MaxPriority < 0 || *s.MaxPriority > 255):
 		return topology.Attribute("max_priority").Errorf("%d: use 1 to 255, or 0 for none", *s.MaxPriority)
 	case s.MaxPriority != nil && *s.MaxPriority > 0 && isQuorum:
-		return topology.Attribute("max_priority").Errorf("%d: quorum queues do not accept it, and have built-in priorities from RabbitMQ 4.0; leave it out", *s.MaxPriority)
+		return topology.Attribute("max_priority").Errorf(
+			"%d: quorum queues do not accept it, and have built-in priorities from RabbitMQ 4.0; leave it out", *s.MaxPriority)
 	}
 	return nil
 }

@@ -31,7 +31,8 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 	}
 	var out []topology.Finding
 	report := func(rule topology.Rule, severity topology.Severity, consequence, fix string) {
-		out = append(out, topology.Finding{Rule: rule, Severity: severity, Object: name, Related: []string{arn, queue.ARN()}, Effect: consequence, Fix: fix})
+		out = append(out, topology.Finding{Rule: rule, Severity: severity, Object: name,
+			Related: []string{arn, queue.ARN()}, Effect: consequence, Fix: fix})
 	}
 	retention := topology.FormatDuration(queue.Retention())
 	stuckText := fmt.Sprintf("Failed messages stay in queue %q until SQS deletes them after %s, "+
@@ -52,7 +53,8 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 	switch {
 	case expiresOnArrival(queue.Retention(), target.Retention(), queue.FIFO()):
 		report(RuleRetentionShorter, topology.SeverityError,
-			fmt.Sprintf("SQS can delete a dead letter of queue %q on arrival, because it counts retention from the first send. That queue keeps messages for %s, and %q for %s.",
+			fmt.Sprintf("SQS can delete a dead letter of queue %q on arrival, because it counts retention from the first "+
+				"send. That queue keeps messages for %s, and %q for %s.",
 				name, retention, arn, topology.FormatDuration(target.Retention())), retentionFix)
 	case isTooShort:
 		if target.Retention() == MaxRetention {

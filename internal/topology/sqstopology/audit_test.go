@@ -21,14 +21,19 @@ func TestAudit(t *testing.T) {
 		"no redrive policy": {sqstopology.Attributes{}, nil, nil},
 		"AWS defaults":      {source, sqstopology.Attributes{}, nil},
 		"missing target":    {source, nil, []topology.Rule{sqstopology.RuleTargetMissing}},
-		"denied":            {source, sqstopology.Attributes{sqstopology.AttrRedriveAllowPolicy: `{"redrivePermission":"denyAll"}`}, []topology.Rule{sqstopology.RuleRedriveDenied}},
+		"denied": {source,
+			sqstopology.Attributes{sqstopology.AttrRedriveAllowPolicy: `{"redrivePermission":"denyAll"}`},
+			[]topology.Rule{sqstopology.RuleRedriveDenied}},
 		"shorter retention": {source, hour, []topology.Rule{sqstopology.RuleRetentionShorter}},
 		"FIFO":              {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive, sqstopology.AttrFIFO: "true"}, hour, nil},
-		"long retries":      {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive, sqstopology.AttrVisibilityTimeout: "43200"}, sqstopology.Attributes{}, []topology.Rule{sqstopology.RuleRetentionShort}},
+		"long retries": {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive,
+			sqstopology.AttrVisibilityTimeout: "43200"}, sqstopology.Attributes{},
+			[]topology.Rule{sqstopology.RuleRetentionShort}},
 	} {
 		got := sqstopology.Audit("orders", tc.queue, tc.target)
 		examples.Add(got...)
-		if !slices.EqualFunc(got, tc.want, func(f topology.Finding, rule topology.Rule) bool { return f.Rule == rule && f.Object == "orders" }) {
+		if !slices.EqualFunc(got, tc.want,
+			func(f topology.Finding, rule topology.Rule) bool { return f.Rule == rule && f.Object == "orders" }) {
 			t.Errorf("%s: got %+v, want %q", name, got, tc.want)
 		}
 	}

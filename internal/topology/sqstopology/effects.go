@@ -30,8 +30,9 @@ type effect struct {
 
 var effects = map[string]effect{
 	AttrVisibilityTimeout: {
-		summary:   "A message is delivered again after that time, unless its consumer sets its own timeout.",
-		changed:   "Unless its consumer sets a timeout, a message [is|will be] received again after {have} instead of {want}.",
+		summary: "A message is delivered again after that time, unless its consumer sets its own timeout.",
+		changed: "Unless its consumer sets a timeout, a message [is|will be] received again after {have} instead of " +
+			"{want}.",
 		isSeconds: true,
 	},
 	AttrRetention: {

@@ -47,26 +47,38 @@ func (e FailureQueue) validateSources() error {
 	}
 	switch {
 	case e.SourceQueue != "" && len(e.SourceQueues) > 0:
-		return topology.Attribute("source_queue").Errorf("%q and source_queues: only one can be set; name all queues in source_queues", e.SourceQueue)
+		return topology.Attribute("source_queue").Errorf(
+			"%q and source_queues: only one can be set; name all queues in source_queues", e.SourceQueue)
 	case e.Role == topology.RoleParked && !e.Custom() && len(names) == 0 && e.Sources != "":
-		return topology.Attribute("allowed_sources").Errorf("%q: SQS does not redrive to a parked queue, consumers send messages there; "+
-			"leave it out", e.Sources)
+		return topology.Attribute("allowed_sources").Errorf(
+			"%q: SQS does not redrive to a parked queue, consumers send messages there; "+
+				"leave it out", e.Sources)
 	case e.Role == topology.RoleParked && !e.Custom() && len(names) > 0:
-		return topology.Attribute(attribute).Errorf("%s: SQS does not redrive to a parked queue, consumers send messages there; leave it out", topology.QuotedList(names))
+		return topology.Attribute(attribute).Errorf(
+			"%s: SQS does not redrive to a parked queue, consumers send messages there; leave it out",
+			topology.QuotedList(names))
 	case e.Sources != "" && !slices.Contains(SourceModes(), e.Sources):
-		return topology.Attribute("allowed_sources").Errorf("%q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
+		return topology.Attribute("allowed_sources").Errorf(
+			"%q: use one of %s", e.Sources, topology.QuotedList(SourceModes()))
 	case e.Sources == SourcesNone && !e.Custom():
-		return topology.Attribute("allowed_sources").Errorf("%q: topic %q could not redrive to its dead-letter queue; leave it out, or set convention = %q", e.Sources, e.Topic, topology.Custom)
+		return topology.Attribute("allowed_sources").Errorf(
+			"%q: topic %q could not redrive to its dead-letter queue; leave it out, or set convention = %q", e.Sources,
+			e.Topic, topology.Custom)
 	case e.Sources == SourcesListed && len(e.SourceQueueNames()) == 0:
-		return topology.Attribute("allowed_sources").Errorf("%q: queue %q lists no source queue; set source_queues, or leave allowed_sources out", e.Sources, e.Name)
+		return topology.Attribute("allowed_sources").Errorf(
+			"%q: queue %q lists no source queue; set source_queues, or leave allowed_sources out", e.Sources, e.Name)
 	case len(names) > 0 && e.Sources != "" && e.Sources != SourcesListed:
-		return topology.Attribute(attribute).Errorf("%s: allowed_sources = %q does not use a list of queues; leave one of them out", topology.QuotedList(names), e.Sources)
+		return topology.Attribute(attribute).Errorf(
+			"%s: allowed_sources = %q does not use a list of queues; leave one of them out", topology.QuotedList(names),
+			e.Sources)
 	case len(names) > MaxSourceQueues:
-		return topology.Attribute("source_queues").Problemf("there are %d, and SQS allows %d; use allowed_sources = %q", len(names), MaxSourceQueues, SourcesAll)
+		return topology.Attribute("source_queues").Problemf("there are %d, and SQS allows %d; use allowed_sources = %q",
+			len(names), MaxSourceQueues, SourcesAll)
 	}
 	for _, name := range names {
 		if name == e.QueueName() {
-			return topology.Attribute(attribute).Errorf("%q: this is the dead-letter queue itself; name the queue that redrives to it", name)
+			return topology.Attribute(attribute).Errorf(
+				"%q: this is the dead-letter queue itself; name the queue that redrives to it", name)
 		}
 		if err := e.validateSQSQueue(attribute, name); err != nil {
 			return err
@@ -80,7 +92,9 @@ func (s Spec) validateFailureQueues() error {
 	case s.DeadLetterVia != "" && !slices.Contains(DeadLetterVias(), s.DeadLetterVia):
 		return topology.Attribute("dead_letter_via").Errorf("%q: use %q or %q", s.DeadLetterVia, ViaRedrive, ViaSend)
 	case s.DeadLetterQueue == "" && s.DeadLetterVia != "":
-		return topology.Attribute("dead_letter_via").Errorf("= %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia, s.Topic)
+		return topology.Attribute("dead_letter_via").Errorf(
+			"= %q: topic %q has no dead-letter queue; set dead_letter_queue, or leave dead_letter_via out", s.DeadLetterVia,
+			s.Topic)
 	}
 	err := s.names().ValidateFailureQueues(s.DeadLetterQueue, s.ParkedQueue, s.DeadLetterQueueName(), s.AllowMessageLoss)
 	if err != nil {
@@ -120,14 +134,18 @@ func (s Spec) validateHandlerTimeout() error {
 	visibility := s.attributes(s.FIFO, DefaultRetention).VisibilityTimeout()
 	switch {
 	case s.HandlerTimeout < 0:
-		return topology.Attribute("handler_timeout").Errorf("%s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
+		return topology.Attribute("handler_timeout").Errorf(
+			"%s: use a positive duration, or leave it out", topology.FormatDuration(s.HandlerTimeout))
 	case s.HandlerTimeout > MaxRetryDelay:
-		return topology.Attribute("handler_timeout").Errorf("%s: SQS limits a message's visibility timeout to %s from its receive, "+
-			"of which %s is usable; shorten the handler, or move long work elsewhere",
+		return topology.Attribute("handler_timeout").Errorf(
+			"%s: SQS limits a message's visibility timeout to %s from its receive, "+
+				"of which %s is usable; shorten the handler, or move long work elsewhere",
 			topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(MaxVisibility),
 			topology.FormatDuration(MaxRetryDelay))
 	case s.HandlerTimeout > visibility:
-		return topology.Attribute("visibility_timeout").Errorf("%s is shorter than handler_timeout %s: another consumer would receive a message that is still being handled; set visibility_timeout to %s or more",
+		return topology.Attribute("visibility_timeout").Errorf(
+			"%s is shorter than handler_timeout %s: another consumer would receive a message that is still being handled; "+
+				"set visibility_timeout to %s or more",
 			topology.FormatDuration(visibility), topology.FormatDuration(s.HandlerTimeout), topology.FormatDuration(topology.RoundUp(s.HandlerTimeout, time.Second)))
 	}
 	return nil
@@ -146,9 +164,10 @@ func (s Spec) validateRetry() error {
 		return topology.Attribute("retry.delays").Problemf("%w", err)
 	}
 	if total := s.maxMessageAge() - float64(s.Delay); s.FIFO && total > float64(MaxRetryDelay) {
-		return topology.Attribute("retry.max_retries").Errorf("%d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
-			"To keep the group in order, all retries happen within one receive, which SQS limits to %s (%s is usable). "+
-			"Lower retry.max_retries or retry.delays, or set retry.give_up_after. "+retryScope,
+		return topology.Attribute("retry.max_retries").Errorf(
+			"%d of topic %q is too high for a FIFO queue: the retries take up to %s%s. "+
+				"To keep the group in order, all retries happen within one receive, which SQS limits to %s (%s is usable). "+
+				"Lower retry.max_retries or retry.delays, or set retry.give_up_after. "+retryScope,
 			r.MaxRetries, s.Topic, topology.FormatWait(total), s.handlerClause(),
 			topology.FormatDuration(MaxVisibility), topology.FormatDuration(MaxRetryDelay))
 	}
@@ -288,14 +307,16 @@ func (q QueueSettings) validate(id Identity) error {
 		switch {
 		case d.value == 0: // the default
 		case d.value%time.Second != 0:
-			return topology.Attribute(d.name).Errorf("%s: SQS counts in whole seconds; use %s", d.value, topology.FormatDuration(topology.RoundUp(d.value, time.Second)))
+			return topology.Attribute(d.name).Errorf(
+				"%s: SQS counts in whole seconds; use %s", d.value, topology.FormatDuration(topology.RoundUp(d.value, time.Second)))
 		case d.value < d.minValue || d.value > d.maxValue:
 			return topology.Attribute(d.name).Errorf("%s: SQS allows %s to %s; use a value in that range",
 				topology.FormatDuration(d.value), topology.FormatDuration(d.minValue), topology.FormatDuration(d.maxValue))
 		}
 	}
 	if q.MaxMessageSize != 0 && (q.MaxMessageSize < MinMessageSize || q.MaxMessageSize > MaxMessageSize) {
-		return topology.Attribute("max_message_size").Errorf("%d: SQS allows %d to %d bytes; use a value in that range", q.MaxMessageSize, MinMessageSize, MaxMessageSize)
+		return topology.Attribute("max_message_size").Errorf(
+			"%d: SQS allows %d to %d bytes; use a value in that range", q.MaxMessageSize, MinMessageSize, MaxMessageSize)
 	}
 	if _, err := CanonicalPolicy(q.Policy); err != nil {
 		return err
@@ -310,9 +331,11 @@ func (q QueueSettings) validateEncryption() error {
 	case q.SSE == SSEKMS && q.KMSKey == "":
 		return fmt.Errorf("encryption = %q needs a key; set kms_key to a key's id, ARN or alias (%q is the AWS managed key)", q.SSE, managedKMSAlias)
 	case q.KMSKey != "" && q.sse() != SSEKMS:
-		return topology.Attribute("kms_key").Errorf("%q: encryption = %q does not use a KMS key; leave one of them out", q.KMSKey, q.SSE)
+		return topology.Attribute("kms_key").Errorf(
+			"%q: encryption = %q does not use a KMS key; leave one of them out", q.KMSKey, q.SSE)
 	case q.KMSDataKeyReuse != 0 && q.KMSKey == "":
-		return topology.Attribute("kms_data_key_reuse").Errorf("%s has no effect without kms_key; leave it out, or set kms_key", topology.FormatDuration(q.KMSDataKeyReuse))
+		return topology.Attribute("kms_data_key_reuse").Errorf(
+			"%s has no effect without kms_key; leave it out, or set kms_key", topology.FormatDuration(q.KMSDataKeyReuse))
 	}
 	return nil
 }
@@ -335,9 +358,11 @@ func (q QueueSettings) validateFIFO(fifo bool) error {
 	}
 	switch {
 	case q.DeduplicationScope != "" && !slices.Contains(DeduplicationScopes(), q.DeduplicationScope):
-		return topology.Attribute("deduplication_scope").Errorf("%q: use one of %s", q.DeduplicationScope, topology.QuotedList(DeduplicationScopes()))
+		return topology.Attribute("deduplication_scope").Errorf(
+			"%q: use one of %s", q.DeduplicationScope, topology.QuotedList(DeduplicationScopes()))
 	case q.ThroughputLimit != "" && !slices.Contains(ThroughputLimits(), q.ThroughputLimit):
-		return topology.Attribute("throughput_limit").Errorf("%q: use one of %s", q.ThroughputLimit, topology.QuotedList(ThroughputLimits()))
+		return topology.Attribute("throughput_limit").Errorf(
+			"%q: use one of %s", q.ThroughputLimit, topology.QuotedList(ThroughputLimits()))
 	case q.ThroughputLimit == LimitPerGroupID && q.DeduplicationScope != ScopeMessageGroup:
 		return topology.Attribute("throughput_limit").Errorf("%q: SQS requires deduplication per message group for it; "+
 			"set deduplication_scope = %q, or leave throughput_limit out",

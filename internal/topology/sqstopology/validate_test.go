@@ -228,8 +228,9 @@ func TestSQSWarnings(t *testing.T) {
 		ids    string
 		says   []string
 	}{
-		"plain":           {func(*Spec) {}, "", nil},
-		"few retries":     {func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives, []string{`"orders"`, "after 3 receives", "retry.max_retries = 2", "Defer"}},
+		"plain": {func(*Spec) {}, "", nil},
+		"few retries": {func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives,
+			[]string{`"orders"`, "after 3 receives", "retry.max_retries = 2", "Defer"}},
 		"no retries":      {func(s *Spec) { s.Retry = topology.RetryPolicy{} }, WarnFewReceives, []string{"after 1 receive"}},
 		"few, FIFO":       {func(s *Spec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"including one after a crash", `dead_letter_via = "send"`}},
 		"nothing to lose": {func(s *Spec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},
@@ -252,7 +253,8 @@ func TestSQSWarnings(t *testing.T) {
 			if !slices.Contains(WarningIDs(), w.ID()) {
 				t.Errorf("%s: warning %q is not listed", name, w.ID())
 			}
-			if w.Title == "" || strings.HasSuffix(w.Title, ".") || strings.Contains(w.Title, "orders") || !strings.HasSuffix(w.String(), ".") {
+			if w.Title == "" || strings.HasSuffix(w.Title, ".") || strings.Contains(w.Title, "orders") ||
+				!strings.HasSuffix(w.String(), ".") {
 				t.Errorf("%s: %q: %q", name, w.Title, w.String())
 			}
 		}

@@ -13,7 +13,8 @@ func TestMergePolicies(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ key, acknowledged, want string }{
 		{key: "max-length"},
-		{key: "message-ttl", want: "Warning[merge_policy]: A merged policy contradicts|sets it to 5|keeps message-ttl = 60000"},
+		{key: "message-ttl", want: "Warning[merge_policy]: A merged policy contradicts|sets it to 5|keeps message-ttl " +
+			"= 60000"},
 		{key: "message-ttl", acknowledged: WarningPolicy},
 		{key: "max-length", want: "Error[merge_policy]: A policy cannot be merged"},
 	} {

@@ -43,9 +43,9 @@ func CheckRoute(
 	case slices.Contains(destinations.Certain, target):
 		return nil, true
 	case !slices.Contains(destinations.Possible, target):
-		detail := fmt.Sprintf("In vhost %q they do not reach queue %q, because queue %q %s, and ignore_arguments keeps it that "+
-			"way. Remove %s and %s from ignore_arguments, or add a route with a policy or a binding (list a binding "+
-			"resource in depends_on). To accept the loss, set allow_message_loss = true.",
+		detail := fmt.Sprintf("In vhost %q they do not reach queue %q, because queue %q %s, and ignore_arguments keeps "+
+			"it that way. Remove %s and %s from ignore_arguments, or add a route with a policy or a binding "+
+			"(list a binding resource in depends_on). To accept the loss, set allow_message_loss = true.",
 			vhost, target, q.Name, routeText, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey)
 		found = Findings{newRefusal(subject+" are lost", detail).at("ignore_arguments")}
 	case !slices.Contains(acknowledged, WarningRoute):

@@ -37,7 +37,8 @@ func CheckSpelling(name string, misspellings []rmqtopology.Misspelling) (found F
 // CheckInlineBinding warns of a new element of the attribute bindings, if its exchange routes by arguments.
 func CheckInlineBinding(b rmqtopology.Binding, exchangeType string) Findings {
 	return newWarning(fmt.Sprintf("Queue %q gets every message of a headers exchange", b.Destination), fmt.Sprintf(
-		"Exchange %q routes by a binding's arguments. An element of bindings has none, because Terraform drops an arguments key "+
-			"there. To select messages by their headers, use a redeliver_rabbitmq_binding with arguments.", b.Source),
+		"Exchange %q routes by a binding's arguments. An element of bindings has none, because Terraform drops an "+
+			"arguments key there. To select messages by their headers, use a redeliver_rabbitmq_binding with arguments.",
+		b.Source),
 	).at("bindings").when(exchangeType == "headers")
 }

@@ -35,8 +35,10 @@ func (v *verification) checkMigration(o *verify.Object) error {
 	}
 	o.Differences = append(o.Differences, topology.Difference{
 		Key: verify.KeyMigrating, Want: "false", Live: "true", Meaning: topology.ChangesBehaviour,
-		Explanation: fmt.Sprintf("Messages may be waiting in queue %q.", rmqtopology.Queue{Name: o.Name}.Migrating().TempQueue.Name),
-		Cause:       fmt.Sprintf("The migration of queue %q is not finished. If no apply is running, run terraform apply to finish it.", o.Name),
+		Explanation: fmt.Sprintf("Messages may be waiting in queue %q.",
+			rmqtopology.Queue{Name: o.Name}.Migrating().TempQueue.Name),
+		Cause: fmt.Sprintf("The migration of queue %q is not finished. If no apply is running, run terraform "+
+			"apply to finish it.", o.Name),
 	})
 	return nil
 }

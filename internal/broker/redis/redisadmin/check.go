@@ -188,7 +188,8 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 	}
 	adoptsStream := c.From.Existing && !c.To.Existing
 	if adoptsStream {
-		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own. Consumers trim its acked entries, and a destroy deletes it.", key.Name))
+		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own. Consumers trim its acked entries, "+
+			"and a destroy deletes it.", key.Name))
 	}
 	if adoptsStream && hadGroup {
 		lastID := old.LastDeliveredID

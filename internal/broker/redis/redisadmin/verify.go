@@ -83,7 +83,8 @@ func streamDrift(
 		})
 	}
 	if keyType != redisapi.TypeStream {
-		add("type", redisapi.TypeStream, keyType, "The key cannot receive messages. Rename or delete it, and run terraform apply.")
+		add("type", redisapi.TypeStream, keyType,
+			"The key cannot receive messages. Rename or delete it, and run terraform apply.")
 	}
 	if live.Expiry > 0 {
 		add("expiry", "", topology.FormatDuration(live.Expiry.Round(time.Second)),

@@ -79,15 +79,19 @@ func (i IgnoreTags) Match(key string) bool {
 func (cfg Config) Validate() error {
 	switch {
 	case cfg.AccessKey == "" && cfg.SecretKey != "":
-		return topology.Attribute("secret_key").Errorf("is given without access_key: give both, or neither to use the credentials that the AWS SDK finds")
+		return topology.Attribute("secret_key").Errorf(
+			"is given without access_key: give both, or neither to use the credentials that the AWS SDK finds")
 	case cfg.AccessKey != "" && cfg.SecretKey == "":
-		return topology.Attribute("access_key").Errorf("is given without secret_key: give both, or neither to use the credentials that the AWS SDK finds")
+		return topology.Attribute("access_key").Errorf(
+			"is given without secret_key: give both, or neither to use the credentials that the AWS SDK finds")
 	case cfg.SessionToken != "" && cfg.AccessKey == "":
-		return topology.Attribute("session_token").Errorf("is given without access_key and secret_key: give all three, or remove session_token")
+		return topology.Attribute("session_token").Errorf(
+			"is given without access_key and secret_key: give all three, or remove session_token")
 	case cfg.AssumeRole.ARN == "" && (cfg.AssumeRole.SessionName != "" || cfg.AssumeRole.ExternalID != ""):
 		return topology.Attribute("assume_role").Errorf("has no role_arn")
 	case cfg.Account != "" && (len(cfg.Account) != accountDigits || strings.Trim(cfg.Account, "0123456789") != ""):
-		return topology.Attribute("account_id").Errorf("%q is not an AWS account id, which has %d digits", cfg.Account, accountDigits)
+		return topology.Attribute("account_id").Errorf(
+			"%q is not an AWS account id, which has %d digits", cfg.Account, accountDigits)
 	}
 
 	return errors.Join(validateEndpoint("endpoint", cfg.Endpoint), cfg.Network.validate(), cfg.WebIdentity.validate())

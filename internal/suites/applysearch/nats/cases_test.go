@@ -69,7 +69,8 @@ func cases() map[string]search.Scenario {
 		},
 	}
 	replacement := edit(search.Full, orders, "storage", `"memory"`)
-	replacement.Changes = append(replacement.Changes, search.Change{Address: orders, Attribute: "delete_non_empty", Value: "true"})
+	replacement.Changes = append(replacement.Changes,
+		search.Change{Address: orders, Attribute: "delete_non_empty", Value: "true"})
 	replacement.Loses = true
 	all["a replacement that deletes"] = search.Scenario{Estate: estate("log", nil), Steps: []search.Step{replacement}}
 

@@ -170,8 +170,9 @@ func (d Database) Audit() (findings []topology.Finding) {
 		if len(t.Stream.Groups) == 0 {
 			findings = append(findings, topology.Finding{
 				Rule: redistopology.RuleNoGroup, Severity: topology.SeverityWarning, Object: t.Stream.Name,
-				Effect: fmt.Sprintf("Stream %q has a queue for failed messages but no group; XADD may have recreated it after it was lost.", t.Stream.Name),
-				Fix:    "Create the group at id 0, for example with terraform apply.",
+				Effect: fmt.Sprintf("Stream %q has a queue for failed messages but no group; XADD may have recreated it "+
+					"after it was lost.", t.Stream.Name),
+				Fix: "Create the group at id 0, for example with terraform apply.",
 			})
 		}
 	}

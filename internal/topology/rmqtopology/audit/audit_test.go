@@ -214,7 +214,9 @@ func FuzzRun(f *testing.F) {
 		seen := map[string]bool{}
 		for _, s := range all {
 			for _, finding := range audit.Run(s) {
-				if seen[finding.AuditID()] || strings.ContainsFunc(finding.AuditID()+finding.Effect+finding.Fix, func(r rune) bool { return !unicode.IsPrint(r) }) {
+				if seen[finding.AuditID()] ||
+					strings.ContainsFunc(finding.AuditID()+finding.Effect+finding.Fix,
+						func(r rune) bool { return !unicode.IsPrint(r) }) {
 					t.Errorf("%q is reported twice, or is not printable", finding)
 				}
 				seen[finding.AuditID()] = true

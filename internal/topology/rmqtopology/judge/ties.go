@@ -31,7 +31,8 @@ func (q Queue) Ties() (hazards []topology.Finding) {
 			h := e.Hazard(q.Name)
 			h.Title = "Policies have the same priority: " + list
 			h.Effect = fmt.Sprintf("This holds if %s applies. %s", e.Policy, h.Effect)
-			h.Cause += fmt.Sprintf(" RabbitMQ applies one of the policies with its priority to queue %q, and does not say which.", q.Name)
+			h.Cause += fmt.Sprintf(" RabbitMQ applies one of the policies with its priority to queue %q, and does not say "+
+				"which.", q.Name)
 			h.Fix = "Give the intended policy a higher priority."
 			hazards = append(hazards, h)
 		}

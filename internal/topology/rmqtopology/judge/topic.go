@@ -45,9 +45,11 @@ func (t Topic) Cycles() (hazards []topology.Finding) {
 			Rule:  RuleCycle,
 			Title: title,
 			Loss:  topology.LossPossible, Object: q.Name, Related: cycle,
-			Effect: "RabbitMQ silently drops a message that completes a cycle without a rejection, and a rejected message can loop forever.",
-			Cause:  fmt.Sprintf("In vhost %q dead letters of queue %q can return to it, through %s.", t.VHost, q.Name, topology.QuotedList(cycle)),
-			Fix:    "Change or remove the dead-letter route of one of these queues.",
+			Effect: "RabbitMQ silently drops a message that completes a cycle without a rejection, and a rejected message " +
+				"can loop forever.",
+			Cause: fmt.Sprintf("In vhost %q dead letters of queue %q can return to it, through %s.", t.VHost, q.Name,
+				topology.QuotedList(cycle)),
+			Fix: "Change or remove the dead-letter route of one of these queues.",
 		})
 	}
 	return hazards
