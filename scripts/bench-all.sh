@@ -37,6 +37,7 @@ measure sidecar bench-sidecar -runs 5 -messages 10000
 measure dlq bench-dlq
 measure status bench-status
 measure provider bench-provider -topics 100
+measure bulk bench-provider -bulk-only -topics 40
 
 if [ -n "$failed" ]; then
 	echo "bench-all: failed:$failed; see $logs" >&2

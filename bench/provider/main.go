@@ -5,6 +5,7 @@
 //	make bench-provider
 //	make bench-provider BENCHFLAGS='-plan-only -topics 1000'
 //	make bench-provider BENCHFLAGS='-pause-only -retry-delay 20s'
+//	make bench-provider BENCHFLAGS='-bulk-only -topics 40'
 //	bin/withbroker -- bin/bench-provider -provider bin/terraform-provider-redeliver -topics 50
 //
 // A proxy between the provider and the broker records the requests. The apply's writes are then resent to another
@@ -12,7 +13,8 @@
 // measured with a provider that has the same schemas and states but does nothing (idle.go). The time of an apply is
 // compared with the sum of the two.
 //
-// It also measures how long consumers pause while an apply migrates a busy queue (pause.go).
+// It also measures how long consumers pause while an apply migrates a busy queue (pause.go), and how long an
+// edit of many busy topics takes (bulk.go).
 package main
 
 import (
@@ -44,6 +46,8 @@ type options struct {
 	planOnly bool
 	// pauseOnly measures only the consumers' pause during a migration.
 	pauseOnly bool
+	// bulkOnly measures only an edit of all topics under traffic.
+	bulkOnly bool
 	// retryDelay is how long one message waits during that migration.
 	retryDelay time.Duration
 }
@@ -65,6 +69,7 @@ func main() {
 	flag.BoolVar(&o.withoutAMQP, "without-amqp", false, "apply once more, and measure a destroy without amqp_endpoints")
 	flag.BoolVar(&o.planOnly, "plan-only", false, "measure only a plan without changes; bare requests create the topics")
 	flag.BoolVar(&o.pauseOnly, "pause-only", false, "measure only the consumers' pause during a migration")
+	flag.BoolVar(&o.bulkOnly, "bulk-only", false, "measure only a new first delay for all topics, under traffic")
 	flag.DurationVar(&o.retryDelay, "retry-delay", 2*time.Minute, "how long one message waits during the migration")
 	harness.Main(&o.Options, func(ctx context.Context) (harness.Report, error) { return run(ctx, o) })
 }
@@ -82,6 +87,9 @@ func run(ctx context.Context, o options) (r harness.Report, err error) {
 	}
 	r.Setting = fmt.Sprintf("RabbitMQ %s, %d topics, %d resources, %d queues",
 		b.Version, o.topics, o.topics*resourcesPerTopic, o.topics*queuesPerTopic)
+	if o.bulkOnly {
+		r.Setting = fmt.Sprintf("RabbitMQ %s, %d topics", b.Version, o.topics)
+	}
 	r.Figures, err = measureAll(ctx, o, b)
 	return r, err
 }
@@ -105,6 +113,9 @@ func measureAll(ctx context.Context, o options, b *rabbit.Broker) (_ []harness.F
 	defer proxy.Close()
 	if o.planOnly {
 		return comparePlans(ctx, o, b, dir, idleProgram, proxy)
+	}
+	if o.bulkOnly {
+		return compareBulkEdits(ctx, o, b, dir, proxy)
 	}
 	pause, err := measurePause(ctx, o, b, filepath.Join(dir, "pause"), proxy)
 	if err != nil {

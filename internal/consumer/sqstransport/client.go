@@ -83,6 +83,6 @@ func NewClient(ctx context.Context, manifest topology.Manifest, cfg ClientConfig
 				CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 			}
 		}
-	}, sqsapi.ReportTLSAlerts)
+	}, sqsapi.ReportTLSAlerts, sqsapi.KeepCustomEndpoint)
 	return c, nil
 }

@@ -122,7 +122,7 @@ func (b *Broker) Region(ctx context.Context, name string) (*Region, error) {
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = aws.String(cfg.Endpoint)
 		}
-	})
+	}, sqsapi.KeepCustomEndpoint)
 	r := &Region{Name: settings.Region, Admin: admin, Client: client}
 	b.regions[name] = r
 	return r, nil

@@ -59,7 +59,8 @@ func (w Terms) ReportLosses(
 		diags.AddError(summary, text+remedy+", or set delete_non_empty = true to accept this.")
 	default:
 		diags.AddError(summary, text+remedy+". If only the resource's address "+
-			"changed, add a moved block. To accept the loss, set delete_non_empty = true in an apply before the destroy.")
+			"changed, add a moved block. To accept the loss, set delete_non_empty = true in an apply before the destroy.\n"+
+			tfutil.HandoverAdvice)
 	}
 }
 
@@ -120,7 +121,8 @@ func (d *Drift) Warn(role topology.Role, queue string, willRepair bool, diags *d
 // sentence about the clients, or "" if there are none.
 func ReportUse(stream, usage string, lastPublish time.Time, refuses bool, diags *diag.Diagnostics) {
 	warning := diag.NewWarningDiagnostic(fmt.Sprintf("Stream %q is in use", stream), usage+" This plan deletes the "+
-		"queue, so stop its publishers and consumers first. If only the resource's address changed, add a moved block.")
+		"queue, so stop its publishers and consumers first. If only the resource's address changed, add a moved block.\n"+
+		tfutil.HandoverAdvice)
 	switch {
 	case usage == "":
 	case refuses && time.Since(lastPublish) < time.Minute:

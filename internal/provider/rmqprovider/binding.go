@@ -135,7 +135,9 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 	// route to its dead-letter or parked queue. Or -replace may have left the binding in place, because dead letters
 	// need it. Or this apply may have restored it from the backup of a recreated exchange.
 	isOwned := r.Runtime.WasCreated(createdRouteKey(plan.VHost.ValueString(), b))
+	var copies []rmqtopology.Binding
 	if j, err := r.Runtime.Journal(ctx, plan.VHost.ValueString()); err == nil {
+		copies = rmqplan.SubtractBindings(j.WithCopies(objects.Bindings), objects.Bindings)
 		isOwned = isOwned || j.InheritsBinding(b) || j.Has(func(s rmqplan.Step) bool { return s.Changes(objects) })
 		if isOwned || !found || plan.AdoptExisting.ValueBool() {
 			j.Keep(objects)
@@ -147,6 +149,14 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
 			tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()))
 	}
+
+	// Bind the new name of a renamed exchange first, because nothing may fail once the binding itself exists.
+	for _, b := range copies {
+		if err := admin.Bind(ctx, plan.VHost.ValueString(), b); err != nil {
+			return err
+		}
+	}
+
 	if found {
 		r.Runtime.NoteAdopted(tfutil.ObjectKey("binding", plan.VHost.ValueString(), plan.ID.ValueString()))
 		return nil

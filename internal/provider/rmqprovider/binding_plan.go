@@ -26,6 +26,8 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	}
 	if plan == nil {
 		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
+		names := []string{state.Source.ValueString(), state.Destination.ValueString()}
+		r.Runtime.WarnOfFinishedRenames(ctx, state.VHost.ValueString(), names, nil, &resp.Diagnostics)
 		return
 	}
 	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
@@ -68,6 +70,7 @@ func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourc
 		destination := rmqchange.Object{Kind: b.DestinationType, VHost: vhost, Name: b.Destination}
 		r.Runtime.ReportMissing(ctx, path.Root("source"), source, state != nil, diags)
 		r.Runtime.ReportMissing(ctx, path.Root("destination"), destination, state != nil, diags)
+		r.Runtime.CheckNewBindings(ctx, vhost, bindings, diags)
 	}
 	switch {
 	case isUnchanged:
@@ -92,6 +95,8 @@ func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResource
 		return
 	}
 	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{oldBinding})
+	names := rmqplan.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
+	r.Runtime.WarnOfFinishedRenames(ctx, vhost, names, []rmqtopology.Binding{b}, diags)
 	r.Runtime.WarnOfDuplicates(ctx, vhost, []rmqtopology.Binding{b}, []string{oldBinding.Destination}, false, diags)
 	if r.Runtime.Claims.Has(tfutil.ObjectKey(oldBinding.DestinationType, vhost, oldBinding.Destination),
 		rmqchange.RenamesFrom) {

@@ -38,7 +38,8 @@ func (r *bindingResource) Update(ctx context.Context, req resource.UpdateRequest
 	if err == nil {
 		plan.ID = types.StringValue(rmqchange.BindingID(plan.VHost.ValueString(), b))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
-		rmqchange.AddUnbindSteps(j, []rmqtopology.Binding{oldBinding}, nil, false)
+		wanted := j.WithCopies([]rmqtopology.Binding{b})
+		rmqchange.AddUnbindSteps(j, []rmqtopology.Binding{oldBinding}, wanted, nil, false)
 		names := rmqplan.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
 		err = r.Runtime.FinishUpdate(ctx, vhost, rmqplan.NewQueue, nil, names, &resp.Diagnostics)
 	}
@@ -56,23 +57,29 @@ func (r *bindingResource) bind(ctx context.Context, vhost string, b rmqtopology.
 	if err != nil {
 		return nil, err
 	}
-	lock := r.Runtime.RoutesLock(vhost)
-	lock.RLock()
-	defer lock.RUnlock()
+
 	// Lock the destination queue, because another resource may be migrating it (recreating it and moving its messages).
 	defer r.Runtime.Locks.Lock(tfutil.ObjectKey("queue", vhost, b.Destination))()
+	defer r.Runtime.ShareRoutes(vhost)()
+
 	bindings := []rmqtopology.Binding{b}
 	j.Keep(rmqtopology.Objects{Bindings: bindings})
 	moves := j.Steps(func(s rmqplan.Step) bool { return s.To == b.Destination })
 	inheritedBindings, err := journal.PendingBindings(ctx, admin.FreshView(), vhost, moves)
-	if err != nil || len(rmqplan.IntersectBindings(bindings, inheritedBindings)) > 0 {
+	if err != nil {
 		return j, err
 	}
-	// Do not bind again if the binding exists, even if a migration has moved it to its temporary exchange.
-	if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found {
-		return j, nil
+
+	for _, b := range rmqplan.SubtractBindings(j.WithCopies(bindings), inheritedBindings) {
+		// Do not bind again if the binding exists, even if a migration has moved it to its temporary exchange.
+		if found, _ := rmqchange.FindBinding(ctx, admin, vhost, b); found {
+			continue
+		}
+		if err := admin.Bind(ctx, vhost, b); err != nil {
+			return j, err
+		}
 	}
-	return j, admin.Bind(ctx, vhost, b)
+	return j, nil
 }
 
 // isUnfinished reports whether an unfinished change affects a binding: a pending step would remove it, or a rename of
@@ -116,7 +123,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 	}
 	objects := rmqtopology.Objects{Bindings: []rmqtopology.Binding{b}}
 	if err == nil {
-		rmqchange.AddUnbindSteps(j, objects.Bindings, nil, true)
+		rmqchange.AddUnbindSteps(j, objects.Bindings, nil, nil, true)
 		err = r.Runtime.FinishSteps(ctx, vhost, rmqplan.NamesOf(objects), &resp.Diagnostics)
 	}
 	switch {

@@ -59,10 +59,16 @@ func (r *exchangeResource) update(
 	if err != nil {
 		return err
 	}
-	lock := r.Runtime.RoutesLock(want.VHost)
-	lock.Lock()
-	defer lock.Unlock()
+
 	relatedNames := j.RelatedNames([]string{oldName}, rmqplan.NewExchange, rmqplan.Rename)
+	unlock, err := r.Runtime.LockExchanges(ctx, want.VHost, append(slices.Clone(relatedNames), want.Name)...)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	// Another resource may have finished a rename during the wait for the lock.
+	relatedNames = j.RelatedNames([]string{oldName}, rmqplan.NewExchange, rmqplan.Rename)
 	if err := r.restore(ctx, j, relatedNames, want); err != nil {
 		return err
 	}

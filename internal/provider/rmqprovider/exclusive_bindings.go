@@ -30,7 +30,8 @@ func plannedUnmanagedBindings(isExclusive types.Bool) types.Set {
 }
 
 // readUnmanagedBindings sets the state's unmanaged_bindings to the topic's live bindings that neither its convention
-// nor the set configured has. It leaves out the bindings of a migration, and those whose removal is already pending.
+// nor the set configured has. It leaves out the bindings of a migration, the copies under a renamed exchange's new
+// name, and the bindings whose removal is already pending.
 func (r *topicResource) readUnmanagedBindings(ctx context.Context, state *topicModel, configured types.Set) error {
 	view, err := r.Runtime.View()
 	if err != nil {
@@ -45,7 +46,7 @@ func (r *topicResource) readUnmanagedBindings(ctx context.Context, state *topicM
 		return err
 	}
 	live, err := rmqchange.DestinationBindings(ctx, view, state.VHost.ValueString(), state.inbound())
-	unmanaged := rmqplan.SubtractBindings(live, slices.Concat(required, state.bindingsIn(configured)))
+	unmanaged := rmqplan.SubtractBindings(live, j.WithCopies(slices.Concat(required, state.bindingsIn(configured))))
 	state.UnmanagedBindings = bindingSet(slices.DeleteFunc(unmanaged, func(b rmqtopology.Binding) bool {
 		return len(b.Arguments) > 0 || b.IsOfMigration() || j.WillUnbind(b)
 	}))

@@ -221,7 +221,7 @@ func (r *topicResource) unbindFailureQueues(
 	}
 	objects, _ := state.baseObjects(ctx)
 	exchanges := rmqplan.Change{Before: objects}.OldExchanges()
-	rmqchange.AddUnbindSteps(j, ownRoutes, exchanges, true)
+	rmqchange.AddUnbindSteps(j, ownRoutes, nil, exchanges, true)
 	return r.Runtime.FinishSteps(ctx, vhost, slices.Concat(state.referencedQueues(ctx), rmqplan.NamesOf(objects)), diags)
 }
 

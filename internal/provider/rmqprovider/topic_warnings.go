@@ -41,7 +41,8 @@ func warnOfConsumers(
 	for _, q := range queues {
 		// Ignore an error here. The plan's check of the queue's depth already reports a broker that cannot be read.
 		n, _ := client.ConsumerCount(ctx, q.VHost, q.Name)
-		found := rmqplan.CheckConsumers(q.VHost, cmp.Or(topic.ValueString(), q.Name), q.Name, n, tfutil.AddressChangeAdvice)
+		advice := tfutil.AddressChangeAdvice + "\n" + tfutil.HandoverAdvice
+		found := rmqplan.CheckConsumers(q.VHost, cmp.Or(topic.ValueString(), q.Name), q.Name, n, advice)
 		if len(found) > 0 {
 			rmqchange.AddFindings(diags, found...)
 			return

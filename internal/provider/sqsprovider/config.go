@@ -69,6 +69,7 @@ func (rt *runtime) configure(object types.Object, setup tfutil.Setup) diag.Diagn
 	if tags, ok := given["default_tags"].(types.Map); ok {
 		rt.defaultTags = tags
 	}
+	rt.defaultTags = withEnvironmentTags(rt.defaultTags, setup.Getenv)
 	if ignored, ok := given["ignore_tags"]; ok && !tfutil.FullyKnown(ignored) {
 		rt.defaultTags = types.MapUnknown(types.StringType) // so every queue's tags are unknown
 	}

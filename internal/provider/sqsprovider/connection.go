@@ -64,6 +64,8 @@ func (s settings) clientConfig(getenv func(string) string) (sqsadmin.Config, err
 		cfg.MaxRetries = new(int(retries.ValueInt64()))
 	}
 
+	applyEnvironment(&cfg, getenv)
+
 	return cfg, errors.Join(roleErr, identityErr, metadataErr, networkErr, retryErr, cfg.Validate())
 }
 
@@ -75,8 +77,9 @@ func (s settings) warnOfUnused(cfg sqsadmin.Config, diags *diag.Diagnostics) {
 		diags.AddWarning("The setting sqs.token is ignored", "Set access_key and secret_key too."+effect)
 	}
 
-	// Terraform drops a misspelled key, so null may be an accident.
-	if arn := s.block("assume_role")["role_arn"]; arn != nil && arn.IsNull() {
+	// Terraform drops a misspelled key, so null may be an accident. An error says the same if the block names a session.
+	isRefused := cfg.AssumeRole.SessionName != "" || cfg.AssumeRole.ExternalID != ""
+	if arn := s.block("assume_role")["role_arn"]; arn != nil && arn.IsNull() && !isRefused {
 		diags.AddWarning("The setting sqs.assume_role is ignored", `Set its role_arn, or "" for no role.`+effect)
 	}
 
@@ -91,6 +94,11 @@ func (s settings) role(name string) (sqsadmin.AssumeRole, error) {
 	block, ok := blockOf(s[name])
 	if !ok {
 		return sqsadmin.AssumeRole{}, fmt.Errorf(`%s is not an object: write { role_arn = "..." }`, name)
+	}
+
+	// An empty role_arn turns the role off, whatever else the block has.
+	if arn := block.optionalText("role_arn"); name == "assume_role" && arn != nil && *arn == "" {
+		return sqsadmin.AssumeRole{}, nil
 	}
 
 	role := sqsadmin.AssumeRole{
@@ -128,14 +136,20 @@ func (s settings) webIdentity(getenv func(string) string) (sqsadmin.WebIdentity,
 		TokenFile: expandPath(block.text("web_identity_token_file")),
 	}
 
-	// The environment completes a block, but does not turn an empty block on.
+	// The environment completes a block. It turns an empty block on only with a variable that the SDK does not read.
+	isOn := block != nil && getenv(webIdentityTokenVar) != ""
 	for name := range block {
-		if len(block.texts(name)) > 0 {
-			identity.Role.ARN = cmp.Or(role.ARN, getenv("AWS_ROLE_ARN"))
-			identity.Role.SessionName = cmp.Or(role.SessionName, getenv("AWS_ROLE_SESSION_NAME"))
-			identity.TokenFile = cmp.Or(identity.TokenFile, getenv("AWS_WEB_IDENTITY_TOKEN_FILE"))
-			break
-		}
+		isOn = isOn || len(block.texts(name)) > 0
+	}
+	if !isOn {
+		return identity, err
+	}
+
+	identity.Role.ARN = cmp.Or(role.ARN, getenv("AWS_ROLE_ARN"))
+	identity.Role.SessionName = cmp.Or(role.SessionName, getenv("AWS_ROLE_SESSION_NAME"))
+	if identity.TokenFile == "" {
+		identity.Token = cmp.Or(identity.Token, getenv(webIdentityTokenVar))
+		identity.TokenFile = getenv("AWS_WEB_IDENTITY_TOKEN_FILE")
 	}
 	return identity, err
 }

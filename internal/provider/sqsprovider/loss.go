@@ -72,7 +72,8 @@ func (rt *runtime) refuseLoss(ctx context.Context, diags *diag.Diagnostics, name
 			"Without it apply refuses, so drain the queue first.")
 	case deletion.verb == verbDestroys:
 		diags.AddError(summary, detail+"Drain it first. If only the resource's address changed, add a moved block "+
-			"instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.")
+			"instead. To lose the messages, set delete_non_empty = true in an apply before the destroy.\n"+
+			tfutil.HandoverAdvice)
 	default:
 		diags.AddError(summary, detail+"Drain it first, or set delete_non_empty = true to lose the messages.")
 	}

@@ -38,6 +38,8 @@ type resourcePlan struct {
 	oldSpec *sqstopology.Spec
 	// resourceType is for the import block in a diagnostic.
 	resourceType string
+	// adopted has the live attributes of a queue that the plan adopts.
+	adopted sqstopology.Attributes
 }
 
 // beginPlan recomputes the shared attributes from the configuration, so that removing an attribute unsets it. These are
@@ -172,6 +174,7 @@ func (p *resourcePlan) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 		return
 	case isOwned, p.plan.AdoptExisting.IsUnknown():
 	case p.plan.AdoptExisting.ValueBool():
+		p.adopted = live.Attributes
 		diags.AddWarning(fmt.Sprintf("Queue %q exists and is adopted", queue.Name),
 			"adopt_existing is true, so apply adopts the queue with its messages and consumers, and updates its attributes.\n"+
 				describeDifferences(queue.Attributes, live.Attributes))

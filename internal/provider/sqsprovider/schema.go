@@ -175,7 +175,9 @@ func configSchema() schema.Attribute {
 					"Defaults to `AWS_MAX_ATTEMPTS` minus one, or else `%d`.", sqsadmin.DefaultMaxRetries),
 			},
 			"default_tags": schema.MapAttribute{
-				Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags for every queue. A resource's own `tags` override them.",
+				Optional: true, ElementType: types.StringType,
+				MarkdownDescription: "Tags for every queue, in addition to the variables `TF_AWS_DEFAULT_TAGS_KEY`. " +
+					"A resource's own `tags` override them.",
 			},
 			"ignore_tags": schema.SingleNestedAttribute{
 				Optional: true, MarkdownDescription: "Tags that are managed outside Terraform. " +

@@ -75,6 +75,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	p.oldSpec = state.specOrNil(ctx, p.loc)
 	p.planAttributes(ctx, name.ValueString(), attributes)
+	if attributes != nil {
+		p.warnOfRaisedReceives(ctx, spec, state)
+	}
 	if state != nil {
 		p.claimRedriveTarget(ctx)
 		oldAttributes, _ := p.oldSpec.Attributes()
@@ -88,6 +91,21 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+}
+
+// warnOfRaisedReceives warns if a queue that exists gets a higher maxReceiveCount from dead_letter_via alone.
+func (p *resourcePlan) warnOfRaisedReceives(ctx context.Context, spec sqstopology.Spec, state *topicModel) {
+	live := p.adopted
+	if state != nil && !p.isRename() {
+		if state.DeadLetterVia.ValueString() == string(sqstopology.ViaSend) {
+			return
+		}
+		live = tfutil.MapOf(ctx, state.Attributes)
+	}
+
+	if w, isRaised := spec.RaisedReceives(live); isRaised {
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("dead_letter_via"), w.Title, w.String())
+	}
 }
 
 // setManifest sets the manifest and returns the queue's attributes, or nil if the topic is invalid.

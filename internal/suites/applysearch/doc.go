@@ -10,6 +10,8 @@
 //   - A6. Healthy messages wait at most 20 s plus the running handlers, also while others wait for a retry.
 //   - A7. With a node away, an edit succeeds, is refused before it changes anything, or leaves traffic flowing on the
 //     majority. Nothing is lost when the node returns.
+//   - A11. These hold for a second state that binds to the first one's exchanges. The two are edited in turns, and an
+//     edit of one leaves the other's plan empty.
 //   - R1. The plan's summary claims a loss if messages are lost, and a certain loss only then (summary.go).
 //
 // It runs the real Terraform and a separately built provider on a real broker. It has no broker-specific code, and is

@@ -18,6 +18,9 @@ type Driver struct {
 	// Generators are keyed by "TYPE.PATH", such as "redeliver_nats_topic.retry.max_retries". An edit that changes no
 	// attribute of the schema, such as adding a resource next to a resource of TYPE, has the key "TYPE.+WORD".
 	Generators map[string]Generator
+	// Turn draws the edit of a step in an estate with [Estate.Second]. All its changes are in one state. If it returns
+	// nil, the generators edit the first state.
+	Turn func(t *rapid.T, e Estate, step int) []Change
 	// Exemptions gives the reason why an attribute is never edited. A key is "TYPE.PATH", "*.PATH" or "TYPE", and also
 	// covers nested attributes.
 	Exemptions map[string]string

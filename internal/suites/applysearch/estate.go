@@ -21,9 +21,17 @@ type Attributes map[string]string
 type Estate struct {
 	// Resources are keyed by address, such as "redeliver_nats_topic.orders".
 	Resources map[string]Attributes `json:"resources"`
+	// Second has the resources of another team's state, whose names start with [SecondPrefix].
+	Second map[string]Attributes `json:"second,omitempty"`
 	// Setup has driver-specific settings, such as server limits or another team's objects.
 	Setup map[string]string `json:"setup,omitempty"`
 }
+
+// SecondPrefix starts the name of each resource in [Estate.Second].
+const SecondPrefix = "second_"
+
+// IsInSecondState reports whether a resource belongs to [Estate.Second].
+func IsInSecondState(address string) bool { return strings.Contains(address, "."+SecondPrefix) }
 
 // Change sets one attribute. An empty value removes the attribute, and a new address adds a resource.
 type Change struct {
@@ -57,22 +65,35 @@ func (e Estate) Addresses(types ...string) []string {
 
 // With returns a copy of the estate with the changes made.
 func (e Estate) With(changes ...Change) Estate {
-	edited := Estate{Resources: map[string]Attributes{}, Setup: e.Setup}
-	for address, attributes := range e.Resources {
-		edited.Resources[address] = maps.Clone(attributes)
-	}
+	edited := Estate{Resources: cloneResources(e.Resources), Second: cloneResources(e.Second), Setup: e.Setup}
 	for _, c := range changes {
+		resources := edited.Resources
+		if IsInSecondState(c.Address) {
+			resources = edited.Second
+		}
+
 		if c.Value == "" {
-			delete(edited.Resources[c.Address], c.Attribute)
+			delete(resources[c.Address], c.Attribute)
 			continue
 		}
-		if edited.Resources[c.Address] == nil {
-			edited.Resources[c.Address] = Attributes{}
+		if resources[c.Address] == nil {
+			resources[c.Address] = Attributes{}
 		}
-		edited.Resources[c.Address][c.Attribute] = c.Value
+		resources[c.Address][c.Attribute] = c.Value
 	}
 	return edited
 }
+
+func cloneResources(resources map[string]Attributes) map[string]Attributes {
+	clone := map[string]Attributes{}
+	for address, attributes := range resources {
+		clone[address] = maps.Clone(attributes)
+	}
+	return clone
+}
+
+// SecondState returns the other team's configuration.
+func (e Estate) SecondState() Estate { return Estate{Resources: e.Second, Setup: e.Setup} }
 
 // HCL renders the resources.
 func (e Estate) HCL() string {
@@ -115,6 +136,11 @@ func (a Attributes) render(b *strings.Builder) {
 type Deployment struct {
 	Estate
 	values map[string]map[string]json.RawMessage
+}
+
+// Addresses is [Estate.Addresses] for both states.
+func (d Deployment) Addresses(types ...string) []string {
+	return slices.Concat(d.Estate.Addresses(types...), d.SecondState().Addresses(types...))
 }
 
 // Value decodes a top-level attribute. It returns the zero value if the attribute is null, unknown or of another type.

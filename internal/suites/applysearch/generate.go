@@ -104,12 +104,19 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 		for d.isExcluded(e, step.Changes) {
 			step.Changes = d.drawEdit(t, e)
 		}
+		if len(e.Second) > 0 {
+			if changes := d.Turn(t, e, index); changes != nil {
+				step.Changes = changes
+			}
+		}
 		if d.isOnCluster {
 			step.Outage = d.drawOutage(t)
 			return step
 		}
 		if Chance(t, 40) {
-			step.Interruption = d.drawInterruption(t, len(e.With(step.Changes...).Resources) > len(e.Resources))
+			edited := e.With(step.Changes...)
+			addsResource := len(edited.Resources)+len(edited.Second) > len(e.Resources)+len(e.Second)
+			step.Interruption = d.drawInterruption(t, addsResource)
 			if slices.ContainsFunc(step.Changes, func(c Change) bool { return c.Attribute == "vhost" }) {
 				// Do not use SIGKILL: a change of vhost creates resources, and Terraform does not record a killed
 				// create.

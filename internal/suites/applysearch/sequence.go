@@ -80,6 +80,7 @@ func (d Driver) runScenario(t *testing.T, scenario Scenario, counts *tally, next
 		}
 		scenario.Steps = append(scenario.Steps, step)
 		run.workspace.transcript.Reset()
+		run.workspace.turnTo(step.Changes)
 		s = &stepRun{scenarioRun: run, Step: step, old: run.current, ledger: newLedger(index + 1)}
 		s.edited = run.current.With(step.Changes...)
 		err = s.run(ctx)
@@ -92,6 +93,11 @@ func (s *stepRun) create(ctx context.Context, mayRefuse bool) (created bool, err
 		return false, err
 	}
 	apply, err := s.workspace.run(ctx, nil, "apply", "-auto-approve")
+	if err == nil && apply.ok && len(s.edited.Second) > 0 {
+		s.plans = append(s.plans, apply)
+		apply, err = s.workspace.runInOther(ctx, "apply", "-auto-approve")
+	}
+
 	switch problem := apply.firstError(); {
 	case err != nil:
 		return false, err
@@ -110,6 +116,9 @@ func (s *stepRun) create(ctx context.Context, mayRefuse bool) (created bool, err
 
 func (s *stepRun) transcript(ctx context.Context) string {
 	text := fmt.Sprintf("--- old configuration\n%s--- new configuration\n%s", s.old.HCL(), s.edited.HCL())
+	if len(s.edited.Second) > 0 {
+		text += "--- second state\n" + s.edited.SecondState().HCL()
+	}
 	if len(s.plans) > 0 && len(s.old.Resources) > 0 {
 		text += "--- saved plan\n" + s.workspace.show(ctx, editPlanFile)
 	}

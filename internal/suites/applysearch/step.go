@@ -296,6 +296,15 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 	default:
 		s.checkWarnings(plan)
 	}
+
+	if len(s.current.Second) > 0 {
+		other, err := s.checkOtherState(ctx)
+		if err != nil {
+			return err
+		}
+		plan.warnings = append(plan.warnings, other.warnings...)
+	}
+
 	leftovers, err := s.broker.Leftovers(ctx, s.current)
 	pendingWarnings := slices.DeleteFunc(slices.Clone(plan.warnings), func(w diagnostic) bool {
 		return !strings.HasSuffix(w.Summary, "is pending")
@@ -317,6 +326,21 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 		s.addViolation("A4", verifyFails, output)
 	}
 	return err
+}
+
+// checkOtherState checks that the step has left the other team's plan empty.
+func (s *stepRun) checkOtherState(ctx context.Context) (result, error) {
+	plan, err := s.workspace.runInOther(ctx, "plan")
+	switch {
+	case err != nil:
+	case !plan.ok:
+		s.addViolation("A11", "the other state's plan fails: "+plan.firstError().Summary, plan.firstError().String())
+	case len(plan.changedAddresses) > 0:
+		s.addViolation("A11", "the other state's plan is not empty", strings.Join(plan.changedAddresses, "\n"))
+	default:
+		s.checkWarnings(plan)
+	}
+	return plan, err
 }
 
 // expect returns what the ledger must show, if next is the result of the edit.

@@ -21,9 +21,12 @@ import (
 // runTimeout ends a Terraform run that hangs.
 const runTimeout = 4 * time.Minute
 
-// workspace is the directory in which one scenario runs Terraform.
+// workspace has the directories in which one scenario runs Terraform.
 type workspace struct {
-	dir, config                string
+	// firstDir and secondDir have the two states. dir is the one whose turn it is.
+	dir, firstDir, secondDir string
+
+	config                     string
 	terraformPath, commandPath string
 	env                        []string
 	// transcript has the output of the current step.
@@ -35,14 +38,39 @@ func newWorkspace(t *testing.T, b Broker) *workspace {
 	const header = "terraform {\n  required_providers {\n    redeliver = { source = \"redeliver/redeliver\" }\n  }\n}\n"
 	dir := t.TempDir()
 	return &workspace{
-		dir: dir, config: header + b.Config() + "\n",
+		dir: dir, firstDir: dir, secondDir: t.TempDir(), config: header + b.Config() + "\n",
 		terraformPath: tftest.Terraform(t), commandPath: tftest.CommandBinary(t),
 		env: append(tftest.IsolatedEnv(t, dir), b.Env()...),
 	}
 }
 
 func (w *workspace) writeConfig(e Estate) error {
-	return os.WriteFile(filepath.Join(w.dir, "main.tf"), []byte(w.config+e.HCL()), 0o600)
+	return errors.Join(
+		os.WriteFile(filepath.Join(w.firstDir, "main.tf"), []byte(w.config+e.HCL()), 0o600),
+		os.WriteFile(filepath.Join(w.secondDir, "main.tf"), []byte(w.config+e.SecondState().HCL()), 0o600),
+	)
+}
+
+// turnTo makes Terraform run in the state that has these changes.
+func (w *workspace) turnTo(changes []Change) {
+	w.dir = w.firstDir
+	if len(changes) > 0 && IsInSecondState(changes[0].Address) {
+		w.dir = w.secondDir
+	}
+}
+
+func (w *workspace) otherDir() string {
+	if w.dir == w.firstDir {
+		return w.secondDir
+	}
+	return w.firstDir
+}
+
+// runInOther is [workspace.run] for the state whose turn it is not.
+func (w *workspace) runInOther(ctx context.Context, command string, args ...string) (result, error) {
+	w.dir = w.otherDir()
+	defer func() { w.dir = w.otherDir() }()
+	return w.run(ctx, nil, command, args...)
 }
 
 func (w *workspace) command(ctx context.Context, program string, args ...string) *exec.Cmd {
@@ -158,11 +186,28 @@ func (w *workspace) show(ctx context.Context, plan string) string {
 	return string(out)
 }
 
-// readState reads the state file.
+// readState reads the state files.
 func (w *workspace) readState(e Estate) (Deployment, error) {
-	text, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
+	d, err := w.readOtherState(e)
+	if err == nil {
+		err = d.addState(w.dir)
+	}
+	return d, err
+}
+
+// readOtherState returns the resources of the state whose turn it is not, if there is one.
+func (w *workspace) readOtherState(e Estate) (Deployment, error) {
+	d := Deployment{Estate: e, values: map[string]map[string]json.RawMessage{}}
+	if err := d.addState(w.otherDir()); !errors.Is(err, os.ErrNotExist) {
+		return d, err
+	}
+	return d, nil
+}
+
+func (d Deployment) addState(dir string) error {
+	text, err := os.ReadFile(filepath.Join(dir, "terraform.tfstate"))
 	if err != nil {
-		return Deployment{}, err
+		return err
 	}
 	var state struct {
 		Resources []struct {
@@ -174,9 +219,8 @@ func (w *workspace) readState(e Estate) (Deployment, error) {
 		}
 	}
 	if err := json.Unmarshal(text, &state); err != nil {
-		return Deployment{}, fmt.Errorf("reading the state: %w", err)
+		return fmt.Errorf("reading the state: %w", err)
 	}
-	d := Deployment{Estate: e, values: map[string]map[string]json.RawMessage{}}
 	for _, r := range state.Resources {
 		for _, instance := range r.Instances {
 			if instance.Deposed == "" {
@@ -184,7 +228,7 @@ func (w *workspace) readState(e Estate) (Deployment, error) {
 			}
 		}
 	}
-	return d, nil
+	return nil
 }
 
 // readPlan reads a saved plan.
@@ -206,11 +250,11 @@ func (w *workspace) readPlan(ctx context.Context, e Estate, plan string) (Deploy
 	if err := json.Unmarshal(text, &planJSON); err != nil {
 		return Deployment{}, fmt.Errorf("reading the plan: %w", err)
 	}
-	d := Deployment{Estate: e, values: map[string]map[string]json.RawMessage{}}
+	d, err := w.readOtherState(e)
 	for _, r := range planJSON.Planned.Root.Resources {
 		d.values[r.Address] = r.Values
 	}
-	return d, nil
+	return d, err
 }
 
 // verify runs "redeliver verify" on all manifests.

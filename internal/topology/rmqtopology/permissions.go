@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// defaultExchange is the default exchange's name in permission patterns.
-const defaultExchange = "amq.default"
+// DefaultExchange is the name under which permissions refer to the default exchange.
+const DefaultExchange = "amq.default"
 
 // Permissions returns the least permissions that role needs on the manifest's vhost. No role needs configure, because
 // Terraform declares everything.
@@ -54,7 +54,7 @@ func Permissions(m topology.Manifest, role topology.AccessRole) (topology.Permis
 	}
 	if slices.Contains(write, "") {
 		notes = append(notes, fmt.Sprintf("Write on %s, the default exchange, reaches every queue of vhost %q, not only this topic's: "+
-			"RabbitMQ checks the exchange and not the routing key.", defaultExchange, m.VHost))
+			"RabbitMQ checks the exchange and not the routing key.", DefaultExchange, m.VHost))
 	}
 	return topology.PermissionSet{
 		Configure: exactPattern(nil), Write: exactPattern(exchangeNames(write)), Read: exactPattern(read), Notes: notes,
@@ -114,7 +114,7 @@ func holdExchanges(m topology.Manifest) []string {
 func exchangeNames(exchanges []string) []string {
 	names := slices.Clone(exchanges)
 	for i, name := range names {
-		names[i] = cmp.Or(name, defaultExchange)
+		names[i] = cmp.Or(name, DefaultExchange)
 	}
 	return names
 }

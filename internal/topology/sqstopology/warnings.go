@@ -80,6 +80,34 @@ func (s Spec) Warnings() []topology.Finding {
 	return out
 }
 
+// RaisedReceives warns if [ViaSend] gives a live queue a higher maxReceiveCount than it has.
+func (s Spec) RaisedReceives(live Attributes) (warning topology.Finding, isRaised bool) {
+	_, liveCount, hasPolicy := live.RedriveTarget()
+	if s.DeadLetterVia != ViaSend || !hasPolicy || s.MaxReceiveCount() <= liveCount {
+		return warning, false
+	}
+
+	effect := "a failing message would be received for"
+	if s.FIFO {
+		effect = "a failing message would block its group for"
+	}
+	return topology.Finding{
+		Topic: s.Topic, Title: "dead_letter_via raises a queue's maxReceiveCount",
+		Effect: fmt.Sprintf("If other code than redeliver's consumer reads topic %q, %s %s.",
+			s.Topic, effect, topology.ShowDuration(s.timeToRedrive())),
+		Cause: fmt.Sprintf("dead_letter_via = %q raises maxReceiveCount from %d to %d. "+
+			"The module sqs-topic sets it by default for FIFO topics.", ViaSend, liveCount, s.MaxReceiveCount()),
+		Fix: fmt.Sprintf("For such code, set dead_letter_via = %q, which gives %s.",
+			ViaRedrive, receives(s.Retry.MaxRetries+1)),
+	}, true
+}
+
+// timeToRedrive is how long SQS keeps a message that a consumer never deletes or delays.
+func (s Spec) timeToRedrive() time.Duration {
+	visibility := s.attributes(s.FIFO, DefaultRetention).VisibilityTimeout()
+	return min(time.Duration(s.MaxReceiveCount())*visibility, s.retention())
+}
+
 // explainFIFORedrive advises [ViaSend] for redeliver's consumer, and says what that would do to other consumers.
 func (s Spec) explainFIFORedrive() string {
 	advised := s
@@ -90,9 +118,7 @@ func (s Spec) explainFIFORedrive() string {
 		edit += fmt.Sprintf(" and retry.max_retries = %d", advised.Retry.MaxRetries)
 	}
 
-	receives := advised.MaxReceiveCount()
-	visibility := s.attributes(s.FIFO, DefaultRetention).VisibilityTimeout()
-	blocked := min(time.Duration(receives)*visibility, s.retention())
+	receives, blocked := advised.MaxReceiveCount(), advised.timeToRedrive()
 
 	return fmt.Sprintf("SQS dead-letters a message of topic %q after %d receives, but on a FIFO queue redeliver's "+
 		"consumer makes all retries within one receive. Another process can receive a failed message and handle it "+

@@ -114,9 +114,11 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 				c.old.renameTarget != nil && name == c.old.renameTarget.Name()
 		})
 		appendIf(&c.Conflicts, len(streams) > 0,
-			"Subject %q of stream %q overlaps the subjects of stream %s. Choose another subject, "+
-				"remove it from that stream, or bind a topic to that stream with existing_stream.", subject, to.Stream,
-			topology.QuotedList(streams))
+			"Subject %q of stream %q overlaps the subjects of stream %s, and NATS gives a subject to one stream only. "+
+				"To move the subject, remove it from that stream in one apply, and add it here in a second apply. "+
+				"Publishes to it fail between the two, so pause its publishers or let them retry. "+
+				"Otherwise choose another subject, or bind a topic to that stream with existing_stream.",
+			subject, to.Stream, topology.QuotedList(streams))
 	}
 	return nil
 }

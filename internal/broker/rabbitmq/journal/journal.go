@@ -26,6 +26,8 @@ type Journal struct {
 	finishedSteps []rmqplan.Step
 	// keptBindings has the keys of the bindings that a resource of this run wants.
 	keptBindings map[string]bool
+	// namedObjects has the sources and destinations of those bindings.
+	namedObjects map[string]bool
 	// deadLetterExchanges has the exchanges on dead-letter routes. It is nil until it is first needed.
 	deadLetterExchanges map[string]bool
 	// backups belong to the exchanges whose recreation is unfinished.
@@ -45,7 +47,10 @@ func Load(ctx context.Context, client *rmqadmin.Client, vhost string) (*Journal,
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{client: client, vhost: vhost, keptBindings: map[string]bool{}, records: map[string]bool{}}
+	j := &Journal{
+		client: client, vhost: vhost, keptBindings: map[string]bool{}, namedObjects: map[string]bool{},
+		records: map[string]bool{},
+	}
 	for _, e := range exchanges {
 		if s, ok := parseRecord(e.Name, e.Arguments); ok {
 			s.Inherited = true
@@ -68,6 +73,11 @@ func (j *Journal) Steps(match func(rmqplan.Step) bool) []rmqplan.Step {
 
 // Has reports whether a pending step matches.
 func (j *Journal) Has(match func(rmqplan.Step) bool) bool { return len(j.Steps(match)) > 0 }
+
+// IsPending reports whether the journal still has a step.
+func (j *Journal) IsPending(s rmqplan.Step) bool {
+	return j.Has(func(other rmqplan.Step) bool { return RecordName(other) == RecordName(s) })
+}
 
 // Add adds steps. Each replaces an earlier step for its object. If a queue has a pending Move, its Unbind steps are
 // rewritten to name the new queue, so they run after the move. An Unbind step is dropped if its binding was passed to
@@ -111,6 +121,7 @@ func (j *Journal) Keep(objects rmqtopology.Objects) {
 	j.mu.Lock()
 	for _, b := range objects.Bindings {
 		j.keptBindings[b.Key()] = true
+		j.namedObjects[b.Source], j.namedObjects[b.Destination] = true, true
 	}
 	j.mu.Unlock()
 	j.Cancel(func(s rmqplan.Step) bool { return s.Changes(objects) })
@@ -160,6 +171,17 @@ func (j *Journal) BindingCopies(b rmqtopology.Binding) []rmqtopology.Binding {
 		copies, _ = rmqtopology.DiffBindings(copies, nil) // removes duplicates
 	}
 	return copies
+}
+
+// WithCopies adds the bindings that a pending rename of an exchange would have copied. A configuration that still
+// names the old exchange needs them, because publishers may have moved to the new exchange.
+func (j *Journal) WithCopies(bindings []rmqtopology.Binding) []rmqtopology.Binding {
+	renames := j.Steps(func(s rmqplan.Step) bool { return s.Kind == rmqplan.Rename })
+	for _, s := range renames {
+		copies := rmqplan.SubtractBindings(s.RenameBindings(bindings), bindings)
+		bindings = slices.Concat(bindings, copies)
+	}
+	return bindings
 }
 
 // Save stores the new steps on the broker, and then deletes the records of finished and cancelled ones.

@@ -127,7 +127,8 @@ func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s rmqpla
 	users, err := view.ExchangeUsers(ctx, j.vhost, s.From)
 	var texts []string
 	for _, user := range users {
-		if user.Binding == nil || !j.WillUnbind(*user.Binding) {
+		isLeaving := user.Binding != nil && j.WillUnbind(beforeMigration(*user.Binding))
+		if !isLeaving {
 			texts = append(texts, user.String())
 		}
 	}
@@ -135,6 +136,14 @@ func (j *Journal) checkRename(ctx context.Context, view *rmqadmin.View, s rmqpla
 		return Wait{}, err
 	}
 	return Wait{Blocked: true, Reason: "it is used by " + strings.Join(texts, ", and by ")}, err
+}
+
+// beforeMigration returns the binding of a queue, if a migration has moved it to its temporary exchange.
+func beforeMigration(b rmqtopology.Binding) rmqtopology.Binding {
+	if queue := rmqplan.MigratedFrom(b.Destination); queue != b.Destination {
+		b.Destination, b.DestinationType = queue, rmqtopology.BindingToQueue
+	}
+	return b
 }
 
 // WillUnbind reports whether a pending step removes a binding.
@@ -145,9 +154,7 @@ func (j *Journal) WillUnbind(b rmqtopology.Binding) bool {
 // checkUnbind keeps a binding that dead letters need, or that another step has yet to move or delete.
 func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind rmqplan.Step) (Wait, error) {
 	b := *unbind.Binding
-	if !unbind.Transient && j.Has(func(s rmqplan.Step) bool {
-		return s.Kind == rmqplan.Rename && s.RenameBinding(b).Key() != b.Key()
-	}) {
+	if j.awaitsRename(unbind) {
 		// Keep the binding until the rename deletes the old exchange, which would otherwise accept messages and drop
 		// them.
 		return Wait{Blocked: true}, nil
@@ -162,6 +169,26 @@ func (j *Journal) checkUnbind(ctx context.Context, view *rmqadmin.View, unbind r
 		return Wait{}, err
 	}
 	return Wait{Blocked: true, Reason: "these queues dead-letter through it: " + topology.QuotedList(dependentQueues)}, err
+}
+
+// awaitsRename reports whether a binding is removed because its resource moves to the new name of an exchange.
+func (j *Journal) awaitsRename(unbind rmqplan.Step) bool {
+	if unbind.Transient {
+		return false
+	}
+
+	b := *unbind.Binding
+	renames := j.Steps(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.Rename && s.RenameBinding(b).Key() != b.Key()
+	})
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.ContainsFunc(renames, func(rename rmqplan.Step) bool {
+		// Another configuration that still names the old exchange has really given the binding up.
+		isSubscribersEdit := rename.Inherited && !unbind.Inherited && !j.namedObjects[rename.To]
+		return !isSubscribersEdit
+	})
 }
 
 // QueuesNeeding returns the queues whose dead letters need a binding.

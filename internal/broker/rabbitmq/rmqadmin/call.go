@@ -40,6 +40,8 @@ type call struct {
 	triesOnce bool
 	// accept is the media type to accept, if it is not JSON.
 	accept string
+	// deadLetterExchange is that of a queue to create, as permissions name it. It is "" if there is none.
+	deadLetterExchange string
 
 	// response is the response, or nil until it arrives.
 	response *response

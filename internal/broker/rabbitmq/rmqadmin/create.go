@@ -1,6 +1,7 @@
 package rmqadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +51,10 @@ func (c *Client) declareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 	if err := checkName(x.object, vhost, q.Name); err != nil {
 		return Unknown, err
 	}
+	if exchange, ok := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string); ok {
+		x.deadLetterExchange = cmp.Or(exchange, rmqtopology.DefaultExchange)
+	}
+
 	if err := c.awaitConsumersGone(ctx, vhost, q.Name); err != nil {
 		return Unknown, x.newError(nil, 0, err)
 	}

@@ -125,9 +125,11 @@ func (x *call) missingScope() string {
 // requiredPermissions describes the permissions that a refused operation needs. The broker says only "Access refused."
 func (x *call) requiredPermissions() string {
 	switch {
+	case x.deadLetterExchange != "":
+		return fmt.Sprintf("creating this queue needs configure and read permission on it, and write permission on its "+
+			"dead-letter exchange %q", x.deadLetterExchange)
 	case strings.HasPrefix(x.object, "queue") && x.op == opCreate:
-		return "creating a queue needs configure permission on it; with a dead-letter exchange, " +
-			"it also needs read on the queue and write on that exchange (amq.default for the default exchange)"
+		return "creating a queue needs configure permission on it"
 	case strings.HasPrefix(x.object, "policy"):
 		return "writing policies needs the user tag \"policymaker\" (or \"administrator\")"
 	case strings.HasPrefix(x.object, "exchange") && x.op == opCreate:

@@ -85,6 +85,35 @@ func (c *Client) CheckBind(ctx context.Context, vhost, queue string, b rmqtopolo
 	return ctx.Err()
 }
 
+// DeniesDeadLetterExchange reports whether the user could declare a queue, but not with its dead-letter exchange. It
+// creates nothing.
+func (c *Client) DeniesDeadLetterExchange(ctx context.Context, vhost string, q rmqtopology.Queue) bool {
+	if c.HasAllPermissions(ctx, vhost) {
+		return false
+	}
+
+	// RabbitMQ checks the dead-letter exchange only for a queue that does not exist.
+	name := q.Name
+	if _, exists, _ := c.View().FindQueue(ctx, vhost, name); exists {
+		name = trialName(name)
+	}
+
+	exchange, _ := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string)
+	isDenied := errors.Is(c.tryDeclare(ctx, vhost, name, exchange), ErrUnauthorized)
+	return isDenied && c.tryPermissions(ctx, vhost, name) == nil
+}
+
+// HasAllPermissions reports whether the user may use any name. An administrator can read that, and sends no trial.
+func (c *Client) HasAllPermissions(ctx context.Context, vhost string) bool {
+	if user, err := c.Administrator(ctx); err == nil {
+		all, _ := c.View().Permissions(ctx) // the trial below does not need them
+		if all[UserInVHost{User: user, VHost: vhost}] == (Permissions{Configure: ".*", Write: ".*", Read: ".*"}) {
+			return true
+		}
+	}
+	return c.allowsAnyName(ctx, vhost)
+}
+
 // allowsAnyName reports whether the user has all permissions on a random name, as most users do. It asks once per
 // vhost.
 func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
@@ -93,10 +122,15 @@ func (c *Client) allowsAnyName(ctx context.Context, vhost string) bool {
 	return askOnce()
 }
 
-// tryPermissions creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
+// tryPermissions returns [ErrUnauthorized] unless the user has all three permissions on a name.
 func (c *Client) tryPermissions(ctx context.Context, vhost, name string) error {
+	return c.tryDeclare(ctx, vhost, name, name)
+}
+
+// tryDeclare creates nothing: it declares a queue with an invalid TTL, and RabbitMQ checks the permissions first.
+func (c *Client) tryDeclare(ctx context.Context, vhost, name, deadLetterExchange string) error {
 	_, err := c.declareQueue(ctx, vhost, rmqtopology.Queue{Name: name, Arguments: topology.Arguments{
-		rmqtopology.ArgQueueType: string(rmqtopology.Classic), rmqtopology.ArgDeadLetterExchange: name,
+		rmqtopology.ArgQueueType: string(rmqtopology.Classic), rmqtopology.ArgDeadLetterExchange: deadLetterExchange,
 		rmqtopology.ArgMessageTTL: int64(-1),
 	}})
 	if errors.Is(err, ErrUnauthorized) {

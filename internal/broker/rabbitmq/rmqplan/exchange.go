@@ -56,6 +56,24 @@ func ExchangeMoves(vhost string, s Step, users string) Finding {
 	return newWarning(fmt.Sprintf("Exchange %q moves to %q", s.From, s.To), text)
 }
 
+// ExchangeWasRenamed tells a configuration that adds a binding to the old exchange of a pending rename.
+func ExchangeWasRenamed(vhost string, s Step) Finding {
+	return newWarning(fmt.Sprintf("Exchange %q was renamed to %q", s.From, s.To),
+		fmt.Sprintf("Publishers in vhost %q may already use %q. Apply binds both exchanges, so messages arrive through "+
+			"either. Change %q to %q in this configuration. The old exchange is deleted once nothing refers to it.",
+			vhost, s.To, s.From, s.To),
+	).once("renamed exchange " + vhost + "/" + s.From)
+}
+
+// OldExchangeIsDeleted announces that an apply finishes the rename of another configuration's exchange.
+func OldExchangeIsDeleted(vhost string, s Step) Finding {
+	return newWarning(fmt.Sprintf("Apply deletes exchange %q", s.From),
+		fmt.Sprintf("RabbitMQ then rejects messages that are published to %q in vhost %q. Its owner has renamed it to "+
+			"%q, and nothing else refers to the old name after this plan. Check first that all publishers use %[3]q.",
+			s.From, vhost, s.To),
+	).once("finished rename " + vhost + "/" + s.From)
+}
+
 // CheckExchangeTrial refuses an exchange whose settings RabbitMQ refused in a trial.
 func CheckExchangeTrial(vhost, name, settings, refusal string) Findings {
 	return newRefusal("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: %s. "+

@@ -32,6 +32,8 @@ type Facts struct {
 	NodeNames   []string
 	// TrialRefusal is RabbitMQ's reason for rejecting the queue of the trial.
 	TrialRefusal string
+	// DeniedDeadLetterers are those of [Needs.DeadLetterers] whose dead-letter exchange the user may not write to.
+	DeniedDeadLetterers []rmqtopology.Queue
 	// Exchanges has the exchanges that exist and stay, by name, in the form that [CheckExchange] takes.
 	Exchanges map[string]string
 	// HoldConsumers describes the consumers of each hold queue.
@@ -79,6 +81,8 @@ type Needs struct {
 	// Routes is true if [Resource.CheckRoutes] may find something.
 	Routes bool
 	Trial  *Trial
+	// DeadLetterers are the queues that apply declares with a dead-letter exchange.
+	DeadLetterers []rmqtopology.Queue
 	// Exchanges are those that the state lacks. A wrong exchange in the state is drift, which apply repairs.
 	Exchanges     []rmqtopology.Exchange
 	HoldConsumers []string
@@ -94,6 +98,7 @@ func (r Resource) Needs(f Facts) Needs {
 	n := Needs{
 		Trial: r.trial(), Routes: r.needsRoutes(f), QueueLimit: len(created)+temporary > 0,
 		DeadLetterType: r.libraryDeadLetterQueue(), VHost: len(f.Policies.Value) > 0 || r.untypedQueue() != "",
+		DeadLetterers: r.newDeadLetterers(),
 	}
 	if !r.IsReplacementCreate {
 		n.Exchanges = slices.DeleteFunc(slices.Clone(r.Objects.Exchanges), func(e rmqtopology.Exchange) bool {

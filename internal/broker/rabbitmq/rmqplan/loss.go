@@ -129,6 +129,7 @@ func (l Loss) refusal(depths []Depth) Finding {
 	switch l.Action {
 	case ActionDestroy:
 		advice = "Drain " + pronoun + " first. If only the resource's address changed, add a moved block instead. " +
+			"To keep " + pronoun + " for another configuration, run terraform state rm ADDRESS. " +
 			"To lose the messages, apply delete_non_empty = true before the destroy."
 	case ActionRecreate:
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = "+

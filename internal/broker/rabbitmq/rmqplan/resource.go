@@ -46,7 +46,7 @@ func (r Resource) Check(f Facts) Findings {
 	return slices.Concat(
 		r.checkReplicas(f), r.checkTrial(f), r.checkExisting(f), r.checkExchanges(f), r.checkPolicyConflicts(f),
 		r.checkPolicies(f), r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.checkDeliveryLimit(f),
-		r.checkQueueLimit(f), r.checkOneReplica(f), r.checkSources(f),
+		r.checkQueueLimit(f), r.checkOneReplica(f), r.checkSources(f), r.checkDeadLetterPermissions(f),
 	)
 }
 

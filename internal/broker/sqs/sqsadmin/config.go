@@ -88,7 +88,7 @@ func (cfg Config) Validate() error {
 		return topology.Attribute("session_token").Errorf(
 			"is given without access_key and secret_key: give all three, or remove session_token")
 	case cfg.AssumeRole.ARN == "" && (cfg.AssumeRole.SessionName != "" || cfg.AssumeRole.ExternalID != ""):
-		return topology.Attribute("assume_role").Errorf("has no role_arn")
+		return topology.Attribute("assume_role").Errorf(`has no role_arn: set it, or set role_arn = "" for no role`)
 	case cfg.Account != "" && (len(cfg.Account) != accountDigits || strings.Trim(cfg.Account, "0123456789") != ""):
 		return topology.Attribute("account_id").Errorf(
 			"%q is not an AWS account id, which has %d digits", cfg.Account, accountDigits)

@@ -14,6 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 )
 
 // Network has the endpoints and the transport. Empty fields come from the SDK's sources.
@@ -103,9 +105,6 @@ func (n Network) proxies(env httpproxy.Config) *httpproxy.Config {
 	return &env
 }
 
-// hasVariant reports whether FIPS or DualStack is set. The SDK refuses both with a custom address.
-func (n Network) hasVariant() bool { return n.FIPS || n.DualStack }
-
 func (n Network) stsClient(awsConfig aws.Config) *sts.Client {
 	return sts.NewFromConfig(awsConfig, func(o *sts.Options) {
 		o.Region = cmp.Or(n.STSRegion, o.Region)
@@ -113,7 +112,8 @@ func (n Network) stsClient(awsConfig aws.Config) *sts.Client {
 			o.BaseEndpoint = aws.String(n.STS)
 		}
 
-		if o.BaseEndpoint != nil && n.hasVariant() {
+		// The SDK refuses FIPS and DualStack with a custom address.
+		if o.BaseEndpoint != nil {
 			o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
 			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
 		}
@@ -129,10 +129,7 @@ func (cfg Config) setEndpoint(o *sqs.Options) string {
 	}
 
 	o.BaseEndpoint = aws.String(endpoint)
-	if cfg.Network.hasVariant() {
-		o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
-		o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
-	}
+	sqsapi.KeepCustomEndpoint(o)
 
 	// An AWS address in Network.SQS is only Terraform's route to the same queues, so manifests do not get it.
 	if isAWS(cfg.Network.SQS) {

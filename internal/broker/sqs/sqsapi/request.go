@@ -34,6 +34,15 @@ type alertReporter struct{ next sqs.HTTPClient }
 // Do implements [sqs.HTTPClient].
 func (c alertReporter) Do(r *http.Request) (*http.Response, error) { return connerr.Do(c.next.Do, r) }
 
+// KeepCustomEndpoint uses a custom address as it is written. The SDK would refuse it if a variable or a profile asks
+// for the FIPS or DualStack variant of the default addresses.
+func KeepCustomEndpoint(o *sqs.Options) {
+	if o.BaseEndpoint != nil {
+		o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
+		o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
+	}
+}
+
 // WithoutRetries turns off the SDK's retries, which would hide throttling and continue past a message's visibility
 // timeout. The exception is a request whose signature was refused, which had no effect. The SDK signs it again with the
 // time that SQS reported.

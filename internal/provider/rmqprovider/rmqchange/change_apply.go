@@ -34,9 +34,6 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 	if err := rt.RepairExchanges(ctx, c); err != nil {
 		return err
 	}
-	lock := rt.RoutesLock(c.VHost)
-	lock.RLock()
-	defer lock.RUnlock()
 	if err := resume(ctx, &c, admin.FreshView(), j); err != nil {
 		return err
 	}
@@ -69,20 +66,23 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 	if err != nil {
 		return err
 	}
+
+	defer rt.ShareRoutes(c.VHost)()
 	names := rmqplan.QueueNames(c.After.Queues)
 	pendingSteps := j.Steps(func(s rmqplan.Step) bool { return slices.Contains(names, s.To) })
 	inheritedBindings, err := journal.PendingBindings(ctx, admin.FreshView(), c.VHost, slices.Concat(moves, pendingSteps))
 	if err != nil {
 		return err
 	}
+	wanted := j.WithCopies(c.After.Bindings)
 	routes := rmqtopology.Objects{
-		Exchanges: c.After.Exchanges, Bindings: rmqplan.SubtractBindings(c.After.Bindings, inheritedBindings),
+		Exchanges: c.After.Exchanges, Bindings: rmqplan.SubtractBindings(wanted, inheritedBindings),
 	}
 	if err := rt.RepairRoutes(ctx, c.VHost, routes); err != nil {
 		return err
 	}
 	j.Add(slices.Concat(blockedSteps, moves, c.RefreshMoves(pendingSteps))...)
-	AddUnbindSteps(j, c.RemovedBindings(), c.OldExchanges(), false)
+	AddUnbindSteps(j, c.RemovedBindings(), wanted, c.OldExchanges(), false)
 	return rt.deleteExchanges(ctx, c.VHost, c.OldExchanges())
 }
 
@@ -96,9 +96,13 @@ func (rt *Runtime) FinishChange(ctx context.Context, c rmqplan.Change, diags *di
 func (rt *Runtime) CreateResource(
 	ctx context.Context, request CreateRequest, referencedQueues []string, setState func(leftoverQueues []string),
 ) error {
-	if j, err := rt.Journal(ctx, request.VHost); err == nil && request.Adopt {
-		j.Keep(request.Objects)
+	if j, err := rt.Journal(ctx, request.VHost); err == nil {
+		if request.Adopt {
+			j.Keep(request.Objects)
+		}
+		request.Objects.Bindings = j.WithCopies(request.Objects.Bindings)
 	}
+
 	leftoverQueues, err := rt.create(ctx, request)
 	if err == nil || len(leftoverQueues) > 0 {
 		setState(leftoverQueues)
@@ -197,6 +201,12 @@ func (rt *Runtime) createMissing(
 func (rt *Runtime) updateQueues(
 	ctx context.Context, j *journal.Journal, c rmqplan.Change, diags *diag.Diagnostics,
 ) (blockedSteps []rmqplan.Step, err error) {
+	unlock, err := rt.lockQueues(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+
 	admin := rt.Admin
 	view, policies := admin.FreshView(), ownpolicy.Writer{Client: admin, VHost: c.VHost, Merge: c.Options.MergePolicy}
 	for _, q := range c.After.Queues {
@@ -221,7 +231,7 @@ func (rt *Runtime) updateQueues(
 			}
 		}
 		if mustRecreate {
-			err = rt.lockAndRecreate(ctx, c.VHost, step, diags)
+			err = rt.recreate(ctx, c.VHost, step, diags)
 		} else {
 			err = policies.Repair(ctx, q, c.Options.AllowOverflow)
 		}
@@ -232,27 +242,42 @@ func (rt *Runtime) updateQueues(
 	return blockedSteps, nil
 }
 
-// lockAndRecreate recreates a queue while no other resource changes it or the queues that dead-letter to it by name.
-func (rt *Runtime) lockAndRecreate(ctx context.Context, vhost string, s rmqplan.Step, diags *diag.Diagnostics) error {
-	sources, err := rt.Admin.DeadLetteringByName(ctx, vhost, s.From)
-	if err != nil {
-		return err
+// lockQueues locks a resource's existing queues. If a queue may be recreated, it also locks the queues that dead-letter
+// to it by name.
+func (rt *Runtime) lockQueues(ctx context.Context, c rmqplan.Change) (unlock func(), err error) {
+	var queues []string
+	var steps []rmqplan.Step
+	for _, q := range c.After.Queues {
+		if c.LiveArguments[q.Name] == nil {
+			continue
+		}
+		queues = append(queues, q.Name)
+		steps = append(steps, rmqplan.QueueStep(q.Name, q, c.Options))
+
+		if len(c.Differences(q)) == 0 && !c.Unfinished {
+			continue
+		}
+		sources, err := rt.Admin.DeadLetteringByName(ctx, c.VHost, q.Name)
+		if err != nil {
+			return nil, err
+		}
+		for _, source := range sources {
+			queues = append(queues, source.Queue)
+		}
 	}
-	queues := []string{s.From}
-	for _, source := range sources {
-		queues = append(queues, source.Queue)
-	}
-	defer rt.Locks.Lock(QueueKeys(vhost, queues)...)()
-	return rt.recreate(ctx, vhost, s, diags)
+
+	unlock = rt.Locks.Lock(QueueKeys(c.VHost, queues)...)
+	rt.announce(c.VHost, steps...)
+	return unlock, nil
 }
 
 // AddUnbindSteps adds the steps that remove bindings. A rename may have duplicated a binding under the new
-// queue or exchange name, so these duplicates are removed too. If transient is true, the steps are not stored on the
-// broker.
-func AddUnbindSteps(j *journal.Journal, bindings []rmqtopology.Binding, exchanges []string, transient bool) {
+// queue or exchange name, so these duplicates are removed too, unless they are wanted. If transient is true, the steps
+// are not stored on the broker.
+func AddUnbindSteps(j *journal.Journal, bindings, wanted []rmqtopology.Binding, exchanges []string, transient bool) {
 	var steps []rmqplan.Step
 	for _, b := range bindings {
-		for _, binding := range j.BindingCopies(b) {
+		for _, binding := range rmqplan.SubtractBindings(j.BindingCopies(b), wanted) {
 			steps = append(steps, rmqplan.Step{
 				Kind: rmqplan.Unbind, Binding: &binding, Exchanges: exchanges, Transient: transient,
 			})

@@ -52,6 +52,9 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 		rt.planExchangeRepairs(ctx, *c, diags)
 		rt.checkSteps(ctx, j, *c, steps, diags)
 		AddFindings(diags, c.CheckRevertedMoves(allSteps(j))...)
+		if len(steps)+len(removedBindings) > 0 {
+			rt.WarnOfFinishedRenames(ctx, c.VHost, c.AffectedNames(), c.After.Bindings, diags)
+		}
 		rt.WarnOfNeededBindings(ctx, j, c.VHost, slices.DeleteFunc(removedBindings, c.IsConventionBinding), diags)
 	}
 
@@ -244,6 +247,7 @@ func (rt *Runtime) CheckExchangesExist(
 		rt.ReportMissing(ctx, path.Root("bindings"), Object{rmqtopology.BindingToExchange, vhost, b.Source}, isUpdate, diags)
 		AddFindings(diags, rmqplan.CheckInlineBinding(b, rt.exchangeType(ctx, vhost, b.Source))...)
 	}
+	rt.CheckNewBindings(ctx, vhost, newBindings, diags)
 }
 
 // plannedSources returns the planned queues that dead-letter to a queue by its name.

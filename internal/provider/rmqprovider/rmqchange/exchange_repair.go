@@ -75,9 +75,12 @@ func (rt *Runtime) resumeRepair(ctx context.Context, j *journal.Journal, want rm
 		return nil
 	}
 
-	lock := rt.RoutesLock(want.VHost)
-	lock.Lock()
-	defer lock.Unlock()
+	unlock, err := rt.LockExchanges(ctx, want.VHost, want.Name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
 	return rt.RestoreExchange(ctx, j, want)
 }
 
@@ -90,9 +93,11 @@ func (rt *Runtime) repairExchange(
 	}
 
 	// No migration may move the exchange's bindings meanwhile.
-	lock := rt.RoutesLock(c.VHost)
-	lock.Lock()
-	defer lock.Unlock()
+	unlock, err := rt.LockExchanges(ctx, c.VHost, e.Name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 
 	o := migration.Options{Client: rt.Admin, VHost: c.VHost, Queue: c.After.Queues[0]}
 	want := conventionExchange(c.VHost, e)

@@ -44,6 +44,11 @@ func (rt *Runtime) gatherFacts(
 	if needs.Trial != nil {
 		g.tryQueue(ctx, client, *needs.Trial)
 	}
+	for _, q := range needs.DeadLetterers {
+		if client.DeniesDeadLetterExchange(ctx, p.VHost, q) {
+			g.DeniedDeadLetterers = append(g.DeniedDeadLetterers, q)
+		}
+	}
 	if needs.DeadLetterType != "" {
 		g.readDeadLetterType(ctx, needs.DeadLetterType)
 	}

@@ -21,8 +21,7 @@ import (
 // pending steps, and is stored on the broker. A step is a part of a change that may have to wait for a later apply,
 // such as moving an old queue's messages or removing a binding.
 type vhostChanges struct {
-	// routesMu is held for reading while queues change, and for writing while a step relies on a snapshot of the routes.
-	routesMu sync.RWMutex
+	routes routeLock
 
 	// retryMu is held while deleteRetries run.
 	retryMu sync.Mutex
@@ -37,9 +36,6 @@ type vhostChanges struct {
 func (rt *Runtime) changesOf(vhost string) *vhostChanges {
 	return rt.changes.get(vhost, func() *vhostChanges { return &vhostChanges{} })
 }
-
-// RoutesLock returns a vhost's lock. Hold it for reading to change queues, and for writing to keep the routes stable.
-func (rt *Runtime) RoutesLock(vhost string) *sync.RWMutex { return &rt.changesOf(vhost).routesMu }
 
 // Journal returns the pending steps of a vhost. They are read once in a run.
 func (rt *Runtime) Journal(ctx context.Context, vhost string) (*journal.Journal, error) {
@@ -217,14 +213,13 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 	if len(queues) == 0 {
 		return nil
 	}
-	lock := f.rt.RoutesLock(f.vhost)
-	lock.RLock()
-	defer lock.RUnlock()
 	defer f.rt.Locks.Lock(QueueKeys(f.vhost, queues)...)()
 	steps := slices.DeleteFunc(f.steps(rmqplan.Update, rmqplan.Move), func(s rmqplan.Step) bool {
 		// Skip a step whose queue is not locked here. Another resource has just added that step, and will run it.
 		return !slices.Contains(queues, s.From)
 	})
+	f.rt.announce(f.vhost, steps...)
+
 	order := []topology.Role{topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter, topology.RoleParked}
 	slices.SortStableFunc(steps, func(a, b rmqplan.Step) int {
 		updatesFirst := cmp.Compare(b.Kind, a.Kind)
@@ -262,28 +257,26 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 
 // finishRoutes removes bindings and old exchanges.
 func (f *finisher) finishRoutes(ctx context.Context) error {
-	// First remove the bindings that cannot carry dead letters, which is most of them. They need neither the exclusive
-	// lock nor the snapshot of the routes below.
+	// First remove the bindings that cannot carry dead letters, which is most of them. They need no snapshot of the
+	// routes.
 	for _, s := range f.steps(rmqplan.Unbind) {
 		mayWait, err := f.j.MayWait(ctx, *s.Binding)
 		if err == nil && !mayWait && f.mayRun(ctx, s) {
+			unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination))
 			err = f.remove(ctx, s)
+			unlock()
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if len(f.steps(rmqplan.Rename, rmqplan.Unbind)) == 0 {
-		return nil
-	}
-	lock := f.rt.RoutesLock(f.vhost)
-	lock.Lock()
-	defer lock.Unlock()
+
+	// A step that is blocked takes no lock. The resource that unblocks it runs it.
 	view := f.rt.Admin.FreshView()
 	for _, s := range f.steps(rmqplan.Rename, rmqplan.Unbind) {
 		wait, err := f.j.Wait(ctx, view, s)
 		if err == nil && wait.Ready() && f.mayRun(ctx, s) {
-			err, view = f.remove(ctx, s), f.rt.Admin.FreshView()
+			err = f.lockAndRemove(ctx, view, s)
 		}
 		if err != nil {
 			return err
@@ -292,20 +285,47 @@ func (f *finisher) finishRoutes(ctx context.Context) error {
 	return nil
 }
 
-// remove deletes the old exchange of a [rmqplan.Rename], or the binding of a [rmqplan.Unbind].
+// lockAndRemove checks a step again while its routes cannot change, and runs it. The view is from before the lock.
+func (f *finisher) lockAndRemove(ctx context.Context, view *rmqadmin.View, s rmqplan.Step) error {
+	find := func(view *rmqadmin.View) ([]string, error) { return f.rt.queuesAffectedBy(ctx, view, f.vhost, s) }
+	expected, err := find(view)
+	if err != nil {
+		return err
+	}
+
+	view, unlock, err := f.rt.lockRoutes(f.vhost, expected, find)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	// Another resource may have run or cancelled the step meanwhile.
+	if !f.j.IsPending(s) {
+		f.madeProgress = true
+		return nil
+	}
+
+	wait, err := f.j.Wait(ctx, view, s)
+	if err != nil || !wait.Ready() {
+		return err
+	}
+	return f.remove(ctx, s)
+}
+
+// remove deletes the old exchange of a [rmqplan.Rename], or the binding of a [rmqplan.Unbind]. The caller holds the
+// lock of the binding's destination.
 func (f *finisher) remove(ctx context.Context, s rmqplan.Step) error {
 	admin := f.rt.Admin
 	var err error
 	if s.Kind == rmqplan.Rename {
 		err = admin.DeleteExchange(ctx, f.vhost, s.From)
 	} else {
-		// Lock the destination queue, because another resource may be migrating (recreating) it. A migration moves the
-		// queue's bindings to a temporary exchange, the switch, so remove the binding there too.
-		unlock := f.rt.Locks.Lock(tfutil.ObjectKey("queue", f.vhost, s.Binding.Destination))
-		if err = admin.Unbind(ctx, f.vhost, *s.Binding); err == nil && s.Binding.DestinationType != rmqtopology.BindingToExchange {
+		// An interrupted migration has moved the queue's bindings to a temporary exchange, the switch, so remove the
+		// binding there too.
+		err = admin.Unbind(ctx, f.vhost, *s.Binding)
+		if err == nil && s.Binding.DestinationType != rmqtopology.BindingToExchange {
 			err = admin.Unbind(ctx, f.vhost, bindingToSwitch(*s.Binding))
 		}
-		unlock()
 	}
 	if err != nil {
 		return err

@@ -39,6 +39,7 @@ func cases() map[string]search.Scenario {
 	maps.Copy(all, policyCases())
 	maps.Copy(all, ordinaryCases())
 	maps.Copy(all, lossyCases())
+	maps.Copy(all, subscriberCases())
 	return all
 }
 

@@ -225,6 +225,11 @@ func drawEstate(t *rapid.T) search.Estate {
 			}
 		}
 	}
+
+	staysInOneVHost := e.Resources[managedVHost] == nil && e.Setup[secondVHost] == ""
+	if staysInOneVHost && search.Chance(t, 30) {
+		e = e.subscriber()
+	}
 	return e.Estate
 }
 

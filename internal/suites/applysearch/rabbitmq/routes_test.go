@@ -67,6 +67,9 @@ func (b *broker) Routes(d search.Deployment) []search.Route {
 	manifests := d.Manifests()
 	for _, address := range d.Addresses(topicType) {
 		table.addTopic(address, manifests[address])
+		if search.IsInSecondState(address) {
+			table.addSubscriber(address, manifests[address])
+		}
 	}
 	table.addBindings()
 	table.addPartner()

@@ -26,6 +26,7 @@ func TestApply(t *testing.T) {
 		Name:        "rabbitmq",
 		Estate:      drawEstate,
 		Generators:  generators(),
+		Turn:        drawTurn,
 		Exemptions:  exemptions(),
 		Cases:       cases(),
 		IsException: movesBeforeDestroy,

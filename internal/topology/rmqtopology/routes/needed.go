@@ -3,6 +3,7 @@ package routes
 import (
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -33,6 +34,20 @@ func (v VHost) QueuesNeeding(b rmqtopology.Binding, settings SettingsOf) []strin
 	}
 	slices.Sort(dependents)
 	return dependents
+}
+
+// MayPass reports whether the dead letters of a queue with these settings may pass a binding. It errs towards true.
+func (m *Map) MayPass(b rmqtopology.Binding, settings topology.Arguments) bool {
+	route, hasRoute := RouteOf(settings)
+	if !hasRoute || route.Exchange == "" {
+		return false
+	}
+	if b.DestinationType == rmqtopology.BindingToExchange {
+		return true
+	}
+
+	message := Message{Key: route.Key, AnyKey: route.KeepsKey, AnyHeaders: true}
+	return slices.Contains(m.Publish(route.Exchange, message).all(), b.Destination)
 }
 
 // deadLetterKeys returns routing keys that a queue's dead letters can have. If a binding of the queue accepts many
