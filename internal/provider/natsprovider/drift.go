@@ -1,6 +1,7 @@
 package natsprovider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -183,7 +184,7 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 		return
 	}
 	stream := rt.seen.streams.Get(c.From.Stream)
-	retention := stream.Settings()[natstopology.Retention]
+	retention := cmp.Or(stream.Settings()[natstopology.Retention], c.From.StreamSettings[natstopology.Retention])
 	stored := rt.seen.stored.Get(ownedKey(*c.From))
 	isBlocked := diags.HasError()
 
@@ -211,12 +212,14 @@ func (rt *runtime) explainDrift(c change, lastApplied desiredState, diags *diag.
 		explain("The stream", natstopology.Stream, lastApplied.StreamSettings, stored.StreamSettings,
 			c.To.StreamSettings, c.From.StreamSettings)
 	}
-	if len(c.From.ConsumerSettings) == 0 {
-		effect := natstopology.DeletedConsumerEffect(retention, c.To.ConsumerSettings[natstopology.DeliverPolicy])
-		drift.AddMissing("Consumer", c.From.Consumer, effect)
-	} else {
+
+	switch {
+	case len(c.From.ConsumerSettings) > 0:
 		explain("The consumer", natstopology.Consumer, lastApplied.ConsumerSettings, stored.ConsumerSettings,
 			c.To.ConsumerSettings, c.From.ConsumerSettings)
+	case retention != "": // otherwise an apply plans again without a refresh, and would repeat the warning less exactly
+		effect := natstopology.DeletedConsumerEffect(retention, c.To.ConsumerSettings[natstopology.DeliverPolicy])
+		drift.AddMissing("Consumer", c.From.Consumer, effect)
 	}
 
 	drift.Warn(c.model.Role, c.model.Name.ValueString(), !isBlocked, diags)

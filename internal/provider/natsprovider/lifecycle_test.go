@@ -35,7 +35,7 @@ func lifecycle(w *workspace, replicas string) {
 	w.Must(w.js.DeleteStream(w.t.Context(), "orders-parked"))
 	w.Apply().Says("1 added, 2 changed, 0 destroyed", `- "max_age" = "1h" -> null`, `~ "discard" = "old" -> "new"`,
 		"The stream has drifted. The server deletes messages after 1h", "The consumer has drifted. After this many",
-		"consumer backoff: want absent", `consumer "orders-dlq-consumer" is missing`).Omits("redeployed")
+		"backoff is 1m on the broker", `Consumer "orders-dlq-consumer" is missing`).Omits("redeployed", "loses messages")
 	w.PlanIsEmpty().Omits("Warning")
 	if got := w.info("orders").Config.Description; got != "theirs" {
 		w.t.Errorf("the description is %q", got)

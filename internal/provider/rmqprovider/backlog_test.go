@@ -42,7 +42,7 @@ func TestABacklogIsMovedByDefault(t *testing.T) {
 	// With delete_non_empty, an edit still applies if the backlog cannot be moved.
 	b.send(0, 5)
 	c.Edit("delivery_limit = 300", "sequenced = true")
-	tftest.Expect(t, c.Plan(), "cannot be moved", "message order", "its stored messages are deleted")
+	tftest.Expect(t, c.Plan(), "cannot be moved", "message order", "Its stored messages are deleted")
 	c.Apply()
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders", 0)
 }

@@ -28,7 +28,7 @@ func TestQueueDataSource(t *testing.T) {
 	})
 	for _, element := range got["overridden_by"].([]any) {
 		override := element.(map[string]any)
-		tftest.Expect(t, fmt.Sprint(override["explanation"]), "are dropped, because the queue has no dead-letter exchange")
+		tftest.Expect(t, fmt.Sprint(override["explanation"]), "deletes")
 		delete(override, "explanation")
 	}
 	want := map[string]any{
@@ -117,8 +117,9 @@ check "orders" {
 	}
 	text := fmt.Sprint(objects)
 	for _, part := range []string{
-		"messages leave this queue after 4s instead of 5s", "rejected and expired messages are discarded instead of going to the default exchange",
-		"consumed messages skip the delay", "key:x-message-ttl operator:false policy:short",
+		"deletes retries after 4s instead of 5s",
+		"Rejected and expired messages are discarded instead of going to the default exchange",
+		"Consumed messages skip the delay", "key:x-message-ttl operator:false policy:short",
 	} {
 		if !strings.Contains(text, part) {
 			t.Errorf("%q is not in %s", part, text)

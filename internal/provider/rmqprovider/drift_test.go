@@ -74,7 +74,7 @@ func TestDriftOfADeadLetterQueueIsRepaired(t *testing.T) {
 	b.remake("orders-dlq", map[string]any{"x-queue-type": "quorum", "x-message-ttl": 60000})
 	out := c.Apply()
 	tftest.Expect(t, out, `+ "x-delivery-limit" = "1000000"`, `- "x-message-ttl" = "60000" -> null`,
-		`+ exchange = "orders-retry"`, "messages expire after 1m: they are dropped")
+		`+ exchange = "orders-retry"`, "RabbitMQ deletes dead letters after 1m")
 	b.mustExist("bindings/%s/e/orders-retry/q/orders-dlq")
 	tftest.Expect(t, c.Plan(), "No changes")
 }
@@ -121,9 +121,9 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	tftest.Expect(t, out, "redeliver_rabbitmq_hold_ladder.orders will be updated in-place", `~ "x-message-ttl" = "9000" -> "5000"`, `~ "x-queue-type" = "\"classic\"" -> "\"quorum\""`,
 		"Plan: 0 to add, 1 to change, 0 to destroy")
 	tftest.Expect(t, out, `Queue "orders-hold-5s" will be recreated`,
-		"leave this queue after 9s instead of 5s", "Its stored messages are moved")
+		"wait 9s instead of 5s", "Its waiting retries are moved")
 	tftest.Expect(t, out, `Queue "orders-hold-600s" will be recreated`,
-		"this is a classic queue instead of a quorum queue")
+		"This is a classic queue instead of a quorum queue")
 	c.Apply()
 	if got := b.argumentsOf("orders-hold-5s")["x-message-ttl"]; got != 5000.0 {
 		t.Errorf("repaired to a delay of %v", got)

@@ -170,7 +170,7 @@ import {
 	}
 	c := b.commandLine(config(""))
 	out := c.PlanFails()
-	tftest.Expect(t, out, "x-message-ttl is 1000 on the broker")
+	tftest.Expect(t, out, "removes x-message-ttl, which is 1000")
 	tftest.Expect(t, out, "x-delivery-limit is 5 on the broker")
 	// What a run imports it does not delete, empty or not.
 	c.refuses(nil, `Error: Queue "orders" is imported and would be replaced`, "?convention=custom")

@@ -359,7 +359,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	c.Apply()
 	b.remake("orders-hold-3600s", map[string]any{})
 	b.sendTo("", "orders-hold-3600s", 0, 3)
-	tftest.Expect(t, c.Apply(), "Its stored messages are moved", "3 messages were moved out", "3 back into it")
+	tftest.Expect(t, c.Apply(), "Its waiting retries are moved", "3 messages were moved out", "3 back into it")
 	b.holdsEach("orders-hold-3600s", 3)
 	if got := b.argumentsOf("orders-hold-3600s")["x-message-ttl"]; got != 3600000.0 {
 		t.Errorf("repaired to a delay of %v", got)

@@ -55,7 +55,7 @@ func TestPlanSaysWhichPoliciesContradict(t *testing.T) {
 	b.policy("operator-policies", "cap", "^orders$", map[string]any{"max-length": 10})
 	out := c.Apply()
 	tftest.Expect(t, out, `Policy "mean" sets delivery-limit to 5`, `Policy "mean" sets overflow to "drop-head"`)
-	tftest.Expect(t, out, `: operator policy "cap"`, `Operator policy "cap" sets max-length to 10`, "at most 10 messages")
+	tftest.Expect(t, out, `: operator policy "cap"`, "at most 10 messages", `Operator policy "cap" sets max-length to 10`)
 	tftest.ExpectNot(t, out, "another-dlx") // the queue's own argument wins
 	// Standing: a plan without changes says so too, until it is acknowledged.
 	tftest.Expect(t, c.Plan(), "No changes", `Policy "mean" sets delivery-limit`)
@@ -100,8 +100,9 @@ func TestPlanSaysWhereDeadLettersGoInACircle(t *testing.T) {
 	// Planned, before any of it is there.
 	c := b.commandLine(circle(""))
 	tftest.Expect(t, c.Plan(), "Warning: Dead-lettering forms a cycle",
+		"completes a cycle without a rejection",
 		`dead letters of queue "orders" can return to it, through "orders", "orders-dlq"`,
-		"completes a cycle without a rejection", `acknowledge_warnings = ["dead_letter_cycle"]`)
+		`acknowledge_warnings = ["dead_letter_cycle"]`)
 	// There: by a policy, through an exchange.
 	c.Configure(b.provider + orders(""))
 	tftest.ExpectNot(t, c.Apply(), "forms a cycle")

@@ -88,8 +88,8 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	out := c.Apply()
 	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`,
 		"Warning: The policy of a work queue will have", `Policy "redeliver:orders" differs from the configuration`,
-		"updates it in place",
 		"will dead-letter a message after 77 redeliveries instead of 50",
+		"updates it in place",
 		"0 added, 1 changed, 0 destroyed")
 	tftest.ExpectNot(t, out, "Apply recreates", "holds messages")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":77,"max-length":1000,"overflow":"reject-publish"}`)
@@ -176,7 +176,8 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 
 	c.Configure(config("merge_policy = true"))
 	out := c.Apply()
-	tftest.Expect(t, out, "Warning: A merged policy contradicts the configuration", `queue "orders": policy "everything" sets overflow to "drop-head", and the queue's own policy keeps "reject-publish"`)
+	tftest.Expect(t, out, "Warning: A merged policy contradicts the configuration",
+		`Queue "orders" keeps overflow = "reject-publish", although policy "everything" sets it to "drop-head"`)
 	tftest.Expect(t, out, "Warning: Dead-lettered or parked messages can be dropped", `"orders-dlq"`, "x-max-length")
 	b.sets("orders", `{"dead-letter-exchange":"orders-retry","dead-letter-routing-key":"orders-dlq","dead-letter-strategy":"at-least-once","delivery-limit":50,"max-length":5000,"overflow":"reject-publish"}`)
 	b.sets("orders-dlq", `{"delivery-limit":1000000,"max-length":5000,"overflow":"drop-head"}`)
@@ -185,7 +186,7 @@ func TestOtherPoliciesBesideAQueuesOwn(t *testing.T) {
 
 	// Drift is that of both.
 	b.request("PUT", "policies/%s/everything", map[string]any{"pattern": ".*", "apply-to": "queues", "priority": 2000, "definition": map[string]any{"max-length": 6000}})
-	tftest.Expect(t, c.Plan(), "max-length is 5000 on the broker", `overflow is "drop-head" on the broker`,
+	tftest.Expect(t, c.Plan(), "max-length from 5000 to 6000", `overflow is "drop-head" on the broker`,
 		"priority is 1000 on the broker")
 	c.Apply()
 	if p := b.policies()[rmqtopology.OwnPolicyName("orders")]; p.Priority != 2001 || p.Definition["max-length"] != 6000.0 {

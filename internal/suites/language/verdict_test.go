@@ -288,7 +288,7 @@ func TestAPolicyThatIsPlannedLastIsJudgedToo(t *testing.T) {
 	config := strings.ReplaceAll(latePolicy, "VHOST", rmqtest.VHost(t, rmqtest.Shared(t)))
 
 	e.configureMany(config)
-	if v := e.verdict(); v.hasPassed || !strings.Contains(v.details, "after 1s instead of 1h") {
+	if v := e.verdict(); v.hasPassed || !strings.Contains(v.details, "wait 1s instead of 1h") {
 		t.Errorf("the plan passes: %t, and says:\n%s", v.hasPassed, v.details)
 	}
 
