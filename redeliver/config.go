@@ -95,18 +95,9 @@ type Config struct {
 	// On Amazon SQS, messages wait for their retries in the queue, and Prefetch only limits the messages in this
 	// process.
 	//
-	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed: while calls take under a
-	// second, the consumer prefetches about a quarter of a second of work, up to 64 messages beyond Workers (20 on Amazon
-	// SQS). On RabbitMQ, the prefetch grows by up to 128 once a message has waited here for a retry, and a prefetch
-	// that grows can briefly overlap the previous one. If handlers turn slow, the consumer requeues that surplus,
-	// unless the broker would count it as a retry.
-	//
-	// While workers wait for deliveries under a backlog, the default grows to at most 512 messages beyond Workers, or
-	// 256 if the broker counts a requeue as a retry. Sequenced topics and topics without retries are exempt.
-	//
-	// Brokers limit the prefetch by count, not by size. The default aims at 8 MiB, or 32 MiB while it has grown, from
-	// the size of recent messages. If large messages follow small ones, they can fill the whole count once before it
-	// shrinks. For a strict bound, set Prefetch or NoPrefetch.
+	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed, within the bounds in
+	// docs/guides/library.md#prefetch. Brokers limit the prefetch by count, so large messages that follow small ones can
+	// fill it once before it shrinks. For a strict bound, set Prefetch or NoPrefetch.
 	Prefetch int
 
 	// NoPrefetch receives a message only when a worker is free. If slow jobs follow quick jobs, they are then spread

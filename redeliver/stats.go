@@ -78,6 +78,8 @@ type Stats struct {
 	Held int
 	// Waiting is how many messages of a sequenced topic are currently waiting behind another with the same key.
 	Waiting int
+	// Prefetched is how many messages are currently waiting for a free worker.
+	Prefetched int
 	// Running is how many workers are currently busy with a handler or, beyond MaxHeld, with a waiting message.
 	Running int
 	// LastDeliveries is how many messages are being handled or wait for a worker, and have reached the queue's
@@ -127,6 +129,7 @@ func (s Stats) Add(o Stats) Stats {
 	s.Held += o.Held
 	s.Waiting += o.Waiting
 	s.Running += o.Running
+	s.Prefetched += o.Prefetched
 	s.LastDeliveries += o.LastDeliveries
 	return s
 }

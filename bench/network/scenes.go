@@ -64,7 +64,7 @@ func (o *options) job(brokerName string, s scene, c contender) child.Job {
 	switch c.name {
 	case peer:
 		job.IsPeer = true
-		job.Window = s.workers + contest.MaxAhead
+		job.Window = contest.Window(s.workers)
 	case unbounded:
 		job.Window = contest.Unbounded
 	default:

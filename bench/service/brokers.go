@@ -22,6 +22,8 @@ import (
 type broker struct {
 	stop    func()
 	address string
+	// env lets the command reach the server.
+	env []string
 	// create creates a topic and its dead-letter queue.
 	create func(ctx context.Context, topic string) (topics.Topic, error)
 	// bareBatches is nil unless batches are measured on this broker.
@@ -50,7 +52,10 @@ func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 		spec.Topic = topic
 		return topics.RabbitMQ(url, spec)
 	}
-	return broker{stop: func() { _ = s.Stop() }, address: url, create: create, bareBatches: bareAMQP(url)}, nil
+	return broker{
+		stop: func() { _ = s.Stop() }, address: url, create: create, bareBatches: bareAMQP(url),
+		env: []string{"AMQP_URL=" + url},
+	}, nil
 }
 
 func startSQS(ctx context.Context, _ options) (broker, error) {
@@ -66,7 +71,11 @@ func startSQS(ctx context.Context, _ options) (broker, error) {
 		spec.Topic = topic
 		return topics.SQS(ctx, s, spec)
 	}
-	return broker{stop: func() { _ = s.Stop() }, address: s.Endpoint(), create: create}, nil
+	env := []string{
+		"AWS_ENDPOINT_URL=" + s.Endpoint(), "AWS_ENDPOINT_URL_STS=" + s.Endpoint(), "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test",
+	}
+	return broker{stop: func() { _ = s.Stop() }, address: s.Endpoint(), env: env, create: create}, nil
 }
 
 func startNATS(ctx context.Context, _ options) (broker, error) {
@@ -79,7 +88,7 @@ func startNATS(ctx context.Context, _ options) (broker, error) {
 		spec.Topic = topic
 		return topics.NATS(ctx, s, spec)
 	}
-	return broker{stop: s.Close, address: s.URL(), create: create}, nil
+	return broker{stop: s.Close, address: s.URL(), env: []string{"REDELIVER_NATS_URL=" + s.URL()}, create: create}, nil
 }
 
 func startRedis(ctx context.Context, _ options) (broker, error) {
@@ -92,7 +101,7 @@ func startRedis(ctx context.Context, _ options) (broker, error) {
 		spec.Topic = topic
 		return topics.Redis(ctx, s, spec)
 	}
-	return broker{stop: s.Close, address: s.URL(), create: create}, nil
+	return broker{stop: s.Close, address: s.URL(), env: []string{"REDELIVER_REDIS_URL=" + s.URL()}, create: create}, nil
 }
 
 func startKafka(ctx context.Context, _ options) (broker, error) {
@@ -107,6 +116,6 @@ func startKafka(ctx context.Context, _ options) (broker, error) {
 	}
 	return broker{
 		stop: s.Close, address: s.Address(), create: create, bareBatches: bareKafka(s.Config().Brokers),
-		memoryCases: kafkaMemoryCases(s),
+		memoryCases: kafkaMemoryCases(s), env: []string{"REDELIVER_KAFKA_BROKERS=" + s.Address()},
 	}, nil
 }

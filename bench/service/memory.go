@@ -91,6 +91,11 @@ func measureMemory(ctx context.Context, o options) (r harness.Report, _ error) {
 				figures = append(figures, failing)
 			}
 		}
+		if err == nil && strings.Contains(jobTopics, o.only) {
+			var ofTopics []harness.Figure
+			ofTopics, err = b.measureTopics(ctx, name, o)
+			figures = append(figures, ofTopics...)
+		}
 		b.stop()
 		if r.Figures = append(r.Figures, figures...); err != nil {
 			return r, err

@@ -25,6 +25,12 @@ const childCommand = "child"
 
 // runChild consumes a number of messages.
 func runChild(job, address, manifest, count string) error {
+	slog.SetLogLoggerLevel(slog.LevelWarn)
+	want, _ := strconv.ParseInt(count, 10, 64)
+	if job == jobTopics {
+		return runTopicsChild(address, strings.Split(manifest, ","), int(want))
+	}
+
 	m, err := redeliver.LoadManifest(manifest)
 	if err != nil {
 		return err
@@ -32,7 +38,6 @@ func runChild(job, address, manifest, count string) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	var handled atomic.Int64
-	want, _ := strconv.ParseInt(count, 10, 64)
 	work := func() {
 		time.Sleep(time.Millisecond)
 		if handled.Add(1) == want {
@@ -48,34 +53,19 @@ func runChild(job, address, manifest, count string) error {
 		return redeliver.Ack()
 	})
 
-	slog.SetLogLoggerLevel(slog.LevelWarn)
 	if job == jobFail {
 		slog.SetDefault(slog.New(slog.DiscardHandler))
 	}
 
-	onKafka := kafka.Config{Brokers: strings.Split(address, ","), Manifest: m}
 	var c redeliver.Runner
-	switch broker := m.Contract().Broker; {
-	case job == jobHandleDead:
+	if job == jobHandleDead {
+		onKafka := kafka.Config{Brokers: strings.Split(address, ","), Manifest: m}
 		c, err = kafka.HandleDead(ctx, onKafka, func(context.Context, *redeliver.DeadMessage) error {
 			work()
 			return nil
 		})
-	case broker == "kafka":
-		onKafka.Handler = h
-		c, err = kafka.Open(ctx, onKafka)
-	case broker == "nats":
-		c, err = nats.Open(ctx, nats.Config{URL: address, Manifest: m, Handler: h})
-	case broker == "redis":
-		c, err = redis.Open(ctx, redis.Config{URL: address, Manifest: m, Handler: h})
-	case broker == "rabbitmq":
-		c, err = rabbitmq.Open(ctx, rabbitmq.Config{URL: address, Manifest: m, Handler: h})
-	default:
-		emulator := aws.Config{
-			BaseEndpoint: &address, Region: strings.Split(m.Contract().WorkQueue.ARN, ":")[3],
-			Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-		}
-		c, err = sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h})
+	} else {
+		c, err = open(ctx, address, m, h)
 	}
 	if err != nil {
 		return err
@@ -88,4 +78,24 @@ func runChild(job, address, manifest, count string) error {
 	}
 	fmt.Printf(`{"scanned": %d}`, handled.Load())
 	return err
+}
+
+// open opens a consumer with default settings.
+func open(ctx context.Context, address string, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
+	switch m.Contract().Broker {
+	case "kafka":
+		return kafka.Open(ctx, kafka.Config{Brokers: strings.Split(address, ","), Manifest: m, Handler: h})
+	case "nats":
+		return nats.Open(ctx, nats.Config{URL: address, Manifest: m, Handler: h})
+	case "redis":
+		return redis.Open(ctx, redis.Config{URL: address, Manifest: m, Handler: h})
+	case "rabbitmq":
+		return rabbitmq.Open(ctx, rabbitmq.Config{URL: address, Manifest: m, Handler: h})
+	}
+
+	emulator := aws.Config{
+		BaseEndpoint: &address, Region: strings.Split(m.Contract().WorkQueue.ARN, ":")[3],
+		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
+	}
+	return sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h})
 }

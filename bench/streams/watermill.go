@@ -33,7 +33,7 @@ func (s natsServer) Peer(ctx context.Context) (c contest.Consumer, _ error) {
 	}
 	_, err = js.CreatePushConsumer(ctx, q.Stream, jetstream.ConsumerConfig{
 		Durable: watermillName, DeliverGroup: watermillName, DeliverSubject: natsgo.NewInbox(),
-		AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: contest.Workers + contest.MaxAhead,
+		AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: contest.Prefetch,
 	})
 	return contest.Consumer{Name: "Watermill", Fill: t.Fill, Loop: s.watermillLoop(q)}, err
 }

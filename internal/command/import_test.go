@@ -168,7 +168,7 @@ func TestImportConfigOfDrift(t *testing.T) {
 		`hold queue "orders-hold-60s" is omitted from the ladder, because it differs from the convention. `,
 		`hold queue "orders-hold-90s" is omitted from the ladder, because it differs from the convention. `,
 		`hold queue "mails.retry.2" is omitted from the ladder, because it differs from the convention. `,
-		`x-message-ttl: want the delay in milliseconds, live absent`,
+		`It has no x-message-ttl`,
 		`topic "mails": these hold queues are skipped because the ladder has a gap: mails.retry.3`,
 	} {
 		if !strings.Contains(r.out, "# ") || !strings.Contains(r.out, want) || !strings.Contains(r.err, want) {

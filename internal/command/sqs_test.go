@@ -192,7 +192,7 @@ func TestSQSVerify(t *testing.T) {
 	b.run("verify", "orders.json").exits(1).says("after 77 receives instead of").lacks("maxReceiveCount")
 
 	b.drop(b.m.DeadLetter.URL)
-	b.run("verify", "orders.json").exits(1).says("redrive_target", "the dead-letter queue does not exist", "retention period of 4d ends")
+	b.run("verify", "orders.json").exits(1).says("The dead-letter queue does not exist", "retention period of 4d ends")
 	b.drop(b.m.WorkQueue.URL)
 	b.run("verify", "orders.json").exits(1).says("3 missing").lacks("redrive_target")
 }

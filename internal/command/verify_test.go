@@ -53,7 +53,7 @@ func TestVerify(t *testing.T) {
 		r := b.run("verify", "-o", "json", "orders.json").exits(1)
 		return contains(r.out, `"operator": true`), r.out
 	})
-	b.run("verify", "orders.json").exits(1).says(`operator policy "bounds"`)
+	b.run("verify", "orders.json").exits(1).says(`Operator policy "bounds"`)
 	var reports []struct {
 		InOrder bool `json:"in_order"`
 		Objects []struct{ Name, Status string }
@@ -80,10 +80,10 @@ func TestStrictVerify(t *testing.T) {
 
 	const id = "duplicate_route:orders-hold-5s:amq.topic=other.*"
 	b.request("POST", "bindings", "e/amq.topic/q/orders-hold-5s", map[string]string{"routing_key": "other.*"})
-	b.run("verify", "orders.json").exits(0).says("warning:", "at least twice")
+	b.run("verify", "orders.json").exits(0).says("warning ", "at least twice")
 	b.run("verify", "--strict", "orders.json").exits(1).says("--acknowledge '" + id + "'")
 	b.run("verify", "--strict", "-o", "json", "orders.json").exits(1).says(`"in_order": true`, id)
-	b.run("verify", "--strict", "--acknowledge", id, "orders.json").exits(0).lacks("warning:")
+	b.run("verify", "--strict", "--acknowledge", id, "orders.json").exits(0).lacks("warning ")
 
 	for name, hazards := range map[string]string{id: "0", "policy": "1"} {
 		exporter := commandtest.New(t, "").ListenWith(b.command("status", "--acknowledge", name, "orders.json"))
@@ -92,7 +92,7 @@ func TestStrictVerify(t *testing.T) {
 
 	b.request("PUT", "policies", "cap", map[string]any{"pattern": "dlq", "definition": map[string]int{"max-length": 5}})
 	b.run("verify", "--acknowledge", "policy:cap:max-length=50", "orders.json").exits(1)
-	b.run("verify", "--acknowledge", "policy:cap", "orders.json").exits(0).says("note: Acknowledged")
+	b.run("verify", "--acknowledge", "policy:cap", "orders.json").exits(0).says("This hazard is acknowledged")
 }
 
 // TestVerifyWithoutPermission: what a user may not see is unknown, and never missing.
@@ -159,7 +159,7 @@ func TestMessagesThatWaitForATarget(t *testing.T) {
 	}
 	testkit.WaitFor(t, func() (bool, string) { // the statistics are late
 		r := b.run("verify", "orders.json")
-		return r.code == 1 && contains(r.out, "messages_waiting: want 0, live 2"), r.out
+		return r.code == 1 && contains(r.out, "has 2 messages in that state"), r.out
 	})
 	testkit.WaitFor(t, func() (bool, string) {
 		r := b.run("status", "orders.json")

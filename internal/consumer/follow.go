@@ -130,7 +130,7 @@ func (f *Follower) start(ctx context.Context) {
 
 // CountersOf returns the stats of a consumer that has ended, without its gauges.
 func CountersOf(s redeliver.Stats) redeliver.Stats {
-	s.Held, s.Waiting, s.Running, s.InFlight, s.LastDeliveries = 0, 0, 0, 0, 0
+	s.Held, s.Waiting, s.Prefetched, s.Running, s.InFlight, s.LastDeliveries = 0, 0, 0, 0, 0, 0
 	return s
 }
 

@@ -152,7 +152,7 @@ func (in *intake) planNext() (from source, at time.Time) {
 	// Pick a suspect if it is due, or if no other task can start sooner. But while the prefetch is lowered to 1 to
 	// isolate a suspect, run the other tasks first: no more of them arrive, and a crash would raise their delivery
 	// counts.
-	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil {
+	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil && !s.isYielding() {
 		isDue := !s.startAt.After(in.lastProgress) && (!in.isResizable || !s.wantsSingleDelivery())
 		if from == fromNone || isDue || s.startAt.Before(at) {
 			from, at = fromSuspects, s.startAt
@@ -355,7 +355,7 @@ func (in *intake) nextEvent(now time.Time) (at time.Time) {
 	if !start.After(now) || in.stopping {
 		start = time.Time{}
 	}
-	for _, next := range []time.Time{start, in.held.nextDue(), in.suspects.turnDeadline()} {
+	for _, next := range []time.Time{start, in.held.nextDue(), in.suspects.turnDeadline(), in.yieldDeadline()} {
 		if at.IsZero() || !next.IsZero() && next.Before(at) {
 			at = next
 		}

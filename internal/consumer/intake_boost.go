@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	// maxBoost and boostBytes bound a boost. maxCountedBoost applies if a requeue counts as a delivery, because the
-	// consumer then keeps its prefetched messages when its handlers turn slow.
-	maxBoost        = 512
-	maxCountedBoost = 256
-	boostBytes      = 32 << 20
+	// A boost prefetches at most boostPerWorker messages for each worker. Each prefetched message costs memory, runs
+	// before a later message of a higher priority, and can lose a retry in a crash or a deploy.
+	boostPerWorker = 4
+	maxBoost       = 512
+	boostBytes     = 32 << 20
 	// boostTime is the most work that a boost prefetches.
 	boostTime = 250 * time.Millisecond
 
@@ -28,7 +28,7 @@ const (
 type boost struct {
 	// isAllowed is true if the configuration and the transport allow a boost.
 	isAllowed bool
-	// size is how many messages are prefetched beyond the workers. It is 0 or a power of two.
+	// size is how many messages are prefetched beyond the workers. It is 0 without a boost.
 	size int
 	// neededAt is when a sample last showed that half of the size would not do.
 	neededAt time.Time
@@ -86,19 +86,25 @@ func (in *intake) adaptBoost(now time.Time, broker BacklogReporter) {
 	b.size = min(b.size, limit)
 	starved := float64(s.starvedTime) / float64(elapsed) / float64(in.workers)
 
-	switch {
-	case limit == 0, elapsed > bufferTime, s.inherited > in.ordinaryBuffer():
-	case starved < starvedShare:
+	// A long sample includes idle time. Inherited messages may come from a crash, which would charge a boost again.
+	isStale, followsCrash := elapsed > bufferTime, s.inherited > in.ordinaryBuffer()
+	if limit == 0 || isStale || followsCrash {
+		return
+	}
+
+	if starved < starvedShare {
 		if s.fewestReady < b.size/4 {
 			b.neededAt = now
 		}
-	case broker.HasBacklog():
+		return
+	}
+
+	if broker.HasBacklog() {
 		size := 2 * max(b.size, in.ordinaryBuffer())
 		if starved >= veryStarvedShare {
 			size *= 2
 		}
-		b.size = min(floorPowerOfTwo(size), limit)
-		b.neededAt = now
+		b.size, b.neededAt = min(floorPowerOfTwo(size), limit), now
 	}
 }
 
@@ -111,13 +117,9 @@ func (in *intake) boostLimit() int {
 		return 0
 	}
 
-	limit := maxCountedBoost
-	if in.requeuesFreely {
-		limit = maxBoost
-	}
-
 	calls := time.Duration(in.workers) * boostTime / max(in.handlerTime, time.Millisecond/4)
-	limit = floorPowerOfTwo(min(limit, int(calls), boostBytes/max(1, in.boost.arrivalSize)))
+	limit := floorPowerOfTwo(min(maxBoost, int(calls), boostBytes/max(1, in.boost.arrivalSize)))
+	limit = min(limit, boostPerWorker*in.workers)
 	if limit <= in.ordinaryBuffer() {
 		return 0
 	}

@@ -10,6 +10,9 @@ import (
 // such a delivery is called lost. Messages that are always delivered with the crashing message would reach the delivery
 // limit with it. Suspects therefore run one at a time; each such run is called a turn. A suspect that has lost many
 // deliveries is also isolated: the broker delivers nothing else meanwhile.
+//
+// A message that still crashes would be the first delivery of every new process, until the broker's limit. So suspects
+// yield once in each process: they wait while the other messages run.
 
 const (
 	// suspectLosses is how many deliveries a message must have lost, beyond its retries, to be isolated.
@@ -21,6 +24,14 @@ const (
 	ackPause = 50 * time.Millisecond
 	// maxTurnDuration keeps a suspect that hangs from stopping the consumer permanently.
 	maxTurnDuration = time.Hour
+
+	// yieldLosses is how many deliveries a message must have lost to yield.
+	yieldLosses = suspectLosses + 1
+	// Suspects yield until no other message has run for yieldQuietTime, and for at most maxYield. Lost connections make
+	// innocent suspects too.
+	yieldQuietTime, maxYield = time.Second, 5 * time.Minute
+	// A message does not yield on its last urgentDeliveries, so that no further fault can cost it its handler call.
+	urgentDeliveries = 5
 )
 
 type suspects struct {
@@ -39,6 +50,9 @@ type suspects struct {
 	// singleDelivery limits the prefetch to one delivery. It is set at startup and by an isolated message, and cleared
 	// when an ordinary message is delivered.
 	singleDelivery bool
+
+	// yieldedAt is when the suspects began to yield, or zero if they never have. yieldUntil is zero unless they still do.
+	yieldedAt, yieldUntil time.Time
 }
 
 // classify decides whether a new delivery is a suspect. A message that this process has already handled is not.
@@ -66,6 +80,9 @@ func (s *suspects) len() int {
 
 // wantsSingleDelivery reports whether the consumer wants only one delivery.
 func (s *suspects) wantsSingleDelivery() bool {
+	if s.isYielding() {
+		return false
+	}
 	return s.singleDelivery || s.isolates(s.running) || slices.ContainsFunc(s.waiting, s.isolates)
 }
 
@@ -78,6 +95,43 @@ func (s *suspects) add(t *task, now time.Time) {
 		s.startAt = now.Add(transitWait)
 	}
 	s.waiting, s.singleDelivery = append(s.waiting, t), s.isolates(t)
+
+	isFirstYield := s.yieldedAt.IsZero() && s.running == nil
+	switch {
+	case slices.ContainsFunc(s.waiting, s.isUrgent):
+		s.yieldUntil = time.Time{}
+	case isFirstYield && s.policy.lostDeliveries(&t.Delivery) >= yieldLosses:
+		s.yieldedAt, s.yieldUntil = now, now.Add(min(maxYield, cmp.Or(s.policy.MaxUnacked/6, maxYield)))
+	}
+}
+
+// isUrgent reports whether a task has only a few deliveries left.
+func (s *suspects) isUrgent(t *task) bool {
+	limit := cmp.Or(s.policy.DeliveryLimit, s.policy.NativeLimit)
+	return limit > 0 && t.Count >= limit-urgentDeliveries
+}
+
+func (s *suspects) isYielding() bool { return !s.yieldUntil.IsZero() && len(s.waiting) > 0 }
+
+// yieldDeadline returns when the suspects stop yielding if no further message arrives, or zero.
+func (in *intake) yieldDeadline() time.Time {
+	s := &in.suspects
+	if !s.isYielding() {
+		return time.Time{}
+	}
+
+	quietAt := later(in.lastProgress, s.yieldedAt).Add(yieldQuietTime)
+	if in.busy+in.ready.len() == 0 && quietAt.Before(s.yieldUntil) {
+		return quietAt
+	}
+	return s.yieldUntil
+}
+
+// endExpiredYield lets the suspects take their turns again.
+func (in *intake) endExpiredYield(now time.Time) {
+	if s := &in.suspects; s.isYielding() && !in.yieldDeadline().After(now) {
+		s.yieldUntil, s.startAt = time.Time{}, now.Add(transitWait)
+	}
 }
 
 // start takes the next suspect. The order of any two suspects is reversed each time that they are redelivered, so a

@@ -213,8 +213,9 @@ func (p *Policy) lostDeliveries(d *Delivery) int64 {
 	}
 	if p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop || p.Sequenced && p.Counts == topology.CountsRequeues {
 		// Retries do not requeue here, but deploys and replaced sessions do, and they raise d.Count without a crash. So
-		// count only the deliveries within DeliveryHeadroom of the queue's limit.
-		return d.Count - max(0, p.NativeLimit-topology.DeliveryHeadroom)
+		// allow for some of those, but not within DeliveryHeadroom of the queue's limit.
+		const ordinaryRequeues = 10
+		return d.Count - min(ordinaryRequeues, max(0, p.NativeLimit-topology.DeliveryHeadroom))
 	}
 	return d.Count - int64(p.MaxRetries)
 }

@@ -170,6 +170,7 @@ func (q *scheduler) onTimer() {
 		due = q.in.held.takeDue(now)
 	}
 	q.in.suspects.endExpiredTurn(now)
+	q.in.endExpiredYield(now)
 	q.unlock(now)
 	for _, x := range due {
 		q.onDue(x.task, x.next)
@@ -198,7 +199,9 @@ func (q *scheduler) setSession(s *session) {
 	q.backlog, _ = s.Session.(BacklogReporter)
 	hasReviews := q.onSurplus != nil
 	isDefault := q.in.isAdaptive && !q.in.noPrefetch && !p.Sequenced
-	q.in.boost = boost{isAllowed: q.backlog != nil && hasReviews && isDefault}
+	hasManyWorkers := q.in.workers > redeliver.DefaultWorkers
+	q.in.boost = boost{isAllowed: q.backlog != nil && hasReviews && isDefault && hasManyWorkers}
+	q.in.suspects.yieldUntil = time.Time{}
 }
 
 // currentPolicy takes no lock.

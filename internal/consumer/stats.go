@@ -35,7 +35,7 @@ func (c *Consumer) Stats() redeliver.Stats {
 		HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
 		Held: load.held - load.blocking + load.postponed, Running: load.busy + load.blocking,
-		Waiting: c.waitingInLanes(), LastDeliveries: c.scheduler.lastDeliveries(),
+		Prefetched: load.queued - load.postponed, Waiting: c.waitingInLanes(), LastDeliveries: c.scheduler.lastDeliveries(),
 		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
 	}
 }

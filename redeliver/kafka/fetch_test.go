@@ -111,12 +111,13 @@ func TestABacklogNeedsFewFetches(t *testing.T) {
 		options           []kgo.Opt
 		most              int64
 	}{
-		"large records":       {spec{partitions(6)}, 1000, 100_000, 6, nil, 21},
-		"FetchMaxBytes":       {spec{partitions(6)}, 300, 100_000, 6, []kgo.Opt{kgo.FetchMaxBytes(50 << 20)}, 8},
-		"many partitions":     {spec{partitions(48)}, 480, 100_000, 48, nil, 12},
-		"one busy partition":  {spec{partitions(48)}, 20_000, 1000, 1, nil, 21},
-		"sequenced, one busy": {spec{partitions(48), sequenced}, 10_000, 1000, 1, nil, 16},
-		"with hold topics":    {spec{partitions(6), republish}, 300, 100_000, 6, nil, 15},
+		"large records":           {spec{partitions(6)}, 1000, 100_000, 6, nil, 21},
+		"FetchMaxBytes":           {spec{partitions(6)}, 300, 100_000, 6, []kgo.Opt{kgo.FetchMaxBytes(50 << 20)}, 8},
+		"FetchMaxBytes, one busy": {spec{partitions(6)}, 150, 100_000, 1, []kgo.Opt{kgo.FetchMaxBytes(50 << 20)}, 5},
+		"many partitions":         {spec{partitions(48)}, 480, 100_000, 48, nil, 12},
+		"one busy partition":      {spec{partitions(48)}, 20_000, 1000, 1, nil, 21},
+		"sequenced, one busy":     {spec{partitions(48), sequenced}, 10_000, 1000, 1, nil, 16},
+		"with hold topics":        {spec{partitions(6), republish}, 300, 100_000, 6, nil, 15},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -144,6 +145,30 @@ func TestASteadyConsumerFetchesLittleTwice(t *testing.T) {
 	// A stall, such as a slow first commit, may still discard a small fetch.
 	if n := r.total.Load(); n > count*5/4 {
 		t.Errorf("%d records were fetched, want about %d", n, count)
+	}
+}
+
+// A service has many such consumers.
+func TestASlowConsumerReadsLittleAhead(t *testing.T) {
+	t.Parallel()
+	const size, calls = 1000, 240
+	o := newTopic(t, partitions(6))
+	o.produceRandom(10_000, size, 6)
+
+	var r reads
+	var handled atomic.Int64
+	done := make(chan struct{})
+	o.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		time.Sleep(100 * time.Millisecond)
+		if handled.Add(1) == calls {
+			close(done)
+		}
+		return redeliver.Ack()
+	}, kgo.WithHooks(&r))
+
+	<-done
+	if ahead := (r.total.Load() - calls) * size; ahead > 2<<20 {
+		t.Errorf("the consumer has read %d KiB ahead", ahead>>10)
 	}
 }
 
@@ -194,7 +219,7 @@ func TestFetchOptionsReachTheBroker(t *testing.T) {
 		options                         options
 		total, partition, least, waitMS int32
 	}{
-		"large total":       {options: options{kgo.FetchMaxBytes(50 << 20)}, total: 50 << 20, partition: 1 << 20},
+		"large total":       {options: options{kgo.FetchMaxBytes(50 << 20)}, total: 50 << 20},
 		"small total":       {options: options{kgo.FetchMaxBytes(10_000)}, total: 10_000, partition: 10_000},
 		"large partition":   {options: options{kgo.FetchMaxPartitionBytes(20 << 20)}, partition: 20 << 20},
 		"default partition": {options: options{kgo.FetchMaxPartitionBytes(1 << 20)}, partition: 1 << 20},

@@ -100,7 +100,7 @@ func TestTopicsShareConnections(t *testing.T) {
 func TestTopicsWithLargeBacklogs(t *testing.T) {
 	t.Parallel()
 	const messages = 16
-	s := newService(t, sharedtest.Topics, time.Minute)
+	s := newService(t, 2*sharedtest.Topics, time.Minute)
 	for _, topic := range s.Topics {
 		testkit.Must(t, topic.Close())
 		for range messages {
@@ -110,6 +110,7 @@ func TestTopicsWithLargeBacklogs(t *testing.T) {
 	consumers, errs := make([]*nats.Consumer, len(s.configs)), make([]error, len(s.configs))
 	var opening sync.WaitGroup
 	for i, cfg := range s.configs {
+		cfg.Consumer.Workers = 64 // many workers allow more bytes in transit
 		opening.Go(func() { consumers[i], errs[i] = nats.Open(t.Context(), cfg) })
 	}
 	opening.Wait()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -73,6 +74,26 @@ func TestDeadlyMessage(t *testing.T) {
 	t.Logf("%d processes died", deaths)
 	w.waitDepth("orders", 0)
 	w.drained("orders-dlq", deadly)
+}
+
+// The healthy messages do not wait for the broker's limit of 50.
+func TestHealthyMessagesPassADeadlyOne(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(s *rmqtopology.Spec) { s.Retry.MaxRetries = 3 })
+	all := ids(501)
+	w.publish(all...)
+	text, err := json.Marshal(childConfig{URL: w.url(), Manifest: w.doc.Encode(), Deadly: all[0]})
+	testkit.Must(t, err)
+
+	// The message has lost four deliveries beyond its retries after seven crashes, and yields in the next process.
+	for range 8 {
+		cmd := exec.CommandContext(t.Context(), os.Args[0])
+		cmd.Env = append(os.Environ(), envChild+"="+string(text))
+		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != deadlyExit {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	w.drained("orders", all[0])
 }
 
 func killConsumers(tr *trial) {

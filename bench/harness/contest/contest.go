@@ -1,8 +1,8 @@
 // Package contest has the rule by which consumers are compared on RabbitMQ, NATS, Redis and Kafka:
 //
 //   - The library has its default settings. A peer is another library, and a bare loop uses the broker's client.
-//   - Each has at most [Workers] handler calls and [Prefetch] unsettled messages at a time. The library's window may
-//     grow to [MaxAhead] beyond its workers, and Watermill on NATS has as many. The unbounded loop shows the limit.
+//   - Each has at most [Workers] handler calls and [Prefetch] unsettled messages at a time. The unbounded loop shows
+//     the limit.
 //   - The library's publisher writes the backlog, unless a peer reads only its own format.
 //   - Each backlog is sized so that its run lasts at least two seconds, from the first handler call.
 //   - The handler is empty, or sleeps for [Work].
@@ -26,8 +26,6 @@ const (
 	Workers = redeliver.DefaultWorkers
 	// Prefetch is the library's default bound on unsettled messages while its workers are busy.
 	Prefetch = redeliver.DefaultWorkers + redeliver.DefaultMaxHeld
-	// MaxAhead is the library's largest default window, beyond its workers.
-	MaxAhead = 512
 	// Unbounded replaces Prefetch in an unbounded loop, if the broker needs a number.
 	Unbounded = 2000
 	// Work is how long the handler sleeps, unless it is empty.
@@ -36,6 +34,12 @@ const (
 	// runTimeout ends a run that is stuck.
 	runTimeout = 2 * time.Minute
 )
+
+// Window returns the library's largest default number of unsettled messages for a number of workers.
+func Window(workers int) int {
+	const perWorker = 4
+	return workers + max(redeliver.DefaultMaxHeld, perWorker*workers)
+}
 
 // Defaults returns the defaults of the common flags.
 func Defaults() harness.Options {

@@ -25,7 +25,7 @@ func TestVerify(t *testing.T) {
 		f.do("xadd", "orders", "*", "payload", "a")
 		f.do("expire", dlq, 100000)
 		f.do("set", parked, "x")
-		f.Run("verify orders.json", 1, "2 missing, 2 drifted", "orders/redeliver", "PERSIST", "live string")
+		f.Run("verify orders.json", 1, "2 missing, 2 drifted", "orders/redeliver", "PERSIST", "type is string on the broker")
 		f.Run("status orders.json", 1, `work queue "orders" is missing`)
 
 		m := f.provision(spec("mail", "mail-dlq"))

@@ -9,6 +9,7 @@
 //	member.go     the membership in one group: partitions come and go
 //	membership.go whether that membership may have expired
 //	fetch.go      polling, and pausing full partitions
+//	read_ahead.go how many bytes a session buffers
 //	fetch_size.go how many bytes a fetch asks for
 //	commit.go     commits, one at a time
 //	watch.go      problems that no fetch reports: deleted records and topics, and partitions without a leader

@@ -24,13 +24,15 @@ const (
 	pauseBytes    = 2 << 20
 	sharingBytes  = 4 << 20
 	pauseAllBytes = 16 << 20
-	// The budget for deliverable records is what the unsettled records leave of sessionBytes, between minReadyBytes and
-	// maxReadyBytes. Fetches shrink as the budget fills, so only a slow consumer exceeds it.
+	// The budget for deliverable records is at most what the unsettled records leave of sessionBytes, between
+	// minReadyBytes and maxReadyBytes. Fetches shrink as the budget fills, so only a slow consumer exceeds it.
 	sessionBytes  = 42 << 20
 	minReadyBytes = 4 << 20
 	maxReadyBytes = 10 << 20
 	// quietBytes is how far the partitions without a known backlog may exceed the budget.
 	quietBytes = 4 << 20
+	// backlogRecords is the lag from which a partition that a fetch has left out counts as behind.
+	backlogRecords = 100
 )
 
 // fetch polls until the session ends. It polls at once only if no buffered record can be delivered, or if the last poll
@@ -66,7 +68,7 @@ func (m *member) poll() (pollAgain bool) {
 	s.mu.Lock()
 	m.endPoll = func() { cancel(); <-pollDone }
 	demand.partitions = len(m.partitions)
-	demand.budget = min(max(sessionBytes-s.unsettled.bytes, minReadyBytes), maxReadyBytes)
+	demand.budget = s.budget(time.Now())
 	demand.ready = s.readyBytes()
 	freeMemory := demand.budget - demand.ready
 	if s.isStarved() {
@@ -197,7 +199,14 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 	loss, isTruncated := errors.AsType[*kgo.ErrDataLoss](f.Err)
 	s.change(func() {
 		p = m.partitions[topicPartition{topic, f.Partition}]
-		if p == nil || len(f.Records) == 0 && !isTruncated {
+		if p == nil {
+			return
+		}
+		if len(f.Records) == 0 && !isTruncated {
+			// Other partitions have used up the fetch.
+			if f.Err == nil && f.LastStableOffset-max(p.end, f.LogStartOffset) > backlogRecords {
+				p.isBehind = true
+			}
 			return
 		}
 		if len(f.Records) > 0 {

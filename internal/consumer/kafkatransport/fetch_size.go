@@ -12,7 +12,7 @@ import (
 // Kafka limits a fetch by its compressed size, and a process needs a limit on memory. So the limits of a fetch follow
 // the free memory, and how much the recent batches have expanded. Kafka returns at least one batch, however large.
 const (
-	// minFetchMemory is the least memory for one fetch from all brokers together.
+	// minFetchMemory is the least memory for one fetch from all brokers together, unless the budget is smaller.
 	minFetchMemory = 1 << 20
 	// fetchGrowth limits a request to a multiple of the previous response. Only a fast consumer thus gets large fetches.
 	fetchGrowth = 4
@@ -179,8 +179,11 @@ func (f *fetchSizer) updateClient() {
 
 // limits returns the most bytes for a request, and for each of its partitions.
 func (f *fetchSizer) limits() (total, partition int) {
-	if f.hasOwnTotal {
+	if f.hasOwnTotal && f.hasOwnPartition {
 		return f.options.maxBytes, f.options.partitionBytes
+	}
+	if f.hasOwnTotal {
+		return f.options.maxBytes, min(max(f.options.partitionBytes, f.partitionBytes()), f.options.maxBytes)
 	}
 
 	// The broker delays a fetch whose limits keep it below its minimum.
@@ -204,7 +207,8 @@ func (f *fetchSizer) requestBytes() int {
 	brokers := min(f.demand.brokers, f.demand.partitions)
 	busyBrokers := max(1, (brokers+1)/2, min(brokers, f.busyPartitions()))
 	grown := fetchGrowth * max(f.polledMemory, f.unpolledMemory, minFetchMemory/busyBrokers)
-	return f.recent.bytesFor(min(grown, max(f.freeMemory(), minFetchMemory)/busyBrokers))
+	least := min(minFetchMemory, f.demand.budget)
+	return f.recent.bytesFor(min(grown, max(f.freeMemory(), least)/busyBrokers))
 }
 
 // freeMemory returns the memory for the fetch that follows the next poll. If the workers have emptied the buffer, one

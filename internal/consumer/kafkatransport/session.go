@@ -63,6 +63,7 @@ type session struct {
 	// requeuedEntries are delivered again.
 	requeuedEntries []*entry
 	unsettled       load
+	readAhead       readAhead
 	// freeEntries is a list of settled entries to reuse, linked by succ.
 	freeEntries *entry
 	// window is the prefetch limit, which applies to inWindow(). A full window reopens when inWindow() drops to
@@ -92,7 +93,9 @@ func newSession(b *Broker, prefetch int) *session {
 	s := &session{b: b, sequenced: b.isWorkQueue && b.cfg.Manifest.Sequence != nil}
 	s.receivable.L = &s.mu
 	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
-	context.AfterFunc(s.lifetime, func() { s.change(func() {}) })
+	context.AfterFunc(s.lifetime, func() {
+		s.change(func() { s.budget(time.Now()) }) // an ended session needs nothing
+	})
 	s.Resize(consumer.Window{Capacity: prefetch})
 	return s
 }
@@ -230,6 +233,7 @@ func (s *session) take() *entry {
 		e.reserve()
 	}
 	s.addUnsettled(e, 1)
+	s.readAhead.takenBytes += sizeOf(e.record)
 	if len(p.buffer) == 0 || p.delay > 0 {
 		s.dequeue(p)
 		s.enqueue(p)

@@ -23,6 +23,13 @@ const pullExpires = 5 * time.Second
 // Several topics share that limit.
 const pullBytes = 4 << 20
 
+// Large messages come in several requests at once, up to transitBytesPerWorker for each worker. A session's second
+// request is sent only while all sessions of the connection expect less than connTransitBytes.
+const (
+	transitBytesPerWorker = 256 << 10
+	connTransitBytes      = 20 << 20
+)
+
 // transitTime is how long a cluster may take to replicate a delivery and send it.
 const transitTime = time.Second
 
@@ -48,15 +55,21 @@ type pullState struct {
 func (s *session) pull() {
 	free := s.leases.FreeCapacity() - s.pendingMsgs
 	buffer := s.leases.Capacity() - s.b.workers
-	minBatch := max(1, buffer/2-s.leases.Boost()/3, s.pendingMsgs/2)
+	minBatch := max(1, min(max(buffer/2-s.leases.Boost()/3, s.pendingMsgs/2), pullBytes/max(1, s.largestSize)))
 	if s.stopped || s.isEnding || s.isBackingOff || free < minBatch || len(s.unconfirmed) >= maxUnconfirmed {
 		return
 	}
+	// With large messages, a request that cannot be filled would make the pending ones seem more than they are.
+	isLarge := (s.pendingMsgs+free)*s.largestSize > pullBytes
+	if isLarge {
+		free = min(free, max(1, pullBytes/s.largestSize))
+	}
+
 	now := time.Now()
 	if s.pendingMsgs == 0 {
 		s.exactAt = now
-	} else if (s.pendingMsgs+free)*s.largestSize > pullBytes {
-		return // large messages come one request at a time
+	} else if isLarge && !s.mayExpect(free*s.largestSize) {
+		return
 	} else if now.Sub(s.exactAt) > 2*pullExpires {
 		// Let the open requests end first, so that pendingMsgs is exact again. A lost request would otherwise shrink
 		// the window permanently.
@@ -67,8 +80,15 @@ func (s *session) pull() {
 	expires := min(pullExpires, cmp.Or(limits.maxExpires, pullExpires))
 	batch := min(free, cmp.Or(limits.maxBatch, free))
 	s.pendingMsgs, s.lastPullAt = s.pendingMsgs+batch, now
+	s.conn.Expect(s.pendingMsgs * s.largestSize)
 	s.send(s.b.pullSubject(), s.inbox+kindPull+strconv.Itoa(batch),
 		fmt.Appendf(nil, `{"batch":%d,"expires":%d,"max_bytes":%d}`, batch, expires, min(bytes, cmp.Or(limits.maxBytes, bytes))))
+}
+
+// mayExpect reports whether the session and its connection can take more bytes in transit. s.leases is locked.
+func (s *session) mayExpect(bytes int) bool {
+	own := s.pendingMsgs * s.largestSize
+	return own+bytes <= s.b.workers*transitBytesPerWorker && s.conn.Expect(own)+bytes <= connTransitBytes
 }
 
 // pullAgain replaces pull requests that were refused or lost. s.leases is locked.
@@ -116,7 +136,7 @@ func (s *session) onPulled(m *nats.Msg) {
 		s.admit(m, r)
 		s.hasBacklog.Store(r.pending > int64(s.leases.Capacity()))
 		s.conn.NoteProgress()
-		if s.pendingMsgs == 0 {
+		if s.pendingMsgs == 0 || s.leases.Capacity()*s.largestSize > pullBytes {
 			s.pull()
 		}
 		s.leases.Changed.Broadcast()

@@ -110,6 +110,7 @@ func (s *session) maintain() {
 				s.renew(now)
 				s.resend(now)
 				s.pullAgain(now)
+				s.conn.Expect(s.pendingMsgs * s.largestSize)
 			})
 		case <-s.lifetime.Done():
 			s.change(s.abandon)

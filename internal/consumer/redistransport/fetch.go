@@ -17,6 +17,8 @@ const (
 	// fetchBytes is about the size of one reply. A read can only limit its count, so the count is estimated from the
 	// size of recent entries.
 	fetchBytes = 4 << 20
+	// A consumer with many workers reads up to readBytesPerWorker for each, and at most maxReadBytes.
+	readBytesPerWorker, maxReadBytes = 128 << 10, 8 << 20
 	// windowBytes is the size of the unsettled entries at which a session fetches no more.
 	windowBytes = consumer.MaxWaitingBytes
 	// claimInterval is how soon a busy session notices the retries and requeues of other consumers.
@@ -36,7 +38,9 @@ func (s *session) capacity() int {
 	if s.stopped || s.bytes >= limit {
 		return 0
 	}
-	return max(0, min(s.leases.FreeCapacity(), maxBatch, 1+fetchBytes/(1+s.largestSize)))
+
+	readBytes := max(fetchBytes, min(s.b.workers*readBytesPerWorker, maxReadBytes, limit-s.bytes))
+	return max(0, min(s.leases.FreeCapacity(), maxBatch, 1+readBytes/(1+s.largestSize)))
 }
 
 // sendRead asks for new entries. The client's own XReadGroup would drop fields whose names repeat.

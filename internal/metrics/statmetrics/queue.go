@@ -53,6 +53,7 @@ func (q *Queue) unwatch(c *redeliver.Watched) {
 	stats := c.Stats()
 	stats.Held = 0
 	stats.Waiting = 0
+	stats.Prefetched = 0
 	stats.Running = 0
 	stats.InFlight = 0
 	stats.LastDeliveries = 0

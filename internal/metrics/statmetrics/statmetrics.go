@@ -144,6 +144,10 @@ var Gauges = []Metric[int]{
 		func(s *redeliver.Stats) int { return s.Waiting },
 	},
 	{
+		"redeliver.prefetched", Message, "Messages currently waiting in the consumer for a free worker.",
+		func(s *redeliver.Stats) int { return s.Prefetched },
+	},
+	{
 		"redeliver.running", Message, "Handlers currently running.",
 		func(s *redeliver.Stats) int { return s.Running },
 	},

@@ -21,7 +21,7 @@ func TestLifecycle(t *testing.T) {
 		w.do("DEL orders", "DEL {orders}-parked", "EXPIRE {orders}-dlq 86400", "XGROUP DESTROY log late")
 		w.publish("orders", "orders", "log")
 		w.Apply().Says("0 added, 5 changed, 0 destroyed", `"expiry" = "present" -> "absent"`, `"type" = "none" -> "stream"`, `"group" = "absent" -> "present"`,
-			"has an expiry: Redis will delete it", `stream "{orders}-parked" is missing`, `group "redeliver" is missing: No message`,
+			"Redis will delete the stream", `Stream "{orders}-parked" is missing`, `Group "redeliver" is missing. No message`,
 			"It receives the 2 messages in the stream, and repeats any").Omits("redeployed")
 		w.handles("log", "late", 2)
 		w.handles("orders", "reader", 2)
@@ -115,7 +115,7 @@ func TestRedeployAdvice(t *testing.T) {
 	plan(dlq(), orders(`lease = "5s"`)).Says("runs twice at once")
 	plan(dlq(), orders(`existing_stream = "orders"`)).Says("trim a stream that is managed elsewhere", "new manifest first")
 	plan(dlq(), orders(`group = "other"`)).Says("Stop the consumers")
-	plan(dlq(`name = "failed"`), orders()).Says("Stop the consumers", "write permissions")
+	plan(dlq(`name = "failed"`), orders()).Says("Apply first", "write permissions")
 }
 
 func TestUnknownValues(t *testing.T) {

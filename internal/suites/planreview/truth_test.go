@@ -48,6 +48,7 @@ resource "redeliver_rabbitmq_topic" "this" {
 	}
 }
 
+// The plan itself refuses to replace a policy, a user or a vhost in this way.
 func TestCreateBeforeDestroy(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
@@ -56,11 +57,8 @@ func TestCreateBeforeDestroy(t *testing.T) {
 		"rabbitmq_parked_queue.refuses": `topic = "a"`,
 		"rabbitmq_parked_queue.adopts":  "topic = \"b\"\nadopt_existing = true",
 		"rabbitmq_exchange.refuses":     "name = \"a\"\ntype = \"topic\"",
-		"rabbitmq_policy.refuses":       "name = \"a\"\npattern = \"^none\"\ndefinition = { max-length = 100000 }",
 		"rabbitmq_binding.refuses": "source = \"amq.topic\"\ndestination = \"amq.direct\"\ndestination_type = " +
 			"\"exchange\"",
-		"rabbitmq_user.refuses":      "name = var.name",
-		"rabbitmq_vhost.refuses":     "name = var.name",
 		"sqs_parked_queue.refuses":   `topic = "a"`,
 		"sqs_parked_queue.adopts":    "topic = \"b\"\nadopt_existing = true",
 		"nats_parked_queue.refuses":  `topic = "a"`,

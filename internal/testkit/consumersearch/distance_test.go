@@ -1,6 +1,7 @@
 package consumersearch
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -29,7 +30,7 @@ func distantBrokers() map[string]Scenario {
 	return all
 }
 
-func TestBoostedWindowKeepsThePromises(t *testing.T) {
+func TestADistantBrokerKeepsThePromises(t *testing.T) {
 	t.Parallel()
 	testtier.Slow(t)
 
@@ -56,13 +57,19 @@ func TestBoostedWindowKeepsThePromises(t *testing.T) {
 	}
 }
 
-// windowTrial is one consumer with a handler of 4 ms.
+const (
+	manyWorkers = 64
+	maxBoosted  = boostPerWorker * manyWorkers
+)
+
+// windowTrial is one consumer with a handler of 10 ms. It has manyWorkers by default.
 type windowTrial struct {
 	t        *testing.T
 	broker   *model
 	instance Instance
 	stop     context.CancelFunc
 	isSlow   atomic.Bool
+	workers  int
 }
 
 func tryWindow(t *testing.T, s Scenario, cfg redeliver.Config, trial func(*windowTrial)) {
@@ -71,6 +78,9 @@ func tryWindow(t *testing.T, s Scenario, cfg redeliver.Config, trial func(*windo
 		w := &windowTrial{t: t, broker: newModel(t, simulation{Scenario: s, isConcurrent: true})}
 		ctx, stop := context.WithCancel(t.Context())
 		w.stop = stop
+
+		cfg.Workers = cmp.Or(cfg.Workers, manyWorkers)
+		w.workers = cfg.Workers
 
 		var err error
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -85,7 +95,7 @@ func tryWindow(t *testing.T, s Scenario, cfg redeliver.Config, trial func(*windo
 }
 
 func (w *windowTrial) Handle(context.Context, *redeliver.Message) redeliver.Outcome {
-	time.Sleep(4 * ms)
+	time.Sleep(10 * ms)
 	if w.isSlow.Load() {
 		time.Sleep(400 * ms)
 	}
@@ -108,11 +118,11 @@ func (w *windowTrial) trickle(seconds int) {
 // prefetched slows the handlers under a backlog, and counts the messages that arrive beyond the workers.
 func (w *windowTrial) prefetched() int {
 	w.isSlow.Store(true)
-	time.Sleep(5 * ms)
+	time.Sleep(11 * ms)
 	w.publish(2*maxBoosted, 100*ms)
 
 	messages, _ := w.instance.(UnackedReporter).Unacked()
-	return messages - redeliver.DefaultWorkers
+	return messages - w.workers
 }
 
 func TestDistanceIdlesNoWorker(t *testing.T) {
@@ -120,15 +130,14 @@ func TestDistanceIdlesNoWorker(t *testing.T) {
 	for broker, s := range distantBrokers() {
 		t.Run(broker, func(t *testing.T) {
 			t.Parallel()
-			s.RoundTrip = 60 * ms
 
 			tryWindow(t, s, redeliver.Config{}, func(w *windowTrial) {
-				w.publish(6000, time.Second)
+				w.publish(20_000, time.Second)
 				before := w.instance.Stats().Acked
 				time.Sleep(2 * time.Second)
 
-				if calls := w.instance.Stats().Acked - before; calls < 3800 {
-					t.Errorf("the workers made %d of 4000 calls", calls)
+				if calls := w.instance.Stats().Acked - before; calls < 12_160 {
+					t.Errorf("the workers made %d of 12800 calls", calls)
 				}
 				if n := w.prefetched(); n > maxBoosted {
 					t.Errorf("%d messages are prefetched", n)
@@ -140,7 +149,7 @@ func TestDistanceIdlesNoWorker(t *testing.T) {
 
 func TestWindowIsBoostedOnlyInNeed(t *testing.T) {
 	t.Parallel()
-	backlog := func(w *windowTrial) { w.publish(3000, time.Second) }
+	backlog := func(w *windowTrial) { w.publish(8000, time.Second) }
 
 	for name, tt := range map[string]struct {
 		edit      func(*Scenario)
@@ -151,9 +160,10 @@ func TestWindowIsBoostedOnlyInNeed(t *testing.T) {
 		"a backlog":        {traffic: backlog, isBoosted: true},
 		"busy workers":     {traffic: backlog, edit: func(s *Scenario) { s.RoundTrip = 2 * ms }},
 		"no retries":       {traffic: backlog, edit: func(s *Scenario) { s.Topic.MaxRetries = redeliver.NoRetries }},
-		"a fixed prefetch": {traffic: backlog, cfg: redeliver.Config{Prefetch: 40}},
+		"default workers":  {traffic: backlog, cfg: redeliver.Config{Workers: redeliver.DefaultWorkers}},
+		"a fixed prefetch": {traffic: backlog, cfg: redeliver.Config{Prefetch: 100}},
 		"no prefetch":      {traffic: backlog, cfg: redeliver.Config{NoPrefetch: true}},
-		"a rate limit":     {traffic: backlog, cfg: redeliver.Config{RateLimit: 1500}},
+		"a rate limit":     {traffic: backlog, cfg: redeliver.Config{RateLimit: 5000}},
 		"no backlog":       {traffic: func(w *windowTrial) { w.trickle(3) }},
 		"after a backlog": {traffic: func(w *windowTrial) {
 			backlog(w)
@@ -163,7 +173,7 @@ func TestWindowIsBoostedOnlyInNeed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := distantBrokers()["rabbitmq4.3"]
-			s.RoundTrip = 60 * ms
+			s.RoundTrip = 30 * ms
 			if tt.edit != nil {
 				tt.edit(&s)
 			}
@@ -182,10 +192,10 @@ func TestWindowIsBoostedOnlyInNeed(t *testing.T) {
 func TestShutdownFinishesABoostedWindow(t *testing.T) {
 	t.Parallel()
 	s := distantBrokers()["nats"]
-	s.RoundTrip = 60 * ms
+	s.RoundTrip = 30 * ms
 
 	tryWindow(t, s, redeliver.Config{}, func(w *windowTrial) {
-		w.publish(3000, time.Second)
+		w.publish(8000, time.Second)
 		prefetched := w.prefetched()
 		w.stop()
 		time.Sleep(redeliver.DefaultDrainTimeout)

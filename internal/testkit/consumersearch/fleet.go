@@ -95,6 +95,9 @@ type run struct {
 	// activeShutdowns counts the shutdowns in progress. A stopping consumer can still receive a new message.
 	activeShutdowns int
 	violations      map[string]string
+	// blockingCrashes counts the crashes in a row that have kept a healthy message waiting. callsAtLastCrash is the
+	// length of calls at the last one.
+	blockingCrashes, callsAtLastCrash int
 }
 
 // faultCounts counts the ends of sessions. The field losses counts injected kills and disconnections, shutdowns counts
@@ -166,6 +169,7 @@ func (r *run) onEvent(e redeliver.Event) {
 func (p *process) kill() {
 	p.run.mu.Lock()
 	p.run.crashes++
+	p.run.judgeCrash()
 	p.run.mu.Unlock()
 	p.exit()
 	p.stop()

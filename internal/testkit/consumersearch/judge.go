@@ -15,10 +15,11 @@ import (
 const (
 	// A consumer has at most maxWaiting messages and maxWaitingBytes of bodies, plus one message for each worker.
 	maxWaiting, maxWaitingBytes = 10_000, 64 << 20
-	// maxPrefetched is how many messages a consumer prefetches beyond its workers, and maxBoosted how many it
-	// prefetches from a distant broker.
-	maxPrefetched = 64
-	maxBoosted    = 512
+	// maxPrefetched is how many messages a consumer prefetches beyond its workers. From a distant broker, it prefetches
+	// up to boostPerWorker for each worker if that is more.
+	maxPrefetched, boostPerWorker = 64, 4
+	// maxBlockingCrashes is how often in a row one message may end the process while a healthy message waits.
+	maxBlockingCrashes = 15
 	// Health is not ok after failingCalls failures in a row and failingFor, until failureMemory after the last failure.
 	failingCalls, failingFor, failureMemory = 5, 10 * time.Second, 5 * time.Minute
 	// A call hangs after hangAfter and hangFactor times the usual handler time, or after firstHangAfter if none has
@@ -270,6 +271,29 @@ func (r *run) interruptionCost(counts Counts) int {
 		return counts.Losses
 	}
 	return 0
+}
+
+// judgeCrash checks that a message that ends the process lets healthy messages pass (C4). r.mu is held.
+func (r *run) judgeCrash() {
+	// The crashes count from the last complete call, and only while a healthy message waits.
+	isWaiting := func(e *entry) bool {
+		return e.Kind == Healthy && e.Key == "" && !e.isAcked && !r.deadLetterIDs[e.id] && e.failures == 0
+	}
+	if len(r.calls) > r.callsAtLastCrash || !slices.ContainsFunc(r.entries, isWaiting) {
+		r.blockingCrashes = 0
+	}
+	r.blockingCrashes++
+	r.callsAtLastCrash = len(r.calls)
+
+	limit := 0
+	for _, b := range r.Bursts {
+		if b.Kind == Crashes {
+			limit += b.N * maxBlockingCrashes
+		}
+	}
+	if r.blockingCrashes > limit {
+		r.recordViolation("C4", "a crashing message stops the others", "%d crashes in a row", r.blockingCrashes)
+	}
 }
 
 // judgeFlow checks how long healthy messages waited for their first call, if nothing else held them up.

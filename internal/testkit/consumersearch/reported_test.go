@@ -52,6 +52,16 @@ func reported() map[string]Scenario {
 			{N: 600, Kind: Healthy, HandlerTime: ms},
 			{N: 100, Kind: Defers, HandlerTime: ms, Times: 1, Delay: m, Size: 256 << 10},
 		}},
+		"healthy messages behind a crash": {maxRetries: 3, bursts: []Burst{
+			{N: 1, Kind: Crashes, HandlerTime: ms}, {N: 500, Kind: Healthy, HandlerTime: 20 * ms},
+		}},
+		"healthy messages behind a crash, with hold queues": {strategy: "republish", bursts: []Burst{
+			{N: 1, Kind: Crashes, HandlerTime: ms}, {N: 500, Kind: Healthy, HandlerTime: 20 * ms},
+		}},
+		"other keys behind a crash": {sequenced: true, maxRetries: 3, bursts: []Burst{
+			{N: 1, Kind: Crashes, HandlerTime: ms, Key: "a"}, {N: 200, Kind: Healthy, HandlerTime: 20 * ms},
+			{At: 20 * s, N: 5, Kind: Healthy, HandlerTime: ms, Key: "a"},
+		}},
 		"a slow crash among slow handlers": {bursts: []Burst{
 			{N: 1, Kind: Crashes, HandlerTime: 12 * s}, {N: 100, Kind: Healthy, HandlerTime: 15 * s},
 		}},

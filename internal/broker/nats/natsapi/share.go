@@ -30,6 +30,8 @@ type Share struct {
 	status    chan nats.Status
 	closed    chan struct{}
 	closeOnce sync.Once
+	// expectedBytes is the share's last argument to [Share.Expect].
+	expectedBytes atomic.Int64
 	// These belong to [Share.Watch].
 	hasProgressed atomic.Bool
 	probeErr      atomic.Pointer[error]
@@ -62,6 +64,18 @@ func (c *Conn) Share(prefix string, release func() (isLast bool)) (*Share, error
 		return nil, err
 	}
 	return s, nil
+}
+
+// Expect notes how many bytes the share has asked the server for. It returns the sum for all shares of the connection.
+func (s *Share) Expect(bytes int) (total int) {
+	s.expectedBytes.Store(int64(bytes))
+
+	s.parent.mu.Lock()
+	defer s.parent.mu.Unlock()
+	for other := range s.parent.shares {
+		total += int(other.expectedBytes.Load())
+	}
+	return total
 }
 
 // notifySharesDenied passes on a permission violation. A refused subscription concerns only the share that made it.

@@ -65,7 +65,7 @@ func importChanges() []change {
 	changes := append(commonChanges(), later,
 		expiring.on(dead, userPolicy),
 		policy{definition: table{"max-length": 2}, effect: "at most 2 messages", prove: overflows}.on(dead, userPolicy),
-		policy{definition: table{"expires": day}, effect: "deletes this queue"}.on(work, userPolicy),
+		policy{definition: table{"expires": day}, effect: "with its messages after it is unused"}.on(work, userPolicy),
 		policy{definition: table{"max-length": 8_000_000}}.on(work, operatorPolicy),
 		argument{key: "x-message-ttl", value: 1000, effect: "after 1s", prove: expires, unstated: warns}.on(dead),
 		managed(work, "auto-delete", "last consumer", recreate(autoDelete), nil),

@@ -30,7 +30,7 @@ type policy struct {
 var policies = []policy{
 	{table{"message-ttl": 1000}, allRoles, "after 1s", expires},
 	{table{"message-ttl": 7 * day}, roles{dead}, "expire after 7d", nil},
-	{table{"expires": day}, allRoles, "deletes this queue", nil},
+	{table{"expires": day}, allRoles, "with its messages after it is unused", nil},
 	{table{"max-length": 2}, allRoles, "at most 2 messages", overflows},
 	{table{"max-length-bytes": 20}, allRoles, "at most 20 bytes", overflows},
 	{table{"overflow": "drop-head"}, roles{work, hold}, "at-most-once", nil},
@@ -140,7 +140,7 @@ var warningTitle = regexp.MustCompile(`(?m)^warning: (.*) \(.*\)$`)
 func threePolicies() change {
 	return change{
 		Name: "three policies", Kind: drift.KindHazard, Resources: standard.with(parked),
-		Effect: "deletes this queue", Verify: driftsearch.Fails,
+		Effect: "with its messages after it is unused", Verify: driftsearch.Fails,
 		Make: on(work, func(q queue) {
 			for _, role := range (roles{work, dead, parked}) {
 				q.sibling(role).setPolicy("policies", table{"expires": day})

@@ -44,7 +44,7 @@ var arguments = []argument{
 	{key: "x-message-ttl", value: 7 * day, roles: roles{dead}, effect: "expire after 7d", unstated: passes},
 	{key: "x-message-ttl", value: 1000, roles: roles{hold}, effect: "after 1s instead of 1h", prove: expires},
 	{key: "x-message-ttl", roles: roles{hold}, effect: "stay in the queue"},
-	{key: "x-expires", value: day, roles: allRoles, effect: "deletes this queue", prove: vanishesUnused},
+	{key: "x-expires", value: day, roles: allRoles, effect: "with its messages after it is unused", prove: vanishesUnused},
 	{key: "x-max-length", value: 2, roles: allRoles, effect: "at most 2 messages", prove: overflows, unstated: warns},
 	{key: "x-max-length-bytes", value: 20, roles: allRoles, effect: "at most 20 bytes", prove: overflows, unstated: warns},
 	{key: "x-overflow", value: "drop-head", roles: roles{work, hold}, effect: "at-most-once"},

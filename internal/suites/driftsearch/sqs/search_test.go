@@ -116,7 +116,7 @@ func workChanges() []change {
 		managed(work, "KmsMasterKeyId", "alias/other", "need permission"),
 		managed(work, "RedrivePolicy", redrive(dead, 2), "after 2 receives instead of 11", fail(work, 3), holds(work, 0)),
 		managed(work, "RedrivePolicy", redrive(other, 11), `-other" after 11`, fail(work, 12), holds(other, filled)),
-		managed(work, "RedrivePolicy", "", "until their retention ends", fail(work, 12), holds(work, filled)),
+		managed(work, "RedrivePolicy", "", "until its retention ends", fail(work, 12), holds(work, filled)),
 	} {
 		changes = append(changes, c, imported(c))
 	}
