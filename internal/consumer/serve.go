@@ -190,7 +190,7 @@ func (c *Consumer) admit(t *task) {
 			return
 		}
 		if isIsolated && c.policy().countsHandovers() {
-			c.log.Warn("handovers, crashes or lost connections keep raising the message's delivery count, so it runs alone; "+
+			c.log.Warn("handovers or lost connections keep raising the message's delivery count, so it runs alone; "+
 				"check why it does not finish", messageAttrs(t, "deliveries", t.Count+1, "key", key)...)
 		}
 	}

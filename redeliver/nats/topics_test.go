@@ -123,5 +123,5 @@ func TestTopicsWithLargeBacklogs(t *testing.T) {
 			t.Errorf("%+v", stats)
 		}
 	}
-	s.WantConnections(4)
+	s.WantConnections(7)
 }

@@ -31,6 +31,18 @@ func TestRenameKeepsTheOldStreams(t *testing.T) {
 	w.holds(map[string]int64{"orders": 2, "{orders}-dlq": 1})
 }
 
+func TestARetiredStreamWaitsForOtherGroups(t *testing.T) {
+	w := setup(t)
+	w.Configure(named("orders")).Apply()
+	w.publish("orders")
+	w.handles("orders", "redeliver", 1)
+	w.do("XGROUP CREATE orders mailing 0")
+
+	applied := w.Configure(named("sales")).Apply()
+	applied.Says(`may have unread messages: "mailing"`, "Wait until the owners of the other groups", "UNLINK orders")
+	applied.Omits("It has no messages now")
+}
+
 func TestRenamesAccumulateUntilTheDestroy(t *testing.T) {
 	w := setup(t)
 	w.publish("log", "other")

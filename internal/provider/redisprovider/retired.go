@@ -152,11 +152,14 @@ func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *d
 			return err
 		}
 		lines, command := report.Losses, "UNLINK "+q.Stream
-		if len(lines) == 0 {
+		var otherSteps string
+		switch {
+		case len(report.OtherGroups) > 0:
+			lines = append(lines, "Other groups read it, and may have unread messages: "+
+				topology.QuotedList(report.OtherGroups)+".")
+			otherSteps = " Wait until the owners of the other groups have drained and removed them."
+		case len(lines) == 0:
 			lines = []string{"It has no messages now."}
-		}
-		if len(report.OtherGroups) > 0 {
-			lines = append(lines, "Other groups read it: "+topology.QuotedList(report.OtherGroups)+".")
 		}
 		if q.Existing {
 			command = "XGROUP DESTROY " + q.Stream + " " + q.Group
@@ -165,7 +168,7 @@ func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *d
 		diags.AddWarning(describeQueue(q)+" is retired", fmt.Sprintf("The resource now has stream %q. Clients with the old "+
 			"manifest still use the old one, and no message moves by itself. %s\n%s "+
 			"Then run %s on the server, or apply once with delete_non_empty = true.",
-			c.desired.Stream, strings.Join(lines, " "), steps, command))
+			c.desired.Stream, strings.Join(lines, " "), steps+otherSteps, command))
 	}
 	return nil
 }

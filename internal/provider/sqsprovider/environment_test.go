@@ -78,7 +78,7 @@ resource "redeliver_sqs_topic" "orders" {
 
 	c.Configure(config(`dead_letter_via = "send"`) +
 		fmt.Sprintf("\nimport {\nto = redeliver_sqs_topic.orders\nid = %q\n}", id))
-	tftest.Expect(t, c.Apply(), warning, "from 6 to 50", "block its group for 25h", `dead_letter_via = "redrive"`)
+	tftest.Expect(t, c.Apply(), warning, "block its group for 1d1h", "from 6 to 50", `dead_letter_via = "redrive"`)
 
 	// A topic that has the setting gets no warning, also with more retries.
 	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), warning)

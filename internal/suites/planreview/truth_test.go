@@ -77,13 +77,13 @@ func TestCreateBeforeDestroy(t *testing.T) {
 	e.withConfig(config).Apply()
 
 	summary := e.summarize(replace...)
-	applied := e.MustFail("apply", "tfplan")
+	_, applied, _ := strings.Cut(e.MustFail("apply", "tfplan"), "Error: ") // warnings come first
 
 	for _, r := range resourcesOf(summary) {
 		hasFailed := strings.Contains(applied, "with "+r.Address+",")
 		isAdopted := len(r.Objects) > 0 && r.Objects[0].Action == "adopt"
 		if hasFailed != (r.Failure != "") || hasFailed == isAdopted {
-			t.Errorf("%s failed: %t, but the summary has %+v", r.Address, hasFailed, r)
+			t.Errorf("%s failed: %t, but the summary has %+v\n%s", r.Address, hasFailed, r, applied)
 		}
 	}
 }

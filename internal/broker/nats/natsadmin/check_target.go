@@ -85,7 +85,8 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	}
 	appendIf(&c.Conflicts, len(others) > 0,
 		"Stream %q is a work queue, which allows one consumer for each subject, and already has %s. "+
-			"Import or delete that consumer, or choose other subjects.", to.Stream, topology.QuotedList(others))
+			"Import or delete that consumer, or choose other subjects. "+
+			"For several services, use a stream with another retention.", to.Stream, topology.QuotedList(others))
 	return err
 }
 

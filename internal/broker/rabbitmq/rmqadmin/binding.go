@@ -135,7 +135,8 @@ func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) 
 	defer c.bindingList.invalidate(vhost)
 	err = x.finish(x.api().DeclareBinding(vhost, bindingInfo(b)))
 	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("%w. Check the names in the binding. If Terraform manages the exchange, refer to its name attribute", err)
+		return fmt.Errorf("%w. Check the names in the binding. If this configuration manages the queue or exchange, "+
+			"refer to its name attribute. If another state has renamed it, use the new name", err)
 	}
 	return err
 }

@@ -16,7 +16,8 @@ const WarningMessagesDropped = judge.RuleMessagesDropped
 // MissingFailureQueue is the error for a topic whose dead-letter or parked queue does not exist.
 func MissingFailureQueue(vhost, queue string) error {
 	return fmt.Errorf("queue %q does not exist in vhost %q, so the topic's failed messages would not reach it. "+
-		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource", queue, vhost)
+		"Set dead_letter_queue or parked_queue to the name attribute of the queue's resource. "+
+		"If another state has renamed the queue, use the new name", queue, vhost)
 }
 
 // FailureQueue is a topic's dead-letter or parked queue, as the broker and the rest of the plan have it.
