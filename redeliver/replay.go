@@ -73,6 +73,10 @@ type ReplayOptions struct {
 	// that the message is not too old again. Headers that record the failure are kept.
 	KeepCount bool
 
+	// AllGroups lets every group of a NATS or Redis stream handle the replayed messages. By default, consumers of the
+	// stream's other groups skip a message that failed in this topic. It is an error on other brokers.
+	AllGroups bool
+
 	// Rate is the maximum number of messages replayed per second, to protect a service that has just recovered. On
 	// Amazon SQS, a rate below ten also limits each receive to one second's messages, so that their visibility timeout
 	// does not expire.

@@ -10,6 +10,9 @@ type Stats struct {
 	// Acked counts the messages that a handler acknowledged. An acknowledgement that was lost with the connection while
 	// it was being batched also counts in Dropped.
 	Acked uint64
+	// Skipped counts the messages that were acknowledged without a handler call, because they were replayed for another
+	// group of the stream. It is 0 except on NATS and Redis.
+	Skipped uint64
 	// Retried counts the Retry outcomes that led to a retry.
 	Retried uint64
 	// Deferred counts the Defer outcomes.

@@ -29,7 +29,7 @@ func openActionLog(cmd *cobra.Command) (log *actionlog.Log, err error) {
 // flags and the patch, which can contain secrets.
 var loggedFlags = []string{
 	"id-file", "exported", "limit", "rate", "other-topics", "accept-loss", "keep-count", "replay", "from-line",
-	"all-topics",
+	"all-topics", "all-groups",
 }
 
 // requestOf describes a command line for the action log.

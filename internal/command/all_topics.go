@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,14 +16,15 @@ import (
 
 const allTopicsSummaryHelp = `
 With --all-topics, summary covers every topic of the manifest files and directories that you pass,
-or else of the vhost or broker. It groups by cause and error, and counts each topic's messages. If a
-queue cannot be scanned, the others still are, and the exit code is 2.`
+or else of the vhost or broker. It groups by cause and innermost error, and counts each topic's
+messages. If a queue cannot be scanned, the others still are, and the exit code is 2.`
 
 const allTopicsReplayHelp = `
 With --all-topics, replay covers every topic of the manifest files and directories that you pass, or
 else of the vhost or broker that a flag selects. It shows each topic's count and asks, unless you
 pass --yes. Later arrivals stay. --rate holds for the whole run, and the topics share --limit
-evenly. If a topic is refused or fails, the others are still replayed, and the exit code is 2.`
+evenly. If a topic is refused or fails, the others are still replayed, and the exit code is 2.
+Without manifests, messages that expired in a queue without consumers stay, and the exit code is 1.`
 
 // oneQueueFlags cannot be combined with --all-topics.
 var oneQueueFlags = []string{
@@ -140,13 +142,13 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	bars := setProgress{a: a}
 	selection, err := set.Select(ctx, f.o.Filter, f.o.Limit, bars.next)
 	bars.end()
-	defer selection.Close() // it exists after an error too
 
 	if err == nil && !f.skipsPrompt && !f.o.DryRun {
-		err = selection.NoteSideEffects(ctx)
+		err = selection.NoteSideEffects(ctx, f.o.AllGroups)
 	}
+	preview := a.newSetView(selection.SetReport, &f.filters, nil)
 	if err == nil {
-		err = a.confirmSet(ctx, a.newSetView(selection.SetReport, &f.filters, nil), f)
+		err = a.confirmSet(ctx, preview, f)
 	}
 	if err != nil {
 		a.warnLoss(selection.Lost)
@@ -154,7 +156,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	}
 
 	report, err := selection.Replay(ctx, ops.SetReplayOptions{
-		Rate: f.o.Rate, DryRun: f.o.DryRun, KeepCount: f.o.KeepCount, Progress: bars.next,
+		Rate: f.o.Rate, DryRun: f.o.DryRun, KeepCount: f.o.KeepCount, AllGroups: f.o.AllGroups, Progress: bars.next,
 		Logged: func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
 			if !f.o.DryRun && !a.json() {
 				bars.end()
@@ -170,15 +172,20 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	if a.json() {
 		_ = a.printJSON(v) // Run reports a failed write
 	} else {
+		if f.asksAbout(preview) {
+			v.Notes = slices.DeleteFunc(v.Notes, func(note string) bool { return slices.Contains(preview.Notes, note) })
+		}
 		a.printSetReplay(v)
 	}
 
 	if errors.Is(err, ErrInterrupted) {
 		return fmt.Errorf("%w; run the command again to resume", err)
 	}
-	isPartial := report.Moved < report.Selected || report.Failed+report.Unconfirmed+report.Unassigned > 0
+	isPartial := report.Moved < report.Selected || report.Failed+report.Unconfirmed+report.Unassigned+report.Expired > 0
 	return cmp.Or(err, v.TopicsError(), findingsIf(isPartial || v.hasGaps()))
 }
+
+func (f *moveFlags) asksAbout(v setView) bool { return !f.skipsPrompt && !f.o.DryRun && v.Selected > 0 }
 
 // confirmSet shows a selection and asks whether to replay it, unless no answer is needed.
 func (a *app) confirmSet(ctx context.Context, v setView, f *moveFlags) error {
@@ -188,11 +195,11 @@ func (a *app) confirmSet(ctx context.Context, v setView, f *moveFlags) error {
 			return err
 		}
 	}
-	if f.skipsPrompt || f.o.DryRun || v.Selected == 0 {
+	if !f.asksAbout(v) {
 		return nil
 	}
 
-	fmt.Fprint(a.err, a.topicTable(v, ""), a.notes(v.Notes))
+	fmt.Fprint(a.err, a.notes(v.Notes), a.topicTable(v, ""))
 	amount := ops.MessageCount(v.Selected)
 	ok, err := a.confirm(ctx, "Replay "+amount+"?", "pass --yes to replay "+amount)
 	if err == nil && !ok {

@@ -52,7 +52,8 @@ func (v setView) heading() string {
 }
 
 func (a *app) printSetSummary(v setView, top int, hasCustomGrouping, isFiltered bool) {
-	a.printf("%s\n%s", v.heading(), a.topicTable(v, ""))
+	a.printf("%s%s\n%s", a.notes(v.Notes), v.heading(), a.topicTable(v, ""))
+	v.Notes = nil
 	a.printGroups(v.Summary, top, hasCustomGrouping, isFiltered)
 	if len(v.Groups) > 0 {
 		a.printf("Replay takes --all-topics too. The other commands take one queue.\n")
@@ -65,8 +66,9 @@ func (a *app) printSetReplay(v setView) {
 		verb = "would be replayed"
 	}
 
+	a.printf("%s", a.notes(v.Notes))
 	a.printf("%s, %s %s\n", v.heading(), ops.FormatCount(v.Moved), verb)
-	a.printf("%s%s", a.topicTable(v, verb), a.notes(v.Notes))
+	a.printf("%s", a.topicTable(v, verb))
 	a.warnLoss(v.Lost)
 }
 
@@ -78,9 +80,10 @@ func (a *app) topicTable(v setView, movedTitle string) string {
 
 	t := table{
 		head: []string{
-			"IN", "TOPIC", "GROUP", "QUEUE", "MATCHED", "SELECTED", strings.ToUpper(movedTitle), "FAILED", "UNCONFIRMED",
+			"IN", "TOPIC", "GROUP", "QUEUE", "MATCHED", "EXPIRED", "SELECTED",
+			strings.ToUpper(movedTitle), "FAILED", "UNCONFIRMED",
 		},
-		alignRight:       map[int]bool{4: true, 5: true, 6: true, 7: true, 8: true},
+		alignRight:       map[int]bool{4: true, 5: true, 6: true, 7: true, 8: true, 9: true},
 		hideEmptyColumns: true,
 	}
 	countIf := func(isShown bool, n int) string {
@@ -96,6 +99,7 @@ func (a *app) topicTable(v setView, movedTitle string) string {
 		t.add(cells(
 			sanitize(c.Scope), sanitize(cmp.Or(c.Topic, "?")), sanitize(c.Group), sanitize(c.Queue),
 			cmp.Or(countIf(isCounted, c.Matched), "?"),
+			countIf(c.Expired > 0, c.Expired),
 			countIf(v.Selected > 0, c.Selected),
 			countIf(movedTitle != "", c.Moved),
 			countIf(c.Failed > 0, c.Failed),

@@ -91,10 +91,11 @@ func (a *app) openToChange(
 	return a.open(ctx, kind, name)
 }
 
-// queueTitle names a queue with its location, and with its topic if it belongs to exactly one topic.
+// queueTitle names a queue with its location. It adds the topic, unless the command covers the whole queue: discovery
+// does not see every topic that sends to it.
 func (a *app) queueTitle(m topology.Manifest, queue string) string {
 	title := "queue " + a.styled(bold, sanitize(queue))
-	if m.Topic != queue {
+	if isWholeQueue := m.Discovery != nil && m.Discovery.WholeQueue; m.Topic != queue && !isWholeQueue {
 		title += " of topic " + sanitize(m.Topic)
 	}
 	return title + " " + sanitize(brokers.All.Location(m))

@@ -100,6 +100,9 @@ func (a *app) replayCommand(kind failedQueueKind) *cobra.Command {
 the exchange that routes to the shards. It resets each message's retry count and age, unless you
 pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are not reset.
 
+On NATS and Redis, the stream's other groups receive the messages too. Their redeliver consumers
+skip each message that failed in this topic, unless you pass --all-groups or --to.
+
 ` + patchHelp + "\n\n" + moveHelp + "\n\n" + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s replay orders.json --dry-run\n  redeliver %[1]s replay orders.json --limit 10\n"+
 			"  redeliver %[1]s replay orders.json --patch '{\"currency\":\"EUR\"}' --dry-run\n"+
@@ -117,6 +120,8 @@ pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are
 	cmd.Flags().String("patch", "", "edit each body with this `JSON` merge patch")
 	cmd.Flags().String("patch-file", "", "edit each body with the JSON merge patch in this `FILE`")
 	cmd.Flags().BoolVar(&f.o.KeepCount, "keep-count", false, "keep each message's retry count and age")
+	cmd.Flags().BoolVar(&f.o.AllGroups, "all-groups", false,
+		"on NATS and Redis, let every group of the stream handle the messages")
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "move messages to this queue instead of the work queue")
 	cmd.Flags().BoolVarP(&f.skipsPrompt, "yes", "y", false, "skip the confirmation prompt of --all-topics")
 	f.add(a, cmd)

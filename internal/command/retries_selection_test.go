@@ -49,7 +49,7 @@ func TestRetriesOnSQS(t *testing.T) {
 	in := startIncident(b.bundle)
 	group := in.await(5, 1).Groups[0].ID
 	in.retries("inspect", "--group", group).exits(0).says("3 shown", "database is down", "failed at")
-	in.run("status", "orders.json").exits(0).says("retrying: 0 to 5").lacks("no problems found")
+	in.run("status", "orders.json").exits(0).says("retrying or delayed: 0 to 5").lacks("no problems found")
 	in.runThroughReplica()
 }
 

@@ -287,7 +287,7 @@ func TestRetriesOnRedis(t *testing.T) {
 	b.write("orders.json", m.Encode())
 	b.env = append(b.env, redisadmin.EnvName("url")+"="+server.URL())
 	in := startIncident(b)
-	b.run("status", "orders.json").says("retrying: 5\n", "redeliver retries summary orders.json")
+	b.run("status", "orders.json").says("retrying or delayed: 5\n", "redeliver retries summary orders.json")
 	b.run("retries", "summary", "orders", "--redis").exits(0).says("5 messages", "only the consumers know")
 
 	b.env = append(b.env, redisadmin.EnvName("url")+"="+server.URLForRole(t, m, topology.AccessOperator))
@@ -304,7 +304,7 @@ func TestRetriesOnRedis(t *testing.T) {
 // runThroughReplica runs retries that the broker delays. They cannot be dead-lettered.
 func (in *incident) runThroughReplica() {
 	in.t.Helper()
-	in.run("status", "orders.json", "--replica", in.replica).exits(0).says("retrying: 5\n")
+	in.run("status", "orders.json", "--replica", in.replica).exits(0).says("retrying or delayed: 5\n")
 	in.env = append(in.env, ops.EnvActionToken+"=s3cret")
 	in.retries("dead-letter", "--yes").exits(1).says("0 dead-lettered, 5 failed", "can be retried now")
 	in.retries("run", "--reason", "card").exits(0).says("5 found, 2 retried")
@@ -323,7 +323,7 @@ func TestRetriesOnNATS(t *testing.T) {
 	b.env = append(b.env, natsadmin.EnvName("url")+"="+server.URL())
 	in := startIncident(b)
 	in.checkGroups()
-	in.run("status", "orders.json").exits(0).says("retrying: 0 to 5", "PULL REQUESTS").lacks("no problems found")
+	in.run("status", "orders.json").exits(0).says("retrying or delayed: 0 to 5", "PULL REQUESTS").lacks("no problems found")
 	in.retries("summary").lacks("dead-letter a group")
 	in.runThroughReplica()
 	_, js := server.Connect(t)

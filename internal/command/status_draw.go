@@ -112,7 +112,7 @@ func (a *app) drawStatus(v ops.Status) string {
 	}
 	b.WriteString(t.render(a))
 	if v.Retrying+v.MaybeRetrying > 0 {
-		fmt.Fprintf(&b, "  retrying: %s\n", retryingText(v))
+		fmt.Fprintf(&b, "  retrying or delayed: %s\n", retryingText(v))
 	}
 	for _, text := range v.NeedsAttention {
 		fmt.Fprintf(&b, "  %s %s\n", a.styled(red, "!"), sanitize(text))

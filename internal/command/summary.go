@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -42,6 +43,7 @@ EventBridge.
 
     cause        the consumer's rule or the broker's reason; reason means the same
     error        the root cause of the error
+    innermost    the same without what callers added, such as "save order 7: "
     queue        the queue that the message failed in
     key          the routing key
     type         the message's type property
@@ -113,6 +115,7 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 		if g.Example != g.Error {
 			t.addField("example", g.Example)
 		}
+		t.addField("topics", strings.Join(slices.Sorted(maps.Keys(g.Topics)), ", "))
 		t.addField("failed in", g.Source)
 		t.addField("routing key", g.RoutingKey)
 		t.addField("type", g.Type)

@@ -31,6 +31,7 @@ var librarySpelling = transfer.Spelling{
 	transfer.OmitExchange:   "leave Exchange empty",
 	transfer.OmitRoutingKey: "leave RoutingKey empty",
 	transfer.OmitKeepCount:  "leave KeepCount unset",
+	transfer.OmitAllGroups:  "leave AllGroups unset",
 	transfer.SeeOtherTopics: "run a Replay with DryRun, OtherTopics and a Filter that prints them",
 }
 
@@ -59,7 +60,7 @@ func (r Replay[M]) Run(ctx context.Context, o redeliver.ReplayOptions) (redelive
 	}
 	target := transfer.Target{
 		Exchange: o.Exchange, RoutingKey: o.RoutingKey, Replay: true, KeepCount: o.KeepCount,
-		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss,
+		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss, AllGroups: o.AllGroups,
 	}
 	if r.KeyIsQueue && target.Exchange == "" {
 		target.Queue, target.RoutingKey = target.RoutingKey, ""

@@ -140,11 +140,16 @@ func (c *Consumer) prepare(t *task) (isPlain bool) {
 	c.completeMessage(&t.Message)
 	t.setRetries(c.policy().RetryCount(&t.Delivery))
 	hasDueHeader := c.policy().republishes() && t.Message.Headers[topology.HeaderNotBefore] != nil
-	return !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !hasDueHeader
+	return !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !hasDueHeader && !t.IsForOthers
 }
 
 // admit passes a delivery that is not plain to the workers, unless it has to wait or has failed already.
 func (c *Consumer) admit(t *task) {
+	if t.IsForOthers {
+		c.skip(t)
+		return
+	}
+
 	saved, isIsolated := c.scheduler.recall(t)
 	t.setRetries(max(t.retries(), min(saved.retries, c.policy().MaxRetries)))
 	c.recallFailure(t)

@@ -13,7 +13,7 @@ import (
 
 // counters are the source of [redeliver.Stats].
 type counters struct {
-	delivered, handled                                        atomic.Uint64
+	delivered, handled, skipped                               atomic.Uint64
 	acked, retried, deferred, deadLettered, parked, discarded atomic.Uint64
 	exhausted, tooOld                                         atomic.Uint64
 	undecodable, oversized, panicked, timedOut                atomic.Uint64
@@ -25,7 +25,7 @@ type counters struct {
 func (c *Consumer) Stats() redeliver.Stats {
 	n, m, load := &c.counters, c.monitorReport(), c.scheduler.load()
 	return redeliver.Stats{
-		Delivered: n.delivered.Load(), Handled: n.handled.Load(),
+		Delivered: n.delivered.Load(), Handled: n.handled.Load(), Skipped: n.skipped.Load(),
 		Acked: n.acked.Load(), Retried: n.retried.Load(), Deferred: n.deferred.Load(),
 		DeadLettered: n.deadLettered.Load(), Parked: n.parked.Load(), Discarded: n.discarded.Load(),
 		Exhausted: n.exhausted.Load(), TooOld: n.tooOld.Load(),

@@ -222,6 +222,8 @@ type Delivery struct {
 	Tag uint64
 	// Receipt is the broker's own name for the delivery, if a copy or a [DelayEnder] needs it.
 	Receipt string
+	// IsForOthers says that the message was replayed for another group.
+	IsForOthers bool
 	// Received is when the client took it off the wire, as far as it can tell.
 	Received time.Time
 

@@ -150,7 +150,7 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 	}
 	to := transfer.Target{
 		Queue: o.Queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Replay: o.Replay, KeepCount: o.KeepCount,
-		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss,
+		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss, AllGroups: o.AllGroups,
 	}
 	q, err := f.open(ctx, role)
 	if err != nil {

@@ -32,6 +32,8 @@ const (
 	ByType   = "type"
 	ByHeader = "header:"
 	ByBody   = "body."
+	// ByInnermost is ByError without what callers have added to the error.
+	ByInnermost = "innermost"
 )
 
 // Group is the messages that failed in the same way. Only the fields that they are grouped by are set.
@@ -54,6 +56,8 @@ type Group struct {
 	// Body has the values of fields such as body.tenant. It lacks a field that is missing or null.
 	Body  map[string]string `json:"body,omitempty"`
 	Count int               `json:"count"`
+	// Topics counts the messages of each topic. It is set only in the summary of a [TopicSet].
+	Topics map[string]int `json:"topics,omitempty"`
 	// Waits is set only for waiting retries.
 	Waits *Waits `json:"waiting,omitempty"`
 	// First and Last are when messages failed or, if that is unknown, were sent. They are nil if no message has a time.
@@ -93,9 +97,13 @@ func newGrouping(by []string) (grouping, error) {
 		if field == "reason" { // an alias, because the filter flag is --reason
 			field = ByCause
 		}
-		if !headerOrBodyField.MatchString(field) && field != ByType && !slices.Contains(defaultGrouping.fields, field) {
-			return grouping{}, Invalidf("cannot group by %.60q: use cause, error, queue, key, type, header:NAME or "+
-				"body.FIELD", field)
+		isNamed := field == ByType || field == ByInnermost || slices.Contains(defaultGrouping.fields, field)
+		if !isNamed && !headerOrBodyField.MatchString(field) {
+			return grouping{}, Invalidf("cannot group by %.60q: use cause, error, innermost, queue, key, type, "+
+				"header:NAME or body.FIELD", field)
+		}
+		if field == ByInnermost && slices.Contains(by, ByError) {
+			return grouping{}, Invalidf("error and innermost are two ways to group one text: use one of them")
 		}
 		fields = append(fields, field)
 	}
@@ -143,6 +151,9 @@ func isHex(text string, length int) bool {
 func (by grouping) groupOf(msg *Message) Group {
 	at := cmp.Or(timeOrNil(msg.FailedAt), timeOrNil(msg.Timestamp))
 	g := Group{Count: 1, First: at, Last: at}
+	if m := msg.failedIn; m != nil {
+		g.Topics = map[string]int{strings.TrimSuffix(m.Topic+"/"+m.ConsumerGroup, "/"): 1}
+	}
 	if w := msg.Wait; w != nil {
 		g.Waits = &Waits{msg.Attempts, msg.Attempts, w.DueAt, w.DueAt}
 	}
@@ -160,9 +171,12 @@ func (by grouping) groupOf(msg *Message) Group {
 			if g.Cause == "" && msg.Reason != msg.LastError {
 				g.Cause = shorten(msg.Reason)
 			}
-		case ByError:
+		case ByError, ByInnermost:
 			line := rootCause(msg)
 			masked := maskError(line)
+			if field == ByInnermost {
+				masked = innermostCause(strings.TrimPrefix(line, msg.Cause+": "))
+			}
 			g.Error, g.Example = shorten(masked), strings.Clone(topology.Shorten(line, maxGroupTextBytes))
 			parts = splitQuotations(masked)
 		case ByQueue:
@@ -192,12 +206,14 @@ func (by grouping) groupOf(msg *Message) Group {
 		}
 	}
 	if g.ID = g.hash(extraValues...) + by.suffix; len(parts) > 1 {
-		others := grouping{fields: slices.DeleteFunc(slices.Clone(by.fields), func(f string) bool { return f == ByError })}
+		others := grouping{fields: slices.DeleteFunc(slices.Clone(by.fields), isErrorField)}
 		g.parts, g.template = parts, others.groupOf(msg).ID
 		g.template = grouping{inputs: math.MaxUint64}.withoutInputs(g).ID
 	}
 	return by.withoutInputs(g)
 }
+
+func isErrorField(field string) bool { return field == ByError || field == ByInnermost }
 
 // withoutInputs masks the quotations that are input. Only a group with the same template can get the same id.
 func (by grouping) withoutInputs(g Group) Group {
@@ -251,7 +267,7 @@ func inGroups(ids []string) (condition, error) {
 	return func(msg *Message) verdict {
 		isPartial := false
 		isUnknown := func(field string) bool {
-			return field == ByError && msg.lacksError() || msg.lacksContent() && headerOrBodyField.MatchString(field)
+			return isErrorField(field) && msg.lacksError() || msg.lacksContent() && headerOrBodyField.MatchString(field)
 		}
 		for _, by := range groupings {
 			g := by.groupOf(msg)
@@ -275,6 +291,13 @@ func truncate(text string, n int) string {
 // plus returns the group with the messages of another group too.
 func (g Group) plus(other Group) Group {
 	g.Count += other.Count
+	if g.Topics == nil {
+		g.Topics = other.Topics
+	} else {
+		for topic, n := range other.Topics {
+			g.Topics[topic] += n
+		}
+	}
 	if w, o := g.Waits, other.Waits; w != nil {
 		w.MinAttempts, w.MaxAttempts = min(w.MinAttempts, o.MinAttempts), max(w.MaxAttempts, o.MaxAttempts)
 		w.NextDue, w.LastDue = widen(w.NextDue, w.LastDue, o.NextDue, o.LastDue)

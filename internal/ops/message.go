@@ -38,6 +38,8 @@ type Message struct {
 	schemas []Schema
 	// stored is the message in its broker's own type.
 	stored any
+	// failedIn is set by the scan of a [TopicSet], if the message's topic is known.
+	failedIn *topology.Manifest
 	// isUndecided says that a filter has left the message out, because it lacks what the filter needs.
 	isUndecided bool
 	// isSearched says that a filter has searched the message for a text.

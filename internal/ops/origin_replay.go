@@ -20,15 +20,15 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 	}
 	r := &originReplay{
 		o: o, queue: queue, open: t.open, origins: newOriginIndex(t.m.Discovery.Topics, queue.Name), total: NotMoved(),
-		keysByTopic: map[*topology.Manifest]KeyCounts{}, movedByTopic: map[*topology.Manifest]int{},
-		noteIndexes: map[*topology.Manifest]int{}, plan: newTurnPlan(),
+		plan: newReplayPlan(), movedByTopic: map[*topology.Manifest]int{}, expiredByTopic: map[*topology.Manifest]int{},
+		noteIndexes: map[*topology.Manifest]int{},
 	}
 	r.total.Observer = o.Observer
 	if t.m.Discovery.InUse {
 		r.targetErr = t.checkChangeAllowed(role)
 	}
 	if soleTopic := r.origins.soleTopic; soleTopic != nil {
-		err = r.replayTopic(ctx, soleTopic, true, 0)
+		err = r.replayTopic(ctx, turn{topic: soleTopic, isLastRound: true})
 	} else {
 		var peek PeekResult
 		peek, err = t.Peek(ctx, role, PeekOptions{AcceptLoss: o.AcceptLoss, Filter: r.firstScanFilter(nil)})
@@ -43,10 +43,10 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 			r.total.MissedAdvice = MessageCount(n) + " could not be scanned for an origin; try again"
 		}
 	}
-	if err == nil && o.AcceptLoss && len(r.pendingTopics) > 1 {
-		err = &AdviceError{Where: InQueues(r.origins.queuesOf(r.pendingTopics[0])...), error: fmt.Errorf(
+	if err == nil && o.AcceptLoss && len(r.plan.topics) > 1 {
+		err = &AdviceError{Where: InQueues(r.origins.queuesOf(r.plan.topics[0])...), error: fmt.Errorf(
 			"its messages failed in %d topics, and the scan for each can use up a delivery: replay one topic at a time",
-			len(r.pendingTopics))}
+			len(r.plan.topics))}
 	}
 	if r.hasUnknownOrigin && r.targetErr == nil && t.checkChangeAllowed(role) != nil {
 		r.total.Notes = append(r.total.Notes, fmt.Sprintf("no queue dead-letters to %q: check that it is not a work "+
@@ -55,6 +55,7 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 	if err == nil {
 		err = r.replayPending(ctx)
 	}
+	r.noteTimers()
 	return r.total, err
 }
 
@@ -64,11 +65,9 @@ type originReplay struct {
 	queue   topology.ManifestQueue
 	open    Opener
 	origins originIndex
-	// pendingTopics are the topics that the first scan found, and keysByTopic has their selected messages.
-	pendingTopics []*topology.Manifest
-	keysByTopic   map[*topology.Manifest]KeyCounts
-	plan          *turnPlan
-	movedByTopic  map[*topology.Manifest]int
+	// plan has the messages that the first scan has left for later.
+	plan                         *replayPlan
+	movedByTopic, expiredByTopic map[*topology.Manifest]int
 	// noteIndexes has the place of each topic's count in total.Notes.
 	noteIndexes map[*topology.Manifest]int
 	total       MoveResult
@@ -90,15 +89,15 @@ func (r *originReplay) firstScanFilter(topic *topology.Manifest) Filter {
 		case origin == nil:
 			r.recordUnknownOrigin(msg)
 		default:
-			r.plan.add(origin, msg)
+			if mayBeTimer(origin, msg) {
+				r.expiredByTopic[origin]++
+			}
+
+			r.plan.advance(origin, msg)
 			if origin == topic && r.plan.lastRound == 0 {
 				return true
 			}
-
-			if r.keysByTopic[origin] == nil {
-				r.pendingTopics, r.keysByTopic[origin] = append(r.pendingTopics, origin), KeyCounts{}
-			}
-			r.keysByTopic[origin].Add(msg)
+			r.plan.add(origin, msg)
 		}
 		return false
 	}
@@ -132,47 +131,34 @@ func openOrigin(ctx context.Context, open Opener, m topology.Manifest, source to
 
 // replayPending replays the messages that the first scan has left for later.
 func (r *originReplay) replayPending(ctx context.Context) error {
-	for round := range r.plan.lastRound + 1 {
-		for _, m := range r.pendingTopics {
-			limit := r.plan.size(m, round)
-			switch {
-			case r.o.Limit > 0 && r.total.Moved >= r.o.Limit:
-				return nil
-			case limit == 0, round == 0 && m == r.origins.soleTopic: // the first scan was that turn
-				continue
-			case round == r.plan.lastRound:
-				limit = 0 // only a scan to the end reports what it has missed
-			}
-
-			if err := r.replayTopic(ctx, m, false, limit); err != nil {
-				return err
-			}
+	for t := range r.plan.turns() {
+		if r.o.Limit > 0 && r.total.Moved >= r.o.Limit {
+			return nil
+		}
+		if err := r.replayTopic(ctx, t); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// replayTopic replays the messages of one topic, up to a limit unless that is 0.
-func (r *originReplay) replayTopic(ctx context.Context, origin *topology.Manifest, isFirstScan bool, limit int) error {
-	m := *origin
-	if m.Discovery != nil { // resolving a message's origin may need the manifests of the other topics
-		m.Discovery = new(*m.Discovery)
-		m.Discovery.Topics = r.origins.topics
-	}
-	topic, err := openOrigin(ctx, r.open, m, r.queue)
+// replayTopic runs one turn. A turn without keys is the first scan.
+func (r *originReplay) replayTopic(ctx context.Context, t turn) error {
+	origin, isFirstScan := t.topic, t.keys == nil
+	topic, err := r.origins.openTarget(ctx, r.open, *origin, r.queue)
 	if err != nil {
 		return err
 	}
 	o, total := r.o, &r.total
-	o.Filter, o.OtherTopics = r.keysByTopic[origin].Take, true
+	o.Filter, o.OtherTopics = t.keys.Take, true
 	if isFirstScan {
 		o.Filter = r.firstScanFilter(origin)
 	}
 	if o.Limit > 0 {
 		o.Limit -= total.Moved
 	}
-	if limit > 0 {
-		o.Limit = min(limit, cmp.Or(o.Limit, limit))
+	if !t.isLastRound { // the last round scans to the end, because only such a scan reports what it has missed
+		o.Limit = min(t.size, cmp.Or(o.Limit, t.size))
 	}
 	if o.Progress != nil {
 		found, movedBefore := total.Found, total.Moved
@@ -216,4 +202,14 @@ func (r *originReplay) noteMoved(origin *topology.Manifest, n int) {
 
 	r.movedByTopic[origin] += n
 	r.total.Notes[index] = fmt.Sprintf("%s: %s.", topic, MessageCount(r.movedByTopic[origin]))
+}
+
+// noteTimers warns of the selected messages that may not have failed.
+func (r *originReplay) noteTimers() {
+	for i := range r.origins.topics {
+		if m := &r.origins.topics[i]; r.expiredByTopic[m] > 0 {
+			r.total.Notes = append(r.total.Notes, timerText(m, r.expiredByTopic[m])+
+				" A replay returns them there without their own expiry, so check that they leave it again.")
+		}
+	}
 }

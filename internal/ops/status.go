@@ -23,8 +23,8 @@ type Status struct {
 	Group string `json:"consumer_group,omitempty"`
 	// Paused says that the manifest pauses the topic, so work is not meant to flow.
 	Paused bool `json:"paused,omitempty"`
-	// Retrying counts the messages that are known to wait for a retry. MaybeRetrying counts further unacked messages,
-	// which the broker cannot tell from running messages.
+	// Retrying counts the messages that are known to wait for a retry, or for the delay of their publisher: both wait in
+	// one place. MaybeRetrying counts further unacked messages, which the broker cannot tell from running messages.
 	Retrying      int64 `json:"retrying"`
 	MaybeRetrying int64 `json:"maybe_retrying"`
 	// ConsumerUnit is what [Queue.Consumers] counts. One client can have many subscriptions or pull requests.

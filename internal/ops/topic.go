@@ -97,6 +97,8 @@ type MoveOptions struct {
 	// Replay makes the topic's work queue the default target, and resets the messages' retry counts. With KeepCount, a
 	// replay keeps the retry counts.
 	Replay, KeepCount bool
+	// AllGroups is as in [transfer.Target].
+	AllGroups bool
 	// DeadLetter and Replicas are only for [RoleWaiting]. DeadLetter makes the dead-letter queue the target.
 	DeadLetter bool
 	Replicas   Replicas

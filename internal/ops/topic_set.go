@@ -15,6 +15,8 @@ type TopicSet struct {
 	queues []*setQueue
 	// notes name the queues that were left out.
 	notes []string
+	// maxSelected is lower in tests.
+	maxSelected int
 }
 
 // setQueue is one queue of a [TopicSet].
@@ -32,7 +34,7 @@ type setQueue struct {
 
 // NewTopicSet collects the topics' queues of a role. places has the discoveries that any of the topics came from.
 func NewTopicSet(open Opener, role topology.Role, topics []topology.Manifest, places ...Discovered) (*TopicSet, error) {
-	s := &TopicSet{open: open, role: role}
+	s := &TopicSet{open: open, role: role, maxSelected: maxSelected}
 	for _, m := range topics {
 		if queue, err := FailedQueue(m, role); err == nil {
 			s.add(m, queue)
@@ -193,8 +195,7 @@ func (s *TopicSet) openForReplay(ctx context.Context, q *setQueue, m topology.Ma
 	}
 
 	m.Discovery = new(*m.Discovery)
-	m.Discovery.Topics = q.origins.topics
 	m.Discovery.ByName = nil // the selected messages record that they failed in this topic
-	topic, err := openOrigin(ctx, s.open, m, q.ManifestQueue)
+	topic, err := q.origins.openTarget(ctx, s.open, m, q.ManifestQueue)
 	return topic, topology.RoleParked, err
 }

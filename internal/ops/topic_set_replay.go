@@ -12,48 +12,67 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
+const (
+	// maxSelected is the most messages that a [SetSelection] keeps. Each takes about 100 bytes.
+	maxSelected = 5_000_000
+	// spareMatches is how many matches of a topic are kept even under a lower limit. A second scan of an unordered queue
+	// then finds enough of them early.
+	spareMatches = 10_000
+)
+
+var errTooManyMatches = fmt.Errorf("more than %s messages match, so nothing was replayed: "+
+	"set a limit, add a filter, or replay one topic at a time", FormatCount(maxSelected))
+
 // SetSelection is the messages that a scan of a [TopicSet] has selected. It can be replayed once.
 type SetSelection struct {
 	SetReport
-	set  *TopicSet
-	keys *keyStore
-	// plans has the queues with a selected message, and lastRound is the latest of their last rounds.
-	plans     map[*setQueue]*turnPlan
-	lastRound int
+	set *TopicSet
+	// plans has the queues with a selected message.
+	plans map[*setQueue]*replayPlan
 }
 
 // Select counts and remembers the matching messages of every queue. A limit above 0 is shared evenly among the topics.
-// The caller must close the selection, also after an error.
 func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress SetProgress) (*SetSelection, error) {
-	selection := &SetSelection{set: s, keys: newKeyStore(), plans: map[*setQueue]*turnPlan{}}
-	ignore := func(*Message) error { return nil }
-	report, err := s.scan(ctx, setScan{filter: f, progress: progress, each: ignore, remember: selection.remember})
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 
-	assigned := report.Matched - report.Unassigned
-	wanted := min(assigned, cmp.Or(limit, assigned))
-	for report.Selected < wanted {
-		share := max(1, (wanted-report.Selected)/len(report.Topics))
-		for i := range report.Topics {
-			if c := &report.Topics[i]; c.manifest != nil {
-				n := min(share, c.Matched-c.Selected, wanted-report.Selected)
-				c.Selected += n
-				report.Selected += n
-			}
+	plans := map[*setQueue]*replayPlan{}
+	kept := 0
+	remember := func(q *setQueue, topic *topology.Manifest, msg *Message) {
+		if plans[q] == nil {
+			plans[q] = newReplayPlan()
+		}
+		plans[q].advance(topic, msg)
+		if limit > 0 && plans[q].sizeOf(topic) >= max(limit, spareMatches) {
+			return
+		}
+
+		plans[q].add(topic, msg)
+		if kept++; kept > s.maxSelected {
+			stop(errTooManyMatches)
 		}
 	}
 
-	selection.SetReport = report
-	return selection, err
+	ignore := func(*Message) error { return nil }
+	report, err := s.scan(ctx, &setScan{filter: f, progress: progress, each: ignore, remember: remember})
+	report.share(limit)
+	return &SetSelection{SetReport: report, set: s, plans: plans}, err
 }
 
-func (s *SetSelection) remember(q *setQueue, topic *topology.Manifest, msg *Message) error {
-	if s.plans[q] == nil {
-		s.plans[q] = newTurnPlan()
+// share sets the number of selected messages of each topic.
+func (r *SetReport) share(limit int) {
+	replayable := r.Matched - r.Unassigned - r.Expired
+	wanted := min(replayable, cmp.Or(limit, replayable))
+	for r.Selected < wanted {
+		share := max(1, (wanted-r.Selected)/len(r.Topics))
+		for i := range r.Topics {
+			if c := &r.Topics[i]; c.manifest != nil {
+				n := min(share, c.Matched-c.Expired-c.Selected, wanted-r.Selected)
+				c.Selected += n
+				r.Selected += n
+			}
+		}
 	}
-	s.plans[q].add(topic, msg)
-	s.lastRound = max(s.lastRound, s.plans[q].lastRound)
-
-	return s.keys.add(q.keyOf(topic, msg))
 }
 
 // previewedMessages is how many messages of a topic [SetSelection.NoteSideEffects] tries. One would not do, because on
@@ -62,10 +81,7 @@ const previewedMessages = 1000
 
 // NoteSideEffects adds the warnings of a short dry run to the notes, such as the other groups that would receive the
 // messages. Only streams have such groups, and reading a stream uses up no delivery.
-func (s *SetSelection) NoteSideEffects(ctx context.Context) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-
+func (s *SetSelection) NoteSideEffects(ctx context.Context, allGroups bool) error {
 	for _, c := range s.Topics {
 		if c.Selected == 0 || c.queue.Stream() == nil || ctx.Err() != nil {
 			continue
@@ -75,30 +91,23 @@ func (s *SetSelection) NoteSideEffects(ctx context.Context) error {
 			continue // the replay reports it
 		}
 
-		wasCounted := func(msg *Message) bool {
-			isFound, err := s.keys.has(c.queue.keyOf(c.manifest, msg))
-			if err != nil {
-				stop(err)
-			}
-			return isFound
-		}
+		keys := s.plans[c.queue].shares[c.manifest].keys
+		wasCounted := func(msg *Message) bool { return keys[msg.Key()] > 0 }
 		result, _ := topic.Move(ctx, role, MoveOptions{ // the replay reports a refusal
-			Replay: true, DryRun: true, OtherTopics: true, Filter: wasCounted, Limit: min(c.Selected, previewedMessages),
+			Replay: true, DryRun: true, OtherTopics: true, AllGroups: allGroups,
+			Filter: wasCounted, Limit: min(c.Selected, previewedMessages),
 		})
 		s.note(c, result.Warnings...)
 	}
 	return context.Cause(ctx)
 }
 
-// Close frees the selection's temporary file.
-func (s *SetSelection) Close() { s.keys.close() }
-
 // SetReplayOptions say how a [SetSelection] is replayed.
 type SetReplayOptions struct {
 	// Rate is the most messages per second across all topics; 0 is no limit.
-	Rate              float64
-	DryRun, KeepCount bool
-	Progress          SetProgress
+	Rate                         float64
+	DryRun, KeepCount, AllGroups bool
+	Progress                     SetProgress
 	// Logged returns a topic that records its replay in the action log.
 	Logged func(topic Topic, m topology.Manifest, queue string) Topic
 }
@@ -106,18 +115,16 @@ type SetReplayOptions struct {
 // Replay returns the selected messages to their topics, one topic after another and each with its own guards. A topic
 // that fails does not stop the others: see [TopicCount].Error.
 func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetReport, error) {
-	report := s.SetReport
-	report.Topics = slices.Clone(report.Topics)
-	report.Notes = slices.Clone(report.Notes)
+	report := s.clone()
 
 	nextStart := time.Now()
-	for c, size := range s.turns(report.Topics) {
+	for c, t := range s.turns(report.Topics) {
 		if ctx.Err() != nil || sleep.For(ctx, time.Until(nextStart)) != nil {
 			return report, context.Cause(ctx)
 		}
 
 		start := time.Now()
-		result, err := s.replayTurn(ctx, *c, size, o)
+		result, err := s.replayTurn(ctx, *c, t, o)
 		report.addReplay(c, result, err)
 
 		// A topic sends its first messages at once, so many small topics would otherwise exceed the rate.
@@ -139,18 +146,17 @@ func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetRepor
 // remaining counts the selected messages that have no result yet.
 func (c TopicCount) remaining() int { return c.Selected - c.Moved - c.Failed - c.Unconfirmed }
 
-// turns yields a topic and the number of its messages to replay next. A topic whose replay fails gets no further turn.
-func (s *SetSelection) turns(topics []TopicCount) iter.Seq2[*TopicCount, int] {
-	return func(yield func(*TopicCount, int) bool) {
-		for round := range s.lastRound + 1 {
-			for i := range topics {
-				c := &topics[i]
-				if c.Selected == 0 || c.Error != "" {
-					continue
-				}
-
-				size := min(s.plans[c.queue].size(c.manifest, round), c.remaining())
-				if size > 0 && !yield(c, size) {
+// turns yields each queue's turns with the counts of their topics. A topic whose replay fails gets no further turn.
+func (s *SetSelection) turns(topics []TopicCount) iter.Seq2[*TopicCount, turn] {
+	return func(yield func(*TopicCount, turn) bool) {
+		for _, q := range s.set.queues {
+			if s.plans[q] == nil {
+				continue
+			}
+			for t := range s.plans[q].turns() {
+				c := &topics[slices.IndexFunc(topics, func(c TopicCount) bool { return c.queue == q && c.manifest == t.topic })]
+				t.size = min(t.size, c.remaining())
+				if t.size > 0 && c.Error == "" && !yield(c, t) {
 					return
 				}
 			}
@@ -158,28 +164,17 @@ func (s *SetSelection) turns(topics []TopicCount) iter.Seq2[*TopicCount, int] {
 	}
 }
 
-func (s *SetSelection) replayTurn(ctx context.Context, c TopicCount, size int, o SetReplayOptions) (MoveResult, error) {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-
-	topic, role, err := s.set.openForReplay(ctx, c.queue, *c.manifest)
+func (s *SetSelection) replayTurn(ctx context.Context, c TopicCount, t turn, o SetReplayOptions) (MoveResult, error) {
+	topic, role, err := s.set.openForReplay(ctx, c.queue, *t.topic)
 	if err != nil {
 		return NotMoved(), err
 	}
 
-	wasCounted := func(msg *Message) bool {
-		isTaken, err := s.keys.take(c.queue.keyOf(c.manifest, msg))
-		if err != nil {
-			stop(err)
-		}
-		return isTaken
-	}
-
-	progress := o.Progress(c.Queue, size)
-	result, err := o.Logged(topic, *c.manifest, c.Queue).Move(ctx, role, MoveOptions{
-		Replay: true, KeepCount: o.KeepCount, DryRun: o.DryRun, Rate: o.Rate,
-		Filter: wasCounted, Limit: size, Progress: progress,
-		OtherTopics: c.manifest.Discovery != nil, // as in the replay of a whole queue
+	progress := o.Progress(c.Queue, t.size)
+	result, err := o.Logged(topic, *t.topic, c.Queue).Move(ctx, role, MoveOptions{
+		Replay: true, KeepCount: o.KeepCount, AllGroups: o.AllGroups, DryRun: o.DryRun, Rate: o.Rate,
+		Filter: t.keys.Take, Limit: t.size, Progress: progress,
+		OtherTopics: t.topic.Discovery != nil, // as in the replay of a whole queue
 	})
 	progress(result.Report)
 	return result, err

@@ -6,107 +6,26 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
-// TopicCount counts one topic's messages in one queue. Topic is empty for messages of an unknown topic, and for a queue
-// that could not be scanned.
-type TopicCount struct {
-	// Scope is the vhost or region, and Group the consumer group.
-	Scope string `json:"scope,omitempty"`
-	Topic string `json:"topic"`
-	Group string `json:"group,omitempty"`
-	Queue string `json:"queue"`
-	// Matched counts the messages that match the filter, and Selected those of them that a replay is to move.
-	Matched  int `json:"matched"`
-	Selected int `json:"selected"`
-	// Moved, Failed and Unconfirmed are the results of a replay.
-	Moved       int `json:"moved"`
-	Failed      int `json:"failed"`
-	Unconfirmed int `json:"doubtful"`
-	// Error says why the scan or the replay was refused or stopped.
-	Error string `json:"error,omitempty"`
-
-	queue    *setQueue
-	manifest *topology.Manifest
-	// missedAdvice is the latest [MoveResult].MissedAdvice.
-	missedAdvice string
-}
-
-// Title names the topic, or else the queue.
-func (c TopicCount) Title() string {
-	switch {
-	case c.Topic == "":
-		return fmt.Sprintf("queue %q", c.Queue)
-	case c.Group == "":
-		return fmt.Sprintf("topic %q", c.Topic)
-	}
-	return fmt.Sprintf("topic %q, group %q", c.Topic, c.Group)
-}
-
-// SetReport is the result of a summary or a replay of a [TopicSet]. Its counts are totals.
-type SetReport struct {
-	Summary
-	Queues      int `json:"queues"`
-	Selected    int `json:"selected"`
-	Moved       int `json:"moved"`
-	Failed      int `json:"failed"`
-	Unconfirmed int `json:"doubtful"`
-	// Unassigned counts the matching messages whose topic is unknown. A replay leaves them.
-	Unassigned int `json:"unassigned"`
-	// Topics omits the topics that have neither a match nor an error.
-	Topics []TopicCount `json:"topics"`
-}
-
-// TopicsError returns an error if any topic or queue was refused or stopped.
-func (r SetReport) TopicsError() error {
-	n := 0
-	for _, c := range r.Topics {
-		if c.Error != "" {
-			n++
-		}
-	}
-
-	if n == 0 {
-		return nil
-	}
-	return fmt.Errorf("%d %s failed: fix the reported errors, and try again",
-		n, plural.Of(n, "topic or queue", "topics or queues"))
-}
-
-func (r *SetReport) note(about TopicCount, notes ...string) {
-	for _, note := range notes {
-		r.Notes = appendNew(r.Notes, about.Title()+": "+note)
-	}
-}
-
-// appendNew appends the notes that the list lacks.
-func appendNew(list []string, notes ...string) []string {
-	for _, note := range notes {
-		if !slices.Contains(list, note) {
-			list = append(list, note)
-		}
-	}
-	return list
-}
-
 // SetProgress is called before the work on each queue, and returns the receiver of its progress. limit is the number of
-// messages to replay, or 0 for a scan.
+// messages to replay, or 0 for a scan. Queues that are scanned together have one call.
 type SetProgress func(queue string, limit int) func(transfer.Report)
 
-// Summarize groups the matching messages of all queues, by default by cause and error. A queue that fails does not stop
-// the others: see [TopicCount].Error.
+// Summarize groups the matching messages of all queues, by default by cause and innermost error. A queue that fails
+// does not stop the others: see [TopicCount].Error.
 func (s *TopicSet) Summarize(ctx context.Context, f Filter, progress SetProgress, by ...string) (SetReport, error) {
 	if len(by) == 0 {
-		by = []string{ByCause, ByError}
+		by = []string{ByCause, ByInnermost}
 	}
 
 	var report SetReport
 	summary, err := summarize(by, func(each func(*Message) error) (_ PeekResult, err error) {
-		report, err = s.scan(ctx, setScan{filter: f, progress: progress, each: each})
+		report, err = s.scan(ctx, &setScan{filter: f, progress: progress, each: each})
 		return PeekResult{}, err
 	})
 
@@ -118,75 +37,139 @@ func (s *TopicSet) Summarize(ctx context.Context, f Filter, progress SetProgress
 
 // setScan says what a scan of a [TopicSet] does with the matching messages.
 type setScan struct {
+	// mu makes the calls of the functions below, and those of the set's Opener, run one at a time.
+	mu       sync.Mutex
 	filter   Filter
 	progress SetProgress
 	// each is as in [PeekOptions].
 	each func(*Message) error
-	// remember, if set, receives the messages that have a topic.
-	remember func(*setQueue, *topology.Manifest, *Message) error
+	// remember, if set, receives the messages that can be replayed.
+	remember func(*setQueue, *topology.Manifest, *Message)
+}
+
+// queueScan is the result of one queue. In matches, nil stands for an unknown topic.
+type queueScan struct {
+	queue            *setQueue
+	peek             PeekResult
+	matches, expired map[*topology.Manifest]int
+	err              error
 }
 
 // scan reads each queue once.
-func (s *TopicSet) scan(ctx context.Context, how setScan) (SetReport, error) {
+func (s *TopicSet) scan(ctx context.Context, how *setScan) (SetReport, error) {
 	report := SetReport{Queues: len(s.queues), Topics: []TopicCount{}}
 	report.Groups = []Group{}
 	report.Notes = append([]string{}, s.notes...)
 
-	for _, q := range s.queues {
-		if ctx.Err() != nil {
-			break
+	for rest := s.queues; len(rest) > 0 && ctx.Err() == nil; {
+		batch := nextBatch(rest)
+		for _, scan := range s.scanTogether(ctx, batch, how) {
+			report.addScan(scan)
 		}
-		s.scanQueue(ctx, q, how, &report)
+		rest = rest[len(batch):]
 	}
 	return report, context.Cause(ctx)
 }
 
-func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how setScan, report *SetReport) {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+// nextBatch returns the first queues, which are scanned together. A scan of SQS mostly waits for empty polls. Other
+// brokers report the end of a queue at once, and several scans would only add to their load.
+func nextBatch(queues []*setQueue) []*setQueue {
+	const sqsScans = 10
 
-	reader, err := s.open(ctx, q.reader)
-	if err != nil {
-		report.addScan(q, PeekResult{}, nil, err)
-		return
+	n := 1
+	for n < min(len(queues), sqsScans) && queues[0].ARN != "" && queues[n].ARN != "" {
+		n++
 	}
-
-	topicOf := s.attributionOf(ctx, q)
-	matches := map[*topology.Manifest]int{}
-	others := 0
-	filter := func(msg *Message) bool {
-		topic, isOther := topicOf(msg)
-		if isOther {
-			others++
-			return false
-		}
-		if how.filter != nil && !how.filter(msg) {
-			return false
-		}
-
-		if how.remember != nil && topic != nil {
-			if err := how.remember(q, topic, msg); err != nil {
-				stop(err)
-				return false
-			}
-		}
-		matches[topic]++
-		return true
-	}
-
-	options := PeekOptions{Filter: filter, OtherTopics: true, Each: how.each, Progress: how.progress(q.Name, 0)}
-	peek, err := reader.Peek(ctx, s.role, options)
-
-	peek.Notes = append(OthersNote(others), peek.Notes...)
-	report.addScan(q, peek, matches, err)
+	return queues[:n]
 }
 
-// addScan adds the result of one queue. In matches, nil stands for an unknown topic.
-func (r *SetReport) addScan(q *setQueue, peek PeekResult, matches map[*topology.Manifest]int, err error) {
+func (s *TopicSet) scanTogether(ctx context.Context, queues []*setQueue, how *setScan) []queueScan {
+	title := queues[0].Name
+	if len(queues) > 1 {
+		title += fmt.Sprintf(" and %d more", len(queues)-1)
+	}
+	show := how.progress(title, 0)
+	reports := make([]transfer.Report, len(queues))
+
+	scans := make([]queueScan, len(queues))
+	var running sync.WaitGroup
+	for i, q := range queues {
+		progress := func(r transfer.Report) {
+			how.mu.Lock()
+			defer how.mu.Unlock()
+			reports[i] = r
+			show(sumProgress(reports))
+		}
+		running.Go(func() { scans[i] = s.scanQueue(ctx, q, how, progress) })
+	}
+	running.Wait()
+	return scans
+}
+
+func sumProgress(reports []transfer.Report) (sum transfer.Report) {
+	for _, r := range reports {
+		sum.Found += r.Found
+		sum.Moved += r.Moved
+		sum.Skipped += r.Skipped
+		sum.BlockedBy = cmp.Or(sum.BlockedBy, r.BlockedBy)
+	}
+	return sum
+}
+
+func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, progress func(transfer.Report)) queueScan {
+	scan := queueScan{queue: q, matches: map[*topology.Manifest]int{}, expired: map[*topology.Manifest]int{}}
+	how.mu.Lock()
+	reader, err := s.open(ctx, q.reader)
+	topicOf := s.attributionOf(ctx, q)
+	how.mu.Unlock()
+	if err != nil {
+		scan.err = err
+		return scan
+	}
+
+	others := 0
+	filter := func(msg *Message) bool {
+		how.mu.Lock()
+		defer how.mu.Unlock()
+
+		topic, isOther := topicOf(msg)
+		switch {
+		case isOther:
+			others++
+			return false
+		case how.filter != nil && !how.filter(msg):
+			return false
+		case topic == nil:
+		case mayBeTimer(topic, msg):
+			scan.expired[topic]++
+		case how.remember != nil:
+			how.remember(q, topic, msg)
+		}
+
+		msg.failedIn = topic
+		scan.matches[topic]++
+		return true
+	}
+	each := func(msg *Message) error {
+		how.mu.Lock()
+		defer how.mu.Unlock()
+		return how.each(msg)
+	}
+
+	options := PeekOptions{Filter: filter, OtherTopics: true, Each: each, Progress: progress}
+	scan.peek, scan.err = reader.Peek(ctx, s.role, options)
+	scan.peek.Notes = append(OthersNote(others), scan.peek.Notes...)
+	return scan
+}
+
+// addScan adds the result of one queue.
+func (r *SetReport) addScan(scan queueScan) {
+	q, peek, matches := scan.queue, scan.peek, scan.matches
 	r.Found += peek.Found
 	r.Scanned += peek.Scanned
 	r.Matched += total(matches)
 	r.Unassigned += matches[nil]
+	r.Expired += total(scan.expired)
 	r.Missed += peek.Missed
 	r.Lost += peek.Lost
 	r.Undecided += peek.Undecided
@@ -196,9 +179,13 @@ func (r *SetReport) addScan(q *setQueue, peek PeekResult, matches map[*topology.
 	byName := func(a, b *topology.Manifest) int { return cmp.Compare(a.WorkQueue.Name, b.WorkQueue.Name) }
 	for _, m := range slices.SortedFunc(maps.Keys(matches), byName) {
 		r.Topics = append(r.Topics, TopicCount{
-			Scope: q.place.Scope, Topic: m.Topic, Group: m.Group(), Queue: q.Name, Matched: matches[m],
-			queue: q, manifest: m,
+			Scope: q.place.Scope, Topic: m.Topic, Group: m.Group(), Queue: q.Name,
+			Matched: matches[m], Expired: scan.expired[m], queue: q, manifest: m,
 		})
+		if n := scan.expired[m]; n > 0 {
+			r.note(rest, timerText(m, n)+" A replay of all topics leaves such messages. To read them, run: "+
+				"redeliver dlq inspect "+selectorOf(*m, q.Name))
+		}
 	}
 
 	r.note(rest, peek.Notes...)
@@ -209,15 +196,10 @@ func (r *SetReport) addScan(q *setQueue, peek PeekResult, matches map[*topology.
 		}
 		r.note(rest, "a replay of all topics leaves "+MessageCount(rest.Matched)+" whose topic is unknown; "+advice)
 	}
-	if err != nil {
-		rest.Error = err.Error()
+	if scan.err != nil {
+		rest.Error = scan.err.Error()
 	}
-	if rest.Matched > 0 || err != nil {
+	if rest.Matched > 0 || scan.err != nil {
 		r.Topics = append(r.Topics, rest)
 	}
-}
-
-// keyOf identifies a message within a whole set, because other queues and topics may have an identical message.
-func (q *setQueue) keyOf(topic *topology.Manifest, msg *Message) string {
-	return fmt.Sprintf("%q %q %q %q %s", q.place, q.Name+q.ARN, topic.WorkQueue.Name, topic.Group(), msg.Key())
 }

@@ -87,7 +87,7 @@ func New(m topology.Manifest, cfg redeliver.PublisherConfig, transport Transport
 			h.FirstSeen, h.Error, h.ErrorType, h.FirstFailedAt, h.LastFailedAt, h.OriginalExchange, h.OriginalRoutingKey, h.OriginalQueue,
 			topology.HeaderOriginalExchange, topology.HeaderOriginalRoutingKey, topology.HeaderOriginalPriority, topology.HeaderFailedIn,
 			topology.HeaderOrderingKey, topology.HeaderMessageID, topology.HeaderReplays, topology.HeaderEdited,
-			topology.HeaderFields, topology.HeaderTimestamp, idtrail.Header,
+			topology.HeaderFields, topology.HeaderTimestamp, topology.HeaderReplayMark, idtrail.Header,
 		),
 	}
 	p.startMetrics()

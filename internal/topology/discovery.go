@@ -14,6 +14,8 @@ type Discovery struct {
 	// InUse says that the queue listed in ByName is in use, so it may be a work queue that is only named like a
 	// dead-letter queue.
 	InUse bool
+	// HasNoConsumers is true if RabbitMQ reports no consumer of the work queue.
+	HasNoConsumers bool
 	// WholeQueue is true if the manifest represents a single queue rather than a topic. It then covers all messages in
 	// that queue, whichever topic they failed in.
 	WholeQueue bool

@@ -63,12 +63,11 @@ func summarizeSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p
 func previewSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p ops.SetProgress) (result, error) {
 	selection, err := t.set.Select(ctx, f, req.Limit, p)
 	if err == nil {
-		err = selection.NoteSideEffects(ctx)
+		err = selection.NoteSideEffects(ctx, false)
 	}
 
 	r := t.setResult(selection.SetReport, selection.Selected)
 	if err != nil || selection.Selected == 0 {
-		selection.Close()
 		return r, err
 	}
 
@@ -90,7 +89,6 @@ func (s *Server) replaySet(preview *job, user string, rate float64) (jobView, *a
 		return s.cfg.Actions.Topic(topic, req)
 	}
 	run := func(ctx context.Context, _ ops.Topic, progress func(transfer.Report)) (result, error) {
-		defer selection.Close()
 		report, err := selection.Replay(ctx, ops.SetReplayOptions{
 			Rate: rate, Progress: cumulative(progress), Logged: logged,
 		})

@@ -267,10 +267,6 @@ func (js *jobs) limitRetainedResults(j *job, r result) {
 }
 
 func (j *job) clearResults() {
-	if j.view.setSelection != nil {
-		j.view.setSelection.Close()
-	}
-
 	j.view.setSelection = nil
 	j.view.selectedKeys = nil
 	j.view.listedKeys = nil

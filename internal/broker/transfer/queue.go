@@ -29,6 +29,8 @@ type Target struct {
 	Queue, Exchange, RoutingKey string
 	// Replay makes the topic the default target, and resets each retry count unless KeepCount is set.
 	Replay, KeepCount bool
+	// AllGroups lets every group of the stream handle a replayed message, and not only the group that it failed in.
+	AllGroups bool
 	// OtherTopics says that the selection includes the messages of other topics that share the queue.
 	OtherTopics bool
 	// AcceptLoss allows a run even if it may lose a message.
@@ -40,6 +42,13 @@ func (t Target) IsSet() bool {
 	return t.Replay || t.Queue != "" || t.Exchange != "" || t.RoutingKey != ""
 }
 
+// NeedsMark reports whether the copies get a [topology.ReplayMark]. A target that the user chose gets none.
+func (t Target) NeedsMark() bool { return t.Replay && t.Queue == "" && !t.AllGroups }
+
+// SkipNote is the end of a note on other groups, if a replay has marked messages.
+const SkipNote = " Those that run this release of redeliver skip each message that records where it failed. " +
+	"Earlier releases and other clients handle them again."
+
 // Abilities are the options of a [Target] that a broker supports.
 type Abilities struct {
 	// Broker is the broker's display name.
@@ -47,6 +56,8 @@ type Abilities struct {
 	// Exchanges allows Target.Exchange. RoutingKeys allows Target.RoutingKey without an exchange. KeepCount allows
 	// Target.KeepCount.
 	Exchanges, RoutingKeys, KeepCount bool
+	// MarksReplays says that other groups skip a replayed message, and allows Target.AllGroups.
+	MarksReplays bool
 }
 
 // Check returns an error if the target uses an option that the broker lacks.
@@ -58,6 +69,8 @@ func (a Abilities) Check(t Target) error {
 		return fmt.Errorf("a routing key alone does not work on %s: %s", a.Broker, OmitRoutingKey)
 	case t.KeepCount && !a.KeepCount:
 		return fmt.Errorf("a replayed message starts with a new delivery count on %s: %s", a.Broker, OmitKeepCount)
+	case t.AllGroups && !a.MarksReplays:
+		return fmt.Errorf("no consumer skips a replayed message on %s: %s", a.Broker, OmitAllGroups)
 	}
 	return nil
 }
@@ -74,6 +87,7 @@ const (
 	OmitExchange   Remedy = "remove --to-exchange, and name a queue with --to"
 	OmitRoutingKey Remedy = "remove --routing-key, and name a queue with --to"
 	OmitKeepCount  Remedy = "remove --keep-count"
+	OmitAllGroups  Remedy = "remove --all-groups"
 	SeeOtherTopics Remedy = "run inspect with --other-topics"
 	SeeUndecided   Remedy = "run inspect with the same filters and --include-undecided"
 	PassReplicas   Remedy = "pass --replica"

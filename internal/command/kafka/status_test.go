@@ -23,7 +23,7 @@ func TestStatusCountsTheBacklogAndNotTheLag(t *testing.T) {
 	f.run("status orders.json", 1, `"@" has 1,002 messages and no consumers`)
 	stop := f.consume()
 	f.counts("@", "2 0 0 2 1")
-	f.run("status orders.json", 0, "retrying: 2")
+	f.run("status orders.json", 0, "retrying or delayed: 2")
 
 	f.fill("@", 0, 6, "bad", 0)
 	f.fill("@", 1, 6, "bad", 0)

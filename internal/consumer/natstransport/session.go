@@ -148,6 +148,9 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		Tag: l.Tag, Receipt: m.Reply, Received: l.ReceivedAt, Entry: l,
 	}
 	d.Message.Redelivered = d.Count > 0
+	d.TakeReplayMark(s.b.queue, func() string {
+		return natstopology.SealOf(s.b.queue.JetStream.Stream, m.Header, m.Data)
+	})
 	return nil
 }
 

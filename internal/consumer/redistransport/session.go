@@ -100,6 +100,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		Receipt: l.Key, Received: l.ReceivedAt, Entry: l,
 	}
 	d.Message.Redelivered = d.Count > 0
+	d.TakeReplayMark(s.b.queue, func() string { return l.Data.seal(*s.b.queue.Redis) })
 	return nil
 }
 

@@ -36,6 +36,10 @@ var Counters = []Metric[uint64]{
 		func(s *redeliver.Stats) uint64 { return s.Acked },
 	},
 	{
+		"redeliver.skipped", Message, "Messages that were replayed for another group, and not handled (NATS, Redis).",
+		func(s *redeliver.Stats) uint64 { return s.Skipped },
+	},
+	{
 		"redeliver.retried", Message, "Retries that were scheduled.",
 		func(s *redeliver.Stats) uint64 { return s.Retried },
 	},

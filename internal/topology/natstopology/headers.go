@@ -159,3 +159,8 @@ var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 
 // oneLine returns a header value as a receiver sees it: line breaks become spaces, and the ends are trimmed.
 func oneLine(text string) string { return strings.Trim(lineBreaks.Replace(text), " \t") }
+
+// SealOf returns a message's [topology.ReplayMark.Seal]. Each publish of a replay has its own id.
+func SealOf(stream string, wire map[string][]string, body []byte) string {
+	return topology.SealOf(stream, strings.Join(wire[HeaderMessageID], " "), string(body))
+}

@@ -112,3 +112,14 @@ func AddedAt(entryID string) time.Time {
 	}
 	return time.Time{}
 }
+
+// SealOf returns an entry's [topology.ReplayMark.Seal]. It covers every field but the mark.
+func SealOf(stream string, fields []any) string {
+	parts := make([]string, 0, len(fields))
+	for i := 0; i+1 < len(fields); i += 2 {
+		if fields[i] != topology.HeaderReplayMark {
+			parts = append(parts, fmt.Sprint(fields[i]), fmt.Sprint(fields[i+1]))
+		}
+	}
+	return topology.SealOf(stream, parts...)
+}

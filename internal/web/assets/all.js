@@ -15,14 +15,14 @@ const blank = (role) => ({
   role,
   typed: { search: '', newer_than: '', older_than: '' },
   pace: { typed: { limit: '', rate: '' } },
-  checked: new Set(),
+  checked: new Map(), // groups by id; only the user unticks one, because no tick means all causes
   groupsView: { start: 0 },
   topicsView: { start: 0 },
 });
 
 // A result remembers the fields that it was made from, and offers no action while they differ.
 const scanFields = (s) => JSON.stringify(typedFilter(s));
-const previewFields = (s) => JSON.stringify([typedFilter(s), [...s.checked].sort(), s.pace.typed.limit]);
+const previewFields = (s) => JSON.stringify([typedFilter(s), [...s.checked.keys()].sort(), s.pace.typed.limit]);
 
 const run = (s, path, body) => runJob(path, body, (job) => {
   s.job = job;
@@ -35,7 +35,7 @@ const start = (s, action, request) => run(s, 'jobs', { all_topics: true, role: s
 async function scan(s) {
   const filter = typedFilter(s);
   const fields = scanFields(s);
-  Object.assign(s, { summary: null, preview: null, checked: new Set() });
+  Object.assign(s, { summary: null, preview: null });
 
   const job = await start(s, 'summary', filter);
   if (job.state === 'done') s.summary = { ...job, fields, filter: resolved(filter, job) };
@@ -46,7 +46,7 @@ async function preview(s) {
   const fields = previewFields(s);
   s.preview = null;
 
-  const job = await start(s, 'replay', { ...s.summary.filter, groups: [...s.checked], limit: limitOf(s.pace.typed) });
+  const job = await start(s, 'replay', { ...s.summary.filter, groups: [...s.checked.keys()], limit: limitOf(s.pace.typed) });
   if (job.state === 'done') s.preview = { ...job, fields };
   redraw();
   document.querySelector('#question')?.scrollIntoView({ block: 'nearest' });
@@ -59,6 +59,7 @@ async function replay(s) {
   const job = await run(s, `jobs/${id}/confirm`, { rate: rateOf(s.pace.typed) });
   if (job.state !== 'refused') s.summary = null;
   redraw();
+  document.querySelector('main h1')?.scrollIntoView({ block: 'nearest' });
 }
 
 export function allTopics(role, { topics, writable, all_topics_job: latest }) {
@@ -81,7 +82,7 @@ export function allTopics(role, { topics, writable, all_topics_job: latest }) {
       h('button', { id: 'scan', class: !s.summary && 'primary', disabled: running, onclick: () => scan(s) },
         s.summary ? 'Scan again' : 'Scan')),
     !job && empty('Find a common cause', h('p', 'A scan groups the messages of every topic, and leaves them in their queues.')),
-    job && (running ? progress(job) : ending(s, job)),
+    job && (running ? h('div.pinned', { 'data-key': 'progress' }, progress(job)) : ending(s, job)),
     s.summary && summary(s, writable, running),
   ];
 }
@@ -119,22 +120,33 @@ function groupTable(s) {
     [''], ['>Count', (g) => g.count], ['Error', (g) => label('', g)], ['Cause', (g) => g.cause],
     ['>First', (g) => timeOf(g.first)], ['>Last', (g) => timeOf(g.last)],
   ];
-  const toggle = (id) => () => {
-    if (!s.checked.delete(id)) s.checked.add(id);
+  const toggle = (g) => () => {
+    if (!s.checked.delete(g.id)) s.checked.set(g.id, g);
     redraw();
   };
   const row = (g) => h('tr', { 'data-key': g.id },
     h('td.check', h('input', {
-      type: 'checkbox', 'data-row': true, checked: s.checked.has(g.id), onchange: toggle(g.id), 'aria-label': 'Select ' + label('', g),
+      type: 'checkbox', 'data-row': true, checked: s.checked.has(g.id), onchange: toggle(g), 'aria-label': 'Select ' + label('', g),
     })),
     h('td.num', h('strong', number(g.count))),
-    h('td.wide', h('bdi', { title: g.example }, label('', g))),
+    h('td.wide', h('bdi', { title: g.example }, label('', g)), topicsOf(g)),
     h('td', h('bdi', g.cause || '–')),
     h('td.num', ago(g.first)),
     h('td.num', ago(g.last)));
 
+  const gone = [...s.checked.values()]
+    .filter((g) => !s.summary.groups.some(({ id }) => id === g.id))
+    .map((g) => ({ ...g, count: 0, topics: null, first: null, last: null }));
+
   return panel('Causes', `${number(s.summary.count)} of ${count(s.summary.found)}`,
-    listing('groups', s.groupsView, columns, s.summary.groups, row));
+    listing('groups', s.groupsView, columns, [...s.summary.groups, ...gone], row));
+}
+
+function topicsOf({ topics }) {
+  const listed = 5;
+  const names = Object.keys(topics ?? {}).sort();
+  const more = names.length > listed ? ` and ${number(names.length - listed)} more` : '';
+  return names.length > 0 && h('small.muted.block', { title: names.join(', ') }, 'in ', h('bdi', names.slice(0, listed).join(', ')), more);
 }
 
 const countHeadings = { matched: '>Matched', selected: '>Selected', moved: '>Replayed' };

@@ -12,7 +12,7 @@ const unit = ([first, ...rest]) => (rest.every((t) => t.consumer_unit === first.
 
 const columns = (topics) => [
   ['Topic', (t) => t.name], ['Status'], ['>Work', (t) => t.last.work], [`>${sentence(unit(topics))}s`, (t) => t.consumers],
-  ['>Acks/s', (t) => t.acked_per_second], ['>Retrying', (t) => t.retrying + t.maybe_retrying],
+  ['>Acks/s', (t) => t.acked_per_second], ['>Retrying or delayed', (t) => t.retrying + t.maybe_retrying],
   ['>Dead letters', (t) => t.last.dead_letter], ['>Parked', (t) => t.last.parked],
 ];
 

@@ -25,7 +25,7 @@ func Open(conn *natsapi.Conn, m topology.Manifest, source topology.ManifestQueue
 }
 
 func (queue) Abilities() transfer.Abilities {
-	return transfer.Abilities{Broker: "NATS", RoutingKeys: true}
+	return transfer.Abilities{Broker: "NATS", RoutingKeys: true, MarksReplays: true}
 }
 
 func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
@@ -33,6 +33,9 @@ func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	var warnings []string
 	if to.IsSet() {
 		o.Target = TargetOf(q.manifest, to)
+		if to.NeedsMark() {
+			o.Target.MarkFor = q.manifest.WorkQueue.Name
+		}
 		if c, err := q.conn.Consumer(ctx, q.source.Stream, q.source.Consumer); err == nil && c.NumAckPending > 0 {
 			warnings = []string{fmt.Sprintf("consumer %q had not acked %d of the messages, which its handler may also process.",
 				q.source.Consumer, c.NumAckPending)}

@@ -33,6 +33,8 @@ type Target struct {
 	ExcludedHeaders []string
 	// Replay increments the replay count in each copy's header.
 	Replay bool
+	// MarkFor is the topic of Consumer. If it is set, the other consumers skip the messages that failed there.
+	MarkFor string
 	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy.
 	// Publishing can still fail with [ErrFull].
 	AcceptLoss bool
@@ -54,6 +56,9 @@ type Route struct {
 	listErr error
 	// otherReceivers names the consumers, apart from Consumer, that also receive a copy.
 	otherReceivers []string
+	// mark is what each marked copy gets, except for its seal. hasMarked is true after the first such copy.
+	mark      topology.ReplayMark
+	hasMarked bool
 	// initialLastSeq is the stream's last sequence before the first copy.
 	initialLastSeq uint64
 	// lostCount counts the messages that the stream has dropped, and evictedCount the acked messages that it has
@@ -80,6 +85,7 @@ func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*R
 	if err := r.readConsumers(ctx); err != nil {
 		return nil, err
 	}
+	r.prepareMark()
 	if err := r.checkLoss(stream, load); err != nil && !t.AcceptLoss {
 		return nil, fmt.Errorf("%w, or %s", err, transfer.AcceptTheLoss)
 	}
@@ -129,7 +135,8 @@ func (r *Route) readConsumers(ctx context.Context) error {
 const copyOverhead = 1024
 
 func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
-	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*copyOverhead}
+	overhead := copyOverhead + uint64(len(r.mark.Encode()))
+	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*overhead}
 	filter, exists := r.filters[r.Consumer]
 	switch {
 	case r.Consumer != "" && !exists:
@@ -222,10 +229,12 @@ func (r *Route) Warnings() []string {
 				r.Stream, r.listErr),
 		}
 	case len(r.otherReceivers) > 0:
-		return []string{
-			fmt.Sprintf("other consumers of stream %q also receive these messages: %s.", r.Stream,
-				topology.QuotedList(slices.Sorted(slices.Values(r.otherReceivers)))),
+		text := fmt.Sprintf("other consumers of stream %q also receive these messages: %s.", r.Stream,
+			topology.QuotedList(slices.Sorted(slices.Values(r.otherReceivers))))
+		if r.hasMarked {
+			text += transfer.SkipNote
 		}
+		return []string{text}
 	}
 	return nil
 }
@@ -238,8 +247,10 @@ func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
 	}
 	out := &nats.Msg{Subject: subject, Header: m.copyHeader(r.ExcludedHeaders), Data: m.Data}
 	out.Header.Set(natstopology.HeaderMessageID, id)
+	out.Header.Del(topology.HeaderReplayMark)
 	if r.Replay {
 		r.countReplay(out)
+		r.addMark(m, out)
 	}
 	if size, limit := out.Size()-len(subject), r.conn.MaxPayload(); int64(size) > limit {
 		return nil, fmt.Errorf("the message with its headers exceeds the server's limit of %d bytes: raise max_payload", limit)
@@ -252,10 +263,15 @@ func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
 func (r *Route) countReplay(out *nats.Msg) {
 	n := topology.Replays(out.Header.Get(topology.HeaderReplays)) + 1
 	out.Header.Set(topology.HeaderReplays, strconv.Itoa(int(n)))
-	size, limit := int64(out.Size()-len(out.Subject)), natstopology.LimitOf(r.settings, natstopology.MaxMessageSize)
-	if size > r.conn.MaxPayload() || limit > 0 && size > limit {
+	if !r.fits(out) {
 		out.Header.Del(topology.HeaderReplays)
 	}
+}
+
+// fits reports whether the server and the stream accept a copy of this size.
+func (r *Route) fits(out *nats.Msg) bool {
+	size, limit := int64(out.Size()-len(out.Subject)), natstopology.LimitOf(r.settings, natstopology.MaxMessageSize)
+	return size <= r.conn.MaxPayload() && (limit <= 0 || size <= limit)
 }
 
 // Publish sends up to [Window] copies in order, and returns nil for each that the stream has stored. It sends no copy

@@ -21,13 +21,18 @@ func Open(conn *redisapi.Conn, m topology.Manifest, source topology.ManifestQueu
 	return queue{conn, m, source.Redis.Stream}
 }
 
-func (queue) Abilities() transfer.Abilities { return transfer.Abilities{Broker: "Redis"} }
+func (queue) Abilities() transfer.Abilities {
+	return transfer.Abilities{Broker: "Redis", MarksReplays: true}
+}
 
 func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
 	o := Options{Selection: s, Conn: q.conn, Source: q.source}
 	var warnings []string
 	if to.IsSet() {
 		o.Target = TargetOf(q.manifest, to)
+		if to.NeedsMark() {
+			o.Target.MarkFor = q.manifest.WorkQueue.Name
+		}
 		if p, err := q.conn.XPending(ctx, q.source, redistopology.FailureGroup).Result(); err == nil && p.Count > 0 {
 			warnings = []string{fmt.Sprintf("a handler of dead letters had not acked %d of the messages, and may also process them.", p.Count)}
 		}

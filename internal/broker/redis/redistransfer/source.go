@@ -50,7 +50,8 @@ func (e *Entry) With(name, value string) *Entry {
 func (e *Entry) copyFields(excludedNames []string) []any {
 	fields, hasID := make([]any, 0, len(e.Fields)+2), false
 	for pair := range slices.Chunk(e.Fields, 2) {
-		if pair[0] == "" || !slices.Contains(excludedNames, pair[0]) {
+		isExcluded := pair[0] == topology.HeaderReplayMark || slices.Contains(excludedNames, pair[0])
+		if pair[0] == "" || !isExcluded {
 			fields, hasID = append(fields, pair[0], pair[1]), hasID || pair[0] == topology.HeaderMessageID
 		}
 	}

@@ -30,6 +30,8 @@ type Target struct {
 	ExcludedFields []string
 	// Replay increments the replay count in a field of each copy.
 	Replay bool
+	// MarkFor is the topic of Group. If it is set, the other groups skip the messages that failed there.
+	MarkFor string
 	// AcceptLoss skips the checks that the stream does not expire and that Group receives the copies.
 	AcceptLoss bool
 }
@@ -40,6 +42,8 @@ type Route struct {
 	// Warnings name the other groups that receive the copies.
 	Warnings []string
 	conn     *redisapi.Conn
+	// mark is what each marked copy gets, except for its seal.
+	mark topology.ReplayMark
 }
 
 // OpenRoute refuses a target that would lose messages.
@@ -64,7 +68,27 @@ func OpenRoute(ctx context.Context, conn *redisapi.Conn, t Target) (*Route, erro
 				topology.QuotedList(otherGroups)),
 		}
 	}
+
+	mark := topology.ReplayMark{Topic: t.MarkFor, Skip: otherGroups}
+	if _, exists := key.Group(t.Group); exists && t.MarkFor != "" && mark.Encode() != "" {
+		r.mark = mark
+		r.Warnings[0] += transfer.SkipNote
+	}
 	return r, nil
+}
+
+// addMark marks the copy of an entry that is known to have failed in the topic.
+func (r *Route) addMark(e *Entry, fields []any) []any {
+	if len(r.mark.Skip) == 0 || redistopology.Decode(e.ID, "", e.Fields).Headers[topology.HeaderFailedIn] != r.MarkFor {
+		return fields
+	}
+
+	mark := r.mark
+	mark.Seal = redistopology.SealOf(r.Stream, fields)
+	if value := mark.Encode(); value != "" {
+		return append(fields, topology.HeaderReplayMark, value)
+	}
+	return fields
 }
 
 func (r *Route) checkLoss(key redisapi.Key) error {
@@ -127,7 +151,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []
 	for i, e := range entries {
 		fixedArgs, fields := []any{group, e.ID, redistopology.FailureGroup}, e.copyFields(r.ExcludedFields)
 		if r.Replay && len(fields) > 0 {
-			fields = countReplay(fields)
+			fields = r.addMark(e, countReplay(fields))
 		}
 		switch {
 		case len(fields) == 0:

@@ -218,8 +218,7 @@ func (r *run) finish() {
 	if requeued == 0 {
 		return
 	}
-	r.warn(fmt.Sprintf("SQS counts a scan as a receive: the receive count of %s increased by one.",
-		plural.Messages(requeued)))
+	r.warn("SQS counts a scan as a receive: the receive count of each message that stays increased by one.")
 	if IsFIFO(r.source) {
 		r.warn("a scan blocks each message group for other consumers while it runs, and reads at most the first 10 " +
 			"messages of a group.")

@@ -132,6 +132,8 @@ func (f *finder) customTopic(name string) topology.Manifest {
 func (f *finder) finish(m *topology.Manifest) {
 	_, hasRoute := f.custom.Route(m.WorkQueue.Name)
 	m.Discovery.InUse = hasRoute || f.inUse(m.WorkQueue.Name)
+	consumers := f.queues[m.WorkQueue.Name].Consumers
+	m.Discovery.HasNoConsumers = consumers == nil || *consumers == 0
 	for _, target := range []**topology.ManifestTarget{&m.DeadLetter, &m.Parked} {
 		if *target == nil {
 			continue

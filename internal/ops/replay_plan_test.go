@@ -20,14 +20,18 @@ func TestRoundsOfAReplay(t *testing.T) {
 		"another broker":   {topics: 3, partitions: 1, rounds: 1},
 	} {
 		topics := make([]topology.Manifest, c.topics)
-		plan := newTurnPlan()
+		plan := newReplayPlan()
 		for i := range messages {
-			plan.add(&topics[i%c.topics], &Message{HasCursor: c.hasCursor, Partition: int32(i * c.partitions / messages)})
+			msg := &Message{HasCursor: c.hasCursor, Partition: int32(i * c.partitions / messages)}
+			plan.advance(&topics[i%c.topics], msg)
+			plan.add(&topics[i%c.topics], msg)
 		}
 
 		planned := 0
-		for round := range c.rounds {
-			planned += plan.size(&topics[0], round)
+		for turn := range plan.turns() {
+			if turn.topic == &topics[0] {
+				planned += turn.size
+			}
 		}
 		if plan.lastRound+1 != c.rounds || planned != messages/c.topics {
 			t.Errorf("%s: %d rounds, with %d messages of the first topic", name, plan.lastRound+1, planned)

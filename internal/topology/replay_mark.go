@@ -1,0 +1,56 @@
+package topology
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// HeaderReplayMark holds a [ReplayMark] as JSON.
+const HeaderReplayMark = "x-redeliver-replay-for"
+
+// MaxReplayMarkBytes is the size above which a replay omits the mark.
+const MaxReplayMarkBytes = 4096
+
+// ReplayMark tells the other groups of a stream that a replayed message did not fail there.
+type ReplayMark struct {
+	// Topic is the topic in which the message failed. It handles the message, whatever its group is named by then.
+	Topic string `json:"topic"`
+	// Skip names the stream's other groups at the time of the replay.
+	Skip []string `json:"skip"`
+	// Seal ties the mark to one message on one stream, so that a forwarded mark has no effect.
+	Seal string `json:"seal"`
+}
+
+// SealOf returns the [ReplayMark.Seal] of a message. parts is what identifies the message on its broker.
+func SealOf(stream string, parts ...string) string {
+	const sealBytes = 12
+
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%d:%s", len(stream), stream)
+	for _, part := range parts {
+		fmt.Fprintf(hash, "%d:%s", len(part), part)
+	}
+	return hex.EncodeToString(hash.Sum(nil)[:sealBytes])
+}
+
+// Encode returns the header's value. It is empty if no group is skipped, or if the mark is too large.
+func (m ReplayMark) Encode() string {
+	text, err := json.Marshal(m)
+	if err != nil || len(m.Skip) == 0 || len(text) > MaxReplayMarkBytes {
+		return ""
+	}
+	return string(text)
+}
+
+// IsReplayForOthers reports whether a consumer of a work queue may ack a message without a call. value is the message's
+// [HeaderReplayMark], and seal is computed from the message. In any doubt, the result is false.
+func IsReplayForOthers(work ManifestQueue, value, seal string) bool {
+	var m ReplayMark
+	if len(value) > MaxReplayMarkBytes || json.Unmarshal([]byte(value), &m) != nil {
+		return false
+	}
+	return m.Seal == seal && m.Topic != "" && m.Topic != work.Name && slices.Contains(m.Skip, work.Reader())
+}

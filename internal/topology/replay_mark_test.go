@@ -1,0 +1,35 @@
+package topology
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAReplayMarkSkipsOnlyWithoutDoubt(t *testing.T) {
+	t.Parallel()
+	seal := SealOf("events", "id", "body")
+	mark := ReplayMark{Topic: "billing", Skip: []string{"mailing"}, Seal: seal}.Encode()
+
+	for name, c := range map[string]struct {
+		topic, group, mark, seal string
+		isSkipped                bool
+	}{
+		"another group":             {"mailing", "mailing", mark, seal, true},
+		"the failed group":          {"billing", "billing", mark, seal, false},
+		"a new group":               {"search", "search", mark, seal, false},
+		"the failed group, renamed": {"billing", "mailing", mark, seal, false},
+		"another stream":            {"mailing", "mailing", mark, SealOf("archive", "id", "body"), false},
+		"another message":           {"mailing", "mailing", mark, SealOf("events", "idb", "ody"), false},
+		"a cut mark":                {"mailing", "mailing", mark[:len(mark)-1], seal, false},
+		"a mark without a topic":    {"mailing", "mailing", strings.Replace(mark, "billing", "", 1), seal, false},
+	} {
+		work := ManifestQueue{Name: c.topic, Redis: &RedisQueue{Stream: "events", Group: c.group}}
+		if got := IsReplayForOthers(work, c.mark, c.seal); got != c.isSkipped {
+			t.Errorf("%s: skipped is %t", name, got)
+		}
+	}
+
+	if large := (ReplayMark{Skip: []string{strings.Repeat("g", MaxReplayMarkBytes)}}); large.Encode() != "" {
+		t.Error("a mark that is too large is not omitted")
+	}
+}
