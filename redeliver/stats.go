@@ -95,6 +95,7 @@ func (s Stats) Add(o Stats) Stats {
 	s.Delivered += o.Delivered
 	s.Handled += o.Handled
 	s.Acked += o.Acked
+	s.Skipped += o.Skipped
 	s.Retried += o.Retried
 	s.Deferred += o.Deferred
 	s.DeadLettered += o.DeadLettered

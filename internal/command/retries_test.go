@@ -323,7 +323,8 @@ func TestRetriesOnNATS(t *testing.T) {
 	b.env = append(b.env, natsadmin.EnvName("url")+"="+server.URL())
 	in := startIncident(b)
 	in.checkGroups()
-	in.run("status", "orders.json").exits(0).says("retrying or delayed: 0 to 5", "PULL REQUESTS").lacks("no problems found")
+	in.run("status", "orders.json").exits(0).says("retrying or delayed: 0 to 5",
+		"PULL REQUESTS").lacks("no problems found")
 	in.retries("summary").lacks("dead-letter a group")
 	in.runThroughReplica()
 	_, js := server.Connect(t)

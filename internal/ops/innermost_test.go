@@ -37,8 +37,10 @@ var wrappedErrors = [][]string{
 	{"ValueError: bad value", "job 4: ValueError: bad value"},
 	{"TypeError: bad value"},
 	{
-		"java.net.ConnectException: Connection refused; wrapped in PSQLException: Connection to db:5432 refused; wrapped in A",
-		"java.net.ConnectException: Connection refused; wrapped in PSQLException: Connection to db:5432 refused; wrapped in B",
+		"java.net.ConnectException: Connection refused; wrapped in PSQLException: Connection to db:5432 refused; " +
+			"wrapped in A",
+		"java.net.ConnectException: Connection refused; wrapped in PSQLException: Connection to db:5432 refused; " +
+			"wrapped in B",
 	},
 }
 

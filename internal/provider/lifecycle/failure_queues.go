@@ -60,7 +60,7 @@ func (r *Run) WarnOfUnmanagedTopic(ctx context.Context, stream, topic, key strin
 	subject := fmt.Sprintf("%s %q", r.Store, stream)
 	r.Expect(ctx, diags, subject, isManaged, func(_ context.Context, diags *diag.Diagnostics) {
 		diags.AddWarning(fmt.Sprintf("%s %q may still be in use", r.capitalizedStore(), stream),
-			fmt.Sprintf("Topic %q exists on the server and is not part of this plan. If its consumers still send failed "+
-				"messages to this %s, those messages stay in the topic and are redelivered.", topic, r.Store))
+			fmt.Sprintf("Topic %q exists on the server. Ignore this if the plan destroys that topic too. If its consumers "+
+				"still send failed messages to this %s, those messages stay in the topic and are redelivered.", topic, r.Store))
 	})
 }

@@ -75,6 +75,16 @@ func TestAcceptedLosses(t *testing.T) {
 	w.holds(nil)
 }
 
+func TestAReplacementNamesItsLoss(t *testing.T) {
+	w := setup(t)
+	w.Configure(topic("a", accept), topic("empty", accept)).Apply()
+	w.publish("a")
+
+	const memory = `storage = "memory"`
+	w.Configure(topic("a", memory, accept), topic("empty", memory, accept)).Run(true, "plan").
+		Says(`"a" holds 1 message`).Omits(`stream "empty" are at risk`)
+}
+
 func TestMaxAgeBelowTheOldestMessage(t *testing.T) {
 	w := setup(t)
 	w.Configure(topic("a")).Apply()

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -31,6 +32,7 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		diags)
 	switch obstacle := c.Obstacle(); {
 	case len(resp.RequiresReplace) > 0:
+		rt.warnOfReplacement(ctx, c, diags)
 	case obstacle != "":
 		// No update can make this change, so refuse it without querying the server.
 		rt.RefuseConflicts(c.stream(), []string{obstacle}, diags)
@@ -38,6 +40,23 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		u.Check(diags, false)
 	}
 	rt.explainDrift(c, u.State.desiredState(ctx, &diag.Diagnostics{}), diags)
+}
+
+// warnOfReplacement names the messages that a replacement deletes. Its second plan checks everything, but Terraform
+// shows only the errors of that plan.
+func (rt *runtime) warnOfReplacement(ctx context.Context, c change, diags *diag.Diagnostics) {
+	if !rt.MayQueryBroker(true) || rt.ConfigUnknown {
+		return
+	}
+	conn, err := rt.Connect(ctx)
+	if err != nil {
+		return
+	}
+
+	c.To = nil
+	if report, err := natsadmin.Check(ctx, conn, c.Change, &natsadmin.Budget{}); err == nil {
+		rt.ReportLosses(c.stream(), report.Losses, report.Remedy, c.AcceptLoss, true, diags)
+	}
 }
 
 // Compute implements [lifecycle.Driver].

@@ -35,26 +35,31 @@ func newSQS(t *testing.T, s scenario) world {
 	server := httptest.NewServer(w)
 	t.Cleanup(server.Close)
 	w.url = server.URL
+	w.service.CreateQueue(t, w.queue(deadLetters), nil)
+
+	via := sqstopology.ViaSend
+	if s.Variant == 1 {
+		via = ""
+	}
 	for _, topic := range []string{review, mails, orders} {
-		spec := sqstopology.Spec{
-			Identity: sqstopology.Identity{Topic: topic, Region: fake.Region, Account: fake.Account}, Endpoint: w.url,
-			DeadLetterQueue: w.queue(deadLetters), DeadLetterVia: sqstopology.ViaSend,
-			Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{time.Minute}},
-		}
-		if topic == review {
-			w.service.CreateQueue(t, w.queue(deadLetters), nil)
-		}
-		if s.Variant == 1 {
-			spec.DeadLetterVia = ""
-		}
-		attributes, err := spec.Attributes()
-		testkit.Must(t, err)
-		w.service.CreateQueue(t, topic, attributes.NonEmpty())
-		w.m, err = spec.Manifest()
-		testkit.Must(t, err)
-		w.directory = append(w.directory, w.m)
+		w.provision(topic, w.queue(deadLetters), via)
 	}
 	return w
+}
+
+func (w *sqsWorld) provision(topic, deadLetterQueue string, via sqstopology.DeadLetterVia) {
+	spec := sqstopology.Spec{
+		Identity: sqstopology.Identity{Topic: topic, Region: fake.Region, Account: fake.Account}, Endpoint: w.url,
+		DeadLetterQueue: deadLetterQueue, DeadLetterVia: via,
+		Retry: topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{time.Minute}},
+	}
+	attributes, err := spec.Attributes()
+	testkit.Must(w.t, err)
+	w.service.CreateQueue(w.t, topic, attributes.NonEmpty())
+
+	w.m, err = spec.Manifest()
+	testkit.Must(w.t, err)
+	w.directory = append(w.directory, w.m)
 }
 
 func (w *sqsWorld) ServeHTTP(out http.ResponseWriter, r *http.Request) {

@@ -93,8 +93,8 @@ func (b Backlog) Effect() topology.Finding {
 	case b.MayBeDiscarded:
 		f.Loss = topology.LossPossible
 		f.Title += ", and may lose messages"
-		f.Effect += " delete_non_empty lets apply lose messages that it cannot move, or that arrive through the " +
-			"default exchange."
+		f.Effect += " If they do not fit or cannot be moved, delete_non_empty lets apply delete all of them. The " +
+			"plan warns of that. Messages that arrive through the default exchange can be lost too."
 	case b.MayLoseByName:
 		f.Loss = topology.LossPossible
 		f.Title += ", and may lose messages by name"

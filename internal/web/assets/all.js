@@ -82,7 +82,7 @@ export function allTopics(role, { topics, writable, all_topics_job: latest }) {
       h('button', { id: 'scan', class: !s.summary && 'primary', disabled: running, onclick: () => scan(s) },
         s.summary ? 'Scan again' : 'Scan')),
     !job && empty('Find a common cause', h('p', 'A scan groups the messages of every topic, and leaves them in their queues.')),
-    job && (running ? h('div.pinned', { 'data-key': 'progress' }, progress(job)) : ending(s, job)),
+    job && (running ? progress(job) : ending(s, job)),
     s.summary && summary(s, writable, running),
   ];
 }

@@ -2,6 +2,7 @@ package browser_test
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -57,6 +58,55 @@ func TestUIAllTopicsInBrowser(t *testing.T) {
 	b.drain("orders", "orders1", "orders2")
 	b.drain("mails", "mails1", "mails2")
 
+	// The trial leaves its cause ticked, also after its last message has gone.
+	for _, rest := range []string{"Replay 2 messages", "found no messages to replay"} {
+		page.click("#scan")
+		page.shows("Replay 1 cause…")
+		page.click("#preview")
+		page.shows(rest)
+		if rest == "Replay 2 messages" {
+			page.click("#confirm")
+			page.shows("Replayed 2 messages")
+		}
+	}
+
 	page.click("#recent")
 	page.shows("orders-dlq", "mails-dlq")
+}
+
+func TestUICancelIsVisibleWithTwentyTopics(t *testing.T) {
+	b := setup(t)
+	const topics = 20
+	files := "dev up"
+	for i := range topics {
+		name := fmt.Sprint("topic", i)
+		b.Write(name+".json", must(rmqtopology.Spec{
+			Identity: rmqtopology.Identity{Topic: name, VHost: b.vhost}, DeadLetterQueue: name + "-dlq",
+			Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{time.Minute}},
+		}.Manifest())(t).Encode())
+		files += " " + name + ".json"
+	}
+	b.Run(files, 0)
+	for i := range topics {
+		name := fmt.Sprint("topic", i)
+		b.send(name+"-dlq", amqp091.Publishing{Headers: amqp091.Table{
+			"MT-Fault-Message": name + ": the database is down", "MT-Fault-InputAddress": "rabbitmq://host/" + name,
+		}})
+	}
+
+	page := b.browser()
+	page.do(chromedp.EmulateViewport(1366, 768), chromedp.Navigate(b.ui(t, "--vhost", b.vhost, "--allow-writes")))
+	page.click("#recover")
+	page.click("#scan")
+	page.shows("20 of 20 messages", "and 15 more")
+	page.fill("#rate", "0.1")
+	page.click("#preview")
+	page.click("#confirm")
+	page.shows("Replaying")
+
+	page.waitFor(`(({ x, y }) => scrollY > 0 && document.elementFromPoint(x + 9, y + 9)?.textContent === 'Cancel')(
+		document.querySelector('.running button').getBoundingClientRect())`)
+	_ = os.WriteFile("/tmp/shot.png", must(chromedp.Run(page.ctx, chromedp.CaptureScreenshot()))(t), 0o600) //TMP
+	page.click(".running button")
+	page.shows("Cancelled.")
 }

@@ -1,0 +1,54 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// longQueue is a topic with many dead letters.
+type longQueue struct {
+	Topic
+	length int
+}
+
+func (q longQueue) Peek(_ context.Context, _ topology.Role, o PeekOptions) (PeekResult, error) {
+	for i := range q.length {
+		dead := redeliver.DeadMessage{Message: redeliver.Message{ID: strconv.Itoa(i)}, OriginalQueue: "orders"}
+		o.Filter(&Message{DeadMessage: dead})
+	}
+	return PeekResult{Found: q.length}, nil
+}
+
+func TestASelectionHasALimit(t *testing.T) {
+	t.Parallel()
+	m := topology.Manifest{WorkQueue: topology.ManifestQueue{Name: "orders"}, DeadLetter: &topology.ManifestTarget{}}
+	progress := func(string, int) func(transfer.Report) { return nil }
+
+	for name, c := range map[string]struct {
+		length, limit int
+		err           error
+	}{
+		"at the limit":            {length: spareMatches},
+		"above it":                {length: spareMatches + 1, err: errTooManyMatches},
+		"a trial of a long queue": {length: spareMatches + 1, limit: 10},
+	} {
+		open := func(context.Context, topology.Manifest) (Topic, error) { return longQueue{length: c.length}, nil }
+		set, err := NewTopicSet(open, topology.RoleDeadLetter, []topology.Manifest{m})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		set.maxSelected = spareMatches
+		selection, err := set.Select(t.Context(), nil, c.limit, progress)
+		if !errors.Is(err, c.err) || err == nil && selection.Selected != cmp.Or(c.limit, c.length) {
+			t.Errorf("%s: %d selected, %v", name, selection.Selected, err)
+		}
+	}
+}
