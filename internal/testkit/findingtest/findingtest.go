@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -84,8 +83,11 @@ func checkStyle(t *testing.T, section string) {
 
 // Path returns the path of the golden file.
 func Path() string {
-	_, source, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(source), "../../topology/testdata/findings.txt")
+	dir, _ := os.Getwd() // reading the file reports an error
+	for filepath.Base(dir) != "internal" && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	return filepath.Join(dir, "topology/testdata/findings.txt")
 }
 
 // fileMu guards the golden file against the parallel tests of one package.
