@@ -1,7 +1,7 @@
-// Command drifttable writes each broker's rules for drift into the template of the guide "Drift".
+// Command drifttable writes each broker's rules for drift into the template of the guide "Drift checks".
 package main
 
-//go:generate go run . ../../../templates/guides/drift.md.tmpl
+//go:generate go run . ../../../templates/guides/drift_checks.md.tmpl
 
 import (
 	"fmt"
@@ -52,7 +52,7 @@ func generate(path string) error {
 // table returns a broker's section, with its rules sorted by kind.
 func table(broker string, rules []drift.Rule) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "\n### %s\n\n| Change | Kind | Effect on messages |\n| --- | --- | --- |\n", broker)
+	fmt.Fprintf(&text, "\n## %s\n\n| Change | Kind | Effect on messages |\n| --- | --- | --- |\n", broker)
 
 	escape := strings.NewReplacer("|", `\|`).Replace
 	for _, kind := range []drift.Kind{drift.KindManaged, drift.KindHazard, drift.KindTolerated, drift.KindUnchecked} {

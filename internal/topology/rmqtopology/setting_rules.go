@@ -41,9 +41,39 @@ func deletionRules() (rules []drift.Rule) {
 	return rules
 }
 
-// generalEffect explains an added setting whose value and queue are unknown.
+// exampleValues are the values with which the guide explains the settings. Other settings have none in their effects.
+var exampleValues = topology.Arguments{
+	"x-consumer-timeout":          int64(1_800_000),
+	"x-dead-letter-exchange":      "archive",
+	"x-dead-letter-routing-key":   "failed",
+	"x-dead-letter-strategy":      "at-most-once",
+	"x-delayed-retry-max":         int64(60_000),
+	"x-delayed-retry-min":         int64(5000),
+	"x-delayed-retry-type":        "all",
+	"x-delivery-limit":            int64(5),
+	"x-expires":                   int64(3_600_000),
+	"x-max-length":                int64(100),
+	"x-max-length-bytes":          int64(1000),
+	"x-max-priority":              int64(5),
+	"x-message-ttl":               int64(60_000),
+	"x-overflow":                  "reject-publish",
+	"x-queue-leader-locator":      "balanced",
+	"x-queue-master-locator":      "min-masters",
+	"x-queue-mode":                "lazy",
+	"x-queue-type":                "quorum",
+	"x-queue-version":             int64(2),
+	"x-quorum-initial-group-size": int64(5),
+	"x-quorum-target-group-size":  int64(5),
+	"x-single-active-consumer":    true,
+}
+
+// generalEffect explains an added setting with an example value, for a queue of which nothing else is known.
 func generalEffect(key string) string {
-	return situation{}.explain(topology.Difference{Key: key, Live: "*value*"}).Explanation
+	value, hasExample := exampleValues[key]
+	if !hasExample {
+		value = "on"
+	}
+	return situation{}.explain(topology.Difference{Key: key, Live: value}).Explanation
 }
 
 func argumentRule(key string, row setting) drift.Rule {
@@ -74,9 +104,13 @@ func policyRules(key string, row setting) []drift.Rule {
 		return []drift.Rule{rule}
 	}
 
+	effect := "A work queue dead-letters messages at the limit, or a full queue rejects them and their sender keeps them."
+	if key == ArgMessageTTL {
+		effect = "A message that waits that long expires, and the queue dead-letters it."
+	}
 	return []drift.Rule{rule, {
 		Change: fmt.Sprintf("%s of %d or more, at which nothing is dropped", rule.Change, row.generousFrom),
 		Kind:   drift.KindTolerated,
-		Effect: "A work queue dead-letters messages at the limit, or a full queue rejects them and their sender keeps them.",
+		Effect: effect,
 	}}
 }

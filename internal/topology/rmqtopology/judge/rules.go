@@ -76,6 +76,7 @@ func DriftRules() []drift.Rule {
 			"It takes messages, and looks like any consumer."),
 		other(drift.KindUnchecked, "A queue is purged, or recreated with the same arguments and bindings",
 			"Its messages are lost."),
+		other(drift.KindUnchecked, "A user's topic permissions", "A topic exchange can refuse the user's messages."),
 		other(drift.KindUnchecked, "`rabbitmq.conf`, connection limits, and users or permissions without a resource",
 			"Clients can be refused. `redeliver status` reports work that does not flow."),
 	})
