@@ -30,6 +30,7 @@ measure redis bench-redis -runs 5
 measure kafka bench-kafka -runs 5
 measure results bench -runs 3 -only "'$features'"
 measure memory bench-memory -backlog 100000
+measure topics bench-memory -only "'many topics'"
 measure sqs bench-sqs
 measure service bench-service
 measure batch bench-batch

@@ -4,10 +4,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +29,7 @@ type options struct {
 }
 
 func main() {
-	o := options{Options: harness.Options{Messages: 100_000}}
+	o := options{Options: harness.Options{Messages: 100_000, Runs: 3}}
 	flag.StringVar(&o.brokers, "broker", allBrokers, "the brokers; commas separate the items of all lists")
 	flag.StringVar(&o.roundTrips, "rtt", "0,2,20", "the round trips, in ms")
 	flag.StringVar(&o.bodies, "body", "1,100", "the sizes of a body, in KB")
@@ -73,24 +75,49 @@ func (o *options) measureBroker(
 	for _, s := range scenes {
 		title := fmt.Sprintf("%s, %s", name, s)
 
-		var samples []sample
-		for _, c := range contenders {
-			if c.name == peer && name == "sqs" {
+		samples, err := o.measureScene(ctx, b, name, s, contenders)
+		if ctx.Err() != nil {
+			return figures, ctx.Err()
+		}
+		failures = errors.Join(failures, err)
+		figures = append(figures, figuresOf(title, samples)...)
+	}
+	return figures, failures
+}
+
+// measureScene returns each contender's median run. Only large bodies need several rounds, in which they take turns.
+func (o *options) measureScene(
+	ctx context.Context, b broker, name string, s scene, contenders []contender,
+) (medians []sample, failures error) {
+	const largeKB = 100
+
+	rounds := 1
+	if s.bodyKB >= largeKB {
+		rounds = o.Runs
+	}
+
+	samples := make([][]sample, len(contenders))
+	for range rounds {
+		for i, c := range contenders {
+			if c.name == peer && name == "sqs" || ctx.Err() != nil {
 				continue
 			}
 
 			got, err := c.run(ctx, b, o.job(name, s, c), s.roundTrip)
-			switch {
-			case ctx.Err() != nil:
-				return figures, ctx.Err()
-			case err != nil:
-				failures = errors.Join(failures, fmt.Errorf("%s, %s: %w", title, c.name, err))
-			default:
-				harness.Logf("%s, %s: %.0f a second, %s", title, c.name, got.Rate(), got.note())
-				samples = append(samples, got)
+			if err != nil {
+				failures = errors.Join(failures, fmt.Errorf("%s, %s, %s: %w", name, s, c.name, err))
+				continue
 			}
+			harness.Logf("%s, %s, %s: %.0f a second, %s", name, s, c.name, got.Rate(), got.note())
+			samples[i] = append(samples[i], got)
 		}
-		figures = append(figures, figuresOf(title, samples)...)
 	}
-	return figures, failures
+
+	for _, runs := range samples {
+		if len(runs) > 0 {
+			slices.SortFunc(runs, func(a, b sample) int { return cmp.Compare(a.Rate(), b.Rate()) })
+			medians = append(medians, runs[len(runs)/2])
+		}
+	}
+	return medians, failures
 }

@@ -91,7 +91,7 @@ func measureMemory(ctx context.Context, o options) (r harness.Report, _ error) {
 				figures = append(figures, failing)
 			}
 		}
-		if err == nil && strings.Contains(jobTopics, o.only) {
+		if err == nil && o.only == jobTopics {
 			var ofTopics []harness.Figure
 			ofTopics, err = b.measureTopics(ctx, name, o)
 			figures = append(figures, ofTopics...)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -18,15 +17,16 @@ type figure struct {
 	Rounds                       int
 }
 
-// results has the figures of one machine.
+// results has the figures of all steps.
 type results struct {
-	Machine string
+	// StepsByMachine lists the steps that each machine has measured.
+	StepsByMachine map[string][]string
 	// byFile has the files' names without .json.
 	byFile map[string][]figure
 }
 
 func loadResults(dir fs.FS) (results, error) {
-	r := results{byFile: map[string][]figure{}}
+	r := results{StepsByMachine: map[string][]string{}, byFile: map[string][]figure{}}
 
 	names, _ := fs.Glob(dir, "*.json") // the pattern is valid
 	for _, name := range names {
@@ -39,14 +39,11 @@ func loadResults(dir fs.FS) (results, error) {
 			return r, fmt.Errorf("reading bench/%s: %w", name, err)
 		}
 
-		for _, f := range figures {
-			r.Machine = cmp.Or(r.Machine, f.Machine)
-			if f.Machine != r.Machine {
-				return r, fmt.Errorf("bench/%s is from %q, and other results are from %q: run make bench-all",
-					name, f.Machine, r.Machine)
-			}
+		step := strings.TrimSuffix(name, ".json")
+		if len(figures) > 0 {
+			r.StepsByMachine[figures[0].Machine] = append(r.StepsByMachine[figures[0].Machine], step)
 		}
-		r.byFile[strings.TrimSuffix(name, ".json")] = figures
+		r.byFile[step] = figures
 	}
 	return r, nil
 }

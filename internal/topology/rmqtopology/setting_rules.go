@@ -1,6 +1,7 @@
 package rmqtopology
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,38 +43,34 @@ func deletionRules() (rules []drift.Rule) {
 }
 
 // exampleValues are the values with which the guide explains the settings. Other settings have none in their effects.
-var exampleValues = topology.Arguments{
-	"x-consumer-timeout":          int64(1_800_000),
+var exampleValues = map[string]string{
+	"x-consumer-timeout":          "1800000",
 	"x-dead-letter-exchange":      "archive",
 	"x-dead-letter-routing-key":   "failed",
 	"x-dead-letter-strategy":      "at-most-once",
-	"x-delayed-retry-max":         int64(60_000),
-	"x-delayed-retry-min":         int64(5000),
+	"x-delayed-retry-max":         "60000",
+	"x-delayed-retry-min":         "5000",
 	"x-delayed-retry-type":        "all",
-	"x-delivery-limit":            int64(5),
-	"x-expires":                   int64(3_600_000),
-	"x-max-length":                int64(100),
-	"x-max-length-bytes":          int64(1000),
-	"x-max-priority":              int64(5),
-	"x-message-ttl":               int64(60_000),
+	"x-delivery-limit":            "5",
+	"x-expires":                   "3600000",
+	"x-max-length":                "100",
+	"x-max-length-bytes":          "1000",
+	"x-max-priority":              "5",
+	"x-message-ttl":               "60000",
 	"x-overflow":                  "reject-publish",
 	"x-queue-leader-locator":      "balanced",
 	"x-queue-master-locator":      "min-masters",
 	"x-queue-mode":                "lazy",
 	"x-queue-type":                "quorum",
-	"x-queue-version":             int64(2),
-	"x-quorum-initial-group-size": int64(5),
-	"x-quorum-target-group-size":  int64(5),
-	"x-single-active-consumer":    true,
+	"x-queue-version":             "2",
+	"x-quorum-initial-group-size": "5",
+	"x-quorum-target-group-size":  "5",
+	"x-single-active-consumer":    "true",
 }
 
 // generalEffect explains an added setting with an example value, for a queue of which nothing else is known.
 func generalEffect(key string) string {
-	value, hasExample := exampleValues[key]
-	if !hasExample {
-		value = "on"
-	}
-	return situation{}.explain(topology.Difference{Key: key, Live: value}).Explanation
+	return situation{}.explain(topology.Difference{Key: key, Live: cmp.Or(exampleValues[key], "on")}).Explanation
 }
 
 func argumentRule(key string, row setting) drift.Rule {
