@@ -1,12 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
 
-func TestResultsComeFromOneMachine(t *testing.T) {
+func TestResultsNameTheirMachines(t *testing.T) {
 	t.Parallel()
 	dir := fstest.MapFS{
 		"a.json": {Data: []byte(`[{"name": "rate", "value": 2, "machine": "Xeon"}]`)},
@@ -19,8 +20,9 @@ func TestResultsComeFromOneMachine(t *testing.T) {
 	}
 
 	dir["c.json"] = &fstest.MapFile{Data: []byte(`[{"machine": "EPYC"}]`)}
-	if _, err := loadResults(dir); err == nil || !strings.Contains(err.Error(), "c.json") {
-		t.Errorf("got %v, want an error about c.json", err)
+	r, err = loadResults(dir)
+	if got := fmt.Sprint(r.StepsByMachine); err != nil || got != "map[EPYC:[c] Xeon:[a b]]" {
+		t.Errorf("got %s and %v", got, err)
 	}
 }
 
