@@ -181,7 +181,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	if errors.Is(err, ErrInterrupted) {
 		return fmt.Errorf("%w; run the command again to resume", err)
 	}
-	isPartial := report.Moved < report.Selected || report.Failed+report.Unconfirmed+report.Unassigned+report.Expired > 0
+	isPartial := report.Moved < report.Selected || report.Failed+report.Unconfirmed+report.Unreplayable() > 0
 	return cmp.Or(err, v.TopicsError(), findingsIf(isPartial || v.hasGaps()))
 }
 

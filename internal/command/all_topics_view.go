@@ -80,10 +80,10 @@ func (a *app) topicTable(v setView, movedTitle string) string {
 
 	t := table{
 		head: []string{
-			"IN", "TOPIC", "GROUP", "QUEUE", "MATCHED", "EXPIRED", "SELECTED",
+			"IN", "TOPIC", "GROUP", "QUEUE", "MATCHED", "EXPIRED", "COPIES", "SELECTED",
 			strings.ToUpper(movedTitle), "FAILED", "UNCONFIRMED",
 		},
-		alignRight:       map[int]bool{4: true, 5: true, 6: true, 7: true, 8: true, 9: true},
+		alignRight:       map[int]bool{4: true, 5: true, 6: true, 7: true, 8: true, 9: true, 10: true},
 		hideEmptyColumns: true,
 	}
 	countIf := func(isShown bool, n int) string {
@@ -100,6 +100,7 @@ func (a *app) topicTable(v setView, movedTitle string) string {
 			sanitize(c.Scope), sanitize(cmp.Or(c.Topic, "?")), sanitize(c.Group), sanitize(c.Queue),
 			cmp.Or(countIf(isCounted, c.Matched), "?"),
 			countIf(c.Expired > 0, c.Expired),
+			countIf(c.Copies > 0, c.Copies),
 			countIf(v.Selected > 0, c.Selected),
 			countIf(movedTitle != "", c.Moved),
 			countIf(c.Failed > 0, c.Failed),

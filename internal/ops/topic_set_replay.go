@@ -38,19 +38,24 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 
 	plans := map[*setQueue]*replayPlan{}
 	kept := 0
-	remember := func(q *setQueue, topic *topology.Manifest, msg *Message) {
+	remember := func(q *setQueue, topic *topology.Manifest, msg *Message) (isCopy bool) {
+		if isSelectedElsewhere(plans, q, topic, msg) {
+			return true
+		}
+
 		if plans[q] == nil {
 			plans[q] = newReplayPlan()
 		}
 		plans[q].advance(topic, msg)
 		if limit > 0 && plans[q].sizeOf(topic) >= max(limit, spareMatches) {
-			return
+			return false
 		}
 
 		plans[q].add(topic, msg)
 		if kept++; kept > s.maxSelected {
 			stop(errTooManyMatches)
 		}
+		return false
 	}
 
 	ignore := func(*Message) error { return nil }
@@ -59,15 +64,35 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 	return &SetSelection{SetReport: report, set: s, plans: plans}, err
 }
 
+// isSelectedElsewhere reports whether another queue's plan has the same dead letter. A dead-letter exchange of RabbitMQ
+// can route one message to several queues.
+func isSelectedElsewhere(plans map[*setQueue]*replayPlan, q *setQueue, topic *topology.Manifest, msg *Message) bool {
+	if len(msg.Deaths) == 0 {
+		return false
+	}
+
+	for other, plan := range plans {
+		if other == q || other.place != q.place {
+			continue
+		}
+		for m, share := range plan.shares {
+			if m.WorkQueue.Name == topic.WorkQueue.Name && share.keys[msg.Key()] > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // share sets the number of selected messages of each topic.
 func (r *SetReport) share(limit int) {
-	replayable := r.Matched - r.Unassigned - r.Expired
+	replayable := r.Matched - r.Unreplayable()
 	wanted := min(replayable, cmp.Or(limit, replayable))
 	for r.Selected < wanted {
 		share := max(1, (wanted-r.Selected)/len(r.Topics))
 		for i := range r.Topics {
 			if c := &r.Topics[i]; c.manifest != nil {
-				n := min(share, c.Matched-c.Expired-c.Selected, wanted-r.Selected)
+				n := min(share, c.Matched-c.Expired-c.Copies-c.Selected, wanted-r.Selected)
 				c.Selected += n
 				r.Selected += n
 			}

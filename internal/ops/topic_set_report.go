@@ -22,6 +22,8 @@ type TopicCount struct {
 	Selected int `json:"selected"`
 	// Expired counts the matching messages that a replay leaves, because they may be the jobs of a timer.
 	Expired int `json:"expired,omitempty"`
+	// Copies counts those that it leaves because it has selected the same dead letter in another queue.
+	Copies int `json:"copies,omitempty"`
 	// Moved, Failed and Unconfirmed are the results of a replay.
 	Moved       int `json:"moved"`
 	Failed      int `json:"failed"`
@@ -58,8 +60,9 @@ type SetReport struct {
 	Unassigned int `json:"unassigned"`
 	// Topics omits the topics that have neither a match nor an error.
 	Topics []TopicCount `json:"topics"`
-	// Expired is the sum of [TopicCount].Expired.
+	// Expired and Copies are the sums of those in Topics.
 	Expired int `json:"expired,omitempty"`
+	Copies  int `json:"copies,omitempty"`
 
 	sharedNotes []sharedNote
 }
@@ -77,6 +80,9 @@ func (r SetReport) clone() SetReport {
 	r.sharedNotes = slices.Clone(r.sharedNotes)
 	return r
 }
+
+// Unreplayable counts the matching messages that a replay leaves.
+func (r SetReport) Unreplayable() int { return r.Unassigned + r.Expired + r.Copies }
 
 // TopicsError returns an error if any topic or queue was refused or stopped.
 func (r SetReport) TopicsError() error {

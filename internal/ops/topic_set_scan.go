@@ -44,15 +44,15 @@ type setScan struct {
 	// each is as in [PeekOptions].
 	each func(*Message) error
 	// remember, if set, receives the messages that can be replayed.
-	remember func(*setQueue, *topology.Manifest, *Message)
+	remember func(*setQueue, *topology.Manifest, *Message) (isCopy bool)
 }
 
 // queueScan is the result of one queue. In matches, nil stands for an unknown topic.
 type queueScan struct {
-	queue            *setQueue
-	peek             PeekResult
-	matches, expired map[*topology.Manifest]int
-	err              error
+	queue                    *setQueue
+	peek                     PeekResult
+	matches, expired, copies map[*topology.Manifest]int
+	err                      error
 }
 
 // scan reads each queue once.
@@ -117,7 +117,8 @@ func sumProgress(reports []transfer.Report) (sum transfer.Report) {
 }
 
 func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, progress func(transfer.Report)) queueScan {
-	scan := queueScan{queue: q, matches: map[*topology.Manifest]int{}, expired: map[*topology.Manifest]int{}}
+	type counts = map[*topology.Manifest]int
+	scan := queueScan{queue: q, matches: counts{}, expired: counts{}, copies: counts{}}
 	how.mu.Lock()
 	reader, err := s.open(ctx, q.reader)
 	topicOf := s.attributionOf(ctx, q)
@@ -142,8 +143,8 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 		case topic == nil:
 		case mayBeTimer(topic, msg):
 			scan.expired[topic]++
-		case how.remember != nil:
-			how.remember(q, topic, msg)
+		case how.remember != nil && how.remember(q, topic, msg):
+			scan.copies[topic]++
 		}
 
 		msg.failedIn = topic
@@ -170,6 +171,7 @@ func (r *SetReport) addScan(scan queueScan) {
 	r.Matched += total(matches)
 	r.Unassigned += matches[nil]
 	r.Expired += total(scan.expired)
+	r.Copies += total(scan.copies)
 	r.Missed += peek.Missed
 	r.Lost += peek.Lost
 	r.Undecided += peek.Undecided
@@ -180,7 +182,7 @@ func (r *SetReport) addScan(scan queueScan) {
 	for _, m := range slices.SortedFunc(maps.Keys(matches), byName) {
 		r.Topics = append(r.Topics, TopicCount{
 			Scope: q.place.Scope, Topic: m.Topic, Group: m.Group(), Queue: q.Name,
-			Matched: matches[m], Expired: scan.expired[m], queue: q, manifest: m,
+			Matched: matches[m], Expired: scan.expired[m], Copies: scan.copies[m], queue: q, manifest: m,
 		})
 		if n := scan.expired[m]; n > 0 {
 			r.note(rest, timerText(m, n)+" A replay of all topics leaves such messages. To read them, run: "+
@@ -188,6 +190,10 @@ func (r *SetReport) addScan(scan queueScan) {
 		}
 	}
 
+	if len(scan.copies) > 0 {
+		r.note(rest, "the broker has copied dead letters to several queues. This replay takes one copy of each, and leaves "+
+			"those in these queues. Another replay would repeat them, so inspect and remove them first.")
+	}
 	r.note(rest, peek.Notes...)
 	if rest.Matched > 0 {
 		advice := "inspect this queue by its name."

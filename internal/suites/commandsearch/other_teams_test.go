@@ -1,6 +1,7 @@
 package commandsearch
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,6 +41,39 @@ func TestAllTopicsLeaveTheJobsOfATimer(t *testing.T) {
 	}
 
 	r.expectLine("dlq replay checkout.cancel --vhost "+w.vhost, 0, "1 replayed", "may be a timer")
+}
+
+func TestAllTopicsReplayOneCopyOfADeadLetter(t *testing.T) {
+	t.Parallel()
+	const work, exchange, messages = "payments", "failures", 2
+	r := newRun(t, "rabbitmq", scenario{Command: "replay"})
+	w, _ := r.world.(*rabbitMQ)
+
+	testkit.Must(t, w.ch.ExchangeDeclare(exchange, "fanout", true, false, false, false, nil))
+	failureQueues := []string{"payments.dlq", "refunds.dlq"}
+	for _, name := range failureQueues {
+		_, err := w.ch.QueueDeclare(name, true, false, false, false, nil)
+		testkit.Must(t, errors.Join(err, w.ch.QueueBind(name, "", exchange, false, nil)))
+	}
+	for _, name := range []string{work, "refunds"} {
+		_, err := w.ch.QueueDeclare(name, true, false, false, false, amqp091.Table{"x-dead-letter-exchange": exchange})
+		testkit.Must(t, err)
+	}
+
+	// The two messages are identical, and neither is a copy of the other.
+	rmqtest.Publish(t, w.broker, w.vhost, "", work, make([]amqp091.Publishing, messages)...)
+	for range messages {
+		d, _, err := w.ch.Get(work, false)
+		testkit.Must(t, errors.Join(err, d.Reject(false)))
+	}
+	for _, name := range failureQueues {
+		rmqtest.WaitDepth(t, w.broker, w.vhost, name, messages)
+	}
+
+	r.expectLine("dlq replay --all-topics --vhost "+w.vhost, 1, "4 matched, 2 replayed", "takes one copy of each")
+	if n := r.depth(work); n != messages {
+		t.Errorf("the work queue has %d messages", n)
+	}
 }
 
 func TestOneOutageIsOneCause(t *testing.T) {
