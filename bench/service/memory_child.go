@@ -82,14 +82,14 @@ func runChild(job, address, manifest, count string) error {
 
 // open opens a consumer with default settings.
 func open(ctx context.Context, address string, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-	switch m.Contract().Broker {
-	case "kafka":
+	switch work := m.Contract().WorkQueue; {
+	case work.Kafka != nil:
 		return kafka.Open(ctx, kafka.Config{Brokers: strings.Split(address, ","), Manifest: m, Handler: h})
-	case "nats":
+	case work.JetStream != nil:
 		return nats.Open(ctx, nats.Config{URL: address, Manifest: m, Handler: h})
-	case "redis":
+	case work.Redis != nil:
 		return redis.Open(ctx, redis.Config{URL: address, Manifest: m, Handler: h})
-	case "rabbitmq":
+	case work.ARN == "":
 		return rabbitmq.Open(ctx, rabbitmq.Config{URL: address, Manifest: m, Handler: h})
 	}
 

@@ -40,7 +40,7 @@ func TestARetiredStreamWaitsForOtherGroups(t *testing.T) {
 
 	applied := w.Configure(named("sales")).Apply()
 	applied.Says(`may have unread messages: "mailing"`, "Wait until the owners of the other groups", "UNLINK orders")
-	applied.Omits("It has no messages now")
+	applied.Omits("It has no messages now. Other groups")
 }
 
 func TestRenamesAccumulateUntilTheDestroy(t *testing.T) {

@@ -67,9 +67,14 @@ func imported(c change, lines ...string) change {
 	lines = append(lines, `convention = "custom"`, `dead_letter_queue = "NAME-dlq"`, `parked_queue = "NAME-parked"`)
 	id := fake.QueueARN("NAME") + "?convention=custom"
 
+	receives := 11
+	if slices.Contains(lines, viaSend) {
+		receives = 50
+	}
+
 	c.Name = "imported, " + c.Name
 	c.Resources = topicWith(lines...) + fmt.Sprintf("\nimport {\nto = redeliver_sqs_topic.NAME\nid = %q\n}", id)
-	c.Prepare = steps(create(work), create(dead), create(parked), set(work, "RedrivePolicy", redrive(dead, 11)))
+	c.Prepare = steps(create(work), create(dead), create(parked), set(work, "RedrivePolicy", redrive(dead, receives)))
 	return c
 }
 
