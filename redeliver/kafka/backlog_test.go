@@ -91,7 +91,8 @@ func TestABacklogDelaysNoQuietPartition(t *testing.T) {
 	for i := range int32(3 * busy) {
 		o.produceBatch(i % busy)
 	}
-	testkit.WaitFor(t, func() (bool, string) { return f.bytes.Load() > 8<<20, "the buffers are not full" })
+	const full = batchRecords * recordBytes // one batch exceeds the read-ahead of a stalled consumer
+	testkit.WaitFor(t, func() (bool, string) { return f.bytes.Load() >= full, "the buffers are not full" })
 	o.produce(busy, "q")
 	testkit.WaitFor(t, func() (bool, string) { return f.bytes.Load()%recordBytes == 1, "the quiet partition waits" })
 }
