@@ -82,20 +82,22 @@ func runChild(job, address, manifest, count string) error {
 
 // open opens a consumer with default settings.
 func open(ctx context.Context, address string, m redeliver.Manifest, h redeliver.Handler) (redeliver.Runner, error) {
-	switch work := m.Contract().WorkQueue; {
-	case work.Kafka != nil:
-		return kafka.Open(ctx, kafka.Config{Brokers: strings.Split(address, ","), Manifest: m, Handler: h})
-	case work.JetStream != nil:
-		return nats.Open(ctx, nats.Config{URL: address, Manifest: m, Handler: h})
-	case work.Redis != nil:
-		return redis.Open(ctx, redis.Config{URL: address, Manifest: m, Handler: h})
-	case work.ARN == "":
-		return rabbitmq.Open(ctx, rabbitmq.Config{URL: address, Manifest: m, Handler: h})
-	}
-
-	emulator := aws.Config{
-		BaseEndpoint: &address, Region: strings.Split(m.Contract().WorkQueue.ARN, ":")[3],
-		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-	}
-	return sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h})
+	type runner = redeliver.Runner
+	return map[string]func() (runner, error){
+		"kafka": func() (runner, error) {
+			return kafka.Open(ctx, kafka.Config{Brokers: strings.Split(address, ","), Manifest: m, Handler: h})
+		},
+		"nats":  func() (runner, error) { return nats.Open(ctx, nats.Config{URL: address, Manifest: m, Handler: h}) },
+		"redis": func() (runner, error) { return redis.Open(ctx, redis.Config{URL: address, Manifest: m, Handler: h}) },
+		"rabbitmq": func() (runner, error) {
+			return rabbitmq.Open(ctx, rabbitmq.Config{URL: address, Manifest: m, Handler: h})
+		},
+		"sqs": func() (runner, error) {
+			emulator := aws.Config{
+				BaseEndpoint: &address, Region: strings.Split(m.Contract().WorkQueue.ARN, ":")[3],
+				Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
+			}
+			return sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h})
+		},
+	}[m.Contract().Broker]()
 }

@@ -29,7 +29,7 @@ const (
 	sessionBytes  = 42 << 20
 	minReadyBytes = 4 << 20
 	maxReadyBytes = 10 << 20
-	// quietBytes is how far the partitions without a known backlog may exceed the budget.
+	// quietBytes is how far the partitions without a known backlog may exceed the largest budget.
 	quietBytes = 4 << 20
 	// backlogRecords is the lag from which a partition that a fetch has left out counts as behind.
 	backlogRecords = 100
@@ -71,8 +71,9 @@ func (m *member) poll() (pollAgain bool) {
 	demand.budget = s.budget(time.Now())
 	demand.ready = s.readyBytes()
 	freeMemory := demand.budget - demand.ready
+	isOverfull := demand.ready > s.readyLimit()+quietBytes
 	if s.isStarved() {
-		freeMemory = demand.budget // only other partitions can occupy the idle worker
+		freeMemory, isOverfull = demand.budget, false // only other partitions can occupy the idle worker
 	}
 
 	share := m.partitionShare()
@@ -80,7 +81,7 @@ func (m *member) poll() (pollAgain bool) {
 		if p.isBehind {
 			demand.behind++
 		}
-		if m.mustPause(p, share, freeMemory) {
+		if m.mustPause(p, share, freeMemory, isOverfull) {
 			fullPartitions[p.topic] = append(fullPartitions[p.topic], p.number)
 		}
 	}
@@ -132,17 +133,17 @@ func (m *member) partitionShare() int {
 }
 
 // mustPause reports whether a partition has buffered enough. freeMemory is negative if the budget is exceeded.
-func (m *member) mustPause(p *partition, share, freeMemory int) bool {
+func (m *member) mustPause(p *partition, share, freeMemory int, isOverfull bool) bool {
 	exceedsShare := p.bufferBytes > share
 	switch {
 	case exceedsShare && p.recordsMayWait:
 		return true
 	case p.topic != m.s.b.sources[0].topic: // a backlog of the consumed queue must not stop retries and replays
-		return exceedsShare && freeMemory < 0 || p.isBehind && freeMemory < -quietBytes
+		return exceedsShare && freeMemory < 0 || p.isBehind && isOverfull
 	case p.bufferBytes > 0 || p.isBehind:
 		return freeMemory < 0
 	default:
-		return freeMemory < -quietBytes
+		return isOverfull
 	}
 }
 

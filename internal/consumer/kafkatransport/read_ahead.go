@@ -40,8 +40,7 @@ func (s *session) budget(now time.Time) int {
 
 	// Slow calls can end in waves, and then each worker needs a record at once.
 	waveBytes := s.unsettled.bytes / max(1, s.unsettled.count) * s.b.settings.Workers
-	limit := min(max(sessionBytes-s.unsettled.bytes, minReadyBytes), maxReadyBytes)
-	need := min(max(takenFactor*takenBytes, waveBytes, minReadAhead), limit)
+	need := min(max(takenFactor*takenBytes, waveBytes, minReadAhead), s.readyLimit())
 	if s.lifetime.Err() != nil {
 		need = 0
 	}
@@ -52,4 +51,9 @@ func (s *session) budget(now time.Time) int {
 		need = int(int64(need) * processBytes / total)
 	}
 	return max(need, minReadAhead)
+}
+
+// readyLimit returns the largest budget that the unsettled records allow. s.mu is held.
+func (s *session) readyLimit() int {
+	return min(max(sessionBytes-s.unsettled.bytes, minReadyBytes), maxReadyBytes)
 }

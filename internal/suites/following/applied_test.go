@@ -54,7 +54,7 @@ func (s *service) wantAttempts(id string) entry {
 
 // changePolicy shortens the delay and raises max_retries while a message waits.
 func (s *service) changePolicy() {
-	s.apply(retry("1s", 4)).Says("Consumers that follow their manifest need no redeploy")
+	s.apply(retry("1s", 4)).Says("Consumers that follow their manifest need only the new manifest")
 	s.fail("doomed-waiting")
 	s.deliver()
 	e := s.wantAttempts("doomed-waiting")
