@@ -229,10 +229,11 @@ func newTerraform(o options, b *rabbit.Broker, dir, program, vhost string, recor
 
 func (t *terraform) run(ctx context.Context, args ...string) (phase, error) {
 	t.recorder.TakeRequests()
-	args = append(args, "-no-color")
+	flags := []string{"-no-color"}
 	if args[0] != "get" {
-		args = append(args, "-input=false", "-compact-warnings", "-parallelism="+strconv.Itoa(t.parallelism))
+		flags = append(flags, "-input=false", "-compact-warnings", "-parallelism="+strconv.Itoa(t.parallelism))
 	}
+	args = slices.Concat(args[:1], flags, args[1:]) // a plan's file must come last
 	cmd := exec.CommandContext(ctx, t.program, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.Dir, cmd.Env = t.dir, t.env
