@@ -56,7 +56,8 @@ func (b broker) measureTopics(ctx context.Context, name string, o options) (figu
 		topics  int
 		peak    func(context.Context, options, []string, int) (float64, error)
 	}{
-		{"library", serviceTopics / 2, b.runLibrary}, {"library", serviceTopics, b.runLibrary},
+		{"library", serviceTopics / 2, b.runLibrary},
+		{"library", serviceTopics, b.runLibrary},
 		{"sidecar", serviceTopics, b.runSidecar},
 	} {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)

@@ -15,8 +15,10 @@ const maxProblems = 10
 // drawOverview draws one line for each topic, followed by the worst problems.
 func (a *app) drawOverview(statuses []ops.Status) string {
 	t := table{
-		hideEmptyColumns: true, head: []string{"", "TOPIC", "MESSAGES", "CONSUMERS", "RETRYING/DELAYED", "DEAD-LETTERED",
-			"PARKED"},
+		hideEmptyColumns: true, head: []string{
+			"", "TOPIC", "MESSAGES", "CONSUMERS", "RETRYING/DELAYED", "DEAD-LETTERED",
+			"PARKED",
+		},
 		alignRight: map[int]bool{2: true, 3: true, 4: true, 5: true, 6: true},
 	}
 	var problems []string

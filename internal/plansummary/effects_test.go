@@ -170,8 +170,11 @@ func TestFailedChecks(t *testing.T) {
 	}
 
 	check(t, map[string]scenario{
-		"failed": {"rabbitmq", withCheck("fail"), []string{"Failure: check.drift", "payments is drifted."},
-			[]string{"no drift"}},
+		"failed": {
+			"rabbitmq", withCheck("fail"),
+			[]string{"Failure: check.drift", "payments is drifted."},
+			[]string{"no drift"},
+		},
 		"passed": {"rabbitmq", withCheck("pass"), []string{"shows no drift"}, []string{"check.drift"}},
 		"with a sensitive name": {
 			"rabbitmq", func(p *plan) {

@@ -55,7 +55,8 @@ func (r *resource) settingEdits(live, planned string) []topology.Difference {
 // editsIn returns the edits that belong to a queue's arguments or its own policy, with the values there. A setting
 // belongs to the place that has it after the apply, or else to the place that had it. keyOf spells an argument's name.
 func (r *resource) editsIn(place func(value) objects, keyOf func(string) string, live,
-	planned string) []topology.Difference {
+	planned string,
+) []topology.Difference {
 	from, to := place(r.live)[live], place(r.planned)[planned]
 	remaining := r.queueIn(r.planned, planned).Settings()
 

@@ -294,7 +294,8 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 `
 	c := b.commandLine(b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint())) + ladder)
 	out := c.ApplyFails()
-	tftest.Expect(t, out, `Cannot create queue "orders-hold-120s"`, fmt.Sprintf("user %q lacks a permission", user), "creating this queue needs configure and read permission on it")
+	tftest.Expect(t, out, `Cannot create queue "orders-hold-120s"`, fmt.Sprintf("user %q lacks a permission", user),
+		"creating this queue needs configure and read permission on it")
 	b.mustHave()
 	if state := c.State(); len(state) > 0 {
 		t.Errorf("the state has %v", state)

@@ -150,7 +150,7 @@ func TestPlansTakeAFewRequestsWhateverTheirSize(t *testing.T) {
 	}
 	const most = 20
 	c := b.commandLine(topics(12))
-	c.Plan() // of what is to be created
+	c.Plan()                                         // of what is to be created
 	if seen := requests.take(); len(seen) > most+1 { // new bindings also need the user's permissions
 		t.Errorf("%d requests to plan 12 new topics, want at most %d:\n%s", len(seen), most+1, strings.Join(seen, "\n"))
 	}

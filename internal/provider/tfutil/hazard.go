@@ -17,7 +17,8 @@ func (rt *Run) ReportHazards(hazards []topology.Finding, acknowledged []string, 
 }
 
 func (rt *Run) reportHazards(hazards []topology.Finding, acknowledged []string, advice string,
-	diags *diag.Diagnostics) {
+	diags *diag.Diagnostics,
+) {
 	for _, h := range hazards {
 		if h.IsAcknowledged(acknowledged) {
 			continue

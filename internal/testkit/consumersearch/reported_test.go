@@ -59,7 +59,8 @@ func reported() map[string]Scenario {
 			{N: 1, Kind: Crashes, HandlerTime: ms}, {N: 500, Kind: Healthy, HandlerTime: 20 * ms},
 		}},
 		"other keys behind a crash": {sequenced: true, maxRetries: 3, bursts: []Burst{
-			{N: 1, Kind: Crashes, HandlerTime: ms, Key: "a"}, {N: 200, Kind: Healthy, HandlerTime: 20 * ms},
+			{N: 1, Kind: Crashes, HandlerTime: ms, Key: "a"},
+			{N: 200, Kind: Healthy, HandlerTime: 20 * ms},
 			{At: 20 * s, N: 5, Kind: Healthy, HandlerTime: ms, Key: "a"},
 		}},
 		"a slow crash among slow handlers": {bursts: []Burst{

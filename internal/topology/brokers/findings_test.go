@@ -115,8 +115,14 @@ func TestExamplesOfRabbitMQObjects(t *testing.T) {
 	examples.Add(looping.Cycles()...)
 
 	for _, b := range []rmqtopology.Backlog{
-		{}, {IsDiscarded: true}, {IsMoved: true}, {IsMoved: true, IsStream: true}, {IsMoved: true, Role: topology.RoleHold},
-		{IsMoved: true, HasNewLimit: true}, {IsMoved: true, MayBeDiscarded: true}, {IsMoved: true, MayLoseByName: true},
+		{},
+		{IsDiscarded: true},
+		{IsMoved: true},
+		{IsMoved: true, IsStream: true},
+		{IsMoved: true, Role: topology.RoleHold},
+		{IsMoved: true, HasNewLimit: true},
+		{IsMoved: true, MayBeDiscarded: true},
+		{IsMoved: true, MayLoseByName: true},
 	} {
 		examples.Add(b.Effect())
 	}

@@ -70,21 +70,38 @@ func TestPatternsThatGoCannotRead(t *testing.T) {
 		applies, other bool
 		hazard         string
 	}{
-		"read by another": {Policy{Pattern: "^(?!shop)"}, readStartsNot, "orders", true, true,
-			`Policy "p" sets max-length`},
+		"read by another": {
+			Policy{Pattern: "^(?!shop)"},
+			readStartsNot, "orders", true, true,
+			`Policy "p" sets max-length`,
+		},
 		"read, and another name": {Policy{Pattern: "^(?!shop)"}, readStartsNot, "shop", false, false, ""},
-		"read, and no answer": {Policy{Pattern: "^(?!shop)"}, readStartsNot, "orders?", false, true,
-			`Policy "p" (if its pattern "^(?!shop)" matches, which cannot be evaluated) sets max-length`},
-		"read by nobody": {Policy{Pattern: "^a++(?!b)"}, readStartsNot, "orders", false, true,
-			`Policy "p" (if its pattern "^a++(?!b)" matches, which cannot be evaluated) sets max-length`},
+		"read, and no answer": {
+			Policy{Pattern: "^(?!shop)"},
+			readStartsNot, "orders?", false, true,
+			`Policy "p" (if its pattern "^(?!shop)" matches, which cannot be evaluated) sets max-length`,
+		},
+		"read by nobody": {
+			Policy{Pattern: "^a++(?!b)"},
+			readStartsNot, "orders", false, true,
+			`Policy "p" (if its pattern "^a++(?!b)" matches, which cannot be evaluated) sets max-length`,
+		},
 		"without another reader": {Policy{Pattern: "^(?!shop)"}, nil, "orders", false, true, "cannot be evaluated"},
 		"for exchanges":          {Policy{Pattern: "^(?!shop)", ApplyTo: "exchanges"}, nil, "orders", false, false, ""},
-		"for another type of queue": {Policy{Pattern: "^(?!shop)", ApplyTo: "classic_queues"}, nil, "orders", false, false,
-			""},
-		"with what keeps it off": {Policy{Pattern: "^(?!shop)",
-			Definition: topology.Arguments{"max-length": int64(1), "ha-mode": "all"}}, nil, "orders", false, false, ""},
-		"an operator's": {Policy{Pattern: "^(?!shop)", Operator: true}, nil, "orders", false, false,
-			`Operator policy "p" (if its pattern`},
+		"for another type of queue": {
+			Policy{Pattern: "^(?!shop)", ApplyTo: "classic_queues"},
+			nil, "orders", false, false,
+			"",
+		},
+		"with what keeps it off": {Policy{
+			Pattern:    "^(?!shop)",
+			Definition: topology.Arguments{"max-length": int64(1), "ha-mode": "all"},
+		}, nil, "orders", false, false, ""},
+		"an operator's": {
+			Policy{Pattern: "^(?!shop)", Operator: true},
+			nil, "orders", false, false,
+			`Operator policy "p" (if its pattern`,
+		},
 		"one that changes no message": {Policy{Pattern: "^(?!shop)", Definition: topology.Arguments{"queue-leader-locator": "balanced"}}, nil, "orders", false, true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

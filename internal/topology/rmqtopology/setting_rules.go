@@ -47,7 +47,7 @@ var exampleValues = map[string]string{
 	"x-consumer-timeout":          "1800000",
 	"x-dead-letter-exchange":      "archive",
 	"x-dead-letter-routing-key":   "failed",
-	"x-dead-letter-strategy":      "at-most-once",
+	"x-dead-letter-strategy":      "at-least-once",
 	"x-delayed-retry-max":         "60000",
 	"x-delayed-retry-min":         "5000",
 	"x-delayed-retry-type":        "all",

@@ -31,8 +31,10 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 	}
 	var out []topology.Finding
 	report := func(rule topology.Rule, severity topology.Severity, consequence, fix string) {
-		out = append(out, topology.Finding{Rule: rule, Severity: severity, Object: name,
-			Related: []string{arn, queue.ARN()}, Effect: consequence, Fix: fix})
+		out = append(out, topology.Finding{
+			Rule: rule, Severity: severity, Object: name,
+			Related: []string{arn, queue.ARN()}, Effect: consequence, Fix: fix,
+		})
 	}
 	retention := topology.FormatDuration(queue.Retention())
 	stuckText := fmt.Sprintf("Failed messages stay in queue %q until SQS deletes them after %s, "+

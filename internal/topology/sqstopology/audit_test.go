@@ -21,14 +21,21 @@ func TestAudit(t *testing.T) {
 		"no redrive policy": {sqstopology.Attributes{}, nil, nil},
 		"AWS defaults":      {source, sqstopology.Attributes{}, nil},
 		"missing target":    {source, nil, []topology.Rule{sqstopology.RuleTargetMissing}},
-		"denied": {source,
+		"denied": {
+			source,
 			sqstopology.Attributes{sqstopology.AttrRedriveAllowPolicy: `{"redrivePermission":"denyAll"}`},
-			[]topology.Rule{sqstopology.RuleRedriveDenied}},
+			[]topology.Rule{sqstopology.RuleRedriveDenied},
+		},
 		"shorter retention": {source, hour, []topology.Rule{sqstopology.RuleRetentionShorter}},
 		"FIFO":              {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive, sqstopology.AttrFIFO: "true"}, hour, nil},
-		"long retries": {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive,
-			sqstopology.AttrVisibilityTimeout: "43200"}, sqstopology.Attributes{},
-			[]topology.Rule{sqstopology.RuleRetentionShort}},
+		"long retries": {
+			sqstopology.Attributes{
+				sqstopology.AttrRedrivePolicy:     redrive,
+				sqstopology.AttrVisibilityTimeout: "43200",
+			},
+			sqstopology.Attributes{},
+			[]topology.Rule{sqstopology.RuleRetentionShort},
+		},
 	} {
 		got := sqstopology.Audit("orders", tc.queue, tc.target)
 		examples.Add(got...)

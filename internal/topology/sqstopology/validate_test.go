@@ -229,8 +229,10 @@ func TestSQSWarnings(t *testing.T) {
 		says   []string
 	}{
 		"plain": {func(*Spec) {}, "", nil},
-		"few retries": {func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives,
-			[]string{`"orders"`, "after 3 receives", "retry.max_retries = 2", "Defer"}},
+		"few retries": {
+			func(s *Spec) { s.Retry.MaxRetries = 2 }, WarnFewReceives,
+			[]string{`"orders"`, "after 3 receives", "retry.max_retries = 2", "Defer"},
+		},
 		"no retries":      {func(s *Spec) { s.Retry = topology.RetryPolicy{} }, WarnFewReceives, []string{"after 1 receive"}},
 		"few, FIFO":       {func(s *Spec) { s.FIFO, s.DeadLetterQueue, s.Retry.MaxRetries = true, "orders-dlq.fifo", 2 }, WarnFewReceives + " " + WarnFIFORedrive, []string{"including one after a crash", `dead_letter_via = "send"`}},
 		"nothing to lose": {func(s *Spec) { s.Retry.MaxRetries, s.DeadLetterQueue, s.AllowMessageLoss = 2, "", true }, "", nil},

@@ -70,13 +70,17 @@ func TestChangeWarnings(t *testing.T) {
 		{c.CheckInterrupted(), ""},
 		{c.CheckRevertedMoves([]Step{move}), `Warning: Queue "5" may get duplicates`},
 		{c.CheckRevertedMoves([]Step{{Kind: Move, From: "4", To: "5"}}), ""},
-		{c.Explain(move, RequeueingConsumers),
-			`Warning: A work queue moves|"5" moves to "30"|no backlog|until they subscribe`},
+		{
+			c.Explain(move, RequeueingConsumers),
+			`Warning: A work queue moves|"5" moves to "30"|no backlog|until they subscribe`,
+		},
 		{c.Explain(update, OtherConsumers), `Warning[arguments]: A work queue will be recreated|20 seconds|older releases`},
 		{migrating.Explain(hold, NoConsumers), `Warning: A hold queue moves|wait the new queue's full delay`},
 		{c.Explain(discard, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are deleted`},
-		{migrating.ExplainRefused(update),
-			`Warning[arguments]: A work queue differs from its configuration|ignore_arguments`},
+		{
+			migrating.ExplainRefused(update),
+			`Warning[arguments]: A work queue differs from its configuration|ignore_arguments`,
+		},
 		{migrating.Explain(update, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are moved`},
 		{c.Explain(Step{Kind: Update, From: "30", To: "30"}, NoConsumers), ""},
 	} {

@@ -18,8 +18,10 @@ import (
 func (v *verification) checkCustomRoutes(m topology.Manifest, routing *routes.Map, settings routes.SettingsOf) {
 	warn := func(queue, effect string) {
 		title := fmt.Sprintf("Dead letters of queue %q may be lost", queue)
-		v.report.AddHazards(topology.Finding{Rule: judge.RuleRoute, Loss: topology.LossPossible, Object: queue,
-			Title: title, Effect: effect})
+		v.report.AddHazards(topology.Finding{
+			Rule: judge.RuleRoute, Loss: topology.LossPossible, Object: queue,
+			Title: title, Effect: effect,
+		})
 	}
 
 	if route, hasRoute := routes.RouteOf(settings(m.WorkQueue.Name)); hasRoute && rmqtopology.RejectsTo(m) == "" &&
