@@ -14,8 +14,8 @@ import (
 )
 
 // Replay moves messages from the topic's dead-letter or parked queue back to its stream, under their original subjects
-// or the one in the options' RoutingKey. If the stream has other consumers, they receive the messages too, and the log
-// names them.
+// or the one in the options' RoutingKey. If the stream has other consumers, the log names them. Those of this library
+// skip the messages, unless AllGroups is set.
 //
 // It deletes a message only after the stream has confirmed the copy. It is safe to interrupt; run it again to resume.
 // It ignores messages that arrive after it began. A replayed message keeps its ID and starts with a retry count of 0,

@@ -13,8 +13,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Replay moves messages from the topic's dead-letter or parked queue back to its stream. Other groups of the stream receive
-// them too, and the log names those.
+// Replay moves messages from the topic's dead-letter or parked queue back to its stream. The log names the stream's
+// other groups. Their consumers of this library skip the messages, unless AllGroups is set.
 //
 // One Lua script adds each copy and deletes its original. Replay is safe to interrupt; run it again to resume. It
 // ignores messages that arrive after it began. A replayed message keeps its ID and starts with a retry count of 0, so

@@ -2,7 +2,6 @@ package browser_test
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -106,7 +105,6 @@ func TestUICancelIsVisibleWithTwentyTopics(t *testing.T) {
 
 	page.waitFor(`(({ x, y }) => scrollY > 0 && document.elementFromPoint(x + 9, y + 9)?.textContent === 'Cancel')(
 		document.querySelector('.running button').getBoundingClientRect())`)
-	_ = os.WriteFile("/tmp/shot.png", must(chromedp.Run(page.ctx, chromedp.CaptureScreenshot()))(t), 0o600) // TMP
 	page.click(".running button")
 	page.shows("Cancelled.")
 }
