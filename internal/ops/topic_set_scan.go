@@ -192,7 +192,8 @@ func (r *SetReport) addScan(scan queueScan) {
 
 	if len(scan.copies) > 0 {
 		r.note(rest, "the broker has copied dead letters to several queues. This replay takes one copy of each, and leaves "+
-			"those in these queues. Another replay would repeat them, so inspect and remove them first.")
+			"the copies in these queues. Another replay would repeat them. These queues can have other messages too: "+
+			"inspect each by its name.")
 	}
 	r.note(rest, peek.Notes...)
 	if rest.Matched > 0 {
