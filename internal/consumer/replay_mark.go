@@ -2,13 +2,15 @@ package consumer
 
 import "github.com/redeliver/terraform-provider-redeliver/internal/topology"
 
-// TakeReplayMark removes a replay's mark from a delivery, so that no handler forwards it, and sets IsForOthers.
-// seal computes the message's seal.
-func (d *Delivery) TakeReplayMark(work topology.ManifestQueue, seal func() string) {
-	if mark, isMarked := d.Message.Headers[topology.HeaderReplayMark]; isMarked {
-		delete(d.Message.Headers, topology.HeaderReplayMark)
-		d.IsForOthers = topology.IsReplayForOthers(work, topology.HeaderText(mark), seal())
+// TakeReplayMark removes a replay's mark from a delivery, so that no handler forwards it.
+func (d *Delivery) TakeReplayMark() (mark topology.ReplayMark, isMarked bool) {
+	value, isMarked := d.Message.Headers[topology.HeaderReplayMark]
+	if !isMarked {
+		return mark, false
 	}
+
+	delete(d.Message.Headers, topology.HeaderReplayMark)
+	return topology.ParseReplayMark(topology.HeaderText(value)), true
 }
 
 // skip acks a message that was replayed for another group.

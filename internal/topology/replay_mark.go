@@ -18,6 +18,8 @@ const MaxReplayMarkBytes = 4096
 type ReplayMark struct {
 	// Topic is the topic in which the message failed. It handles the message, whatever its group is named by then.
 	Topic string `json:"topic"`
+	// Group is that topic's group at the time of the replay.
+	Group string `json:"group"`
 	// Skip names the stream's other groups at the time of the replay.
 	Skip []string `json:"skip"`
 	// Seal ties the mark to one message on one stream, so that a forwarded mark has no effect.
@@ -45,12 +47,17 @@ func (m ReplayMark) Encode() string {
 	return string(text)
 }
 
-// IsReplayForOthers reports whether a consumer of a work queue may ack a message without a call. value is the message's
-// [HeaderReplayMark], and seal is computed from the message. In any doubt, the result is false.
-func IsReplayForOthers(work ManifestQueue, value, seal string) bool {
+// ParseReplayMark reads the value of a [HeaderReplayMark]. An unreadable value gives a mark that skips no group.
+func ParseReplayMark(value string) ReplayMark {
 	var m ReplayMark
 	if len(value) > MaxReplayMarkBytes || json.Unmarshal([]byte(value), &m) != nil {
-		return false
+		return ReplayMark{}
 	}
+	return m
+}
+
+// Skips reports whether the mark lists a work queue's group, and is about another topic. seal is computed from the
+// message. It compares only names, so the caller must rule out that the failed topic has since taken these names.
+func (m ReplayMark) Skips(work ManifestQueue, seal string) bool {
 	return m.Seal == seal && m.Topic != "" && m.Topic != work.Name && slices.Contains(m.Skip, work.Reader())
 }

@@ -24,7 +24,7 @@ func TestAReplayMarkSkipsOnlyWithoutDoubt(t *testing.T) {
 		"a mark without a topic":    {"mailing", "mailing", strings.Replace(mark, "billing", "", 1), seal, false},
 	} {
 		work := ManifestQueue{Name: c.topic, Redis: &RedisQueue{Stream: "events", Group: c.group}}
-		if got := IsReplayForOthers(work, c.mark, c.seal); got != c.isSkipped {
+		if got := ParseReplayMark(c.mark).Skips(work, c.seal); got != c.isSkipped {
 			t.Errorf("%s: skipped is %t", name, got)
 		}
 	}

@@ -148,10 +148,18 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		Tag: l.Tag, Receipt: m.Reply, Received: l.ReceivedAt, Entry: l,
 	}
 	d.Message.Redelivered = d.Count > 0
-	d.TakeReplayMark(s.b.queue, func() string {
-		return natstopology.SealOf(s.b.queue.JetStream.Stream, m.Header, m.Data)
-	})
+	if mark, isMarked := d.TakeReplayMark(); isMarked {
+		d.IsForOthers = s.isSkippedBy(mark, l.Data)
+	}
 	return nil
+}
+
+// isSkippedBy reports whether a message was replayed for another consumer. A consumer that is younger than the message
+// may be the failed one under a new name.
+func (s *session) isSkippedBy(mark topology.ReplayMark, d delivery) bool {
+	seal := natstopology.SealOf(s.b.queue.JetStream.Stream, d.msg.Header, d.msg.Data)
+	isOlderThanMessage := s.b.state.Load().createdAt.UnixNano() < d.storedAt
+	return isOlderThanMessage && mark.Skips(s.b.queue, seal)
 }
 
 // CopyID implements consumer.CopyNamer.

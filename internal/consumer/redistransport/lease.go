@@ -2,12 +2,10 @@ package redistransport
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/leases"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
@@ -44,18 +42,6 @@ func (e *entry) decode(bodyField string) redistopology.Message {
 	m := redistopology.Decode(e.id, bodyField, e.fields)
 	m.Body = e.body
 	return m
-}
-
-// seal returns the seal of the entry as it is stored, with its body in place.
-func (e *entry) seal(q topology.RedisQueue) string {
-	fields := slices.Clone(e.fields)
-	for i := 0; i+1 < len(fields); i += 2 {
-		if fields[i] == q.BodyField {
-			fields[i+1] = string(e.body)
-			break
-		}
-	}
-	return redistopology.SealOf(q.Stream, fields)
 }
 
 func sizeOf[T redistopology.Field](fields []T) (bytes int) {

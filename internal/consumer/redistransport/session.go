@@ -32,6 +32,8 @@ type session struct {
 	outage atomic.Pointer[error]
 	// answeredAt is when the last turn succeeded. Even a resting session has a turn every [peekInterval].
 	answeredAt atomic.Pointer[time.Time]
+	// otherGroups names groups that have existed beside this session's. Only Receive uses it.
+	otherGroups []string
 
 	// The lock of the leases table also guards the fields below.
 	leases *leases.Table[string, entry]
@@ -100,7 +102,9 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		Receipt: l.Key, Received: l.ReceivedAt, Entry: l,
 	}
 	d.Message.Redelivered = d.Count > 0
-	d.TakeReplayMark(s.b.queue, func() string { return l.Data.seal(*s.b.queue.Redis) })
+	if mark, isMarked := d.TakeReplayMark(); isMarked {
+		d.IsForOthers = s.isSkippedBy(mark, &l.Data)
+	}
 	return nil
 }
 

@@ -33,6 +33,7 @@ type groupConsumer interface {
 // fanOut is a world in which several groups read the stream events.
 type fanOut interface {
 	subscribe(topic string) topology.Manifest
+	unsubscribe(topic string)
 	open(redeliver.Manifest, redeliver.Handler) (groupConsumer, error)
 	publishEvent()
 	// forwardLast publishes a new message with the headers of the stream's last one, as another client may.
@@ -45,6 +46,10 @@ func (w *natsWorld) subscribe(topic string) topology.Manifest {
 	return w.server.Provision(w.t, natstopology.Spec{
 		Names: topology.Names{Topic: topic}, ExistingStream: events, DeadLetterQueue: w.queue(deadLetters),
 	})
+}
+
+func (w *natsWorld) unsubscribe(topic string) {
+	testkit.Must(w.t, w.js.DeleteConsumer(w.t.Context(), events, topic+"-consumer"))
 }
 
 func (w *natsWorld) open(m redeliver.Manifest, h redeliver.Handler) (groupConsumer, error) {
@@ -66,11 +71,17 @@ func (w *natsWorld) forwardLast() {
 }
 
 func (w *redisWorld) subscribe(topic string) topology.Manifest {
-	testkit.Must(w.t, w.client.Do(w.t.Context(), "xadd", events, "maxlen", 0, "*", "payload", "").Err())
+	if w.client.Exists(w.t.Context(), events).Val() == 0 {
+		testkit.Must(w.t, w.client.Do(w.t.Context(), "xadd", events, "maxlen", 0, "*", "payload", "").Err())
+	}
 	return w.server.Provision(w.t, redistopology.Spec{
 		Identity:        redistopology.Identity{Names: topology.Names{Topic: topic}, ExistingStream: events},
 		DeadLetterQueue: w.queue(deadLetters),
 	})
+}
+
+func (w *redisWorld) unsubscribe(topic string) {
+	testkit.Must(w.t, w.client.XGroupDestroy(w.t.Context(), events, topic).Err())
 }
 
 func (w *redisWorld) open(m redeliver.Manifest, h redeliver.Handler) (groupConsumer, error) {
@@ -92,8 +103,22 @@ func (w *redisWorld) forwardLast() {
 // service is one group's consumer.
 type service struct {
 	groupConsumer
-	t      *testing.T
-	isDown atomic.Bool
+	t        *testing.T
+	manifest redeliver.Manifest
+	isDown   atomic.Bool
+}
+
+func startService(t *testing.T, w fanOut, m redeliver.Manifest) *service {
+	t.Helper()
+	s := &service{t: t, manifest: m}
+
+	var err error
+	s.groupConsumer, err = w.open(m, s)
+	testkit.Must(t, err)
+
+	go func() { _ = s.Run(context.Background()) }() // Close returns the same error
+	t.Cleanup(func() { testkit.Must(t, s.Close()) })
+	return s
 }
 
 func (s *service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
@@ -124,16 +149,11 @@ func startBillingAndMailing(t *testing.T, broker string) (r *run, w fanOut, bill
 		testkit.Must(t, os.WriteFile(filepath.Join(r.dir, topic+".json"), encoded, 0o600))
 		m, err := redeliver.ParseManifest(encoded)
 		testkit.Must(t, err)
-
-		s := &service{t: t}
-		s.groupConsumer, err = w.open(m, s)
-		testkit.Must(t, err)
-		go func() { _ = s.Run(context.Background()) }() // Close returns the same error
-		t.Cleanup(func() { testkit.Must(t, s.Close()) })
-		return s
+		return startService(t, w, m)
 	}
 
-	billing, mailing = start("billing"), start("mailing")
+	mailing = start("mailing") // it runs before the other group exists
+	billing = start("billing")
 	billing.isDown.Store(true)
 	return r, w, billing, mailing
 }
@@ -197,6 +217,50 @@ func TestTwoFailedGroupsEachGetOneCopy(t *testing.T) {
 			r.expectLine("dlq replay --all-topics --"+broker, 0, "2 replayed", "Earlier releases and other clients")
 			billing.await(1, 1, 1)
 			mailing.await(1, 1, 1)
+		})
+	}
+}
+
+// replayToStoppedServices replays one message of billing while neither service runs.
+func replayToStoppedServices(t *testing.T, broker string) (w fanOut, billing, mailing redeliver.Manifest) {
+	t.Helper()
+	r, w, failed, healthy := startBillingAndMailing(t, broker)
+	w.publishEvent()
+	failed.await(0, 1, 0)
+	healthy.await(1, 0, 0)
+
+	testkit.Must(t, failed.Close())
+	testkit.Must(t, healthy.Close())
+	r.expectLine("dlq replay billing.json", 0)
+	return w, failed.manifest, healthy.manifest
+}
+
+func TestAStoppedGroupSkipsAReplayAfterItsRestart(t *testing.T) {
+	t.Parallel()
+	for _, broker := range []string{"nats", "redis"} {
+		t.Run(broker, func(t *testing.T) {
+			t.Parallel()
+			w, billing, mailing := replayToStoppedServices(t, broker)
+
+			startService(t, w, mailing).await(0, 0, 1)
+			startService(t, w, billing).await(1, 0, 0)
+		})
+	}
+}
+
+func TestAFailedTopicThatTakesAnothersNamesGetsItsReplay(t *testing.T) {
+	t.Parallel()
+	for _, broker := range []string{"nats", "redis"} {
+		t.Run(broker, func(t *testing.T) {
+			t.Parallel()
+			w, _, mailing := replayToStoppedServices(t, broker)
+
+			w.unsubscribe("mailing")
+			w.unsubscribe("billing")
+			w.subscribe("mailing")
+
+			// The new group starts at the first message, so it gets the original too.
+			startService(t, w, mailing).await(2, 0, 0)
 		})
 	}
 }

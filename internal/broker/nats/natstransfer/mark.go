@@ -18,7 +18,7 @@ func (r *Route) prepareMark() {
 
 	names := slices.Sorted(maps.Keys(r.filters))
 	others := slices.DeleteFunc(names, func(name string) bool { return name == r.Consumer })
-	r.mark = topology.ReplayMark{Topic: r.MarkFor, Skip: others}
+	r.mark = topology.ReplayMark{Topic: r.MarkFor, Group: r.Consumer, Skip: others}
 }
 
 // addMark marks the copy of a message that is known to have failed in the topic, if the topic receives the copy.

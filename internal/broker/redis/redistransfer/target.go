@@ -69,7 +69,7 @@ func OpenRoute(ctx context.Context, conn *redisapi.Conn, t Target) (*Route, erro
 		}
 	}
 
-	mark := topology.ReplayMark{Topic: t.MarkFor, Skip: otherGroups}
+	mark := topology.ReplayMark{Topic: t.MarkFor, Group: t.Group, Skip: otherGroups}
 	if _, exists := key.Group(t.Group); exists && t.MarkFor != "" && mark.Encode() != "" {
 		r.mark = mark
 		r.Warnings[0] += transfer.SkipNote
