@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -261,6 +262,25 @@ func TestAFailedTopicThatTakesAnothersNamesGetsItsReplay(t *testing.T) {
 
 			// The new group starts at the first message, so it gets the original too.
 			startService(t, w, mailing).await(2, 0, 0)
+		})
+	}
+}
+
+func TestASharedQueueIsTitledWithoutATopic(t *testing.T) {
+	t.Parallel()
+	for _, broker := range []string{"nats", "redis"} {
+		t.Run(broker, func(t *testing.T) {
+			t.Parallel()
+			r, w, billing, _ := startBillingAndMailing(t, broker)
+			w.publishEvent()
+			billing.await(0, 1, 0)
+
+			r.expectLine("dlq summary billing.json", 0, "of topic billing")
+
+			summary := r.expectLine("dlq summary "+strings.Join(r.byName(), " "), 0, "1 scanned")
+			if strings.Contains(summary, "of topic") {
+				t.Errorf("the summary of the whole queue names one topic:\n%s", summary)
+			}
 		})
 	}
 }
