@@ -4,7 +4,7 @@ groups:
   - name: redeliver
     rules:
       - alert: RedeliverConsumerDown
-        # Health 2 is down, and a consumer that has ended reports only counters. One working replica keeps the alert quiet.
+        # Health 2 is down, and a consumer that has ended reports only counters. One working instance keeps the alert quiet.
         expr: >-
           min by (cluster, namespace, env, environment, job,
           redeliver_vhost, redeliver_topic, messaging_destination_name)
@@ -74,7 +74,7 @@ groups:
           description: "Run redeliver dlq summary with the topic's manifest to see the causes."
 
       - alert: RedeliverPolicyMismatch
-        # A digest is missing from some replicas of a job. One process can have several, for several groups of a topic.
+        # A digest is missing from some instances of a job. One process can have several, for several groups of a topic.
         expr: >-
           min without (redeliver_policy) (count without (instance) (
             group by (cluster, namespace, env, environment, job,
@@ -88,5 +88,5 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Replicas of topic {{ $labels.redeliver_topic }} use different manifests"
-          description: "Compare redeliver_policy_info with redeliver manifest digest, and read the stale replica's health."
+          summary: "Instances of topic {{ $labels.redeliver_topic }} use different manifests"
+          description: "Compare redeliver_policy_info with redeliver manifest digest, and read the stale instance's health."

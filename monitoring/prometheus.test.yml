@@ -167,8 +167,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: shop, redeliver_topic: orders }
             exp_annotations:
-              summary: "Replicas of topic orders use different manifests"
-              description: "Compare redeliver_policy_info with redeliver manifest digest, and read the stale replica's health."
+              summary: "Instances of topic orders use different manifests"
+              description: "Compare redeliver_policy_info with redeliver manifest digest, and read the stale instance's health."
 
   - name: a pause fires nothing
     interval: 1m

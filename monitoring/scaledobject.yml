@@ -6,7 +6,7 @@ metadata:
 spec:
   scaleTargetRef:
     name: orders # your Deployment
-  minReplicaCount: 1 # the fallback starts no replica from 0
+  minReplicaCount: 1 # the fallback starts no instance from 0
   maxReplicaCount: 10 # on Kafka, at most the number of partitions
   fallback: # while the backlog is unknown
     failureThreshold: 3
@@ -18,4 +18,4 @@ spec:
       metadata:
         url: http://redeliver-status.shop.svc:9464/backlog/orders
         valueLocation: backlog
-        targetValue: "20" # messages for each replica
+        targetValue: "20" # messages for each instance

@@ -101,7 +101,7 @@ type Config struct {
 	Prefetch int
 
 	// NoPrefetch receives a message only when a worker is free. If slow jobs follow quick jobs, they are then spread
-	// over all replicas instead of being prefetched by one. Messages that wait for a retry do not count, so they block
+	// over all instances instead of being prefetched by one. Messages that wait for a retry do not count, so they block
 	// nothing. It has no effect if Prefetch or MaxHeld is set, or on a sequenced topic of RabbitMQ or Kafka.
 	//
 	// Defaults to false.

@@ -40,12 +40,12 @@ spec:
         - {name: manifest, configMap: {name: orders-manifest}}
         - {name: secrets, secret: {secretName: orders}}
 ---
-# This name has the address of every replica.
+# This name has the address of every instance.
 apiVersion: v1
 kind: Service
 metadata: {name: orders-replicas, labels: {app: orders}}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # a replica that is not ready can still have retries
+  publishNotReadyAddresses: true # an instance that is not ready can still have retries
   selector: {app: orders}
   ports: [{name: probes, port: 9090}]

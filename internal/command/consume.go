@@ -111,13 +111,13 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.IntVar(&c.Workers, "workers", redeliver.DefaultWorkers,
 		"concurrent requests, for each topic and shard; without this flag, fewer if the server queues them")
 	f.BoolVar(&c.NoPrefetch, "no-prefetch", false,
-		"take a message only for a free worker, so that replicas share slow jobs")
+		"take a message only for a free worker, so that instances share slow jobs")
 	f.Float64Var(&c.RateLimit, "rate", 0, "most requests per second, for each shard (default: no limit)")
 	f.IntVar(&c.MaxMessageSize, "max-message-size", redeliver.DefaultMaxMessageSize, "park bodies above this many `bytes`")
 	f.Var((*durationFlag)(&c.DrainTimeout), "drain-timeout",
 		"time limit of a shutdown; open requests get three quarters of it")
 	f.Var((*durationFlag)(&cfg.ReleaseAfter), "release-after",
-		"leave messages to other replicas once the application has been down this long; 0s keeps them")
+		"leave messages to other instances once the application has been down this long; 0s keeps them")
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
 	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
 	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries and /metrics, such as :9090")

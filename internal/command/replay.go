@@ -259,7 +259,7 @@ func moveSummary(r ops.MoveResult, pastVerb string) string {
 	}{
 		{r.Skipped - r.Others, "skipped by the filter"},
 		{r.Undecided, "undecided"},
-		{r.Unaccounted, "in no replica"},
+		{r.Unaccounted, "in no instance"},
 		{r.Others, "from other topics"},
 		{r.Failed, "failed and " + plural.Of(r.Failed, "stays", "stay")},
 		{r.Doubtful, "unconfirmed (possibly duplicated)"},

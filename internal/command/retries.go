@@ -19,7 +19,7 @@ var retriesKind = failedQueueKind{
 const retriesHelp = `Retries are read from RabbitMQ's hold queues, from Kafka's hold topics and from Redis. Only the
 consumers know the others, without bodies or headers. Pass the address of each consumer's probes, or
 of each sidecar's --listen, with --replica. A name covers all of its addresses. The exit code is 1
-if a replica does not answer, or if the broker has messages that no replica accounts for.`
+if an instance does not answer, or if the broker has messages that no instance accounts for.`
 
 const retryActionHelp = `This works on retries in a consumer, in RabbitMQ's hold queues and on Redis.
 NATS and Amazon SQS allow only run. Kafka hold topics and the broker_delayed strategy allow neither.
@@ -142,7 +142,7 @@ func (a *app) addReplicaFlag(cmd *cobra.Command) {
 }
 
 func addActionTokenFlag(cmd *cobra.Command) {
-	cmd.Flags().String("action-token-file", "", "`file` with the replicas' token (or set "+ops.EnvActionToken+")")
+	cmd.Flags().String("action-token-file", "", "`file` with the instances' token (or set "+ops.EnvActionToken+")")
 }
 
 // replicasWithToken returns the replicas of --replica, with their token if there is one.

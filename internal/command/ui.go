@@ -36,7 +36,7 @@ The page is read-only unless you pass --allow-writes. It reads messages only whe
 the same guards as dlq inspect. It polls the broker only while a tab is visible, once for all tabs.
 
 The link contains a token that changes with each start. Anyone who has the link and can reach the
-port can use the page. Broker credentials and the replicas' token never reach the browser.
+port can use the page. Broker credentials and the instances' token never reach the browser.
 
 To share the page, put it behind a reverse proxy with TLS, and pass its address as --public-url.
 --link-token-file keeps the token across restarts. If the proxy has a login, pass --user-header

@@ -51,7 +51,7 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 	if !in.isAdaptive && in.lanes != nil {
 		if n := in.blockedInLanes(now.Add(-stuckLimit)); n > in.prefetch/2 {
 			reportDegraded("%d of %d prefetched messages wait behind others with the same key, which blocks delivery "+
-				"for other keys; check why the first ones fail or hang, or raise Prefetch on all replicas", n, in.prefetch)
+				"for other keys; check why the first ones fail or hang, or raise Prefetch on all instances", n, in.prefetch)
 		}
 	}
 }

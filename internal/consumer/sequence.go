@@ -99,7 +99,7 @@ func (c *Consumer) watchOrder(t *task, key string) {
 	if size > 2*MaxWaitingBytes/max(1, c.cfg.MaxHeld) && c.hasDefaultWindow && !w.warnedOfSize {
 		w.warnedOfSize = true
 		c.log.Warn("a backlog of messages of this size would exceed the consumer's memory bound; "+
-			"set a lower Prefetch on all replicas",
+			"set a lower Prefetch on all instances",
 			"body_bytes", size, "prefetch", c.cfg.Prefetch, "suggested_prefetch", c.cfg.Workers+MaxWaitingBytes/size)
 	}
 }

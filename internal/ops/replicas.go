@@ -58,7 +58,7 @@ type replicaReports struct {
 func (r *replicaReports) add(m topology.Manifest, client *retrying.Client, answer *retrying.Report) {
 	for _, q := range answer.Queues {
 		if q.Full != "" && isWorkQueue(m, q.VHost, q.Queue, q.Group) {
-			r.full = append(r.full, fmt.Sprintf("replica %s: %s", client, q.Full))
+			r.full = append(r.full, fmt.Sprintf("instance %s: %s", client, q.Full))
 		}
 		if !isWorkQueue(m, q.VHost, q.Queue, q.Group) {
 			continue

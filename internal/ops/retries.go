@@ -125,7 +125,7 @@ func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (
 		}
 	}
 	if u := &s.unknown; s.consumers == 0 && s.needsReplicas && len(s.Addresses) > 0 && len(u.causes) == 0 {
-		u.causes = []error{fmt.Errorf("none of the replicas consumes topic %q: check their addresses", m.Topic)}
+		u.causes = []error{fmt.Errorf("none of the instances consumes topic %q: check their addresses", m.Topic)}
 		u.IsUncounted = true
 	}
 	if !hasQueues && s.consumers == 0 {
@@ -157,10 +157,10 @@ func (s *retryScan[M]) omitted() int {
 func (s *retryScan[M]) allNotes(r transfer.Report) []string {
 	notes := s.unknown.notes()
 	if n := s.omitted(); n > 0 {
-		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the replicas' lists.", MessageCount(n)))
+		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the instances' lists.", MessageCount(n)))
 	}
 	if s.unknown.isSearchPartial {
-		notes = append(notes, "replicas report no bodies or headers, so the search covered their retries' ids and errors.")
+		notes = append(notes, "instances report no bodies or headers, so the search covered their retries' ids and errors.")
 	}
 	return slices.Concat(notes, s.notes, r.Warnings)
 }

@@ -24,7 +24,7 @@ func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifes
 	for i := range statuses {
 		s := &statuses[i]
 		if s.RetriesHint != "" {
-			s.RetriesHint = "to see which messages wait for a retry, pass the same replicas to: redeliver retries summary " +
+			s.RetriesHint = "to see which messages wait for a retry, pass the same instances to: redeliver retries summary " +
 				selectorOf(manifests[i], manifests[i].WorkQueue.Name)
 		}
 		if !slices.ContainsFunc(s.Queues, hasUnacked) {

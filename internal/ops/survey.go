@@ -111,7 +111,7 @@ func (s *survey) compare(ctx context.Context, count func(context.Context) (Hidde
 			u.causes = append(u.causes, fmt.Errorf("the broker cannot count the retries: %w", err))
 			return
 		} else if err != nil {
-			s.notes = append(s.notes, fmt.Sprintf("not checked for retries that no replica lists: %v.", err))
+			s.notes = append(s.notes, fmt.Sprintf("not checked for retries that no instance lists: %v.", err))
 			return
 		}
 
@@ -139,7 +139,7 @@ func (s *survey) compare(ctx context.Context, count func(context.Context) (Hidde
 	}
 }
 
-var errStaleCount = errors.New("the broker's statistics are older than the retries, so a replica may be missing: " +
+var errStaleCount = errors.New("the broker's statistics are older than the retries, so an instance may be missing: " +
 	"run again")
 
 // total adds up the counts of all answers.
@@ -169,7 +169,7 @@ func (s *survey) ask(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, listTimeout)
 			defer cancel()
 			if a.Report, errs[i] = a.client.List(ctx); errors.Is(errs[i], retrying.ErrWrongToken) && s.Token == nil {
-				errs[i] = fmt.Errorf("replica %s: %w", a.client, errNoToken)
+				errs[i] = fmt.Errorf("instance %s: %w", a.client, errNoToken)
 			}
 			return nil
 		})

@@ -36,11 +36,11 @@ func (u Unknown) notes() (notes []string) {
 	switch n := MessageCount(u.Unaccounted); {
 	case u.Unaccounted == 0:
 	case u.isPaused:
-		notes = append(notes, "the topic is paused, so no replica knows which of its "+n+" have failed. "+
+		notes = append(notes, "the topic is paused, so no instance knows which of its "+n+" have failed. "+
 			"They run when it resumes.")
 	default:
-		notes = append(notes, "the broker has "+n+" that no replica accounts for: check that the addresses cover every "+
-			"replica. A retry of a consumer that has stopped is listed again after its next failure.")
+		notes = append(notes, "the broker has "+n+" that no instance accounts for: check that the addresses cover every "+
+			"instance. A retry of a consumer that has stopped is listed again after its next failure.")
 	}
 	if u.Undecided > 0 {
 		notes = append(notes, fmt.Sprintf("undecided: %s, because the filter needs an error, a time or a body that is "+

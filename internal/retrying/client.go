@@ -45,7 +45,7 @@ func NewClient(address string) (*Client, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("a replica's address is not valid: use host:port, or the URL of its probes")
+		return nil, errors.New("an instance's address is not valid: use host:port, or the URL of its probes")
 	}
 	if slices.Contains([]string{Path, "readyz", "livez"}, path.Base(u.Path)) {
 		u = u.JoinPath("..")
@@ -107,7 +107,7 @@ func (c *Client) List(ctx context.Context) (Report, error) {
 		err = errNoConsumer
 	}
 	if err != nil {
-		return Report{}, fmt.Errorf("replica %s: %w", c, err)
+		return Report{}, fmt.Errorf("instance %s: %w", c, err)
 	}
 	c.listed = report.Queues
 	return report, nil
@@ -127,7 +127,7 @@ func (c *Client) Act(ctx context.Context, token string, action Action, handles [
 			err = errNoConsumer
 		}
 		if err != nil {
-			return nil, fmt.Errorf("replica %s: %w", c, err)
+			return nil, fmt.Errorf("instance %s: %w", c, err)
 		}
 		// Another replica knows none of the handles, so it has changed nothing.
 		hasAnswered := func(q Queue) bool { return q.Instance == "" || slices.Contains(response.Instances, q.Instance) }
@@ -136,7 +136,7 @@ func (c *Client) Act(ctx context.Context, token string, action Action, handles [
 		}
 		c.Close()
 	}
-	return nil, fmt.Errorf("replica %s: the consumer that listed the message no longer answers; try again", c)
+	return nil, fmt.Errorf("instance %s: the consumer that listed the message no longer answers; try again", c)
 }
 
 var errNoConsumer = errors.New("it does not serve /" + Path + "; use the address of the consumer's probes or of the " +

@@ -276,7 +276,7 @@ func (s *Sidecar) watch(ctx context.Context, c Consumer) {
 				continue
 			}
 			if ctx.Err() == nil {
-				s.log.Warn("the application is still down; closing the consumer, so that other replicas get its messages")
+				s.log.Warn("the application is still down; closing the consumer, so that other instances get its messages")
 			}
 			return
 		}

@@ -6,7 +6,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry             = { delays = ["5s", "30s", "2m"] }
 }
 
-# Each replica reports this digest once it uses the manifest.
+# Each instance reports this digest once it uses the manifest.
 output "policy" {
   value = provider::redeliver::policy_digest(redeliver_rabbitmq_topic.orders.manifest)
 }

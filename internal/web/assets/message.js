@@ -48,7 +48,7 @@ export function message(m, groupTitle) {
       h('button', { id: 'copy-link', onclick: () => copy(m, linkTo(m), '#link') }, 'Copy link'),
       !reported && h('button', { id: 'copy', onclick: () => copy(m, m.body_unformatted ?? m.body_text ?? m.body_base64, '.body') },
         m.body_truncated ? 'Copy this part' : m.body_base64 ? 'Copy Base64' : 'Copy body')),
-    reported ? h('p.muted', 'A replica reports no bodies and no headers.') : h('pre.body', { tabindex: 0 }, m.body_text ?? m.body_base64),
+    reported ? h('p.muted', 'An instance reports no bodies and no headers.') : h('pre.body', { tabindex: 0 }, m.body_text ?? m.body_base64),
     h('h3', 'Properties'),
     pairs(facts),
     !reported && [h('h3', 'Headers'), headers.length > 0 ? pairs(headers) : h('p.muted', 'None')],

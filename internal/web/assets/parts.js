@@ -50,5 +50,5 @@ export const gaps = ({ lost, missed, unanswered, undecided = 0, incomplete }) =>
   missed > 0 && missed !== undecided && notice('warn', `${count(missed)} could not be read`),
   undecided > 0 && notice('warn', `${count(undecided)} may or may not match`),
   incomplete && !missed && !undecided && !unanswered && notice('warn', 'The result may be incomplete'),
-  unanswered > 0 && notice('warn', `${count(unanswered, 'replica')} did not answer, so some retries may be missing`),
+  unanswered > 0 && notice('warn', `${count(unanswered, 'instance')} did not answer, so some retries may be missing`),
 ];

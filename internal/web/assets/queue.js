@@ -53,7 +53,7 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
 const describeShown = (s) => describe(s.filter, s.listedIDs);
 
 function extentOf({ replicas, missing, messages: depth }) {
-  if (replicas != null) return replicas > 0 && `· a scan asks ${replicas === 1 ? 'the replicas at 1 address' : `the replicas at ${number(replicas)} addresses`}`;
+  if (replicas != null) return replicas > 0 && `· a scan asks ${replicas === 1 ? 'the instances at 1 address' : `the instances at ${number(replicas)} addresses`}`;
   return missing ? 'is missing' : depth != null && `has ${count(depth)}`;
 }
 

@@ -107,7 +107,7 @@ func TestUIRetriesInBrowser(t *testing.T) {
 	page.click(".topics [data-row]")
 	page.click(".tabs a[href$=waiting]")
 	page.click("#scan")
-	page.shows("1 replica did not answer")
+	page.shows("1 instance did not answer")
 	page.fits("retries-unanswered")
 }
 
@@ -160,7 +160,7 @@ func TestUIRetriesOfThreeReplicas(t *testing.T) {
 		page.click("#scan")
 	}
 	scan(replicas[0])
-	page.shows("could not be read", "no replica accounts for")
+	page.shows("could not be read", "no instance accounts for")
 	page.fits("replicas-one")
 	scan(balancer.Address())
 	page.shows("Scanned 12 of 12 messages")
@@ -168,7 +168,7 @@ func TestUIRetriesOfThreeReplicas(t *testing.T) {
 	page.click(".groups th:nth-child(2) button")
 	page.has(".groups td.wide", "HTTP 500 Internal Server Error: the card was declined")
 	page.click(".groups td button")
-	page.shows("A replica reports no bodies")
+	page.shows("An instance reports no bodies")
 	page.click("#copy-link")
 	page.fits("replicas-peek")
 	link := must(chromedp.Run(page.ctx, chromedp.Evaluate[string]("document.querySelector('#link').textContent")))(t)
