@@ -147,7 +147,7 @@ func existingStreamChanges() []change {
 	changes := allWith(onExisting("existing", limits, ""),
 		with(ofStream.hazard(`"max_age":`+hour, "deletes messages after 1h"),
 			change{Follow: updateStream(work, `"max_age":0`)}),
-		with(ofStream.hazard(`"duplicate_window":0,"max_age":`+second, "deletes a waiting retry", holds(work, 0)),
+		with(ofStream.hazard(`"duplicate_window":0,"max_age":`+second, "wait for a retry", holds(work, 0)),
 			change{Verify: driftsearch.Fails, Refusal: "raise max_age", Follow: updateStream(work, `"max_age":0`)}),
 		ofStream.hazard(`"max_msgs":2`, "deletes its oldest", holds(work, 2)),
 		ofStream.hazard(`"max_msgs_per_subject":2`, "deletes its oldest", holds(work, 2)),
@@ -203,7 +203,7 @@ func importedChanges() []change {
 	}
 
 	return allWith(imported,
-		ofStream.managed(`"max_age":`+hour, "deletes older messages"),
+		ofStream.managed(`"max_age":`+hour, "deletes messages after 1h"),
 		with(ofStream.set(dlq, `"max_age":`+hour, drift.KindManaged, "deletes"), warning),
 		ofStream.tolerated(`"deny_purge":true`, "deny_purge"),
 		pause(work),

@@ -78,7 +78,7 @@ func conventionChanges() (changes []change) {
 		}
 	}
 
-	shorter := argument{key: "x-message-ttl", value: 1000, effect: "after 1s", prove: expires}
+	shorter := argument{key: "x-message-ttl", value: 1000, effect: "wait 1s instead of 1h", prove: expires}
 	for _, s := range []style{aceMQ, shove, rabbitKit} {
 		changes = append(changes, s.of(hold, shorter.on(hold)), s.of(hold, duplicating(hold, work)))
 	}

@@ -28,8 +28,9 @@ type policy struct {
 }
 
 var policies = []policy{
-	{table{"message-ttl": 1000}, allRoles, "after 1s", expires},
-	{table{"message-ttl": 7 * day}, roles{dead}, "expire after 7d", nil},
+	{table{"message-ttl": 1000}, roles{work, dead, parked}, "after 1s", expires},
+	{table{"message-ttl": 1000}, roles{hold}, "wait 1s instead of 1h", expires},
+	{table{"message-ttl": 7 * day}, roles{dead}, "after 7d", nil},
 	{table{"expires": day}, allRoles, "with its messages after it is unused", nil},
 	{table{"max-length": 2}, allRoles, "at most 2 messages", overflows},
 	{table{"max-length-bytes": 20}, allRoles, "at most 20 bytes", overflows},

@@ -39,10 +39,10 @@ const (
 )
 
 var arguments = []argument{
-	{key: "x-message-ttl", value: 1000, roles: roles{work}, effect: "expire after 1s", prove: expires},
-	{key: "x-message-ttl", value: 1000, roles: failureRoles, effect: "expire after 1s", prove: expires, unstated: warns},
-	{key: "x-message-ttl", value: 7 * day, roles: roles{dead}, effect: "expire after 7d", unstated: passes},
-	{key: "x-message-ttl", value: 1000, roles: roles{hold}, effect: "after 1s instead of 1h", prove: expires},
+	{key: "x-message-ttl", value: 1000, roles: roles{work}, effect: "dead-letters messages after 1s", prove: expires},
+	{key: "x-message-ttl", value: 1000, roles: failureRoles, effect: "after 1s", prove: expires, unstated: warns},
+	{key: "x-message-ttl", value: 7 * day, roles: roles{dead}, effect: "deletes dead letters after 7d", unstated: passes},
+	{key: "x-message-ttl", value: 1000, roles: roles{hold}, effect: "wait 1s instead of 1h", prove: expires},
 	{key: "x-message-ttl", roles: roles{hold}, effect: "stay in the queue"},
 	{key: "x-expires", value: day, roles: allRoles, effect: "with its messages after it is unused", prove: vanishesUnused},
 	{key: "x-max-length", value: 2, roles: allRoles, effect: "at most 2 messages", prove: overflows, unstated: warns},
@@ -55,7 +55,7 @@ var arguments = []argument{
 	{key: "x-dead-letter-exchange", value: "amq.topic", roles: failureRoles, effect: "go to exchange", unstated: passes},
 	{key: "x-dead-letter-routing-key", value: "wrong", roles: roles{work, hold}, effect: `routed by "wrong"`},
 	{key: "x-dead-letter-routing-key", roles: roles{work, hold}, effect: "their own routing key"},
-	{key: "x-dead-letter-strategy", value: "at-most-once", roles: roles{work, hold}, effect: "loses a message"},
+	{key: "x-dead-letter-strategy", value: "at-most-once", roles: roles{work, hold}, effect: "message is lost"},
 	{key: "x-dead-letter-strategy", roles: roles{work, hold}, effect: "a message is lost"},
 	{
 		key: "x-delivery-limit", value: 1, roles: roles{work, dead, parked}, effect: "after 1 redeliver",

@@ -220,7 +220,7 @@ func policyChanges() []change {
 		return strings.Replace(policy("Deny", "ReceiveMessage", ""), `"*"`, `{"AWS":"`+principal+`"}`, 1)
 	}
 	add(drift.KindTolerated, work, denyTo("arn:aws:iam::"+account+":role/people"), "stops messages only if")
-	add(drift.KindHazard, work, denyTo(account), "They receive nothing")
+	add(drift.KindHazard, work, denyTo(account), "Consumers receive nothing")
 	return changes
 }
 
