@@ -24,6 +24,7 @@ func TestTheAWSCheckLeavesNoQueueOnAnEmulator(t *testing.T) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
+	t.Setenv("GOWORK", "off") // as in make check-aws
 	t.Chdir("../..")
 	countQueues := func() int {
 		list, err := service.Client(t).ListQueues(t.Context(), &sqs.ListQueuesInput{})

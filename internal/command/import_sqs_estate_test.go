@@ -133,7 +133,7 @@ func TestImportConfigSQSOfAnEstate(t *testing.T) {
 		if topics != 21 {
 			t.Errorf("%d manifests were verified, want 21", topics)
 		}
-		b.run("verify", "m-ship.json").exits(0).says("retention of dead-letter queue", "silently deleted on arrival")
+		b.run("verify", "m-ship.json").exits(0).says("keeps messages for 1d", "silently deleted on arrival")
 		b.run("graph", "m-first.json").exits(0).says("-second-dlq")
 		b.run("permissions", "mStack-JobsA1B2-7HZP.json", "--role", "operator").exits(0).says("alias/failed")
 	})
