@@ -23,6 +23,24 @@ type verdict struct {
 	// causes has the distinct titles of the diagnostics in order, and details all their texts.
 	causes  []string
 	details string
+	// order has the resources in the order in which Terraform started on them.
+	order []resourceInstance
+}
+
+type resourceInstance struct {
+	Type string `json:"resource_type"`
+	Key  string `json:"resource_key"`
+}
+
+// hasQueueBeforePolicy reports whether Terraform started on a queue before the policy with the same key.
+func (v verdict) hasQueueBeforePolicy() bool {
+	for i, policy := range v.order {
+		queue := resourceInstance{"redeliver_rabbitmq_dead_letter_queue", policy.Key}
+		if policy.Type == "redeliver_rabbitmq_policy" && slices.Contains(v.order[:i], queue) {
+			return true
+		}
+	}
+	return false
 }
 
 func (e *estate) verdict(args ...string) (v verdict) {
@@ -31,9 +49,18 @@ func (e *estate) verdict(args ...string) (v verdict) {
 
 	for line := range strings.Lines(out) {
 		var event struct {
+			Type       string
+			Hook       struct{ Resource resourceInstance }
 			Diagnostic *struct{ Summary, Detail string }
 		}
-		if json.Unmarshal([]byte(line), &event) == nil && event.Diagnostic != nil {
+		if json.Unmarshal([]byte(line), &event) != nil {
+			continue
+		}
+
+		if event.Type == "refresh_start" {
+			v.order = append(v.order, event.Hook.Resource)
+		}
+		if event.Diagnostic != nil {
 			v.causes = append(v.causes, event.Diagnostic.Summary)
 			v.details += event.Diagnostic.Detail + "\n"
 		}
@@ -129,7 +156,12 @@ func TestOwnPoliciesGiveOneVerdict(t *testing.T) {
 
 	t.Log("one worker")
 	if testtier.IsFull() { // each queue that comes before its policy waits
-		if v := e.verdict("-parallelism=1"); v.hasPassed || !strings.Contains(v.details, "list it in depends_on") {
+		switch v := e.verdict("-parallelism=1"); {
+		case !v.hasQueueBeforePolicy(): // Terraform chooses the order
+			if !v.hasPassed || len(v.causes) > 0 {
+				t.Errorf("with all policies first, the plan says:\n%s", v.details)
+			}
+		case v.hasPassed || !strings.Contains(v.details, "list it in depends_on"):
 			t.Errorf("the plan does not say how to settle the question:\n%s", v.details)
 		}
 	}
