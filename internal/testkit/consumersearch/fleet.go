@@ -98,6 +98,8 @@ type run struct {
 	// blockingCrashes counts the crashes in a row that have kept a healthy message waiting. callsAtLastCrash is the
 	// length of calls at the last one.
 	blockingCrashes, callsAtLastCrash int
+	// crashesOverLimit has the times of the blocking crashes beyond the limit.
+	crashesOverLimit []time.Duration
 }
 
 // faultCounts counts the ends of sessions. The field losses counts injected kills and disconnections, shutdowns counts

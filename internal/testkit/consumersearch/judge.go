@@ -183,6 +183,7 @@ func (r *run) judge() {
 		r.judgeEarly(e)
 	}
 	r.judgeFlow()
+	r.judgeCrashesOverLimit()
 }
 
 // judgeDeadLetter checks that a message was dead-lettered only for its own failures, as far as the broker allows.
@@ -219,8 +220,10 @@ func (r *run) judgeDeadLetter(e *entry) {
 	if r.hasKind(Hangs, Deaf) {
 		neighbourCost += (e.faultsAtDeadLetter.timeouts - e.faultsAtPublish.timeouts) * counts.Losses
 	}
+	// A sequenced consumer also hands its messages over when the consumer timeout is near.
+	handovers := shutdowns + e.faultsAtDeadLetter.timeouts - e.faultsAtPublish.timeouts
 	switch limit := r.maxRetries(); {
-	case r.hasFixedWindow() && e.failures > 0 && shutdowns >= r.deliveryLimit()-spareHandovers:
+	case r.hasFixedWindow() && e.failures > 0 && handovers >= r.deliveryLimit()-spareHandovers:
 		// This is allowed: the next handovers would dead-letter the message and its successors.
 	case e.failures+faultCost+neighbourCost <= limit:
 		r.recordViolation("C2", "a message was dead-lettered after too few failures", "%s after %d", e.id, e.failures)
@@ -292,7 +295,18 @@ func (r *run) judgeCrash() {
 		}
 	}
 	if r.blockingCrashes > limit {
-		r.recordViolation("C4", "a crashing message stops the others", "%d crashes in a row", r.blockingCrashes)
+		r.crashesOverLimit = append(r.crashesOverLimit, r.now())
+	}
+}
+
+// judgeCrashesOverLimit reports such a crash, unless another process was in a slow call that it then completed.
+func (r *run) judgeCrashesOverLimit() {
+	for _, at := range r.crashesOverLimit {
+		isRunning := func(c call) bool { return c.start <= at && at <= c.end }
+		if !slices.ContainsFunc(r.calls, isRunning) {
+			r.recordViolation("C4", "a crashing message stops the others", "too many crashes in a row at %s", at)
+			return
+		}
 	}
 }
 
