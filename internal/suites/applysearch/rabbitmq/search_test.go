@@ -70,7 +70,7 @@ func TestApply(t *testing.T) {
 			"is pending", "Retries in place on a classic queue", "Nothing is parked", "The convention's library",
 			"The queue looks like another topic's", "Dead-lettered or parked messages can be dropped",
 			"No retry waits in a hold queue", "will get duplicates", "default queue type is not classic",
-			"drops messages at its delivery limit", "Dead-lettering forms a cycle",
+			"drops messages at its delivery limit", "Dead-lettering forms a cycle", "A full queue loses dead letters",
 		},
 	})
 }
