@@ -2,8 +2,13 @@ package rmqprovider_test
 
 import (
 	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -98,6 +103,53 @@ func TestNewSubscriberOfARenamedExchange(t *testing.T) {
 	b.holdsEach("audit", 40)
 	b.holdsEach("mail", 40)
 	audit.Apply("-destroy")
+}
+
+func TestAKilledRenameBackKeepsASubscribersRoutes(t *testing.T) {
+	b := setup(t)
+	p := newProxy(t, b.broker, "")
+
+	// Each binding of mail gets its own record in the journal. Audit stays on the old name, which keeps it alive.
+	const keys = 8
+	bindings := fmt.Sprintf(`bindings = [for i in range(%d) : { exchange = "billing", routing_key = "key.${i}" }]`, keys)
+	owner := b.commandLine(b.throughProxy(p) + billing)
+	mail := b.commandLine(b.provider + subscriber("mail", bindings))
+	owner.Apply()
+	mail.Apply()
+	b.commandLine(b.provider + subscriber("audit", toBilling)).Apply()
+
+	owner.Edit(`name = "billing"`, `name = "finance"`)
+	owner.Apply()
+	mail.Edit(`"billing"`, `"finance"`)
+	mail.Apply()
+
+	// Every request fails once the first rename's record is deleted, which leaves the broker as a kill does.
+	record := journal.RecordName(rmqplan.Step{Kind: rmqplan.Rename, From: "billing", To: "finance"})
+	var isKilled atomic.Bool
+	p.answer(func(w http.ResponseWriter, req *http.Request) bool {
+		if isKilled.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return true
+		}
+		if req.Method == http.MethodDelete && strings.HasSuffix(req.URL.Path, "/"+record) {
+			isKilled.Store(true)
+		}
+		return false
+	})
+	owner.Edit(`name = "finance"`, `name = "billing"`)
+	_, _ = owner.Try("apply", "-auto-approve") // it fails unless that was its last request
+	if !isKilled.Load() {
+		t.Fatal("the apply did not delete the record")
+	}
+
+	p.answerNoMore()
+	owner.Apply()
+	mail.Apply()
+
+	for i := range keys {
+		b.sendTo("billing", fmt.Sprint("key.", i), i, i+1)
+	}
+	b.holdsEach("mail", keys)
 }
 
 func TestHandover(t *testing.T) {

@@ -36,9 +36,15 @@ type Journal struct {
 	inheritedBindings []rmqtopology.Binding
 
 	saveMu sync.Mutex
-	// The map records holds the names of the exchanges that store the steps on the broker. A value is false if the
-	// declaration failed, so the exchange may or may not exist.
-	records map[string]bool
+	// records has the exchanges that store the steps on the broker, by name.
+	records map[string]recordState
+}
+
+// recordState describes an exchange that stores a step.
+type recordState struct {
+	isUnbind bool
+	// isConfirmed is false if the declaration failed, so the exchange may or may not exist.
+	isConfirmed bool
 }
 
 // Load reads a vhost's journal from the client's read cache.
@@ -49,12 +55,13 @@ func Load(ctx context.Context, client *rmqadmin.Client, vhost string) (*Journal,
 	}
 	j := &Journal{
 		client: client, vhost: vhost, keptBindings: map[string]bool{}, namedObjects: map[string]bool{},
-		records: map[string]bool{},
+		records: map[string]recordState{},
 	}
 	for _, e := range exchanges {
 		if s, ok := parseRecord(e.Name, e.Arguments); ok {
 			s.Inherited = true
-			j.steps, j.records[e.Name] = append(j.steps, s), true
+			j.steps = append(j.steps, s)
+			j.records[e.Name] = recordState{isUnbind: s.Kind == rmqplan.Unbind, isConfirmed: true}
 		}
 		if b, ok := parseBackup(e); ok {
 			j.backups = append(j.backups, b)
@@ -193,13 +200,13 @@ func (j *Journal) Save(ctx context.Context) error {
 	for _, s := range j.Steps(func(s rmqplan.Step) bool { return !s.Transient }) {
 		name, arguments := record(s)
 		pendingRecords[name] = true
-		if j.records[name] {
+		if j.records[name].isConfirmed {
 			continue
 		}
 		err := j.createRecord(ctx, name, arguments)
 		isDenied := errors.Is(err, rmqadmin.ErrUnauthorized)
 		if !isDenied {
-			j.records[name] = err == nil
+			j.records[name] = recordState{isUnbind: s.Kind == rmqplan.Unbind, isConfirmed: err == nil}
 		}
 		// Ignore a missing permission to store the step, because the step still works within this run. A move or a
 		// rename does need its record, and the plan has checked the permissions for it.
@@ -207,14 +214,33 @@ func (j *Journal) Save(ctx context.Context) error {
 			saveErr = errors.Join(saveErr, fmt.Errorf("recording the pending change of %s: %w", s.Object(), err))
 		}
 	}
-	for name := range j.records {
-		if !pendingRecords[name] && saveErr == nil {
-			if saveErr = j.client.DeleteExchange(ctx, j.vhost, name); saveErr == nil {
-				delete(j.records, name)
-			}
+	if saveErr != nil {
+		return saveErr
+	}
+	return j.deleteRecordsExcept(ctx, pendingRecords)
+}
+
+// deleteRecordsExcept deletes the records of unbinds first. A rename or a move holds unbinds back, so after a kill the
+// next run would carry out a cancelled unbind that had outlived it.
+func (j *Journal) deleteRecordsExcept(ctx context.Context, pending map[string]bool) error {
+	var unbinds, others []string
+	for name, state := range j.records {
+		switch {
+		case pending[name]:
+		case state.isUnbind:
+			unbinds = append(unbinds, name)
+		default:
+			others = append(others, name)
 		}
 	}
-	return saveErr
+
+	for _, name := range slices.Concat(unbinds, others) {
+		if err := j.client.DeleteExchange(ctx, j.vhost, name); err != nil {
+			return err
+		}
+		delete(j.records, name)
+	}
+	return nil
 }
 
 func (j *Journal) createRecord(ctx context.Context, name string, arguments topology.Arguments) error {
