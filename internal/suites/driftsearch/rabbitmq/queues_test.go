@@ -40,7 +40,14 @@ const (
 
 var arguments = []argument{
 	{key: "x-message-ttl", value: 1000, roles: roles{work}, effect: "dead-letters messages after 1s", prove: expires},
-	{key: "x-message-ttl", value: 1000, roles: failureRoles, effect: "after 1s", prove: expires, unstated: warns},
+	{
+		key: "x-message-ttl", value: 1000, roles: roles{dead}, effect: "deletes dead letters after 1s",
+		prove: expires, unstated: warns,
+	},
+	{
+		key: "x-message-ttl", value: 1000, roles: roles{parked}, effect: "deletes parked messages after 1s",
+		prove: expires, unstated: warns,
+	},
 	{key: "x-message-ttl", value: 7 * day, roles: roles{dead}, effect: "deletes dead letters after 7d", unstated: passes},
 	{key: "x-message-ttl", value: 1000, roles: roles{hold}, effect: "wait 1s instead of 1h", prove: expires},
 	{key: "x-message-ttl", roles: roles{hold}, effect: "stay in the queue"},
