@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // HeaderReplayMark holds a [ReplayMark] as JSON.
@@ -22,6 +23,11 @@ type ReplayMark struct {
 	Group string `json:"group"`
 	// Skip names the stream's other groups at the time of the replay.
 	Skip []string `json:"skip"`
+	// ListedAt is the NATS server's time just before Skip was read. A younger consumer only has a listed name.
+	ListedAt time.Time `json:"listed_at,omitzero"`
+	// Renames has the id of the latest rename of each group in Skip, on Redis. A group with another id only has a
+	// listed name.
+	Renames []string `json:"renames,omitempty"`
 	// Seal ties the mark to one message on one stream, so that a forwarded mark has no effect.
 	Seal string `json:"seal"`
 }

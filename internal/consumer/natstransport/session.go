@@ -154,12 +154,12 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	return nil
 }
 
-// isSkippedBy reports whether a message was replayed for another consumer. A consumer that is younger than the message
-// may be the failed one under a new name.
+// isSkippedBy reports whether a message was replayed for another consumer. A consumer that is younger than the mark's
+// list may be the failed one under a new name.
 func (s *session) isSkippedBy(mark topology.ReplayMark, d delivery) bool {
 	seal := natstopology.SealOf(s.b.queue.JetStream.Stream, d.msg.Header, d.msg.Data)
-	isOlderThanMessage := s.b.state.Load().createdAt.UnixNano() < d.storedAt
-	return isOlderThanMessage && mark.Skips(s.b.queue, seal)
+	wasListed := s.b.state.Load().createdAt.Before(mark.ListedAt)
+	return wasListed && mark.Skips(s.b.queue, seal)
 }
 
 // CopyID implements consumer.CopyNamer.

@@ -7,10 +7,23 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// isSkippedBy reports whether an entry was replayed for another group. If that group is gone, this one may be the same
-// under a new name.
+// isSkippedBy reports whether an entry was replayed for another group. This group may be that one under a new name if
+// that one is gone, or if this one was renamed after the replay began.
 func (s *session) isSkippedBy(mark topology.ReplayMark, e *entry) bool {
-	return mark.Skips(s.b.queue, e.seal(*s.b.queue.Redis)) && s.hasOtherGroup(mark.Group)
+	return mark.Skips(s.b.queue, e.seal(*s.b.queue.Redis)) && s.wasListed(mark) && s.hasOtherGroup(mark.Group)
+}
+
+// wasListed reports whether the session's group had its name when the mark was made. It is false if the server does not
+// say.
+func (s *session) wasListed(mark topology.ReplayMark) bool {
+	if !s.hasReadRenames {
+		ids, err := s.b.conn.RenameIDs(s.lifetime, s.b.queue.Redis.Stream, s.b.queue.Redis.Group)
+		if err != nil {
+			return false
+		}
+		s.renames, s.hasReadRenames = ids, true
+	}
+	return len(s.renames) == 0 || slices.Contains(mark.Renames, s.renames[0])
 }
 
 // hasOtherGroup reports whether a group has existed beside this session's. It is false if the server does not say.

@@ -20,6 +20,8 @@ type Stream struct {
 	Created time.Time              `json:"created"`
 	State   jetstream.StreamState  `json:"state"`
 	Cluster *jetstream.ClusterInfo `json:"cluster"`
+	// ReadAt is the server's time when it described the stream.
+	ReadAt time.Time `json:"ts"`
 }
 
 // Name is the stream's name.

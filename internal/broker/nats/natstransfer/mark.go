@@ -3,6 +3,7 @@ package natstransfer
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -11,14 +12,14 @@ import (
 )
 
 // prepareMark lists the stream's other consumers, if they are known and the topic's own consumer exists.
-func (r *Route) prepareMark() {
+func (r *Route) prepareMark(listedAt time.Time) {
 	if _, exists := r.filters[r.Consumer]; r.MarkFor == "" || r.listErr != nil || !exists {
 		return
 	}
 
 	names := slices.Sorted(maps.Keys(r.filters))
 	others := slices.DeleteFunc(names, func(name string) bool { return name == r.Consumer })
-	r.mark = topology.ReplayMark{Topic: r.MarkFor, Group: r.Consumer, Skip: others}
+	r.mark = topology.ReplayMark{Topic: r.MarkFor, Group: r.Consumer, Skip: others, ListedAt: listedAt}
 }
 
 // addMark marks the copy of a message that is known to have failed in the topic, if the topic receives the copy.

@@ -85,7 +85,7 @@ func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*R
 	if err := r.readConsumers(ctx); err != nil {
 		return nil, err
 	}
-	r.prepareMark()
+	r.prepareMark(stream.ReadAt)
 	if err := r.checkLoss(stream, load); err != nil && !t.AcceptLoss {
 		return nil, fmt.Errorf("%w, or %s", err, transfer.AcceptTheLoss)
 	}

@@ -4,6 +4,7 @@ package redisadmin
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -67,6 +68,7 @@ if to ~= '' and not taken and not (old and from == to) then
   end
   redis.call('XGROUP', 'CREATE', key, to, old and old['last-delivered-id'] or start, unpack(options))
   if ARGV[9] ~= '' then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[9]) end
+  if from ~= '' and from ~= to then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[10]) end
 end
 local after = '-'
 for _ = 1, pending, 1000 do
@@ -107,9 +109,10 @@ func Write(ctx context.Context, conn *redisapi.Conn, c Change) error {
 	// Ignore cancellation, because an interrupted call could not tell whether the script has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), redisapi.RequestTimeout)
 	defer cancel()
+	renameRecord := fmt.Sprint(redistopology.RenamePrefix, time.Now().UnixNano())
 	refusal, err := writeScript.Eval(ctx, conn, []string{q.Stream}, fromGroup, toGroup, c.Start, !q.Existing,
 		c.FailureQueue, c.AcceptLoss, redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(),
-		c.markerName()).Text()
+		c.markerName(), renameRecord).Text()
 	if err != nil {
 		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
 	}

@@ -107,6 +107,26 @@ func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	return key, nil
 }
 
+// RenameIDs returns the id of the latest rename of each of the groups. A group that was never renamed has none.
+func (c *Conn) RenameIDs(ctx context.Context, stream string, groups ...string) ([]string, error) {
+	pipe := c.Pipeline()
+	lists := make([]*redis.XInfoConsumersCmd, len(groups))
+	for i, group := range groups {
+		lists[i] = pipe.XInfoConsumers(ctx, stream, group)
+	}
+	_, err := pipe.Exec(ctx)
+
+	var ids []string
+	for _, list := range lists {
+		for _, consumer := range list.Val() {
+			if id, isRename := strings.CutPrefix(consumer.Name, redistopology.RenamePrefix); isRename {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids, err
+}
+
 // ServerSettings reads the settings of each master, by address. A server that forbids CONFIG and INFO has none.
 func (c *Conn) ServerSettings(ctx context.Context) (map[string]redistopology.ServerSettings, error) {
 	var mu sync.Mutex

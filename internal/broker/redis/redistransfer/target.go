@@ -71,6 +71,8 @@ func OpenRoute(ctx context.Context, conn *redisapi.Conn, t Target) (*Route, erro
 
 	mark := topology.ReplayMark{Topic: t.MarkFor, Group: t.Group, Skip: otherGroups}
 	if _, exists := key.Group(t.Group); exists && t.MarkFor != "" && mark.Encode() != "" {
+		// A renamed group whose id cannot be read handles the messages.
+		mark.Renames, _ = conn.RenameIDs(ctx, t.Stream, otherGroups...)
 		r.mark = mark
 		r.Warnings[0] += transfer.SkipNote
 	}
