@@ -218,7 +218,7 @@ func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
 	}
 	cfg = cfg.WithDefaults()
 	if p.Strategy == topology.BrokerDelayed {
-		cfg.Prefetch, cfg.MaxHeld, cfg.NoPrefetch = cfg.Workers, cfg.Workers, true
+		cfg.Prefetch, cfg.MaxHeld = cfg.Workers, cfg.Workers
 	}
 	return cfg
 }

@@ -31,8 +31,9 @@ type intake struct {
 	countsHandBack bool
 	// requeuesFreely is true if an unhandled requeue costs nothing, and lets another instance take the message.
 	requeuesFreely bool
-	// noPrefetch is Config.NoPrefetch.
-	noPrefetch bool
+	// noPrefetch is Config.NoPrefetch. noBuffer is also true if the broker delays retries, where only an outage
+	// prefetches messages.
+	noPrefetch, noBuffer bool
 	// batchWait is Config.Batch.Wait, the time that a batch waits to fill. The average handlerTime includes that wait.
 	// A shutdown subtracts it from the average, because batches then start without waiting to fill.
 	batchWait time.Duration

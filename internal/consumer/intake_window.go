@@ -97,7 +97,7 @@ func (in *intake) window() Window {
 		held, spare := in.waitingCapacity()
 		size := min(in.buffer.size, spare)
 		w = Window{Capacity: in.workers, Held: held, Exact: size < in.workers}
-		if !in.noPrefetch {
+		if !in.noBuffer {
 			// Give a large worker pool some slack even without a buffer. Otherwise the transport would resize for each
 			// message.
 			w.Capacity = min(in.prefetch, in.workers+size)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -67,7 +68,8 @@ func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
 	settling := make([]redeliver.Stranded, workers)
 	q := &scheduler{clock: c.clock, activity: c.activity, onDue: c.perform, settling: settling, in: intake{
 		workers: workers, prefetch: c.cfg.Prefetch, running: make([]*task, workers), batchWait: c.cfg.Batch.Wait,
-		isResizable: resizable, isAdaptive: resizable && isDefault, noPrefetch: c.cfg.NoPrefetch, lanes: c.lanes,
+		isResizable: resizable, isAdaptive: resizable && isDefault, lanes: c.lanes,
+		noPrefetch: c.cfg.NoPrefetch, noBuffer: c.cfg.NoPrefetch || p.Strategy == topology.BrokerDelayed,
 		outage:    outage{Outage: c.cfg.Outage, workers: workers, failedKeys: map[uint64]struct{}{}},
 		suspects:  suspects{singleDelivery: resizable},
 		rateLimit: pacer{rate: c.cfg.RateLimit},
@@ -198,7 +200,7 @@ func (q *scheduler) setSession(s *session) {
 
 	q.backlog, _ = s.Session.(BacklogReporter)
 	hasReviews := q.onSurplus != nil
-	isDefault := q.in.isAdaptive && !q.in.noPrefetch && !p.Sequenced
+	isDefault := q.in.isAdaptive && !q.in.noBuffer && !p.Sequenced
 	hasManyWorkers := q.in.workers > redeliver.DefaultWorkers
 	q.in.boost = boost{isAllowed: q.backlog != nil && hasReviews && isDefault && hasManyWorkers}
 	q.in.suspects.yieldUntil = time.Time{}

@@ -40,6 +40,10 @@ func reported() map[string]Scenario {
 		"healthy messages behind slow failures": {
 			bursts: []Burst{{N: 60, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
 		},
+		"healthy messages behind slow failures that the broker delays": {
+			strategy: "broker_delayed", rabbitMQ: true, maxRetries: 3,
+			bursts: []Burst{{N: 120, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
+		},
 		"rejects in an outage": {bursts: fewInvalid, faults: outage},
 		"large bodies in an outage": {
 			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
@@ -180,6 +184,13 @@ func reported() map[string]Scenario {
 			topic.Sequenced = scene.sequenced
 			if scene.delays != nil {
 				topic.Delays = scene.delays
+			}
+			if scene.strategy == "broker_delayed" {
+				if on[1] != "4.3" {
+					continue
+				}
+				topic.DelayMin, topic.DelayMax, topic.Delays = topic.Delays[0], topic.Delays[len(topic.Delays)-1], nil
+				topic.QueueType = "quorum"
 			}
 			if topic.MaxRetries == 0 {
 				topic.MaxRetries = 10
