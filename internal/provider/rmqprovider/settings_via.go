@@ -136,7 +136,8 @@ func planPolicies(
 	statePolicies map[string]map[string]string, diags *diag.Diagnostics,
 ) map[string]map[string]string {
 	policies := plannedPolicies(queues)
-	changed, found := rmqplan.CheckOwnPolicies(queues, applied, statePolicies, m.usesPolicy())
+	around := rt.Surroundings(ctx, m.VHost.ValueString())
+	changed, found := rmqplan.CheckOwnPolicies(queues, applied, statePolicies, m.usesPolicy(), around)
 	for _, q := range changed {
 		refuseLossyPolicy(ctx, rt, m, q, diags)
 		rt.WarnOfFullQueues(ctx, rmqchange.OwnPolicyWrite(m.VHost.ValueString(), q), diags)

@@ -223,8 +223,9 @@ func DiffPolicy(want *Policy, live map[string]string) []topology.Difference {
 	return Queue{Policy: want}.DiffPolicy(live)
 }
 
-// DiffPolicy is the function [DiffPolicy] for the queue's own policy, with effects that consider the queue.
-func (q Queue) DiffPolicy(live map[string]string) []topology.Difference {
+// DiffPolicy is the function [DiffPolicy] for the queue's own policy, with effects that consider the queue and
+// the operator policies among others.
+func (q Queue) DiffPolicy(live map[string]string, others ...Policy) []topology.Difference {
 	want := q.Policy
 	wanted := map[string]string{}
 	if want != nil {
@@ -233,7 +234,9 @@ func (q Queue) DiffPolicy(live map[string]string) []topology.Difference {
 
 	// A queue's own policy has all settings that a policy can set.
 	livePolicy, _ := ParsePolicy(live)
-	s := situation{role: q.Role, kind: q.Type, settings: livePolicy.MergeWithArguments(q.Arguments)}
+	liveQueue := q
+	liveQueue.Policy = &livePolicy
+	s := situation{role: q.Role, kind: q.Type, settings: liveQueue.EffectiveSettings(others, "")}
 	s.isOnlyPolicy = q.Name == ""
 	s.isComplete = want != nil && !s.isOnlyPolicy
 	if want != nil {

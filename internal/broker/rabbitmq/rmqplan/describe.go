@@ -82,15 +82,17 @@ func (c Change) titleOf(q rmqtopology.Queue) string {
 
 // describePolicy describes the differences of a queue's own policy from the policy in the state. applied is the queue
 // as the last apply left it.
-func describePolicy(q, applied rmqtopology.Queue, live map[string]string) (found []topology.Finding) {
+func describePolicy(
+	q, applied rmqtopology.Queue, live map[string]string, around rmqtopology.Surroundings,
+) (found []topology.Finding) {
 	current := q
 	current.Policy = nil
 	if own, err := rmqtopology.ParsePolicy(live); err == nil && own.Name != "" {
 		current.Policy = &own
 	}
 
-	edits := editsOf(current, q, rmqtopology.Surroundings{})
-	for _, d := range q.DiffPolicy(live) {
+	edits := editsOf(current, q, around)
+	for _, d := range q.DiffPolicy(live, around.Policies...) {
 		argument := "x-" + d.Key
 		isEdited := applied.Settings().Canonical()[argument] != q.Settings().Canonical()[argument]
 

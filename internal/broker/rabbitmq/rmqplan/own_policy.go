@@ -41,6 +41,7 @@ func MergePolicies(
 // it. applied has the queues of the last apply. statePolicies is nil if there is nothing to compare with.
 func CheckOwnPolicies(
 	queues, applied []rmqtopology.Queue, statePolicies map[string]map[string]string, usesPolicy bool,
+	around rmqtopology.Surroundings,
 ) (changed []rmqtopology.Queue, found Findings) {
 	var texts []string
 	var all []topology.Difference
@@ -57,7 +58,7 @@ func CheckOwnPolicies(
 		changed = append(changed, q)
 		all = append(all, each.Map(differences, reversed)...)
 		texts = append(texts, fmt.Sprintf("Policy %q differs from the configuration.\n%s",
-			rmqtopology.OwnPolicyName(q.Name), indented(describePolicy(q, old, statePolicies[q.Name]))))
+			rmqtopology.OwnPolicyName(q.Name), indented(describePolicy(q, old, statePolicies[q.Name], around))))
 		changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 	}
 

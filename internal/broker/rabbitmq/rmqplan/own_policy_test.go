@@ -52,10 +52,39 @@ func TestOwnPolicies(t *testing.T) {
 		{own, state("message-ttl", "5"), differs + "keep their old delay"},
 		{plain, state("message-ttl", "60000"), differs + "Apply deletes it"},
 	} {
-		changed, found := CheckOwnPolicies(test.queues, test.queues, test.state, test.queues[0].Policy != nil)
+		usesPolicy := test.queues[0].Policy != nil
+		changed, found := CheckOwnPolicies(test.queues, test.queues, test.state, usesPolicy, rmqtopology.Surroundings{})
 		if expect(t, fmt.Sprint(test.state), found, test.want); len(changed) != len(found) {
 			t.Errorf("%v changes %v", test.state, changed)
 		}
+	}
+}
+
+func TestALengthLimitIsExplainedWithTheOperatorsOverflow(t *testing.T) {
+	t.Parallel()
+	withLimit := func(limit int64) []rmqtopology.Queue {
+		q := rmqtopology.Queue{Name: "q", Type: rmqtopology.Quorum, Arguments: topology.Arguments{"x-max-length": limit}}
+		return rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}.ViaPolicy().Queues
+	}
+	state := map[string]map[string]string{"q": withLimit(50)[0].Policy.Canonical()}
+	rejecting := rmqtopology.Policy{
+		Name: "limits", Pattern: ".*", ApplyTo: "queues", Operator: true,
+		Definition: topology.Arguments{"overflow": "reject-publish"},
+	}
+
+	for name, c := range map[string]struct {
+		appliedLimit int64
+		policies     []rmqtopology.Policy
+		want         string
+	}{
+		"an edit":                  {50, nil, "its oldest ones"},
+		"drift":                    {70, nil, "its oldest ones"},
+		"an edit, with the policy": {50, []rmqtopology.Policy{rejecting}, "new ones"},
+		"drift, with the policy":   {70, []rmqtopology.Policy{rejecting}, "new ones"},
+	} {
+		around := rmqtopology.Surroundings{Version: "4.3.0", Policies: c.policies}
+		_, found := CheckOwnPolicies(withLimit(70), withLimit(c.appliedLimit), state, true, around)
+		expect(t, name, found, "Warning[settings_via]: The policy of|"+c.want)
 	}
 }
 
