@@ -18,8 +18,13 @@ type AdviceError struct {
 }
 
 // noOriginError explains why a replay found no origin for a message. The origin is the topic in which it failed.
-func noOriginError(msg *Message) *AdviceError {
-	const fix = transfer.ChooseTarget
+func noOriginError(msg *Message, source topology.ManifestQueue) *AdviceError {
+	fix := string(transfer.ChooseTarget)
+	if source.Stream() != nil && msg.OriginalQueue != "" {
+		// A stream does not record the topic of a group with a custom name, and a chosen target reaches every group.
+		fix = "pass the topic's manifest, or " + fix
+	}
+
 	advice := &AdviceError{Where: `queue == "" && possible_queues == ` + quotedList(msg.PossibleQueues), NeedsTarget: true}
 	switch {
 	case msg.OriginalQueue != "":

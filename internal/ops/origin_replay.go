@@ -112,7 +112,7 @@ var errMoreOrigins = errors.New("the message has no known topic either: replay t
 // failure.
 func (r *originReplay) recordUnknownOrigin(msg *Message) {
 	r.hasUnknownOrigin = true
-	var err error = noOriginError(msg)
+	var err error = noOriginError(msg, r.queue)
 	switch hasSameError := func(f transfer.Failure) bool { return transfer.SameText(f.Err, err) }; {
 	case r.targetErr != nil:
 		err = fmt.Errorf("the message does not record a known origin, and %s", r.targetErr.Error())

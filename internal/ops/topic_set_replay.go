@@ -162,7 +162,9 @@ func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetRepor
 	for _, c := range report.Topics {
 		if rest := c.remaining(); rest > 0 && c.Error == "" {
 			advice := cmp.Or(c.missedAdvice, "scan again to see what remains")
-			report.note(c, fmt.Sprintf("%s had left the queue or could not be reached: %s.", MessageCount(rest), advice))
+			report.noteCount(c, rest, func(sum int) string {
+				return fmt.Sprintf("%s had left the queue or could not be reached: %s.", MessageCount(sum), advice)
+			})
 		}
 	}
 	return report, context.Cause(ctx)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
@@ -50,5 +51,19 @@ func TestASelectionHasALimit(t *testing.T) {
 		if !errors.Is(err, c.err) || err == nil && selection.Selected != cmp.Or(c.limit, c.length) {
 			t.Errorf("%s: %d selected, %v", name, selection.Selected, err)
 		}
+	}
+}
+
+func TestANoteOnSeveralQueuesHasTheirSum(t *testing.T) {
+	t.Parallel()
+	var report SetReport
+	for i, others := range []int{1, 0, 20} {
+		queue := &setQueue{ManifestQueue: topology.ManifestQueue{Name: "dlq" + strconv.Itoa(i)}}
+		report.addScan(queueScan{queue: queue, others: others})
+	}
+
+	const want = `queue "dlq0"; queue "dlq2": 21 messages from other topics`
+	if len(report.Notes) != 1 || !strings.HasPrefix(report.Notes[0], want) {
+		t.Errorf("the notes are %q", report.Notes)
 	}
 }

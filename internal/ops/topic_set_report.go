@@ -68,10 +68,11 @@ type SetReport struct {
 }
 
 // sharedNote is a note with the topics and queues that it applies to. index is its place in the report's notes.
+// Notes with the same key are one note, and count is their sum.
 type sharedNote struct {
-	text   string
-	titles []string
-	index  int
+	key, text    string
+	titles       []string
+	index, count int
 }
 
 func (r SetReport) clone() SetReport {
@@ -103,17 +104,29 @@ func (r SetReport) TopicsError() error {
 // note adds notes on a topic or queue. Each text appears once, with all that it applies to.
 func (r *SetReport) note(about TopicCount, texts ...string) {
 	for _, text := range texts {
-		i := slices.IndexFunc(r.sharedNotes, func(n sharedNote) bool { return n.text == text })
-		if i < 0 {
-			i = len(r.sharedNotes)
-			r.sharedNotes = append(r.sharedNotes, sharedNote{text: text, index: len(r.Notes)})
-			r.Notes = append(r.Notes, "")
-		}
-
-		n := &r.sharedNotes[i]
-		n.titles = appendNew(slices.Clip(n.titles), about.Title())
-		r.Notes[n.index] = n.String()
+		r.noteCount(about, 1, func(int) string { return text })
 	}
+}
+
+// noteCount adds a note on some messages of a topic or queue. It appears once, with the sum of all counts.
+func (r *SetReport) noteCount(about TopicCount, count int, textOf func(sum int) string) {
+	if count == 0 {
+		return
+	}
+
+	key := textOf(1)
+	i := slices.IndexFunc(r.sharedNotes, func(n sharedNote) bool { return n.key == key })
+	if i < 0 {
+		i = len(r.sharedNotes)
+		r.sharedNotes = append(r.sharedNotes, sharedNote{key: key, index: len(r.Notes)})
+		r.Notes = append(r.Notes, "")
+	}
+
+	n := &r.sharedNotes[i]
+	n.count += count
+	n.text = textOf(n.count)
+	n.titles = appendNew(slices.Clip(n.titles), about.Title())
+	r.Notes[n.index] = n.String()
 }
 
 func (n sharedNote) String() string {

@@ -52,7 +52,9 @@ type queueScan struct {
 	queue                    *setQueue
 	peek                     PeekResult
 	matches, expired, copies map[*topology.Manifest]int
-	err                      error
+	// others counts the messages of topics outside the set.
+	others int
+	err    error
 }
 
 // scan reads each queue once.
@@ -128,7 +130,6 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 		return scan
 	}
 
-	others := 0
 	filter := func(msg *Message) bool {
 		how.mu.Lock()
 		defer how.mu.Unlock()
@@ -136,7 +137,7 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 		topic, isOther := topicOf(msg)
 		switch {
 		case isOther:
-			others++
+			scan.others++
 			return false
 		case how.filter != nil && !how.filter(msg):
 			return false
@@ -159,7 +160,6 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 
 	options := PeekOptions{Filter: filter, OtherTopics: true, Each: each, Progress: progress}
 	scan.peek, scan.err = reader.Peek(ctx, s.role, options)
-	scan.peek.Notes = append(OthersNote(others), scan.peek.Notes...)
 	return scan
 }
 
@@ -195,13 +195,16 @@ func (r *SetReport) addScan(scan queueScan) {
 			"the copies in these queues. Another replay would repeat them. These queues can have other messages too: "+
 			"inspect each by its name.")
 	}
+	r.noteCount(rest, scan.others, func(sum int) string { return OthersNote(sum)[0] })
 	r.note(rest, peek.Notes...)
 	if rest.Matched > 0 {
-		advice := "inspect this queue by its name."
+		advice := "inspect each queue by its name."
 		if q.reader.Discovery != nil {
 			advice = "pass the topics' manifests, or " + advice
 		}
-		r.note(rest, "a replay of all topics leaves "+MessageCount(rest.Matched)+" whose topic is unknown; "+advice)
+		r.noteCount(rest, rest.Matched, func(sum int) string {
+			return "a replay of all topics leaves " + MessageCount(sum) + " whose topic is unknown; " + advice
+		})
 	}
 	if scan.err != nil {
 		rest.Error = scan.err.Error()

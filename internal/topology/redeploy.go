@@ -98,7 +98,8 @@ func RetiredSteps(role Role) string {
 	case RoleHold:
 		return "After the apply, let the consumers drain the old queue, and then redeploy them."
 	default:
-		return "After the apply, redeploy the consumers, and replay the old queue's messages with the old manifest."
+		return "After the apply, redeploy the consumers, and replay the old queue's messages with the old manifest. " +
+			"If the topic's own queue is retired too, replay them before you redeploy, because they return there."
 	}
 }
 

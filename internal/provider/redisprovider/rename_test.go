@@ -19,7 +19,7 @@ func TestRenameKeepsTheOldStreams(t *testing.T) {
 	w.publish("orders", "orders", "{orders}-dlq")
 	w.Configure(named("sales")).Apply().Says("0 added, 2 changed, 0 destroyed", `Stream "orders" is retired`, "2 unread")
 	w.holds(map[string]int64{"orders": 2, "{orders}-dlq": 1, "sales": 0, "{sales}-dlq": 0})
-	w.PlanIsEmpty().Says(`Stream "{orders}-dlq" is retired`, "holds 1 message")
+	w.PlanIsEmpty().Says(`Stream "{orders}-dlq" is retired`, "holds 1 message", "replay them before you redeploy")
 	w.PlanFails("-destroy").Says(`"orders" has messages`)
 
 	w.publish("sales")

@@ -161,6 +161,10 @@ func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *d
 		case len(lines) == 0:
 			lines = []string{"It has no messages now."}
 		}
+		if c.FailureQueue && len(report.Losses) > 0 {
+			otherSteps += " If the topic's group is renamed too, replay them before the apply. Afterwards, replay this " +
+				"stream by its name, with --redis and --to NEW_TOPIC. Every group of the topic's stream then gets them."
+		}
 		if q.Existing {
 			command = "XGROUP DESTROY " + q.Stream + " " + q.Group
 			lines = append(lines, "The group keeps the stream from being trimmed.")

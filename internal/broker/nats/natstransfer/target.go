@@ -140,7 +140,8 @@ func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
 	filter, exists := r.filters[r.Consumer]
 	switch {
 	case r.Consumer != "" && !exists:
-		return fmt.Errorf("stream %q has no consumer %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Consumer)
+		return fmt.Errorf("stream %q has no consumer %q, so the messages may never be delivered: "+
+			"use the new manifest if the consumer was renamed, or run terraform apply", r.Stream, r.Consumer)
 	case r.Consumer == "" && r.hasInterestRetention() && r.listErr != nil:
 		return fmt.Errorf("stream %q drops messages that no consumer wants, and its consumers are unknown: %w", r.Stream,
 			r.listErr)

@@ -107,7 +107,8 @@ func (r *Route) checkLoss(key redisapi.Key) error {
 }
 
 func (r *Route) missingGroupError() error {
-	return fmt.Errorf("stream %q has no group %q, so the messages may never be delivered: run terraform apply", r.Stream, r.Group)
+	return fmt.Errorf("stream %q has no group %q, so the messages may never be delivered: "+
+		"use the new manifest if the group was renamed, or run terraform apply", r.Stream, r.Group)
 }
 
 // addScript adds a copy to KEYS[1], and then deletes the original if there is a KEYS[2]. ARGV has the group that must
