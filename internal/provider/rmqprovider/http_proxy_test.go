@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -131,8 +132,9 @@ func TestHTTPProxyToTLS(t *testing.T) {
 	}
 	tftest.Expect(t, diags[0].Detail(), "the HTTP proxy requires credentials")
 	tftest.ExpectNot(t, diags[0].Detail(), "wr0ng-secret")
-	forward.Close()
-	rt, diags = configuredWith(t, nil, env("wr0ng-secret"))
+	unreachable := env("wr0ng-secret")
+	unreachable["HTTP_PROXY"] = "http://user:wr0ng-secret@" + testproc.DeadAddress(t)
+	rt, diags = configuredWith(t, nil, unreachable)
 	if _, ok := rt.Reader(&diags); ok || len(diags) != 1 {
 		t.Fatalf("without the proxy: %v", diags)
 	}

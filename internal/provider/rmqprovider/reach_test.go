@@ -17,6 +17,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/config"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -55,10 +56,9 @@ func TestHeadersReachTheServer(t *testing.T) {
 
 func TestAnotherEndpointIsUsedWhenOneIsDead(t *testing.T) {
 	b := setup(t)
-	dead := httptest.NewServer(http.NotFoundHandler())
-	dead.Close()
+	dead := "http://" + testproc.DeadAddress(t)
 	b.run(resource.TestStep{
-		Config: strings.Replace(b.provider, "endpoints = [", fmt.Sprintf("endpoints = [%q, ", dead.URL), 1) + shop,
+		Config: strings.Replace(b.provider, "endpoints = [", fmt.Sprintf("endpoints = [%q, ", dead), 1) + shop,
 		Check:  b.there("exchanges/%s/shop"),
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
@@ -130,13 +131,12 @@ func (f *fakeBroker) queueReads() int {
 
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	dead := httptest.NewServer(nil)
-	dead.Close()
+	dead := "http://" + testproc.DeadAddress(t)
 	broken := fake(t, func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, http.StatusServiceUnavailable, "<html>no backend</html>")
 	})
 	good := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, queueJSON) })
-	c, waits := newClient(t, nil, dead.URL, broken.URL, good.URL)
+	c, waits := newClient(t, nil, dead, broken.URL, good.URL)
 	for range 3 {
 		if _, err := c.Queue(t.Context(), "v", "q"); err != nil {
 			t.Fatal(err)
@@ -176,15 +176,17 @@ func TestTooManyRequestsDoesNotMoveOn(t *testing.T) {
 
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
-	dead := httptest.NewServer(nil)
-	dead.Close()
-	c, waits := newClient(t, nil, dead.URL, "http://host.invalid:15672/prefix/")
+	dead := "http://" + testproc.DeadAddress(t)
+	c, waits := newClient(t, nil, dead, "http://host.invalid:15672/prefix/")
 	_, err := c.Queue(t.Context(), "v", "q")
 	var e *UnreachableError
 	if !errors.As(err, &e) || len(e.Causes) != 2 || e.Tries != 1+DefaultMaxRetries || len(*waits) != DefaultMaxRetries {
 		t.Fatalf("error %#v, waits %v", err, *waits)
 	}
-	for _, want := range []string{dead.URL, "http://host.invalid:15672/prefix", "nothing listens on this port", `read queue "q" in vhost "v"`, "5 tries"} {
+	for _, want := range []string{
+		dead, "http://host.invalid:15672/prefix", "nothing listens on this port",
+		`read queue "q" in vhost "v"`, "5 tries",
+	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in the error: %v", want, err)
 		}
@@ -355,9 +357,8 @@ func TestLostAnswers(t *testing.T) {
 			})
 			endpoints := []string{f.URL}
 			if tc.first == "refused" {
-				dead := httptest.NewServer(nil)
-				dead.Close()
-				endpoints = []string{dead.URL, f.URL}
+				dead := "http://" + testproc.DeadAddress(t)
+				endpoints = []string{dead, f.URL}
 			}
 			c, _ := newClient(t, nil, endpoints...)
 			got, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q"})

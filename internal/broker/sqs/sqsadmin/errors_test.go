@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 )
 
 // TestErrors: every error names the operation, the queue, the reason and the fix.
@@ -47,9 +49,11 @@ func TestNoAnswer(t *testing.T) {
 		_, _ = w.Write([]byte("<html>no such page</html>"))
 	}))
 	t.Cleanup(proxy.Close)
-	closed := httptest.NewServer(http.NotFoundHandler())
-	closed.Close()
-	for url, want := range map[string]string{proxy.URL: "no proxy intercepts it", closed.URL: "this machine can reach the endpoint"} {
+	closed := "http://" + testproc.DeadAddress(t)
+	for url, want := range map[string]string{
+		proxy.URL: "no proxy intercepts it",
+		closed:    "this machine can reach the endpoint",
+	} {
 		s := newService(t, nil)
 		s.URL = url
 		_, err := s.client(&lines{}).Attributes(t.Context(), s.orders())
