@@ -148,6 +148,9 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 			}
 		}
 		now = append(now, fmt.Sprintf("%s: exit code %d", name, cmd.ProcessState.ExitCode()))
+		if exit != nil {
+			t.Logf("%s: %v\n%s%s", name, exit, &stdout, &stderr)
+		}
 		printed := stdout.Bytes()
 		if len(printed) == 0 { // the error is the last line
 			lines := bytes.Split(bytes.TrimSpace(stderr.Bytes()), []byte("\n"))
