@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -27,10 +28,16 @@ const (
 
 // checkRetries speaks the /retries protocol in both directions: the release's command asks this consumer, and this
 // command asks the release's consumer.
-func (r release) checkRetries(t *testing.T, env []string, url string) {
+func (r release) checkRetries(t *testing.T, env []string, broker *rmqtest.Broker, vhost string) {
 	t.Helper()
 	topic := r.manifest("rabbitmq", "refunds")
-	r.askAsRelease(t, failingReplica(t, topic, url))
+	config := rabbitmq.Config{URL: broker.AMQPURL(vhost), Manifest: load(t, topic)}
+	publishDue(t, config)
+	r.askAsRelease(t, failingReplica(t, config))
+
+	// The release's report lists one retry, which the command compares with the broker's statistics.
+	publishDue(t, config)
+	awaitOneRetry(t, broker, vhost)
 
 	report := read(t, r.fixture("retries", "report.json"))
 	answers := map[string][]byte{"": report}
@@ -104,25 +111,46 @@ func waitingHandle(text []byte) string {
 	return report.Messages[0].Handle
 }
 
-// failingReplica starts a consumer with one message that always fails, and returns its probes.
-func failingReplica(t *testing.T, topic, url string) http.Handler {
+// publishDue publishes a message that always fails in a [failingReplica].
+func publishDue(t *testing.T, config rabbitmq.Config) {
 	t.Helper()
-	config := rabbitmq.Config{
-		URL: url, Manifest: load(t, topic),
-		Consumer: redeliver.Config{
-			Logger: slog.New(slog.DiscardHandler), ActionToken: func() (string, error) { return actionToken, nil },
-		},
-		Handler: redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-			if m.Type != "due" { // another check has left it
-				return redeliver.Ack()
-			}
-			return redeliver.RetryAfter(2*time.Minute, errors.New("boom"))
-		}),
-	}
 	publisher, err := rabbitmq.OpenPublisher(t.Context(), config)
 	testkit.Must(t, err)
 	defer publisher.Close()
+
 	testkit.Must(t, publisher.Publish(t.Context(), redeliver.Outgoing{ID: "m-0", Type: "due", RoutingKey: "refund.due"}))
+}
+
+// awaitOneRetry waits until the statistics show one consumer, which has the queue's only message.
+func awaitOneRetry(t *testing.T, broker *rmqtest.Broker, vhost string) {
+	t.Helper()
+	type counts struct {
+		Consumers int `json:"consumers"`
+		Ready     int `json:"messages_ready"`
+		Unacked   int `json:"messages_unacknowledged"`
+	}
+
+	testkit.WaitFor(t, func() (bool, string) {
+		_, body := rmqtest.Request(t, broker, http.MethodGet, "/api/queues/"+vhost+"/refunds", nil)
+		var got counts
+		testkit.Must(t, json.Unmarshal(body, &got))
+		return got == counts{Consumers: 1, Unacked: 1}, fmt.Sprintf("%+v", got)
+	})
+}
+
+// failingReplica starts a consumer, and returns its probes.
+func failingReplica(t *testing.T, config rabbitmq.Config) http.Handler {
+	t.Helper()
+	config.Consumer = redeliver.Config{
+		Logger: slog.New(slog.DiscardHandler), ActionToken: func() (string, error) { return actionToken, nil },
+	}
+	config.Handler = redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.Type != "due" { // another check has left it
+			return redeliver.Ack()
+		}
+		return redeliver.RetryAfter(2*time.Minute, errors.New("boom"))
+	})
+
 	consumer, err := rabbitmq.Open(t.Context(), config)
 	testkit.Must(t, err)
 	var running sync.WaitGroup

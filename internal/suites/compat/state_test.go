@@ -55,7 +55,7 @@ func checkRabbitMQ(t *testing.T, r release) {
 		r.checkActionLog(t, env)
 	}
 	if r.since(r19185e46) {
-		r.checkRetries(t, env, broker.AMQPURL(vhost))
+		r.checkRetries(t, env, broker, vhost)
 	}
 }
 
