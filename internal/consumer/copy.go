@@ -41,6 +41,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	if !a.Fate.waits() {
 		h = h.OfDeadLetter()
 		msgCopy.Set[topology.HeaderCause] = string(a.Cause)
+		c.manifest.WorkQueue.RecordGroup(msgCopy.Set, t.Message.Headers)
 	}
 	switch a.Fate {
 	case FateDeferred:

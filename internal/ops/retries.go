@@ -253,10 +253,13 @@ func deadLetterHeaders(m topology.Manifest, msg *Message) map[string]any {
 	if msg.LastError != "" {
 		text += ": " + msg.LastError
 	}
-	return map[string]any{
+
+	headers := map[string]any{
 		topology.HeaderCause: string(consumer.CauseOperator), topology.HeaderFailedIn: m.WorkQueue.Name, h.Error: text,
 		h.Attempts: int64(msg.Attempts), h.LastFailedAt: time.Now().UTC().Format(time.RFC3339),
 	}
+	m.WorkQueue.RecordGroup(headers, msg.Headers)
+	return headers
 }
 
 func (f FailedMessages[M]) peekRetries(ctx context.Context, o PeekOptions) (out PeekResult, err error) {

@@ -17,6 +17,8 @@ const (
 	HeaderAttempts = "x-redeliver-attempts"
 	// HeaderFailedAt is when that attempt failed, in RFC 3339.
 	HeaderFailedAt = "x-redeliver-failed-at"
+	// HeaderFailedGroup is the Redis group or NATS consumer in which it failed, as "stream/group".
+	HeaderFailedGroup = "x-redeliver-failed-group"
 	// HeaderOriginalExchange and HeaderOriginalRoutingKey record the route of the message's first publish.
 	HeaderOriginalExchange   = "x-redeliver-exchange"
 	HeaderOriginalRoutingKey = "x-redeliver-routing-key"
@@ -34,7 +36,7 @@ const HeaderMessageID = "x-message-id"
 func IsDetail(name string) bool {
 	switch name {
 	case HeaderCause, HeaderAttempts, HeaderFailedAt, HeaderOriginalExchange, HeaderOriginalRoutingKey, HeaderReplays,
-		HeaderTimestamp:
+		HeaderTimestamp, HeaderFailedGroup:
 		return true
 	default:
 		return false
@@ -79,7 +81,9 @@ func (h Headers) OfDeadLetter() Headers {
 
 // ResetOnReplay lists the headers that a replay removes, so that a message starts again with its first attempt.
 func (h Headers) ResetOnReplay() []string {
-	return append([]string{h.RetryCount, h.Attempts, HeaderAttempts, HeaderCause, HeaderFailedAt, HeaderNotBefore}, h.RetryCountAlso...)
+	return append([]string{
+		h.RetryCount, h.Attempts, HeaderAttempts, HeaderCause, HeaderFailedAt, HeaderFailedGroup, HeaderNotBefore,
+	}, h.RetryCountAlso...)
 }
 
 // Route is the exchange and routing key of a publish.

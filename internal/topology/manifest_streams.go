@@ -48,6 +48,43 @@ func (q ManifestQueue) Reader() string {
 	return reader
 }
 
+// ConsumerSuffix follows a queue's name in the default name of its NATS consumer.
+const ConsumerSuffix = "-consumer"
+
+// HasDefaultReader reports whether the name of a queue's Redis group or NATS consumer follows from the queue's name.
+func (q ManifestQueue) HasDefaultReader() bool {
+	switch {
+	case q.JetStream != nil:
+		return q.JetStream.Consumer == q.Name+ConsumerSuffix
+	case q.Redis != nil && q.Redis.Stream == q.Name:
+		return q.Redis.Group == string(Redeliver) || q.Redis.Group == string(Shove)
+	case q.Redis != nil:
+		return q.Redis.Group == q.Name
+	}
+	return false
+}
+
+// RecordGroup adds [HeaderFailedGroup] to set, the new headers of a dead letter that failed in this work queue. Only a
+// replay on NATS or Redis reads it. A stream's owner with a default group adds it only to replace an old value.
+func (q ManifestQueue) RecordGroup(set, original map[string]any) {
+	if q.JetStream == nil && q.Redis == nil {
+		return
+	}
+
+	isExisting := q.JetStream != nil && q.JetStream.Existing || q.Redis != nil && q.Redis.Existing
+	if isExisting || !q.HasDefaultReader() || original[HeaderFailedGroup] != nil {
+		stream, group := q.Stream().Address()
+		set[HeaderFailedGroup] = stream + "/" + group
+	}
+}
+
+// RecordedGroup reads [HeaderFailedGroup]; "" if it is missing. A group of another stream keeps that stream as a
+// prefix, so that it is not taken for a group of this queue's stream.
+func (q ManifestQueue) RecordedGroup(headers map[string]any) string {
+	stream, _ := q.Stream().Address()
+	return strings.TrimPrefix(HeaderText(headers[HeaderFailedGroup]), stream+"/")
+}
+
 // domain returns the queue's JetStream domain, or "" if it has none.
 func (q ManifestQueue) domain() string {
 	if q.JetStream == nil {

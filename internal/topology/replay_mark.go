@@ -21,13 +21,10 @@ type ReplayMark struct {
 	Topic string `json:"topic"`
 	// Group is that topic's group at the time of the replay.
 	Group string `json:"group"`
-	// Skip names the stream's other groups at the time of the replay.
+	// Skip names the stream's other groups at the time of the replay, except any that may be the group that failed.
 	Skip []string `json:"skip"`
-	// ListedAt is the NATS server's time just before Skip was read. A younger consumer only has a listed name.
+	// ListedAt is a time by which all groups in Skip had their names. A group that got its name later is another group.
 	ListedAt time.Time `json:"listed_at,omitzero"`
-	// Renames has the id of the latest rename of each group in Skip, on Redis. A group with another id only has a
-	// listed name.
-	Renames []string `json:"renames,omitempty"`
 	// Seal ties the mark to one message on one stream, so that a forwarded mark has no effect.
 	Seal string `json:"seal"`
 }

@@ -33,3 +33,43 @@ func TestAReplayMarkSkipsOnlyWithoutDoubt(t *testing.T) {
 		t.Error("a mark that is too large is not omitted")
 	}
 }
+
+func TestADeadLetterRecordsAGroupThatItsTopicDoesNotImply(t *testing.T) {
+	t.Parallel()
+	stale := map[string]any{HeaderFailedGroup: "events/mailing"}
+
+	for name, c := range map[string]struct {
+		work     ManifestQueue
+		original map[string]any
+		want     string
+	}{
+		"Redis":             {work: ManifestQueue{Redis: &RedisQueue{Stream: "billing", Group: "redeliver"}}},
+		"Redis under shove": {work: ManifestQueue{Redis: &RedisQueue{Stream: "billing", Group: "shove"}}},
+		"NATS": {
+			work: ManifestQueue{JetStream: &JetStreamQueue{Stream: "billing", Consumer: "billing-consumer"}},
+		},
+		"Kafka":    {work: ManifestQueue{Kafka: &KafkaQueue{}}, original: stale},
+		"RabbitMQ": {original: stale},
+		"a custom group": {
+			work: ManifestQueue{Redis: &RedisQueue{Stream: "billing", Group: "team"}},
+			want: "billing/team",
+		},
+		"an existing stream": {
+			work: ManifestQueue{JetStream: &JetStreamQueue{Stream: "events", Existing: true, Consumer: "billing-consumer"}},
+			want: "events/billing-consumer",
+		},
+		"a stale value": {
+			work:     ManifestQueue{Redis: &RedisQueue{Stream: "billing", Group: "redeliver"}},
+			original: stale,
+			want:     "billing/redeliver",
+		},
+	} {
+		c.work.Name = "billing"
+		set := map[string]any{}
+		c.work.RecordGroup(set, c.original)
+
+		if got := HeaderText(set[HeaderFailedGroup]); got != c.want {
+			t.Errorf("%s: the dead letter records %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -45,10 +45,6 @@ func (t Target) IsSet() bool {
 // NeedsMark reports whether the copies get a [topology.ReplayMark]. A target that the user chose gets none.
 func (t Target) NeedsMark() bool { return t.Replay && t.Queue == "" && !t.AllGroups }
 
-// SkipNote is the end of a note on other groups, if a replay has marked messages.
-const SkipNote = " Those that run this release of redeliver skip each message that is known to have failed in " +
-	"this topic. Earlier releases and other clients handle them again."
-
 // Abilities are the options of a [Target] that a broker supports.
 type Abilities struct {
 	// Broker is the broker's display name.

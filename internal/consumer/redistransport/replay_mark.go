@@ -16,14 +16,15 @@ func (s *session) isSkippedBy(mark topology.ReplayMark, e *entry) bool {
 // wasListed reports whether the session's group had its name when the mark was made. It is false if the server does not
 // say.
 func (s *session) wasListed(mark topology.ReplayMark) bool {
-	if !s.hasReadRenames {
-		ids, err := s.b.conn.RenameIDs(s.lifetime, s.b.queue.Redis.Stream, s.b.queue.Redis.Group)
+	q := s.b.queue.Redis
+	if s.namedAt == nil {
+		namedAt, err := s.b.conn.NamedAt(s.lifetime, q.Stream, q.Group)
 		if err != nil {
 			return false
 		}
-		s.renames, s.hasReadRenames = ids, true
+		s.namedAt = new(namedAt[q.Group])
 	}
-	return len(s.renames) == 0 || slices.Contains(mark.Renames, s.renames[0])
+	return !s.namedAt.After(mark.ListedAt)
 }
 
 // hasOtherGroup reports whether a group has existed beside this session's. It is false if the server does not say.

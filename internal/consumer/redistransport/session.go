@@ -32,10 +32,10 @@ type session struct {
 	outage atomic.Pointer[error]
 	// answeredAt is when the last turn succeeded. Even a resting session has a turn every [peekInterval].
 	answeredAt atomic.Pointer[time.Time]
-	// otherGroups names groups that have existed beside this session's. renames has the id of its own group's latest
-	// rename, if there was one. Only Receive uses these fields.
-	otherGroups, renames []string
-	hasReadRenames       bool
+	// otherGroups names groups that have existed beside this session's. namedAt is when its own group got its name, or
+	// nil until that is read. Only Receive uses them.
+	otherGroups []string
+	namedAt     *time.Time
 
 	// The lock of the leases table also guards the fields below.
 	leases *leases.Table[string, entry]

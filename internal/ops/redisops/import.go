@@ -27,7 +27,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 			if err == nil {
 				err = to.CheckOrigin(t.m, messageOf(t.m, *queue.Redis, e).OriginalQueue)
 			}
-			return e, strings.Join(route.Warnings, " "), err
+			return e, strings.Join(route.Warnings(), " "), err
 		},
 		ID: func(r *jsonl.Record) string {
 			e, _ := entryOf(r, queue.Redis.BodyField) // Convert has validated r

@@ -41,9 +41,13 @@ type fanOut interface {
 	forwardLast()
 }
 
-func (w *natsWorld) subscribe(topic string) topology.Manifest {
+func (w *natsWorld) createEvents() {
 	_, err := w.js.CreateOrUpdateStream(w.t.Context(), jetstream.StreamConfig{Name: events})
 	testkit.Must(w.t, err)
+}
+
+func (w *natsWorld) subscribe(topic string) topology.Manifest {
+	w.createEvents()
 	return w.server.Provision(w.t, natstopology.Spec{
 		Names: topology.Names{Topic: topic}, ExistingStream: events, DeadLetterQueue: w.queue(deadLetters),
 	})
@@ -71,10 +75,14 @@ func (w *natsWorld) forwardLast() {
 	testkit.Must(w.t, err)
 }
 
-func (w *redisWorld) subscribe(topic string) topology.Manifest {
+func (w *redisWorld) createEvents() {
 	if w.client.Exists(w.t.Context(), events).Val() == 0 {
 		testkit.Must(w.t, w.client.Do(w.t.Context(), "xadd", events, "maxlen", 0, "*", "payload", "").Err())
 	}
+}
+
+func (w *redisWorld) subscribe(topic string) topology.Manifest {
+	w.createEvents()
 	return w.server.Provision(w.t, redistopology.Spec{
 		Identity:        redistopology.Identity{Names: topology.Names{Topic: topic}, ExistingStream: events},
 		DeadLetterQueue: w.queue(deadLetters),
@@ -125,6 +133,9 @@ func startService(t *testing.T, w fanOut, m redeliver.Manifest) *service {
 func (s *service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 	if _, isMarked := m.Headers[topology.HeaderReplayMark]; isMarked {
 		s.t.Error("a handler got a replay's mark, and could forward it")
+	}
+	if group, hasGroup := m.Headers[topology.HeaderFailedGroup]; hasGroup && m.Headers[topology.HeaderReplays] != nil {
+		s.t.Errorf("a replayed message still names the group %v", group)
 	}
 	if s.isDown.Load() {
 		return redeliver.Retry(errors.New("the database is down"))

@@ -2,7 +2,9 @@ package commandsearch
 
 import (
 	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	natsgo "github.com/nats-io/nats.go"
 
@@ -19,21 +21,38 @@ import (
 // renamer is a world in which groups change their names, also in the middle of a replay.
 type renamer interface {
 	fanOut
+	// bind returns the manifest of a topic that reads an existing group.
+	bind(group, topic string) topology.Manifest
+	// create adds a group as the provider does, and returns the manifest of a topic that reads it.
+	create(group, topic string) topology.Manifest
 	// rename gives a group another name, and returns the manifest of a topic that reads it.
 	rename(from, to, topic string) topology.Manifest
 	// beginReplay lists the groups for a replay to billing. The function that it returns sends the one message.
 	beginReplay() func()
+	// trim deletes the stream's messages.
+	trim()
+	putDeadLetter(headers map[string]string)
 }
 
-func (w *natsWorld) rename(from, to, topic string) topology.Manifest {
-	w.unsubscribe(from)
+func (w *natsWorld) bind(group, topic string) topology.Manifest {
 	return w.server.Provision(w.t, natstopology.Spec{
-		Names: topology.Names{Topic: topic}, ExistingStream: events, Consumer: natstopology.ConsumerName(to),
+		Names: topology.Names{Topic: topic}, ExistingStream: events, Consumer: natstopology.ConsumerName(group),
 		DeadLetterQueue: w.queue(deadLetters),
 	})
 }
 
+func (w *natsWorld) create(group, topic string) topology.Manifest {
+	w.createEvents()
+	return w.bind(group, topic)
+}
+
+func (w *natsWorld) rename(from, to, topic string) topology.Manifest {
+	w.unsubscribe(from)
+	return w.bind(to, topic)
+}
+
 func (w *natsWorld) beginReplay() func() {
+	failedAt := time.Now()
 	conn, _ := w.server.Connect(w.t)
 	target := natstransfer.Target{
 		Stream: events, Subject: events, Consumer: "billing-consumer", Replay: true, MarkFor: "billing",
@@ -42,33 +61,48 @@ func (w *natsWorld) beginReplay() func() {
 	testkit.Must(w.t, err)
 
 	return func() {
-		dead := &natstransfer.Message{Header: natsgo.Header{topology.HeaderFailedIn: {"billing"}}, Data: []byte("{}")}
+		dead := &natstransfer.Message{Time: failedAt, Header: natsgo.Header{topology.HeaderFailedIn: {"billing"}}}
 		out, err := route.Copy(dead, "replayed")
 		testkit.Must(w.t, err)
 		testkit.Must(w.t, errors.Join(route.Publish([]*natsgo.Msg{out})...))
 	}
 }
 
-func (w *redisWorld) rename(from, to, topic string) topology.Manifest {
-	spec := redistopology.Spec{
+func (w *redisWorld) spec(group, topic string) redistopology.Spec {
+	return redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: topic}, ExistingStream: events},
-		Group:    to, DeadLetterQueue: w.queue(deadLetters),
+		Group:    group, DeadLetterQueue: w.queue(deadLetters),
 	}
-	before, after := spec.Queue(), spec.Queue()
-	before.Group = from
+}
+
+func (w *redisWorld) bind(group, topic string) topology.Manifest {
+	return w.server.Provision(w.t, w.spec(group, topic))
+}
+
+func (w *redisWorld) create(group, topic string) topology.Manifest {
+	w.createEvents()
+
+	change := redisadmin.Change{To: new(w.spec(group, topic).Queue()), Start: redisadmin.StartAtFirst}
+	testkit.Must(w.t, redisadmin.Write(w.t.Context(), w.server.Connect(w.t), change))
+	return w.bind(group, topic)
+}
+
+func (w *redisWorld) rename(from, to, topic string) topology.Manifest {
+	before, after := w.spec(from, topic).Queue(), w.spec(to, topic).Queue()
 
 	change := redisadmin.Change{From: &before, To: &after, Origin: &before}
 	testkit.Must(w.t, redisadmin.Write(w.t.Context(), w.server.Connect(w.t), change))
-	return w.server.Provision(w.t, spec)
+	return w.bind(to, topic)
 }
 
 func (w *redisWorld) beginReplay() func() {
+	id := fmt.Sprintf("%d-0", time.Now().UnixMilli())
 	target := redistransfer.Target{Stream: events, Group: "billing", Replay: true, MarkFor: "billing"}
 	route, err := redistransfer.OpenRoute(w.t.Context(), w.server.Connect(w.t), target)
 	testkit.Must(w.t, err)
 
 	return func() {
-		dead := &redistransfer.Entry{ID: "1-0", Fields: []string{"payload", "{}", topology.HeaderFailedIn, "billing"}}
+		dead := &redistransfer.Entry{ID: id, Fields: []string{"payload", "{}", topology.HeaderFailedIn, "billing"}}
 		testkit.Must(w.t, errors.Join(route.Add(w.t.Context(), []*redistransfer.Entry{dead})...))
 	}
 }

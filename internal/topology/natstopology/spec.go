@@ -128,7 +128,7 @@ func (q FailureQueue) Queue() topology.JetStreamQueue {
 }
 
 // ConsumerName is the name of a queue's durable consumer in both the redeliver and shove naming conventions.
-func ConsumerName(queue string) string { return queue + "-consumer" }
+func ConsumerName(queue string) string { return queue + topology.ConsumerSuffix }
 
 func failureQueue(name string) topology.JetStreamQueue {
 	return topology.JetStreamQueue{Stream: name, Subjects: []string{name}, Consumer: ConsumerName(name)}

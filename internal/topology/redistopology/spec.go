@@ -30,9 +30,10 @@ const (
 // while it waits for its retry.
 const WaitingPrefix = "redeliver-waiting"
 
-// RenamePrefix starts the name of an empty consumer that the provider leaves in a group when it renames it. Digits
-// follow, which identify the rename. Every release takes the name for a placeholder that is never due, and keeps it.
-const RenamePrefix = WaitingPrefix + "-9999999999999."
+// NamedAtPrefix starts the name of an empty consumer that the provider leaves in a group when it renames it, or adds it
+// to an existing stream. That time follows, in Unix nanoseconds. Every release takes the name for a placeholder that is
+// never due, and keeps it.
+const NamedAtPrefix = WaitingPrefix + "-9999999999999."
 
 // Conventions lists the conventions that exist on Redis, the default first.
 func Conventions() []topology.Convention {

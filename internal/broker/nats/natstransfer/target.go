@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -52,12 +53,14 @@ type Route struct {
 	sources []string
 	// The map filters holds the filter subjects of each consumer that is known to read the stream.
 	filters map[string][]string
+	// createdAt has the creation time of each of those consumers. NATS cannot rename a consumer.
+	createdAt map[string]time.Time
 	// listErr is the error of listing the stream's consumers.
 	listErr error
 	// otherReceivers names the consumers, apart from Consumer, that also receive a copy.
 	otherReceivers []string
-	// mark is what each marked copy gets, except for its seal. hasMarked is true after the first such copy.
-	mark      topology.ReplayMark
+	marker         transfer.Marker
+	// hasMarked is true after the first marked copy.
 	hasMarked bool
 	// initialLastSeq is the stream's last sequence before the first copy.
 	initialLastSeq uint64
@@ -125,7 +128,9 @@ func (r *Route) readConsumers(ctx context.Context) error {
 			return err
 		}
 	}
+	r.createdAt = make(map[string]time.Time, len(consumers))
 	for _, c := range consumers {
+		r.createdAt[c.Name] = c.Created
 		r.filters[c.Name] = natstopology.ListOf(c.Settings(), natstopology.FilterSubjects)
 	}
 	return nil
@@ -135,7 +140,7 @@ func (r *Route) readConsumers(ctx context.Context) error {
 const copyOverhead = 1024
 
 func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
-	overhead := copyOverhead + uint64(len(r.mark.Encode()))
+	overhead := copyOverhead + uint64(max(0, r.marker.Size()))
 	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*overhead}
 	filter, exists := r.filters[r.Consumer]
 	switch {
@@ -235,7 +240,7 @@ func (r *Route) Warnings() []string {
 		if r.hasMarked {
 			text += transfer.SkipNote
 		}
-		return []string{text}
+		return []string{text + r.marker.DoubtNote()}
 	}
 	return nil
 }

@@ -68,7 +68,12 @@ if to ~= '' and not taken and not (old and from == to) then
   end
   redis.call('XGROUP', 'CREATE', key, to, old and old['last-delivered-id'] or start, unpack(options))
   if ARGV[9] ~= '' then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[9]) end
-  if from ~= '' and from ~= to then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[10]) end
+  if not own or from ~= '' and from ~= to then
+    -- A replay compares this time with those of dead letters, so prefer the server's clock to the provider's.
+    local now = redis.pcall('TIME')
+    local namedAt = now.err and ARGV[11] or string.format('%s%06d000', now[1], now[2])
+    redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[10] .. namedAt)
+  end
 end
 local after = '-'
 for _ = 1, pending, 1000 do
@@ -109,10 +114,9 @@ func Write(ctx context.Context, conn *redisapi.Conn, c Change) error {
 	// Ignore cancellation, because an interrupted call could not tell whether the script has run.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), redisapi.RequestTimeout)
 	defer cancel()
-	renameRecord := fmt.Sprint(redistopology.RenamePrefix, time.Now().UnixNano())
 	refusal, err := writeScript.Eval(ctx, conn, []string{q.Stream}, fromGroup, toGroup, c.Start, !q.Existing,
 		c.FailureQueue, c.AcceptLoss, redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(),
-		c.markerName(), renameRecord).Text()
+		c.markerName(), redistopology.NamedAtPrefix, time.Now().UnixNano()).Text()
 	if err != nil {
 		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
 	}

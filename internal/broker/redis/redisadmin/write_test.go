@@ -3,8 +3,11 @@ package redisadmin_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -57,6 +60,45 @@ func TestWriteRefusesByItself(t *testing.T) {
 			}
 			if conn.Dump(ctx, "k").Val() != before {
 				t.Errorf("after %s: the key changed", c.setup)
+			}
+		}
+	})
+}
+
+func TestWriteRecordsWhenAGroupOfASharedStreamGotItsName(t *testing.T) {
+	t.Parallel()
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
+		ctx, server := t.Context(), redistest.New(t, opts)
+		admin := server.Connect(t)
+
+		owner := topology.RedisQueue{Stream: "events", Group: "owner"}
+		testkit.Must(t, redisadmin.Write(ctx, admin, redisadmin.Change{To: &owner}))
+		if consumers := admin.XInfoConsumers(ctx, "events", "owner").Val(); len(consumers) > 0 {
+			t.Errorf("the group of a topic's own stream has consumers: %v", consumers)
+		}
+
+		for group, c := range map[string]struct {
+			denied     string
+			isRecorded bool
+		}{
+			"with-all-commands":      {isRecorded: true},
+			"without-time":           {denied: "-time", isRecorded: true},
+			"without-createconsumer": {denied: "-xgroup|createconsumer"},
+		} {
+			url, err := server.SetUser(ctx, group, "~* +@all "+c.denied)
+			testkit.Must(t, err)
+			conn, err := redisapi.Dial(ctx, redisapi.Config{URL: url})
+			testkit.Must(t, err)
+
+			before := time.Now().Truncate(time.Microsecond)
+			reader := topology.RedisQueue{Stream: "events", Group: group, Existing: true}
+			testkit.Must(t, redisadmin.Write(ctx, conn, redisadmin.Change{To: &reader, Start: redisadmin.StartAtFirst}))
+			testkit.Must(t, conn.Close())
+
+			namedAt, err := admin.NamedAt(ctx, "events", group)
+			testkit.Must(t, err)
+			if at := namedAt[group]; at.Before(before) == c.isRecorded || at.After(time.Now()) {
+				t.Errorf("group %s was named at %v, in a write that began at %v", group, at, before)
 			}
 		}
 	})

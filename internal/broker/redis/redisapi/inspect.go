@@ -107,24 +107,32 @@ func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	return key, nil
 }
 
-// RenameIDs returns the id of the latest rename of each of the groups. A group that was never renamed has none.
-func (c *Conn) RenameIDs(ctx context.Context, stream string, groups ...string) ([]string, error) {
+// NamedAt returns when the provider gave each of the groups its name. The time is zero if a group has no such record.
+func (c *Conn) NamedAt(ctx context.Context, stream string, groups ...string) (map[string]time.Time, error) {
 	pipe := c.Pipeline()
 	lists := make([]*redis.XInfoConsumersCmd, len(groups))
 	for i, group := range groups {
 		lists[i] = pipe.XInfoConsumers(ctx, stream, group)
 	}
-	_, err := pipe.Exec(ctx)
+	if _, err := pipe.Exec(ctx); err != nil {
+		return nil, err
+	}
 
-	var ids []string
-	for _, list := range lists {
-		for _, consumer := range list.Val() {
-			if id, isRename := strings.CutPrefix(consumer.Name, redistopology.RenamePrefix); isRename {
-				ids = append(ids, id)
-			}
+	namedAt := make(map[string]time.Time, len(groups))
+	for i, group := range groups {
+		namedAt[group] = namingTime(lists[i].Val())
+	}
+	return namedAt, nil
+}
+
+func namingTime(consumers []redis.XInfoConsumer) time.Time {
+	for _, consumer := range consumers {
+		digits, isRecord := strings.CutPrefix(consumer.Name, redistopology.NamedAtPrefix)
+		if nanoseconds, err := strconv.ParseInt(digits, 10, 64); isRecord && err == nil {
+			return time.Unix(0, nanoseconds).UTC()
 		}
 	}
-	return ids, err
+	return time.Time{}
 }
 
 // ServerSettings reads the settings of each master, by address. A server that forbids CONFIG and INFO has none.

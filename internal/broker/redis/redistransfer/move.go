@@ -55,6 +55,9 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 			r.Left = int(length)
 		}
 	}
+	if r.route != nil {
+		r.Warnings = append(r.Warnings, r.route.Warnings()...)
+	}
 	if r.alreadyRemoved > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf(
 			"another client removed %d of the messages from stream %q first; they count as skipped.",
@@ -82,7 +85,6 @@ func (r *run) open(ctx context.Context) error {
 		if r.route, err = OpenRoute(ctx, r.Conn, r.Target); err != nil {
 			return err
 		}
-		r.Warnings = r.route.Warnings
 	}
 	// Test the permission to delete before anything is copied, by deleting an id that no entry can have.
 	if !r.DryRun {

@@ -39,11 +39,10 @@ type Target struct {
 // Route is a target that passed its checks.
 type Route struct {
 	Target
-	// Warnings name the other groups that receive the copies.
-	Warnings []string
-	conn     *redisapi.Conn
-	// mark is what each marked copy gets, except for its seal.
-	mark topology.ReplayMark
+	conn *redisapi.Conn
+	// otherGroups names the groups, apart from Group, that also receive the copies.
+	otherGroups []string
+	marker      transfer.Marker
 }
 
 // OpenRoute refuses a target that would lose messages.
@@ -56,41 +55,27 @@ func OpenRoute(ctx context.Context, conn *redisapi.Conn, t Target) (*Route, erro
 	if err := r.checkLoss(key); err != nil && !t.AcceptLoss {
 		return nil, fmt.Errorf("%w, or %s", err, transfer.AcceptTheLoss)
 	}
-	var otherGroups []string
 	for _, g := range key.Groups {
 		if t.Group != "" && g.Name != t.Group {
-			otherGroups = append(otherGroups, g.Name)
+			r.otherGroups = append(r.otherGroups, g.Name)
 		}
 	}
-	if len(otherGroups) > 0 {
-		r.Warnings = []string{
-			fmt.Sprintf("other groups of stream %q also receive these messages: %s.", t.Stream,
-				topology.QuotedList(otherGroups)),
-		}
-	}
-
-	mark := topology.ReplayMark{Topic: t.MarkFor, Group: t.Group, Skip: otherGroups}
-	if _, exists := key.Group(t.Group); exists && t.MarkFor != "" && mark.Encode() != "" {
-		// A renamed group whose id cannot be read handles the messages.
-		mark.Renames, _ = conn.RenameIDs(ctx, t.Stream, otherGroups...)
-		r.mark = mark
-		r.Warnings[0] += transfer.SkipNote
-	}
+	r.prepareMark(ctx)
 	return r, nil
 }
 
-// addMark marks the copy of an entry that is known to have failed in the topic.
-func (r *Route) addMark(e *Entry, fields []any) []any {
-	if len(r.mark.Skip) == 0 || redistopology.Decode(e.ID, "", e.Fields).Headers[topology.HeaderFailedIn] != r.MarkFor {
-		return fields
+// Warnings name the other groups that receive the copies.
+func (r *Route) Warnings() []string {
+	if len(r.otherGroups) == 0 {
+		return nil
 	}
 
-	mark := r.mark
-	mark.Seal = redistopology.SealOf(r.Stream, fields)
-	if value := mark.Encode(); value != "" {
-		return append(fields, topology.HeaderReplayMark, value)
+	text := fmt.Sprintf("other groups of stream %q also receive these messages: %s.", r.Stream,
+		topology.QuotedList(r.otherGroups))
+	if r.marker.IsActive() {
+		text += transfer.SkipNote
 	}
-	return fields
+	return []string{text + r.marker.DoubtNote()}
 }
 
 func (r *Route) checkLoss(key redisapi.Key) error {
