@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -12,35 +11,33 @@ import (
 // names reused, so a group skips a message only if it cannot be the group that failed. The zero Marker marks nothing.
 type Marker struct {
 	work topology.ManifestQueue
-	// namedAt has the time since which each group has had its name.
+	// namedAt has a time since which each group has had its name. It lacks a group if that time is unknown.
 	namedAt map[string]time.Time
-	// full is the mark that lists every other group.
+	// full is the mark that lists every other group. size is its encoded size, or 0 if it is useless or too large.
 	full topology.ReplayMark
+	size int
 	// hasDoubted is true once a message of the topic has reached another group's handler.
 	hasDoubted bool
 }
 
-// NewMarker returns the Marker of a replay to a work queue. namedAt has each group of the stream, with the time since
-// which it has had its name. listedAt is the [topology.ReplayMark.ListedAt].
-func NewMarker(work topology.ManifestQueue, namedAt map[string]time.Time, listedAt time.Time) Marker {
-	group := work.Reader()
-	if _, exists := namedAt[group]; !exists {
+// NewMarker returns the Marker of a replay to a work queue, whose stream has these groups. listedAt is the
+// [topology.ReplayMark.ListedAt].
+func NewMarker(work topology.ManifestQueue, groups []string, namedAt map[string]time.Time, listedAt time.Time) Marker {
+	own := work.Reader()
+	if !slices.Contains(groups, own) {
 		return Marker{}
 	}
 
-	others := slices.DeleteFunc(slices.Sorted(maps.Keys(namedAt)), func(name string) bool { return name == group })
-	full := topology.ReplayMark{Topic: work.Name, Group: group, Skip: others, ListedAt: listedAt}
-	if full.Encode() == "" {
-		return Marker{}
-	}
-	return Marker{work: work, namedAt: namedAt, full: full}
+	others := slices.DeleteFunc(slices.Sorted(slices.Values(groups)), func(group string) bool { return group == own })
+	full := topology.ReplayMark{Topic: work.Name, Group: own, Skip: others, ListedAt: listedAt}
+	return Marker{work: work, namedAt: namedAt, full: full, size: len(full.Encode())}
 }
 
 // IsActive reports whether any message can get a mark.
-func (m *Marker) IsActive() bool { return len(m.full.Skip) > 0 }
+func (m *Marker) IsActive() bool { return m.size > 0 }
 
 // Size is the size of the largest mark, without its seal.
-func (m *Marker) Size() int { return len(m.full.Encode()) }
+func (m *Marker) Size() int { return m.size }
 
 // Mark returns the mark of a dead letter with these headers, without its seal. The mark may skip no group.
 func (m *Marker) Mark(headers map[string]any, storedAt time.Time) topology.ReplayMark {
@@ -48,33 +45,48 @@ func (m *Marker) Mark(headers map[string]any, storedAt time.Time) topology.Repla
 		return topology.ReplayMark{}
 	}
 
-	mark := m.full
-	mark.Skip = m.healthyGroups(m.work.RecordedGroup(headers), failureTime(headers, storedAt))
+	suspects := m.Suspects(headers, storedAt)
+	if len(suspects) == 0 {
+		return m.full
+	}
+	m.hasDoubted = true
 
-	m.hasDoubted = m.hasDoubted || len(mark.Skip) < len(m.full.Skip)
+	mark := m.full
+	mark.Skip = slices.DeleteFunc(slices.Clone(mark.Skip), func(group string) bool {
+		return slices.Contains(suspects, group)
+	})
 	return mark
 }
 
-// healthyGroups returns the other groups that cannot be the group that failed. failedGroup is its name at failedAt, or
-// "" if the dead letter does not say.
-func (m *Marker) healthyGroups(failedGroup string, failedAt time.Time) []string {
+// Suspects returns the other groups that may be the group in which a dead letter of the topic failed.
+func (m *Marker) Suspects(headers map[string]any, storedAt time.Time) []string {
+	if len(m.full.Skip) == 0 || headers[topology.HeaderFailedIn] != m.work.Name {
+		return nil
+	}
+
+	failedGroup := m.work.RecordedGroup(headers)
+	failedAt := failureTime(headers, storedAt)
 	hasKeptName := func(group string) bool {
-		namedAt, exists := m.namedAt[group]
-		return exists && !namedAt.After(failedAt)
+		namedAt, isKnown := m.namedAt[group]
+		return isKnown && !namedAt.After(failedAt)
 	}
 
 	if failedGroup == "" {
 		if m.work.HasDefaultReader() && hasKeptName(m.full.Group) {
-			return m.full.Skip
+			return nil
 		}
-		return nil
+		return m.full.Skip
 	}
 
 	// If the failed group has lost its name, it may be any group that was named after the failure.
 	isFound := hasKeptName(failedGroup)
-	return slices.DeleteFunc(slices.Clone(m.full.Skip), func(group string) bool {
-		return group == failedGroup || !isFound && !hasKeptName(group)
-	})
+	var suspects []string
+	for _, group := range m.full.Skip {
+		if group == failedGroup || !isFound && !hasKeptName(group) {
+			suspects = append(suspects, group)
+		}
+	}
+	return suspects
 }
 
 // failureTime returns the latest time at which a dead letter can have failed. storedAt is exact unless the dead letter

@@ -42,8 +42,8 @@ func (t Target) IsSet() bool {
 	return t.Replay || t.Queue != "" || t.Exchange != "" || t.RoutingKey != ""
 }
 
-// NeedsMark reports whether the copies get a [topology.ReplayMark]. A target that the user chose gets none.
-func (t Target) NeedsMark() bool { return t.Replay && t.Queue == "" && !t.AllGroups }
+// ReturnsToTopic reports whether this is a replay without a chosen target. Only its copies get a [topology.ReplayMark].
+func (t Target) ReturnsToTopic() bool { return t.Replay && t.Queue == "" }
 
 // Abilities are the options of a [Target] that a broker supports.
 type Abilities struct {

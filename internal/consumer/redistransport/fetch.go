@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
@@ -98,8 +99,12 @@ func (s *session) claim(ctx context.Context, want int) ([]entry, error) {
 		lease = s.b.leaseDuration()
 	}
 	q := s.b.queue.Redis
+	var recordPrefix string
+	if redistopology.NeedsNamedAt(q.Group) {
+		recordPrefix = redistopology.NamedAtPrefix
+	}
 	reply, err := claimScript.Run(ctx, s.b.conn, s.b.keys(), q.Group, s.owner, want, fetchBytes, maxBatch,
-		lease.Milliseconds(), max(claimInterval, time.Until(s.restUntil)).Milliseconds()).Slice()
+		lease.Milliseconds(), max(claimInterval, time.Until(s.restUntil)).Milliseconds(), recordPrefix).Slice()
 	if err != nil {
 		return nil, fmt.Errorf("claiming entries: %w", err)
 	}

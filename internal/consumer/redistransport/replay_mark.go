@@ -18,11 +18,12 @@ func (s *session) isSkippedBy(mark topology.ReplayMark, e *entry) bool {
 func (s *session) wasListed(mark topology.ReplayMark) bool {
 	q := s.b.queue.Redis
 	if s.namedAt == nil {
-		namedAt, err := s.b.conn.NamedAt(s.lifetime, q.Stream, q.Group)
-		if err != nil {
+		times, err := s.b.conn.NamedAt(s.lifetime, q.Stream, q.Group)
+		namedAt, isKnown := times[q.Group]
+		if err != nil || !isKnown {
 			return false
 		}
-		s.namedAt = new(namedAt[q.Group])
+		s.namedAt = &namedAt
 	}
 	return !s.namedAt.After(mark.ListedAt)
 }

@@ -55,7 +55,7 @@ func (w *natsWorld) beginReplay() func() {
 	failedAt := time.Now()
 	conn, _ := w.server.Connect(w.t)
 	target := natstransfer.Target{
-		Stream: events, Subject: events, Consumer: "billing-consumer", Replay: true, MarkFor: "billing",
+		Stream: events, Subject: events, Consumer: "billing-consumer", Replay: true, Topic: "billing",
 	}
 	route, err := natstransfer.OpenRoute(w.t.Context(), conn, target, natstransfer.Load{})
 	testkit.Must(w.t, err)
@@ -110,8 +110,8 @@ func (w *redisWorld) beginReplay() func() {
 func newRenamer(t *testing.T, broker string) renamer {
 	t.Helper()
 	w, _ := newRun(t, broker, scenario{Command: "replay"}).world.(renamer)
-	w.subscribe("billing")
-	w.subscribe("mailing")
+	w.create("billing", "billing")
+	w.create("mailing", "mailing")
 	return w
 }
 

@@ -1,7 +1,6 @@
 package commandsearch
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -255,41 +253,4 @@ func TestAHealthyServiceSkipsAReplayAfterAnOrdinaryEdit(t *testing.T) {
 		o.expectHandled(o.billing)
 		o.expectSkipped(o.mailing)
 	})
-}
-
-func TestADeadLetterOfAnEarlierReleaseNamesItsConsumerOnNATS(t *testing.T) {
-	t.Parallel()
-	o := newOutage(t, "nats", "team-")
-	o.putDeadLetter(map[string]string{
-		topology.HeaderFailedIn:      "billing",
-		natstopology.HeaderMessageID: fmt.Sprintf("events.team-billing-consumer.1.%d", time.Now().UnixNano()),
-	})
-
-	o.replay(o.bind("team-mailing", "billing"))
-
-	o.expectHandled(o.bind("team-billing", "invoices"))
-	o.expectSkipped(o.search)
-}
-
-func TestARetryThatAnOperatorDeadLettersNamesItsGroupOnRedis(t *testing.T) {
-	t.Parallel()
-	o := newOutage(t, "redis", "team-")
-	w, _ := o.renamer.(*redisWorld)
-
-	spec := w.spec("team-billing", "billing")
-	spec.Retry = topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Hour}}
-	billing := w.server.Provision(t, spec)
-
-	failing := startRenamed(t, w, billing)
-	failing.isDown.Store(true)
-	w.publishEvent()
-	conformance.WaitForStats(t, failing, func(got redeliver.Stats) bool { return got.Retried == 1 })
-	testkit.Must(t, failing.Close())
-
-	o.run.expectLine("retries dead-letter --yes "+o.save(billing), 0, "1 dead-lettered")
-	o.trim()
-	o.replay(billing)
-
-	o.expectHandled(billing)
-	o.expectSkipped(o.mailing)
 }

@@ -30,10 +30,16 @@ const (
 // while it waits for its retry.
 const WaitingPrefix = "redeliver-waiting"
 
-// NamedAtPrefix starts the name of an empty consumer that the provider leaves in a group when it renames it, or adds it
-// to an existing stream. That time follows, in Unix nanoseconds. Every release takes the name for a placeholder that is
-// never due, and keeps it.
+// NamedAtPrefix starts the name of an empty consumer that records since when a group has had its name. That time follows,
+// in Unix microseconds. The provider leaves the record when it renames a group or adds one to an existing stream, and a
+// consumer adds it if it is missing. Every release takes the name for a placeholder that is never due, and keeps it.
 const NamedAtPrefix = WaitingPrefix + "-9999999999999."
+
+// NeedsNamedAt reports whether consumers add a missing record to a group. The default group of a stream's owner needs
+// none: most streams have no other group, and its name does not come from a topic.
+func NeedsNamedAt(group string) bool {
+	return group != string(topology.Redeliver) && group != string(topology.Shove)
+}
 
 // Conventions lists the conventions that exist on Redis, the default first.
 func Conventions() []topology.Convention {

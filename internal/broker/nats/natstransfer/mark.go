@@ -1,7 +1,10 @@
 package natstransfer
 
 import (
+	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -11,30 +14,47 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 )
 
-// prepareMark lets a replay mark its copies, if the stream's consumers are known.
-func (r *Route) prepareMark(listedAt time.Time) {
-	if r.MarkFor == "" || r.listErr != nil {
+// prepareMarker lets a replay tell which consumers cannot have failed, if the stream's consumers are known.
+func (r *Route) prepareMarker(listedAt time.Time) {
+	if r.Topic == "" || r.listErr != nil {
 		return
 	}
 
 	queue := topology.JetStreamQueue{Stream: r.Stream, Consumer: r.Consumer}
-	r.marker = transfer.NewMarker(topology.ManifestQueue{Name: r.MarkFor, JetStream: &queue}, r.createdAt, listedAt)
+	work := topology.ManifestQueue{Name: r.Topic, JetStream: &queue}
+	r.marker = transfer.NewMarker(work, slices.Collect(maps.Keys(r.createdAt)), r.createdAt, listedAt)
+}
+
+// receives reports whether a consumer's filter lets a subject through.
+func (r *Route) receives(consumer, subject string) bool {
+	filter := r.filters[consumer]
+	return len(filter) == 0 || natstopology.OverlapsAny(filter, subject)
+}
+
+// checkFailedConsumer refuses a message whose subject the topic does not receive, if the consumer that does may be the
+// one that failed. On another subject, the copy would reach only the wrong service.
+func (r *Route) checkFailedConsumer(m *Message) error {
+	subject := m.OriginalSubject()
+	if r.Subject != "" || subject == "" || r.AcceptLoss || r.receives(r.Consumer, subject) {
+		return nil
+	}
+
+	for _, consumer := range r.marker.Suspects(m.failureHeaders(), m.Time) {
+		if r.receives(consumer, subject) {
+			return fmt.Errorf("the message may have failed in consumer %q, and topic %q does not receive its subject: "+
+				"with that consumer's manifest, %s", consumer, r.Topic, transfer.SeeOtherTopics)
+		}
+	}
+	return nil
 }
 
 // addMark marks the copy of a message that is known to have failed in the topic, if the topic receives the copy.
 func (r *Route) addMark(m *Message, out *nats.Msg) {
-	filter := r.filters[r.Consumer]
-	isReceived := len(filter) == 0 || natstopology.OverlapsAny(filter, out.Subject)
-	if !r.marker.IsActive() || !isReceived {
+	if r.AllGroups || !r.marker.IsActive() || !r.receives(r.Consumer, out.Subject) {
 		return
 	}
 
-	_, headers := natstopology.DecodeHeaders(m.Header)
-	if group := failedGroupInID(m); group != "" && headers != nil {
-		headers[topology.HeaderFailedGroup] = group
-	}
-
-	mark := r.marker.Mark(headers, m.Time)
+	mark := r.marker.Mark(m.failureHeaders(), m.Time)
 	mark.Seal = natstopology.SealOf(r.Stream, out.Header, out.Data)
 	value := mark.Encode()
 
@@ -50,12 +70,14 @@ func (r *Route) addMark(m *Message, out *nats.Msg) {
 // consumer, and the original's sequence and time. A move replaces the id.
 var deadLetterID = regexp.MustCompile(`^([^.]+)\.([^.]+)\.\d+\.\d{19}$`)
 
-// failedGroupInID returns the [topology.HeaderFailedGroup] that a dead letter's id implies, or "". Earlier releases do
-// not set that header.
-func failedGroupInID(m *Message) string {
+// failureHeaders returns a dead letter's headers. Earlier releases do not set [topology.HeaderFailedGroup], so it comes
+// from the id if possible.
+func (m *Message) failureHeaders() map[string]any {
+	_, headers := natstopology.DecodeHeaders(m.Header)
+
 	parts := deadLetterID.FindStringSubmatch(m.Header.Get(natstopology.HeaderMessageID))
-	if parts == nil {
-		return ""
+	if parts != nil && headers != nil {
+		headers[topology.HeaderFailedGroup] = parts[1] + "/" + parts[2]
 	}
-	return parts[1] + "/" + parts[2]
+	return headers
 }

@@ -33,8 +33,8 @@ func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	var warnings []string
 	if to.IsSet() {
 		o.Target = TargetOf(q.manifest, to)
-		if to.NeedsMark() {
-			o.Target.MarkFor = q.manifest.WorkQueue.Name
+		if to.ReturnsToTopic() {
+			o.Target.Topic, o.Target.AllGroups = q.manifest.WorkQueue.Name, to.AllGroups
 		}
 		if c, err := q.conn.Consumer(ctx, q.source.Stream, q.source.Consumer); err == nil && c.NumAckPending > 0 {
 			warnings = []string{fmt.Sprintf("consumer %q had not acked %d of the messages, which its handler may also process.",

@@ -34,8 +34,10 @@ type Target struct {
 	ExcludedHeaders []string
 	// Replay increments the replay count in each copy's header.
 	Replay bool
-	// MarkFor is the topic of Consumer. If it is set, the other consumers skip the messages that failed there.
-	MarkFor string
+	// Topic is the topic of Consumer, in a replay without a chosen target. The other consumers then skip the messages
+	// that failed there, unless AllGroups is set.
+	Topic     string
+	AllGroups bool
 	// AcceptLoss skips the checks that the stream keeps every message and that a consumer receives each copy.
 	// Publishing can still fail with [ErrFull].
 	AcceptLoss bool
@@ -88,7 +90,7 @@ func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*R
 	if err := r.readConsumers(ctx); err != nil {
 		return nil, err
 	}
-	r.prepareMark(stream.ReadAt)
+	r.prepareMarker(stream.ReadAt)
 	if err := r.checkLoss(stream, load); err != nil && !t.AcceptLoss {
 		return nil, fmt.Errorf("%w, or %s", err, transfer.AcceptTheLoss)
 	}
@@ -140,7 +142,10 @@ func (r *Route) readConsumers(ctx context.Context) error {
 const copyOverhead = 1024
 
 func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
-	overhead := copyOverhead + uint64(max(0, r.marker.Size()))
+	overhead := uint64(copyOverhead)
+	if !r.AllGroups {
+		overhead += uint64(max(0, r.marker.Size()))
+	}
 	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*overhead}
 	filter, exists := r.filters[r.Consumer]
 	switch {
@@ -177,6 +182,9 @@ func (r *Route) SubjectOf(m *Message) (string, error) {
 		return "", fmt.Errorf("stream %q gets these messages only from %s: %s, such as %s, whose other consumers then "+
 			"receive them too", r.Stream, topology.QuotedList(r.sources), transfer.ChooseTarget, r.sources[0])
 	}
+	if err := r.checkFailedConsumer(m); err != nil {
+		return "", err
+	}
 	targetSubjects := subjects
 	if filter := r.filters[r.Consumer]; len(filter) > 0 {
 		targetSubjects = filter
@@ -184,7 +192,8 @@ func (r *Route) SubjectOf(m *Message) (string, error) {
 	if subject == "" || r.Subject == "" && (r.Redirect || r.Consumer == "") &&
 		!natstopology.OverlapsAny(targetSubjects, subject) {
 		if len(targetSubjects) != 1 || !natstopology.IsLiteral(targetSubjects[0]) {
-			return "", fmt.Errorf("the message records no subject of stream %q, which has several: name a subject as the routing key", r.Stream)
+			return "", fmt.Errorf("the message records no subject that fits the target, and stream %q has several: "+
+				"name a subject as the routing key", r.Stream)
 		}
 		subject = targetSubjects[0]
 	}
@@ -192,8 +201,8 @@ func (r *Route) SubjectOf(m *Message) (string, error) {
 		return "", &subjectError{subject, fmt.Sprintf("stream %q does not store it", r.Stream)}
 	}
 	var readers []string
-	for name, filter := range r.filters {
-		if len(filter) == 0 || natstopology.OverlapsAny(filter, subject) {
+	for name := range r.filters {
+		if r.receives(name, subject) {
 			readers = append(readers, name)
 		}
 	}

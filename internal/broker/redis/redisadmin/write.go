@@ -4,7 +4,6 @@ package redisadmin
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -69,10 +68,10 @@ if to ~= '' and not taken and not (old and from == to) then
   redis.call('XGROUP', 'CREATE', key, to, old and old['last-delivered-id'] or start, unpack(options))
   if ARGV[9] ~= '' then redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[9]) end
   if not own or from ~= '' and from ~= to then
-    -- A replay compares this time with those of dead letters, so prefer the server's clock to the provider's.
-    local now = redis.pcall('TIME')
-    local namedAt = now.err and ARGV[11] or string.format('%s%06d000', now[1], now[2])
-    redis.pcall('XGROUP', 'CREATECONSUMER', key, to, ARGV[10] .. namedAt)
+    local now = redis.pcall('TIME') -- without it, the group's first consumer leaves the record
+    if not now.err then
+      redis.pcall('XGROUP', 'CREATECONSUMER', key, to, string.format('%s%s%06d', ARGV[10], now[1], now[2]))
+    end
   end
 end
 local after = '-'
@@ -116,7 +115,7 @@ func Write(ctx context.Context, conn *redisapi.Conn, c Change) error {
 	defer cancel()
 	refusal, err := writeScript.Eval(ctx, conn, []string{q.Stream}, fromGroup, toGroup, c.Start, !q.Existing,
 		c.FailureQueue, c.AcceptLoss, redistopology.WaitingPrefix, redistopology.MaxDelay.Milliseconds(),
-		c.markerName(), redistopology.NamedAtPrefix, time.Now().UnixNano()).Text()
+		c.markerName(), redistopology.NamedAtPrefix).Text()
 	if err != nil {
 		return fmt.Errorf("changing group %q of stream %q: %w", q.Group, q.Stream, err)
 	}

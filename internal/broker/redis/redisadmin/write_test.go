@@ -82,7 +82,7 @@ func TestWriteRecordsWhenAGroupOfASharedStreamGotItsName(t *testing.T) {
 			isRecorded bool
 		}{
 			"with-all-commands":      {isRecorded: true},
-			"without-time":           {denied: "-time", isRecorded: true},
+			"without-time":           {denied: "-time"},
 			"without-createconsumer": {denied: "-xgroup|createconsumer"},
 		} {
 			url, err := server.SetUser(ctx, group, "~* +@all "+c.denied)

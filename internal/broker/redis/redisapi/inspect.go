@@ -107,7 +107,8 @@ func (c *Conn) InspectStream(ctx context.Context, name string) (Key, error) {
 	return key, nil
 }
 
-// NamedAt returns when the provider gave each of the groups its name. The time is zero if a group has no such record.
+// NamedAt returns a time since which each of the groups has had its name. It omits a group that lacks the record of
+// [redistopology.NamedAtPrefix], but gives the zero time to a group that needs none.
 func (c *Conn) NamedAt(ctx context.Context, stream string, groups ...string) (map[string]time.Time, error) {
 	pipe := c.Pipeline()
 	lists := make([]*redis.XInfoConsumersCmd, len(groups))
@@ -120,19 +121,17 @@ func (c *Conn) NamedAt(ctx context.Context, stream string, groups ...string) (ma
 
 	namedAt := make(map[string]time.Time, len(groups))
 	for i, group := range groups {
-		namedAt[group] = namingTime(lists[i].Val())
-	}
-	return namedAt, nil
-}
-
-func namingTime(consumers []redis.XInfoConsumer) time.Time {
-	for _, consumer := range consumers {
-		digits, isRecord := strings.CutPrefix(consumer.Name, redistopology.NamedAtPrefix)
-		if nanoseconds, err := strconv.ParseInt(digits, 10, 64); isRecord && err == nil {
-			return time.Unix(0, nanoseconds).UTC()
+		if !redistopology.NeedsNamedAt(group) {
+			namedAt[group] = time.Time{}
+		}
+		for _, consumer := range lists[i].Val() {
+			digits, isRecord := strings.CutPrefix(consumer.Name, redistopology.NamedAtPrefix)
+			if microseconds, err := strconv.ParseInt(digits, 10, 64); isRecord && err == nil {
+				namedAt[group] = time.UnixMicro(microseconds).UTC()
+			}
 		}
 	}
-	return time.Time{}
+	return namedAt, nil
 }
 
 // ServerSettings reads the settings of each master, by address. A server that forbids CONFIG and INFO has none.

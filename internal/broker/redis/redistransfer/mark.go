@@ -2,7 +2,6 @@ package redistransfer
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -18,14 +17,21 @@ func (r *Route) prepareMark(ctx context.Context) {
 	}
 
 	// Read the topic's group last, so that it shows any swap of names that the other groups show.
-	namedAt, err := r.conn.NamedAt(ctx, r.Stream, slices.Concat(r.otherGroups, []string{r.Group})...)
+	groups := slices.Concat(r.otherGroups, []string{r.Group})
+	namedAt, err := r.conn.NamedAt(ctx, r.Stream, groups...)
 	if err != nil {
 		return
 	}
 
+	var newest time.Time
+	for _, at := range namedAt {
+		if at.After(newest) {
+			newest = at
+		}
+	}
+
 	work := topology.ManifestQueue{Name: r.MarkFor, Redis: &topology.RedisQueue{Stream: r.Stream, Group: r.Group}}
-	newest := slices.MaxFunc(slices.Collect(maps.Values(namedAt)), time.Time.Compare)
-	r.marker = transfer.NewMarker(work, namedAt, newest)
+	r.marker = transfer.NewMarker(work, groups, namedAt, newest)
 }
 
 // addMark marks the copy of an entry that is known to have failed in the topic.

@@ -30,7 +30,7 @@ func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	var warnings []string
 	if to.IsSet() {
 		o.Target = TargetOf(q.manifest, to)
-		if to.NeedsMark() {
+		if to.ReturnsToTopic() && !to.AllGroups {
 			o.Target.MarkFor = q.manifest.WorkQueue.Name
 		}
 		if p, err := q.conn.XPending(ctx, q.source, redistopology.FailureGroup).Result(); err == nil && p.Count > 0 {

@@ -1,6 +1,6 @@
 -- Claims entries that are due. With a lease, it also claims those whose lease has expired, and deletes dead consumers.
--- ARGV: group, owner, the most entries and bytes to claim, the most entries to move between buckets, the lease or 0, and
--- the longest pause. Times are in milliseconds.
+-- ARGV: group, owner, the most entries and bytes to claim, the most entries to move between buckets, the lease or 0, the
+-- longest pause, and the prefix of the record of the group's age, or "" if it needs none. Times are in milliseconds.
 -- Returns the entries as id, fields and count; the ids of deleted entries; the pause until the next call, which is 0 if
 -- work is left; the name of another client's consumer, or ""; and the server's time.
 local want, bytes, moves, lease = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6])
@@ -43,7 +43,15 @@ if lease > 0 then -- this reads nothing, and shows the owner as alive
   redis.call('XREADGROUP', 'GROUP', group, owner, 'COUNT', 1, 'STREAMS', key, '18446744073709551615-0')
 end
 local consumers = redis.call('XINFO', 'CONSUMERS', key, group)
-for _, c in ipairs(consumers) do owned = owned + field(c, 'pending') end
+local hasRecord = ARGV[8] == ''
+for _, c in ipairs(consumers) do
+  owned = owned + field(c, 'pending')
+  hasRecord = hasRecord or field(c, 'name'):sub(1, #ARGV[8]) == ARGV[8]
+end
+if not hasRecord then -- this reads nothing, and creates the consumer; NOACK makes Redis 7.0 replicate that
+  local record = string.format('%s%.0f000', ARGV[8], now + 1)
+  redis.call('XREADGROUP', 'GROUP', group, record, 'COUNT', 1, 'NOACK', 'STREAMS', key, '18446744073709551615-0')
+end
 if lease > 0 and want > 0 and redis.call('XPENDING', key, group)[1] > owned then -- XNACK leaves entries without an owner
   for _, p in ipairs(redis.call('XPENDING', key, group, 'IDLE', 2 * horizon, '-', '+', want)) do take(p) end
 end
