@@ -108,7 +108,8 @@ func (c Nodes) Settle(ctx context.Context) error {
 		case state == silent:
 		case state == present && hasMajority:
 			if err = b.awaitMembers(ctx, len(names)); err == nil {
-				err = testkit.Await(ctx, func(ctx context.Context) error { return b.checkLeaders(ctx, names) })
+				// While a node is cut off, RabbitMQ 3.10 lists queues in 17 s, which is longer than an attempt of Await.
+				err = testkit.Await(ctx, func(context.Context) error { return b.checkLeaders(ctx, names) })
 			}
 		case usesMnesia(b.version): // a minority pauses, and answers nothing
 		case state == present:
