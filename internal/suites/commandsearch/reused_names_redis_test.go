@@ -7,6 +7,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -111,4 +112,32 @@ func TestARedisGroupWithoutTheProvidersRecord(t *testing.T) {
 			scene(o, w)
 		})
 	}
+}
+
+func TestAConsumerRecordsItsGroupsAgeOnce(t *testing.T) {
+	t.Parallel()
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
+		server := redistest.New(t, opts)
+		m := server.Provision(t, redistopology.Spec{
+			Identity: redistopology.Identity{Names: topology.Names{Topic: "billing"}},
+			Group:    "team", DeadLetterQueue: "{billing}-dlq",
+		})
+		w := &redisWorld{t: t, url: server.URLForRole(t, m, topology.AccessConsumer)}
+
+		runConsumer := func() time.Time {
+			testkit.Must(t, startRenamed(t, w, m).Close())
+			namedAt, err := server.Connect(t).NamedAt(t.Context(), "billing", "team")
+			testkit.Must(t, err)
+			return namedAt["team"]
+		}
+
+		before := time.Now()
+		first := runConsumer()
+		if first.Before(before) || first.After(time.Now().Add(time.Millisecond)) {
+			t.Errorf("a consumer that started at %v has recorded %v", before, first)
+		}
+		if second := runConsumer(); !second.Equal(first) {
+			t.Errorf("a restart has changed the record from %v to %v", first, second)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 -- Claims entries that are due. With a lease, it also claims those whose lease has expired, and deletes dead consumers.
--- ARGV: group, owner, the most entries and bytes to claim, the most entries to move between buckets, the lease or 0, the
--- longest pause, and the prefix of the record of the group's age, or "" if it needs none. Times are in milliseconds.
+-- ARGV: group, owner, the most entries and bytes to claim, the most entries to move between buckets, the lease or 0,
+-- the longest pause, and the prefix of the record of the group's age, or "" if it needs none.
+-- Times are in milliseconds.
 -- Returns the entries as id, fields and count; the ids of deleted entries; the pause until the next call, which is 0 if
 -- work is left; the name of another client's consumer, or ""; and the server's time.
 local want, bytes, moves, lease = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6])
