@@ -6,8 +6,11 @@ import (
 	"testing"
 	"time"
 
+	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natstransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
@@ -72,4 +75,81 @@ func TestAReplayWithoutManifestsFollowsAnEditedFilter(t *testing.T) {
 
 	o.expectHandled(billing)
 	o.expectSkipped(o.mailing)
+}
+
+// failOnAWorkQueue lets billing fail on a work-queue stream, whose other subject belongs to mailing.
+func failOnAWorkQueue(t *testing.T) (*outage, *natsWorld) {
+	t.Helper()
+	r := newRun(t, "nats", scenario{Command: "replay"})
+	w, _ := r.world.(*natsWorld)
+
+	_, err := w.js.CreateStream(t.Context(), jetstream.StreamConfig{
+		Name: events, Subjects: []string{events, "letters"}, Retention: jetstream.WorkQueuePolicy,
+	})
+	testkit.Must(t, err)
+
+	o := &outage{renamer: w, T: t, run: r, billing: w.filter("billing", events), mailing: w.filter("mailing", "letters")}
+	o.fail(o.billing)
+	return o, w
+}
+
+func TestAReplayKeepsItsSubjectOnAWorkQueue(t *testing.T) {
+	t.Parallel()
+	o, w := failOnAWorkQueue(t)
+
+	w.unsubscribe("billing")
+	w.unsubscribe("mailing")
+	invoices := w.filter("invoices", events)
+	w.filter("billing", "letters")
+	o.run.expectLine("dlq replay --all-topics --nats --yes", 1, `may have failed in consumer "invoices-consumer"`)
+
+	o.run.expectLine("dlq inspect --other-topics "+o.save(invoices), 0, "the database is down")
+	o.run.expectLine("dlq replay --other-topics "+o.save(invoices), 0, "1 replayed")
+	o.expectHandled(invoices)
+}
+
+func TestAReplayToAWorkQueueHasNoMarkOrNote(t *testing.T) {
+	t.Parallel()
+	o, w := failOnAWorkQueue(t)
+
+	if output := o.replay(o.billing); strings.Contains(output, "other consumers") {
+		t.Errorf("the replay warns of consumers that cannot receive the message:\n%s", output)
+	}
+
+	replayed, err := w.stream(events).GetLastMsgForSubject(t.Context(), events)
+	testkit.Must(t, err)
+	if mark := replayed.Header.Get(topology.HeaderReplayMark); mark != "" {
+		t.Errorf("the replay has the mark %s", mark)
+	}
+	o.expectHandled(o.billing)
+}
+
+func TestAReplayKeepsItsSubjectIfTheConsumersAreUnknown(t *testing.T) {
+	t.Parallel()
+	_, w := failOnOneSubject(t)
+	w.filter("billing", "letters")
+
+	url, err := w.server.SetUser(t.Context(), "limited", `{publish: {deny: ["$JS.API.CONSUMER.LIST.*"]}}`)
+	testkit.Must(t, err)
+	conn, err := natsapi.Dial(t.Context(), natsapi.Config{URL: url})
+	testkit.Must(t, err)
+	defer conn.Close()
+
+	target := natstransfer.Target{Stream: events, Consumer: "billing-consumer", Topic: "billing", Redirect: true}
+	route, err := natstransfer.OpenRoute(t.Context(), conn, target, natstransfer.Load{})
+	testkit.Must(t, err)
+
+	for _, c := range []struct {
+		failedIn, subject string
+		isRefused         bool
+	}{
+		{"billing", events, true},
+		{"billing", "letters", false},
+		{"search", events, false},
+	} {
+		header := natsgo.Header{topology.HeaderFailedIn: {c.failedIn}, topology.HeaderOriginalRoutingKey: {c.subject}}
+		if _, err := route.SubjectOf(&natstransfer.Message{Header: header}); (err != nil) != c.isRefused {
+			t.Errorf("%+v: the error is %v", c, err)
+		}
+	}
 }

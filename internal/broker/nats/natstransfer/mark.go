@@ -39,6 +39,12 @@ func (r *Route) checkFailedConsumer(m *Message) error {
 		return nil
 	}
 
+	isOfTopic := r.Topic != "" && m.Header.Get(topology.HeaderFailedIn) == r.Topic
+	if isOfTopic && r.Redirect && r.listErr != nil {
+		return fmt.Errorf("topic %q does not receive the message's subject, and the consumer that does may have failed "+
+			"instead: try again when stream %q lists its consumers: %w", r.Topic, r.Stream, r.listErr)
+	}
+
 	for _, consumer := range r.marker.Suspects(m.failureHeaders(), m.Time) {
 		if r.receives(consumer, subject) {
 			return fmt.Errorf("the message may have failed in consumer %q, and topic %q does not receive its subject: "+
@@ -48,9 +54,12 @@ func (r *Route) checkFailedConsumer(m *Message) error {
 	return nil
 }
 
+// needsMarks reports whether other consumers may receive the copies, and are to skip them.
+func (r *Route) needsMarks() bool { return r.marker.IsActive() && !r.AllGroups && !r.isWorkQueue() }
+
 // addMark marks the copy of a message that is known to have failed in the topic, if the topic receives the copy.
 func (r *Route) addMark(m *Message, out *nats.Msg) {
-	if r.AllGroups || !r.marker.IsActive() || !r.receives(r.Consumer, out.Subject) {
+	if !r.needsMarks() || !r.receives(r.Consumer, out.Subject) {
 		return
 	}
 

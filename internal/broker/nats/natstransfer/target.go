@@ -87,7 +87,7 @@ func OpenRoute(ctx context.Context, conn *natsapi.Conn, t Target, load Load) (*R
 	if r.settings[natstopology.NoAck] != "" {
 		return nil, fmt.Errorf("stream %q confirms no message: unset its %s", t.Stream, natstopology.NoAck)
 	}
-	if err := r.readConsumers(ctx); err != nil {
+	if err := r.readConsumers(ctx, stream); err != nil {
 		return nil, err
 	}
 	r.prepareMarker(stream.ReadAt)
@@ -115,11 +115,10 @@ func sourcesOf(stream natsapi.Stream) (names []string) {
 	return names
 }
 
-func (r *Route) readConsumers(ctx context.Context) error {
+func (r *Route) readConsumers(ctx context.Context, stream natsapi.Stream) error {
 	var consumers []natsapi.Consumer
-	// List the consumers that may also receive the copies. Skip this for a work queue, in which a subject has at most
-	// one consumer.
-	if r.settings[natstopology.Retention] != natstopology.RetentionWorkQueue {
+	// On a work queue no other consumer receives the copies, but one of them may be the consumer that failed.
+	if !r.isWorkQueue() || r.Topic != "" && stream.State.Consumers > 1 {
 		consumers, r.listErr = r.conn.Consumers(ctx, r.Stream)
 	}
 	if r.Consumer != "" {
@@ -143,7 +142,7 @@ const copyOverhead = 1024
 
 func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
 	overhead := uint64(copyOverhead)
-	if !r.AllGroups {
+	if r.needsMarks() {
 		overhead += uint64(max(0, r.marker.Size()))
 	}
 	total := Load{stream.State.Msgs + load.Messages, stream.State.Bytes + load.Bytes + load.Messages*overhead}
@@ -168,6 +167,11 @@ func (r *Route) checkLoss(stream natsapi.Stream, load Load) error {
 			r.Stream, load.Messages)
 	}
 	return nil
+}
+
+// isWorkQueue reports whether each subject of the stream has at most one consumer.
+func (r *Route) isWorkQueue() bool {
+	return r.settings[natstopology.Retention] == natstopology.RetentionWorkQueue
 }
 
 func (r *Route) hasInterestRetention() bool {
@@ -238,7 +242,7 @@ func SameReason(a, b error) bool {
 // Warnings name the other consumers that receive the messages routed so far.
 func (r *Route) Warnings() []string {
 	switch {
-	case r.Consumer != "" && r.listErr != nil:
+	case r.Consumer != "" && r.listErr != nil && !r.isWorkQueue():
 		return []string{
 			fmt.Sprintf("other consumers of stream %q may receive these messages again; they cannot be listed: %v.",
 				r.Stream, r.listErr),
