@@ -19,6 +19,8 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	if err != nil {
 		return nil, err
 	}
+	warning := strings.Join(route.Warnings(), " ")
+
 	// There is no overflow to guard against: a stream has no length limit, and Add checks the target on every call.
 	return ops.Destination[*redistransfer.Entry]{
 		Name: route.Stream, Publish: route.Add,
@@ -27,7 +29,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 			if err == nil {
 				err = to.CheckOrigin(t.m, messageOf(t.m, *queue.Redis, e).OriginalQueue)
 			}
-			return e, strings.Join(route.Warnings(), " "), err
+			return e, warning, err
 		},
 		ID: func(r *jsonl.Record) string {
 			e, _ := entryOf(r, queue.Redis.BodyField) // Convert has validated r
