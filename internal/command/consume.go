@@ -129,6 +129,7 @@ func (a *app) consumeCommand() *cobra.Command {
 }
 
 func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, follow bool) error {
+	knownFiles := expand(files...)
 	manifests, err := a.consumerManifests(ctx, files, follow)
 	if err != nil {
 		return err
@@ -144,7 +145,7 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	log := a.logger()
 	cfg.Consumer.Logger = log
 	if follow && a.selector.isEmpty() {
-		go warnOfNewFiles(ctx, files, log)
+		go warnOfNewFiles(ctx, files, knownFiles, log)
 	}
 	s, err := sidecar.New(cfg, docs...)
 	if err != nil {

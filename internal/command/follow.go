@@ -70,9 +70,10 @@ func (a *app) reloader(s source) redeliver.ManifestSource {
 	}
 }
 
-// warnOfNewFiles logs each manifest file that joins a directory, because a running sidecar takes no new topic.
-func warnOfNewFiles(ctx context.Context, args []string, log *slog.Logger) {
-	for known := expand(args...); ctx.Err() == nil; time.Sleep(redeliver.DefaultPollInterval) {
+// warnOfNewFiles logs each manifest file that joins a directory, because a running sidecar takes no new topic. known
+// has the files from before the sidecar read its manifests.
+func warnOfNewFiles(ctx context.Context, args, known []string, log *slog.Logger) {
+	for ; ctx.Err() == nil; time.Sleep(redeliver.DefaultPollInterval) {
 		for _, name := range expand(args...) {
 			if !slices.Contains(known, name) && isRegularFile(name) {
 				known = append(known, name)
