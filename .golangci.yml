@@ -111,9 +111,6 @@ linters:
       # A comment is wanted; its first word is the writer's.
       - text: should be of the form
         linters: [revive]
-      # These methods are deprecated for applications, because they exist for this module's own packages.
-      - text: 'SA1019: .*\.(Contract|WithDefaults|EffectiveMaxRetries) is deprecated'
-        linters: [staticcheck]
       # Tests start programs that end with the test, and check what they want to check.
       - path: _test\.go
         linters: [noctx]

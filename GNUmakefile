@@ -142,9 +142,6 @@ test-full: ## what a release needs besides .ci/run: other versions, more seeds, 
 test-long: ## the tests that test-brokers leaves out
 	@scripts/test-full.sh long
 
-.PHONY: test-matrix
-test-matrix: test-full
-
 .PHONY: test-newest
 test-newest: ## test-brokers on the newest supported RabbitMQ, as in CI
 	$(MAKE) test-brokers RABBITMQ=$(lastword $(VERSIONS))

@@ -1,7 +1,6 @@
 package redeliver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,21 +35,6 @@ type BatchConfig struct {
 	//
 	// Defaults to 1.
 	Concurrency int
-}
-
-// withBatchDefaults is the part of WithDefaults that Batch.Size turns on.
-func (c Config) withBatchDefaults() Config {
-	b := &c.Batch
-	b.Wait, b.Concurrency = cmp.Or(b.Wait, DefaultBatchWait), cmp.Or(b.Concurrency, 1)
-	if c.Workers == 0 {
-		c.Workers = b.Size * b.Concurrency
-		// Add workers that fill the next batch while the others run, if the prefetch limit allows that.
-		withNextBatch := c.Workers + b.Size
-		if !c.NoPrefetch && withNextBatch <= cmp.Or(c.Prefetch, maxPrefetch-DefaultMaxHeld)-c.MaxHeld {
-			c.Workers = withNextBatch
-		}
-	}
-	return c
 }
 
 // validateBatch checks c.Batch. The defaults must already be applied.

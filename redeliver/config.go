@@ -1,17 +1,18 @@
 package redeliver
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/capacity"
 )
 
 // The defaults of [Config]. DefaultMaxHeld applies only to some queues: see Config.MaxHeld and [DefaultMaxWaiting].
 const (
-	DefaultWorkers        = 8
-	DefaultMaxHeld        = 64
+	DefaultWorkers        = capacity.DefaultWorkers // 8
+	DefaultMaxHeld        = capacity.DefaultMaxHeld // 64
 	DefaultMaxMessageSize = 10 << 20
 	DefaultDrainTimeout   = 20 * time.Second
 )
@@ -55,7 +56,7 @@ const DefaultMaxWaiting = 10_000
 const NoRetries = -1
 
 // maxPrefetch is the largest prefetch count that AMQP can encode.
-const maxPrefetch = 65535
+const maxPrefetch = capacity.MaxPrefetch
 
 // Config configures a consumer. The zero value is valid, because every field has a default. The
 // retry policy comes from the topic's manifest.
@@ -217,38 +218,17 @@ type Config struct {
 	OnEvent func(Event)
 }
 
-// WithDefaults returns the configuration with every unset field filled in, for the other packages of this module.
-//
-// Deprecated: Open applies the defaults itself. WithDefaults sets MaxHeld and Prefetch to fixed values, so a consumer
-// that is opened with the result cannot adapt them, and has capacity for far fewer waiting retries.
-func (c Config) WithDefaults() Config {
-	if c.Batch.Size > 0 {
-		c = c.withBatchDefaults()
-	}
-	c.Workers = cmp.Or(c.Workers, DefaultWorkers)
-	switch {
-	case c.Prefetch == 0 && c.MaxHeld == 0:
-		c.MaxHeld = DefaultMaxHeld
-	case c.MaxHeld == 0:
-		c.MaxHeld = max(0, c.Prefetch-c.Workers)
-	}
-	c.Prefetch = cmp.Or(c.Prefetch, c.Workers+c.MaxHeld)
-	if c.TimeoutOutcome.Kind() == OutcomeNone {
-		c.TimeoutOutcome = Retry(nil)
-	}
-	c.MaxMessageSize = cmp.Or(c.MaxMessageSize, DefaultMaxMessageSize)
-	c.DrainTimeout = cmp.Or(c.DrainTimeout, DefaultDrainTimeout)
-	c.Outage.After = cmp.Or(c.Outage.After, DefaultOutageAfter)
-	c.Outage.MaxPause = cmp.Or(c.Outage.MaxPause, DefaultOutageMaxPause)
-	c.Outage.MaxDelay = cmp.Or(c.Outage.MaxDelay, DefaultOutageMaxDelay)
-	c.Logger = cmp.Or(c.Logger, slog.Default())
-	return c
-}
-
-// Validate returns an error if the configuration is inconsistent. It takes the defaults into account, so it may be
-// called before or after [Config.WithDefaults].
+// Validate returns an error if the configuration is inconsistent. It takes the defaults into account.
 func (c Config) Validate() error {
-	c = c.WithDefaults()
+	limits := capacity.Limits{
+		Workers: c.Workers, MaxHeld: c.MaxHeld, Prefetch: c.Prefetch, NoPrefetch: c.NoPrefetch,
+		BatchSize: c.Batch.Size, BatchConcurrency: c.Batch.Concurrency,
+	}.WithDefaults()
+	c.Workers = limits.Workers
+	c.MaxHeld = limits.MaxHeld
+	c.Prefetch = limits.Prefetch
+	c.Batch.Concurrency = limits.BatchConcurrency
+
 	if err := c.validateBatch(); err != nil {
 		return err
 	}
@@ -291,18 +271,4 @@ func (c Config) Validate() error {
 		errorIf(c.MaxReconnectAttempts < 0, "MaxReconnectAttempts is %d; use a positive number, or 0 to never give up",
 			c.MaxReconnectAttempts),
 	)
-}
-
-// EffectiveMaxRetries returns the retry limit for a manifest with the given max_retries. MaxRetries can only lower it.
-//
-// Deprecated: It is for the other packages of this module. A handler can read [Message].LastAttempt.
-func (c Config) EffectiveMaxRetries(manifest int) int {
-	switch c.MaxRetries {
-	case NoRetries:
-		return 0
-	case 0:
-		return manifest
-	default:
-		return min(c.MaxRetries, manifest)
-	}
 }

@@ -84,30 +84,6 @@ func (e *SizeError) Error() string {
 	return fmt.Sprintf("the body has %d bytes and max_message_size is %d; raise Config.MaxMessageSize to read such messages", e.Size, e.Max)
 }
 
-// DelayError reports that a handler requested a delay that is too long.
-//
-// Deprecated: Consumers do not return it. They shorten such a delay: see [RetryAfter].
-type DelayError struct {
-	// Asked is the delay that [RetryAfter] or [DeferFor] asked for.
-	Asked time.Duration
-	// Possible is the longest time for which a message can stay unacknowledged, or 366 days with hold queues.
-	Possible time.Duration
-	// Err is the outcome's error, or nil.
-	Err error
-}
-
-// Error implements error.
-func (e *DelayError) Error() string {
-	s := fmt.Sprintf("a delay of %s is too long: %s can be waited (in place, as much as the broker's consumer timeout leaves); ask for less, or raise the consumer timeout where that can be", e.Asked, e.Possible)
-	if e.Err != nil {
-		s += ": " + e.Err.Error()
-	}
-	return s
-}
-
-// Unwrap returns the outcome's error.
-func (e *DelayError) Unwrap() error { return e.Err }
-
 // TimeoutError is the cause (see context.Cause) with which a handler's context is cancelled after
 // [Config].HandlerTimeout. It is also the reason for the retry. It matches context.DeadlineExceeded with errors.Is.
 type TimeoutError struct {

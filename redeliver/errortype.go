@@ -14,7 +14,7 @@ func ErrorType(err error) string {
 	}
 	for {
 		switch err.(type) { //nolint:errorlint // the loop walks the chain
-		case *DecodeError, *SizeError, *PanicError, *TimeoutError, *DelayError:
+		case *DecodeError, *SizeError, *PanicError, *TimeoutError:
 			return fmt.Sprintf("%T", err)
 		}
 		inner := unwrap(err)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
@@ -125,7 +126,8 @@ func (f *feed) accept(text []byte) error {
 	if err != nil {
 		return err
 	}
-	newLocation, oldLocation := brokers.All.Location(next.doc), brokers.All.Location(f.latest.doc)
+	newLocation := brokers.All.Location(topology.ManifestOf(next))
+	oldLocation := brokers.All.Location(topology.ManifestOf(f.latest))
 	if !isFirst && newLocation != oldLocation {
 		return fmt.Errorf("the new manifest has its topic %s, not %s; restore it, or restart the service to move it",
 			newLocation, oldLocation)

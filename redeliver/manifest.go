@@ -1,7 +1,6 @@
 package redeliver
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -15,14 +14,17 @@ import (
 //
 // A manifest contains no secrets. The zero value is invalid.
 type Manifest struct {
+	parsed
 	text   []byte
-	doc    topology.Manifest
 	digest string
 	// feed is nil unless the manifest comes from [FollowManifest].
 	feed *feed
 }
 
-// ParseManifest reads a manifest of up to 8 MiB, in UTF-8 or UTF-16, with or without a byte order mark. It accepts the
+// parsed keeps the embedded field out of the API.
+type parsed = topology.Parsed
+
+// ParseManifest reads a manifest of up to 8 MiB, in UTF-8, or in UTF-16 with a byte order mark. It accepts the
 // output of "terraform output NAME" with -raw, with -json or with neither.
 //
 // It refuses a version that is newer than this library, unknown fields, and names or arguments that no longer match the
@@ -34,7 +36,7 @@ func ParseManifest(text []byte) (Manifest, error) {
 		return Manifest{}, err
 	}
 	text, err = topology.ManifestJSON(text)
-	return Manifest{text: bytes.Clone(text), doc: doc, digest: doc.PolicyDigest()}, err
+	return Manifest{parsed: topology.NewParsed(doc), text: text, digest: doc.PolicyDigest()}, err
 }
 
 // LoadManifest reads a manifest from a file. It accepts the same input as [ParseManifest].
@@ -70,13 +72,13 @@ func ManifestFromEnv(name string) (Manifest, error) {
 }
 
 // Topic is the topic's name.
-func (m Manifest) Topic() string { return m.doc.Topic }
+func (m Manifest) Topic() string { return topology.ManifestOf(m).Topic }
 
 // VHost is the virtual host that holds the topology.
-func (m Manifest) VHost() string { return m.doc.VHost }
+func (m Manifest) VHost() string { return topology.ManifestOf(m).VHost }
 
 // WorkQueue is the name of the queue that is consumed.
-func (m Manifest) WorkQueue() string { return m.doc.WorkQueue.Name }
+func (m Manifest) WorkQueue() string { return topology.ManifestOf(m).WorkQueue.Name }
 
 // Policy is a digest of the whole manifest, including its retry policy. [Health] and the metrics have the digest of the
 // manifest in use. The provider's function policy_digest and "redeliver manifest digest" compute it too.
@@ -84,11 +86,6 @@ func (m Manifest) Policy() string { return m.digest }
 
 // Bytes is the manifest's JSON as it was read, in UTF-8, without a byte order mark or Terraform's quoting.
 func (m Manifest) Bytes() []byte { return append([]byte(nil), m.text...) }
-
-// Contract returns the parsed manifest for the other packages of this module. Do not modify it.
-//
-// Deprecated: Its type is internal and may change in any release. Use the other methods, or decode [Manifest.Bytes].
-func (m Manifest) Contract() topology.Manifest { return m.doc }
 
 // ErrNoManifest is returned if a zero [Manifest] was used.
 var ErrNoManifest = errors.New("there is no manifest: read one with redeliver.LoadManifest, ManifestFromEnv or ParseManifest")

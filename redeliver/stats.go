@@ -30,10 +30,6 @@ type Stats struct {
 	Exhausted uint64
 	// TooOld counts those that were as old as give_up_after, or whose wait did not fit into the queue's retention.
 	TooOld uint64
-	// DelayTooLong is always 0.
-	//
-	// Deprecated: A long delay does not dead-letter a message.
-	DelayTooLong uint64
 
 	// Undecodable counts the bodies that did not decode, and Oversized those over MaxMessageSize.
 	Undecodable, Oversized uint64
@@ -103,7 +99,6 @@ func (s Stats) Add(o Stats) Stats {
 	s.Discarded += o.Discarded
 	s.Exhausted += o.Exhausted
 	s.TooOld += o.TooOld
-	s.DelayTooLong += o.DelayTooLong
 	s.Undecodable += o.Undecodable
 	s.Oversized += o.Oversized
 	s.Panicked += o.Panicked

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/kafka"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/nats"
@@ -94,10 +95,10 @@ func open(ctx context.Context, address string, m redeliver.Manifest, h redeliver
 		},
 		"sqs": func() (runner, error) {
 			emulator := aws.Config{
-				BaseEndpoint: &address, Region: strings.Split(m.Contract().WorkQueue.ARN, ":")[3],
+				BaseEndpoint: &address, Region: strings.Split(topology.ManifestOf(m).WorkQueue.ARN, ":")[3],
 				Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
 			}
 			return sqs.Open(ctx, sqs.Config{AWS: &emulator, Manifest: m, Handler: h})
 		},
-	}[m.Contract().Broker]()
+	}[topology.ManifestOf(m).Broker]()
 }

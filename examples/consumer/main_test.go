@@ -48,14 +48,16 @@ func TestBuilds(t *testing.T) {
 		module + "internal/broker/connerr": true,
 		module + "internal/broker/secret":  true, module + "internal/consumer/dependency": true,
 		module + "internal/retrying": true, module + "internal/util/each": true,
-		module + "internal/topology/drift": true,
+		module + "internal/topology/drift": true, module + "internal/consumer/capacity": true,
 
 		"github.com/rabbitmq/amqp091-go": true, "github.com/hashicorp/go-version": true, "golang.org/x/time/rate": true,
 		"golang.org/x/sync/semaphore": true, "golang.org/x/sync/errgroup": true,
 	}
 	for _, pkg := range strings.Fields(string(out)) {
 		host, _, _ := strings.Cut(pkg, "/")
-		if strings.Contains(host, ".") && !mayLink[pkg] && !strings.HasPrefix(pkg, "github.com/rabbitmq/amqp091-go/") {
+		isAllowed := mayLink[pkg] || strings.HasPrefix(pkg, "github.com/rabbitmq/amqp091-go/") ||
+			strings.HasPrefix(pkg, "golang.org/x/text/")
+		if strings.Contains(host, ".") && !isAllowed {
 			t.Errorf("the program links %s", pkg)
 		}
 	}

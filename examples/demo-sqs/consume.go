@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -110,13 +111,36 @@ func awaitSettlement(ctx context.Context, settlements <-chan struct{}, done <-ch
 	}
 }
 
+// queues is the part of a manifest that the demo needs to call SQS itself.
+type queues struct {
+	Work       queue `json:"work_queue"`
+	DeadLetter queue `json:"dead_letter"`
+}
+
+type queue struct {
+	Name string `json:"name"`
+	URL  string `json:"url"`
+}
+
+// queuesOf decodes a manifest, whose JSON is documented.
+func queuesOf(manifest redeliver.Manifest) (queues, error) {
+	var q queues
+	err := json.Unmarshal(manifest.Bytes(), &q)
+	return q, err
+}
+
 // send sends the sample messages and returns their names by the ids that SQS gave them.
 func send(ctx context.Context, client *awssqs.Client, manifest redeliver.Manifest) (map[string]string, error) {
+	q, err := queuesOf(manifest)
+	if err != nil {
+		return nil, err
+	}
+
 	names := make(map[string]string)
 	for _, s := range sampleMessages {
 		fmt.Printf("send %-11s %-24s %s\n", s.name, s.body, s.expectedResult)
 		out, err := client.SendMessage(ctx, &awssqs.SendMessageInput{
-			QueueUrl: aws.String(manifest.Contract().WorkQueue.URL), MessageBody: aws.String(s.body),
+			QueueUrl: aws.String(q.Work.URL), MessageBody: aws.String(s.body),
 			MessageAttributes: map[string]types.MessageAttributeValue{"name": {DataType: aws.String("String"), StringValue: aws.String(s.name)}},
 		})
 		if err != nil {
@@ -133,13 +157,18 @@ func awaitDepths(ctx context.Context, client *awssqs.Client, manifest redeliver.
 	fmt.Println()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	contract := manifest.Contract()
+
+	q, err := queuesOf(manifest)
+	if err != nil {
+		return err
+	}
+
 	for _, want := range []struct {
 		name, url string
 		messages  int
 	}{
-		{contract.WorkQueue.Name, contract.WorkQueue.URL, 0},
-		{contract.DeadLetter.Name, contract.DeadLetter.URL, deadLetters},
+		{q.Work.Name, q.Work.URL, 0},
+		{q.DeadLetter.Name, q.DeadLetter.URL, deadLetters},
 	} {
 		for {
 			out, err := client.GetQueueAttributes(ctx, &awssqs.GetQueueAttributesInput{

@@ -96,10 +96,14 @@ func run(ctx context.Context, settings aws.Config, env []string) (err error) {
 	}
 
 	demo.Heading("5. An operator changes the visibility timeout by hand")
-	url := manifest.Contract().WorkQueue.URL
+	q, err := queuesOf(manifest)
+	if err != nil {
+		return err
+	}
+
 	fmt.Println("orders: VisibilityTimeout 30 -> 5, shorter than the handler timeout")
 	_, err = sqs.NewFromConfig(settings).SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{
-		QueueUrl: &url, Attributes: map[string]string{"VisibilityTimeout": "5"},
+		QueueUrl: &q.Work.URL, Attributes: map[string]string{"VisibilityTimeout": "5"},
 	})
 	if err != nil {
 		return err
@@ -116,7 +120,7 @@ func run(ctx context.Context, settings aws.Config, env []string) (err error) {
 	if err := destroy(ctx, ws); err != nil {
 		return err
 	}
-	fmt.Println("Both queues were empty and are deleted. The work queue was", url)
+	fmt.Println("Both queues were empty and are deleted. The work queue was", q.Work.URL)
 	return nil
 }
 

@@ -136,7 +136,7 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	}
 	docs := make([]topology.Manifest, len(manifests))
 	for i, m := range manifests {
-		docs[i] = m.Contract()
+		docs[i] = topology.ManifestOf(m)
 	}
 	if topics := countTopics(docs); topics > len(files) && !strings.Contains(cfg.URL, sidecar.TopicPlaceholder) {
 		return usagef("a file or directory has several manifests, so one route would get the messages of %d topics: "+

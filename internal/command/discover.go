@@ -90,7 +90,7 @@ func (a *app) isFile(arg string) bool {
 // too. It counts if it has a manifest, and no flag names a place.
 func (a *app) isManifests(arg string) bool {
 	return a.isFile(arg) || !a.hasPlaceFlag() && slices.ContainsFunc(expand(arg), func(name string) bool {
-		raw, _ := readPath(name, readLimited)
+		raw, _ := readPath(name, atMost(maxStateSize))
 		sources, _ := findManifests(raw)
 		return slices.ContainsFunc(sources, func(s source) bool { return s.topic() != "" })
 	})

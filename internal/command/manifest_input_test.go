@@ -94,9 +94,7 @@ func TestInputErrors(t *testing.T) {
 	} {
 		b.runWith(text, "manifest", "show", "-").exits(2).says("standard input", want).lacks(stateSecret[:3])
 	}
-	for _, line := range []string{"y\n", "{\n"} {
-		b.runWith(strings.Repeat(line, 5<<20), "manifest", "validate", "-").exits(2).says("standard input", "larger than 8 MiB")
-	}
+	b.runWith(strings.Repeat("y\n", 65<<20), "manifest", "validate", "-").exits(2).says("larger than 128 MiB")
 	b.runWith(state+strings.Repeat(" ", 8<<20), "manifest", "validate", "-").exits(0)
 }
 

@@ -98,8 +98,9 @@ func findManifests(raw []byte) ([]source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !startsAsJSON(text) {
-		return []source{{text: raw}}, nil
+	// Terraform prints a single manifest as a quoted string or a heredoc.
+	if trimmed := bytes.TrimSpace(text); len(trimmed) == 0 || trimmed[0] == '"' || trimmed[0] == '<' {
+		return []source{{text: text}}, nil
 	}
 	if err := topology.CheckSyntax(text); err != nil {
 		return nil, fmt.Errorf("%w; %s", err, topology.HowToSaveManifest)
@@ -126,17 +127,9 @@ func findManifests(raw []byte) ([]source, error) {
 		sources = manifestsInValue("", text)
 	}
 	if len(sources) == 0 {
-		return []source{{text: raw}}, nil
+		return []source{{text: text}}, nil
 	}
 	return sources, nil
-}
-
-// startsAsJSON reports whether UTF-8 or UTF-16 text starts as a JSON object or array.
-func startsAsJSON(text []byte) bool {
-	// Skip byte order marks, white space and UTF-16's zero bytes. In a cutset, \xff matches every byte that is not
-	// valid UTF-8.
-	text = bytes.TrimLeft(text, "\ufeff\xff\x00 \t\r\n")
-	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
 }
 
 // jsonKind is the first character of a JSON value.

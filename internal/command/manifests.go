@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -110,7 +109,7 @@ func (a *app) readFile(ctx context.Context, name string) ([]byte, error) {
 		}
 		a.hasReadStdin = true
 	}
-	raw, err := readInput(ctx, a.std.In, name, readLimited)
+	raw, err := readInput(ctx, a.std.In, name, atMost(maxStateSize))
 	if errors.As(err, new(topology.TooLargeError)) {
 		err = fmt.Errorf("%w: %s", err, topology.HowToSaveManifest)
 	} else if errors.Is(err, syscall.EISDIR) {
@@ -143,22 +142,6 @@ func readPath[T any](path string, read func(io.Reader) (T, error)) (none T, _ er
 
 func atMost(limit int) func(io.Reader) ([]byte, error) {
 	return func(r io.Reader) ([]byte, error) { return topology.ReadAtMost(r, limit) }
-}
-
-// readLimited reads input up to the size limit of a manifest. The larger limit of a Terraform state applies only if the
-// input starts like a long JSON document.
-func readLimited(r io.Reader) ([]byte, error) {
-	const headSize = 4096
-	head, err := io.ReadAll(io.LimitReader(r, headSize))
-	if err != nil || len(head) < headSize {
-		return head, err
-	}
-	err = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(head, []byte("\ufeff")))).Decode(new(jsonKind))
-	limit, isUTF16 := topology.MaxManifestSize, slices.Contains(head, 0)
-	if startsAsJSON(head) && (isUTF16 || errors.Is(err, io.ErrUnexpectedEOF)) {
-		limit = maxStateSize
-	}
-	return topology.ReadAtMost(io.MultiReader(bytes.NewReader(head), r), limit)
 }
 
 func (s source) decode() (topology.Manifest, error) {

@@ -82,8 +82,7 @@ func jsonLines(raw []byte) (bodies []inputBody, _ error) {
 	}
 	for line := range bytes.SplitSeq(text, []byte(lineEnding)) {
 		lineNumber++
-		// Also trim byte order marks, because concatenated files have one at the start of each part.
-		line = bytes.Trim(line, " \t\r\ufeff")
+		line = bytes.Trim(line, " \t\r")
 		if len(line) == 0 {
 			continue
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -191,36 +190,6 @@ func New(o Options) (*Consumer, error) {
 		return nil, err
 	}
 	return c, nil
-}
-
-// effectiveConfig fills in the defaults. If the broker delays retries, the prefetch is small: waiting messages need no
-// extra capacity, and a lost connection delays every prefetched message.
-func effectiveConfig(cfg redeliver.Config, p Policy) redeliver.Config {
-	cfg.Workers = cfg.WithDefaults().Workers
-	if p.delaysRequeue() && p.ReceiveBatch > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		// No message is held for long, and buffered messages cost requests, so buffer only as many as two receive
-		// requests return.
-		cfg.Prefetch = cfg.Workers + 2*p.ReceiveBatch
-		if p.MaxRetries == 0 {
-			cfg.Prefetch = cfg.Workers // no message can be received again
-		}
-	}
-	if p.Partitioned && (p.Sequenced || p.NeverGivesUp) && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		// Start with the maximum, because this prefetch window cannot grow, and a large window costs only memory.
-		cfg.MaxHeld = redeliver.DefaultMaxWaiting
-	}
-	if p.Sequenced && !p.StopKeepsOrder && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		cfg.Prefetch = max(sequencedPrefetch, cfg.Workers+redeliver.DefaultMaxHeld/2)
-	}
-	if cfg.Batch.Size > 0 && cfg.Prefetch == 0 && cfg.MaxHeld == 0 {
-		// Prefetch extra messages, because many workers become idle at once when a batch ends.
-		cfg.Prefetch = min(cfg.Workers+maxSlack, math.MaxUint16)
-	}
-	cfg = cfg.WithDefaults()
-	if p.Strategy == topology.BrokerDelayed {
-		cfg.Prefetch, cfg.MaxHeld = cfg.Workers, cfg.Workers
-	}
-	return cfg
 }
 
 // Bind checks the manifest's publish targets, and subscribes to the work queue. The broker may then deliver up to

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -50,7 +51,7 @@ func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, 
 
 func (f *Follower) optionsFor(m redeliver.Manifest) Options {
 	o := f.options
-	o.Manifest = m.Contract()
+	o.Manifest = topology.ManifestOf(m)
 	if o.Manifest.Paused && !o.Dead {
 		o.paused, o.Connect = true, connectIdle
 	}
@@ -76,7 +77,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		return err
 	}
 	defer close(f.done)
-	f.options.poller.Run(ctx, f.options.Config.WithDefaults().Logger, f.apply)
+	f.options.poller.Run(ctx, WithDefaults(f.options.Config).Logger, f.apply)
 	f.runs.Wait()
 	return f.result
 }

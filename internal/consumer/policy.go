@@ -88,7 +88,7 @@ func NewPolicy(m topology.Manifest, capabilities topology.Capabilities, cfg rede
 		Capabilities: capabilities,
 		Strategy:     m.Retry.Strategy,
 		Queue:        m.WorkQueue.Name,
-		MaxRetries:   cfg.EffectiveMaxRetries(m.Retry.MaxRetries),
+		MaxRetries:   MaxRetries(cfg, m.Retry.MaxRetries),
 		Delays:       make([]time.Duration, len(m.Retry.Delays)),
 		DelayMin:     time.Duration(m.Retry.DelayMin),
 		DelayMax:     time.Duration(m.Retry.DelayMax),

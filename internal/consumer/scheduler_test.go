@@ -20,7 +20,7 @@ import (
 func testScheduler() *scheduler {
 	p := testPolicy()
 	p.Counts, p.queueRetries = topology.CountsDeliveries, p.MaxRetries
-	c := &Consumer{clock: systemClock{}, cfg: redeliver.Config{Workers: 1}.WithDefaults()}
+	c := &Consumer{clock: systemClock{}, cfg: WithDefaults(redeliver.Config{Workers: 1})}
 	return c.newScheduler(Options{}, &p)
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -53,7 +54,7 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 		if isNew {
 			err = apply(ctx, next)
 		}
-		if isNew && err != nil && old.Contract().Paused && !next.Contract().Paused {
+		if isNew && err != nil && topology.ManifestOf(old).Paused && !topology.ManifestOf(next).Paused {
 			p.resumeError.Store(new(err.Error()))
 		} else if isNew || err == nil {
 			p.resumeError.Store(nil)

@@ -75,7 +75,7 @@ func (s *service) doc() topology.Manifest { return withQueues(s.t, s.topic, s.re
 func withQueues(t *testing.T, topic redelivertest.Topic, name string) topology.Manifest {
 	t.Helper()
 	topic.Name = name
-	m := redelivertest.Manifest(t, topic).Contract()
+	m := topology.ManifestOf(redelivertest.Manifest(t, topic))
 	m.Topic = "orders"
 	m.Fingerprint = m.Digest()
 	return m

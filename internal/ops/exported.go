@@ -43,7 +43,7 @@ func fingerprint(r jsonl.Record) (sum [sha256.Size]byte) {
 	delete(r.Headers, topology.HeaderAcquiredCount)
 	delete(r.Properties, "ApproximateReceiveCount")
 	delete(r.Properties, "ApproximateFirstReceiveTimestamp")
-	// Earlier releases did not export empty properties.
+	// An export may omit empty properties.
 	maps.DeleteFunc(r.Properties, func(name, value string) bool {
 		return value == "" || name == "priority" && value == "0"
 	})

@@ -270,11 +270,7 @@ func inGroups(ids []string) (condition, error) {
 			return isErrorField(field) && msg.lacksError() || msg.lacksContent() && headerOrBodyField.MatchString(field)
 		}
 		for _, by := range groupings {
-			g := by.groupOf(msg)
-			// Earlier versions hashed the routing key without masking its ids. Restore the key, so that the group ids
-			// that they printed still match.
-			g.RoutingKey = routingKeyOf(msg)
-			if wantedIDs[g.ID] || by.suffix == "" && wantedIDs[g.hash()] {
+			if wantedIDs[by.groupOf(msg).ID] {
 				return match
 			}
 			isPartial = isPartial || slices.ContainsFunc(by.fields, isUnknown)

@@ -160,16 +160,3 @@ func TestRootCauseInSymfonyBody(t *testing.T) {
 		t.Errorf("the group shows %q", got)
 	}
 }
-
-// Earlier versions hashed the first 255 bytes of the first line. Such an id may stand for several causes.
-func TestIDsOfCutErrorsSelectNothing(t *testing.T) {
-	t.Parallel()
-	long := strings.Repeat("step: ", 50)
-	for text, want := range map[string]bool{long: false, "failed\nCaused by: down": false, "down" + javaFrames: true} {
-		line, _, _ := strings.Cut(text, "\n")
-		old := Filters{Groups: []string{Group{Error: truncate(line, 255)}.hash()}}
-		if selects(t, old, failedWith(map[string]string{"error": text})) != want {
-			t.Errorf("the old id of %.30q selects it: %v", text, !want)
-		}
-	}
-}

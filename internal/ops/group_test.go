@@ -40,12 +40,6 @@ func TestReleasedGroupIDs(t *testing.T) {
 	if id := defaultGrouping.groupOf(msg).ID; id != "8c526c4a9bc1" {
 		t.Errorf("the id has changed to %s", id)
 	}
-	unmasked := Filters{Groups: []string{Group{Error: "order # not found", RoutingKey: "order.7"}.hash()}}
-	for key, want := range map[string]bool{"order.7": true, "order.8": false} {
-		if msg.OriginalRoutingKey = key; selects(t, unmasked, msg) != want {
-			t.Errorf("the id of key order.7 selects key %s: %v", key, !want)
-		}
-	}
 }
 
 func TestGroupIDsSelectTheirMessages(t *testing.T) {

@@ -36,9 +36,8 @@ const (
 type answer struct {
 	retrying.Report
 	client *retrying.Client
-	// instance identifies its consumers of the topic. It is "" if it has none, or if they are too old to say.
+	// instance identifies its consumers of the topic. It is "" if it has none.
 	instance string
-	isOld    bool
 	// waiting counts the retries that the broker must count too, and unsettled the messages that it may count.
 	waiting, unsettled int
 	delivered          uint64
@@ -68,8 +67,7 @@ func (r Replicas) survey(
 		s.seeds = append(s.seeds, client)
 	}
 	s.askUntilQuiet(ctx)
-	if count != nil && slices.ContainsFunc(s.answers, func(a *answer) bool { return a.instance != "" }) &&
-		!slices.ContainsFunc(s.answers, func(a *answer) bool { return a.isOld }) {
+	if count != nil && slices.ContainsFunc(s.answers, func(a *answer) bool { return a.instance != "" }) {
 		if !slices.ContainsFunc(s.answers, func(a *answer) bool { return a.delivered > uint64(a.unsettled) }) {
 			lag = min(lag, idleCountLag)
 		}
@@ -188,7 +186,7 @@ func (s *survey) ask(ctx context.Context) {
 func (s *survey) keep(a *answer) {
 	for _, q := range a.Queues {
 		if isWorkQueue(s.manifest, q.VHost, q.Queue, q.Group) {
-			a.instance, a.isOld = a.instance+q.Instance, q.Instance == ""
+			a.instance += q.Instance
 			a.unsettled, a.delivered = a.unsettled+q.Unsettled, a.delivered+q.Delivered
 			a.consumers++
 		}
@@ -211,9 +209,9 @@ func (s *survey) keep(a *answer) {
 	s.answers[i] = a
 }
 
-// isWorkQueue reports whether a replica's queue belongs to the topic. Older replicas report no group.
+// isWorkQueue reports whether a replica's queue belongs to the topic.
 func isWorkQueue(m topology.Manifest, vhost, queue, group string) bool {
-	if group != "" && group != m.WorkQueue.Reader() {
+	if group != m.WorkQueue.Reader() {
 		return false
 	}
 

@@ -90,7 +90,7 @@ func TestSurveyKeepsGroupsApart(t *testing.T) {
 	t.Parallel()
 
 	report := retrying.Report{Time: time.Now()}
-	for _, group := range []string{"audit", "billing", ""} { // an older consumer reports no group
+	for _, group := range []string{"audit", "billing"} {
 		report.Queues = append(report.Queues, retrying.Queue{Queue: "events", Group: group})
 		report.Messages = append(report.Messages, retrying.Message{Handle: "h" + group, Queue: "events", Group: group})
 	}
@@ -102,7 +102,7 @@ func TestSurveyKeepsGroupsApart(t *testing.T) {
 	var m topology.Manifest
 	m.WorkQueue = topology.ManifestQueue{Name: "events", Redis: &topology.RedisQueue{Group: "billing"}}
 	found, err := Replicas{Addresses: []string{replica.URL}}.survey(t.Context(), m, nil, 0)
-	if err != nil || len(found.reports) != 2 {
+	if err != nil || len(found.reports) != 1 {
 		t.Fatalf("got %+v, %v", found, err)
 	}
 

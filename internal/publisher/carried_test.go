@@ -49,7 +49,7 @@ func TestFieldsNeverStopAMessage(t *testing.T) {
 				return
 			}
 			testkit.Must(t, err)
-			stored := b.Messages(m.Contract().WorkQueue.Name)
+			stored := b.Messages(topology.ManifestOf(m).WorkQueue.Name)
 			if len(stored) != 2 || (stored[0].Headers[topology.HeaderFields] != nil) != c.isCarried ||
 				(stored[0].Type == "paid") != c.isCarried {
 				t.Errorf("the queue has %+v", stored)
@@ -64,7 +64,7 @@ func TestTestBrokerKeepsProperties(t *testing.T) {
 		m := redelivertest.Manifest(t, redelivertest.Topic{Broker: broker})
 		b := redelivertest.New(t, m)
 		b.Publish(redeliver.Message{Body: []byte("x"), Type: "paid"})
-		if got := b.Messages(m.Contract().WorkQueue.Name); len(got) != 1 || got[0].Type != "paid" {
+		if got := b.Messages(topology.ManifestOf(m).WorkQueue.Name); len(got) != 1 || got[0].Type != "paid" {
 			t.Errorf("%s has %+v", broker, got)
 		}
 	}

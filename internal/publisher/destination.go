@@ -20,7 +20,7 @@ func OpenTo(
 	if m.Topic == "" {
 		return nil, errors.New("opening a publisher: the destination has no Name")
 	}
-	if m.IsDestination, m.Headers = true, own.Contract().Headers; own.Contract().Topic == "" {
+	if m.IsDestination, m.Headers = true, topology.ManifestOf(own).Headers; topology.ManifestOf(own).Topic == "" {
 		m.Headers = topology.Redeliver.Headers()
 	}
 	transport, err := follow.OpenWhenUp(ctx, cfg.WaitForBroker, cfg.Logger.With("topic", m.Topic),

@@ -40,7 +40,7 @@ func Settings(cfg redeliver.PublisherConfig, consumer redeliver.Config) redelive
 func Open(ctx context.Context, m redeliver.Manifest, cfg redeliver.PublisherConfig, connect Connect,
 ) (redeliver.Publisher, error) {
 	f := &follower{cfg: cfg, connect: connect, poller: follow.Start(ctx, m)}
-	first, log := f.poller.Manifest().Contract(), cmp.Or(cfg.Logger, slog.Default())
+	first, log := topology.ManifestOf(f.poller.Manifest()), cmp.Or(cfg.Logger, slog.Default())
 	transport, err := follow.OpenWhenUp(ctx, cfg.WaitForBroker, log.With("topic", first.Topic),
 		func(ctx context.Context) (Transport, error) { return connect(ctx, first) })
 	if err != nil {
@@ -57,7 +57,7 @@ func Open(ctx context.Context, m redeliver.Manifest, cfg redeliver.PublisherConf
 
 // apply connects a publisher for a version of the manifest, and closes the previous publisher in the background.
 func (f *follower) apply(ctx context.Context, m redeliver.Manifest) error {
-	transport, err := f.connect(ctx, m.Contract())
+	transport, err := f.connect(ctx, topology.ManifestOf(m))
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (f *follower) apply(ctx context.Context, m redeliver.Manifest) error {
 	defer f.mu.Unlock()
 	old := f.current
 	f.background.Go(func() { _ = old.Close() }) // its calls have returned their own errors
-	f.current = New(m.Contract(), f.cfg, transport, time.Now)
+	f.current = New(topology.ManifestOf(m), f.cfg, transport, time.Now)
 	return nil
 }
 

@@ -28,7 +28,7 @@ func TestASilentBrokerGetsBoundedBytes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, out := &silent{}, redeliver.Outgoing{Body: make([]byte, 100_000)}
-		m := redelivertest.Manifest(t, redelivertest.Topic{}).Contract()
+		m := topology.ManifestOf(redelivertest.Manifest(t, redelivertest.Topic{}))
 		p := publisher.New(m, redeliver.PublisherConfig{}, s, time.Now)
 		publish := func(timeout time.Duration, want error, isSent bool) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -48,7 +48,7 @@ func confirm(string, int) error { return nil }
 func setup(t *testing.T, topic redelivertest.Topic, cfg redeliver.PublisherConfig, answer func(string, int) error) (redeliver.Publisher, *script) {
 	t.Helper()
 	s := &script{answer: answer, attempts: map[string]int{}}
-	return publisher.New(redelivertest.Manifest(t, topic).Contract(), cfg, s, time.Now), s
+	return publisher.New(topology.ManifestOf(redelivertest.Manifest(t, topic)), cfg, s, time.Now), s
 }
 
 func failures(t *testing.T, err error) []redeliver.PublishFailure {

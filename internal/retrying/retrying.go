@@ -32,14 +32,14 @@ type Queue struct {
 	VHost  string `json:"vhost,omitempty"`
 	Topic  string `json:"topic"`
 	Queue  string `json:"queue"`
-	// Group is the Kafka group, Redis group or NATS consumer that reads the queue. Older consumers omit it.
+	// Group is the Kafka group, Redis group or NATS consumer that reads the queue.
 	Group string `json:"consumer_group,omitempty"`
 	// Total counts the failing messages. Unlisted of them are missing from the report, because its size is limited.
 	Total    int `json:"total"`
 	Unlisted int `json:"unlisted,omitempty"`
 	// AcceptsActions is true if the application has set a token.
 	AcceptsActions bool `json:"accepts_actions"`
-	// Instance tells the consumers behind a load balancer apart. Older consumers omit it, and the counts below.
+	// Instance tells the consumers behind a load balancer apart.
 	Instance string `json:"instance,omitempty"`
 	// Unsettled counts the messages that the consumer has, or has left to wait in the work queue, whether or not they
 	// have failed. Delivered counts all its deliveries so far.

@@ -115,11 +115,11 @@ type Sidecar struct {
 
 func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, error) {
 	if group := m.Group(); group != "" {
-		cfg.Consumer.Logger = cfg.Consumer.WithDefaults().Logger.With("consumer_group", group)
+		cfg.Consumer.Logger = consumer.WithDefaults(cfg.Consumer).Logger.With("consumer_group", group)
 	}
 
 	s := &Sidecar{
-		cfg: cfg, manifest: m, log: cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic),
+		cfg: cfg, manifest: m, log: consumer.WithDefaults(cfg.Consumer).Logger.With("topic", m.Topic),
 		app:         app,
 		group:       m.Group(),
 		limiterGate: make(chan struct{}, 1),
@@ -229,7 +229,7 @@ func (s *Sidecar) consume(ctx context.Context, open Open) (wasReleased bool, err
 	var c Consumer
 	handler := func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 		if manifest := c.Manifest(); manifest.Policy() != s.policy.Load().digest {
-			s.setPolicy(manifest.Contract())
+			s.setPolicy(topology.ManifestOf(manifest))
 		}
 		return s.handle(ctx, m, runCtx.Done())
 	}

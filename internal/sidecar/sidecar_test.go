@@ -32,7 +32,7 @@ func configured(t testing.TB, change func(*Config)) (*Sidecar, error) {
 	}
 	cfg := Config{
 		URL: "http://127.0.0.1:8080/?key=hunter2", Timeout: time.Second, OrderingHeader: redeliver.OrderingKeyHeader,
-		RejectOn: []int{422}, ParkOn: []int{415}, Consumer: redeliver.Config{}.WithDefaults(),
+		RejectOn: []int{422}, ParkOn: []int{415}, Consumer: consumer.WithDefaults(redeliver.Config{}),
 	}
 	change(&cfg)
 	g, err := New(cfg, m)

@@ -33,12 +33,6 @@ func (b Brokers) SameSubscription(before, after Manifest) bool {
 	return subscriptionKey(before) == subscriptionKey(after)
 }
 
-// repeatsDelay reports whether consecutive retry delays are equal, in a convention that names hold queues by delay.
-func (m Manifest) repeatsDelay() bool {
-	return !m.Convention.naming().numbersHoldQueues &&
-		len(slices.Compact(slices.Clone(m.Retry.Delays))) < len(m.Retry.Delays)
-}
-
 // Limits are the settings of a work queue that matter to consumers besides its [Capabilities].
 type Limits struct {
 	// Redeliveries is the maximum number of times that the queue redelivers a message. It applies only if Limited is

@@ -254,5 +254,5 @@ func ManifestJSON(raw []byte) ([]byte, error) {
 			return text, nil //nolint:nilerr // the JSON decoder reports the position
 		}
 	}
-	return DecodeText([]byte(unquoted))
+	return []byte(unquoted), CheckText([]byte(unquoted))
 }

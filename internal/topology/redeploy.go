@@ -75,10 +75,6 @@ func (b Brokers) RedeployFor(c Rollout) Redeploy {
 		r.Title += ", with other permissions"
 		r.Steps = append(r.Steps, "Check the consumers' write permissions before you redeploy, with `redeliver permissions`.")
 	}
-	if c.After.repeatsDelay() && !c.Before.repeatsDelay() {
-		r.Title += ", with a current library"
-		r.Steps = append(r.Steps, "Upgrade the redeliver library first, because older releases refuse a repeated delay.")
-	}
 
 	isSameTopic := b.Location(c.Before) == b.Location(c.After) && c.Before.Topic == c.After.Topic
 	if isSameTopic && !b.retiresWorkQueue(c) {
@@ -155,8 +151,7 @@ func (b Brokers) orderFor(c Rollout) Redeploy {
 		problemsAfter = nil
 		qualifiers += ", and keep retries in memory until then"
 		r.Effects = append(r.Effects,
-			"After the apply, consumers with the old manifest keep a retry in memory if its hold queue is gone.",
-			"With older releases of the library, such a retry waits for the redeploy.")
+			"After the apply, consumers with the old manifest keep a retry in memory if its hold queue is gone.")
 	}
 
 	for _, p := range problemsAfter {
@@ -211,10 +206,7 @@ func (b Brokers) PauseLimits(m Manifest) string {
 
 // PauseEffects gives the effects of a paused manifest, in sentences.
 func (b Brokers) PauseEffects(m Manifest) []string {
-	lines := []string{
-		"Consumers pause if they follow the manifest or start with it, and publishers continue.",
-		"Older releases of the library and the command refuse a paused manifest, so upgrade them first.",
-	}
+	lines := []string{"Consumers pause if they follow the manifest or start with it, and publishers continue."}
 	v := b.consumerView(m)
 	if v.Retention > 0 {
 		lines = append(lines, "The broker still deletes messages at the age of "+ShowDuration(v.Retention)+".")

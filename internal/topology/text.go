@@ -2,12 +2,13 @@ package topology
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // TooLargeError reports input above a size limit. Its value is the limit in bytes.
@@ -29,42 +30,29 @@ func ReadAtMost(r io.Reader, limit int) ([]byte, error) {
 	return nil, TooLargeError(limit)
 }
 
-var errEncoding = errors.New("the input is not UTF-8 or UTF-16 text: save it as UTF-8")
+// ErrEncoding reports input that is not text.
+var ErrEncoding = errors.New("the input is not UTF-8 or UTF-16 with a byte order mark: save it as UTF-8")
 
-// DecodeText converts UTF-8 or UTF-16 to UTF-8 without a byte order mark. UTF-16 must start with a byte order mark or
-// an ASCII character. The standard library is enough for this, so applications do not link golang.org/x/text.
-func DecodeText(raw []byte) ([]byte, error) {
-	text, ok := raw, true
-	switch {
-	case len(raw) < 2:
-	case raw[0] == 0xff && raw[1] == 0xfe, raw[1] == 0:
-		text, ok = decodeUTF16(raw, binary.LittleEndian)
-	case raw[0] == 0xfe && raw[1] == 0xff, raw[0] == 0:
-		text, ok = decodeUTF16(raw, binary.BigEndian)
-	}
-	if !ok || !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
-		return nil, errEncoding
-	}
-	return bytes.TrimPrefix(text, []byte("\ufeff")), nil
+// TextReader removes a byte order mark, and converts UTF-16 that has one to UTF-8. All other bytes pass unchanged.
+func TextReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
 }
 
-func decodeUTF16(raw []byte, order binary.ByteOrder) (text []byte, ok bool) {
-	text = make([]byte, 0, len(raw)/2)
-	for ; len(raw) >= 2; raw = raw[2:] {
-		r := rune(order.Uint16(raw))
-		if utf16.IsSurrogate(r) {
-			raw = raw[2:]
-			if len(raw) < 2 {
-				return nil, false
-			}
-			r = utf16.DecodeRune(r, rune(order.Uint16(raw)))
-			if r == utf8.RuneError {
-				return nil, false
-			}
-		}
-		text = utf8.AppendRune(text, r)
+// CheckText refuses invalid UTF-8. It also refuses zero bytes, which UTF-16 without a byte order mark has.
+func CheckText(text []byte) error {
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		return ErrEncoding
 	}
-	return text, len(raw) == 0
+	return nil
+}
+
+// DecodeText returns a checked copy of a file's text, as [TextReader] reads it.
+func DecodeText(raw []byte) ([]byte, error) {
+	text := bytes.NewBuffer(make([]byte, 0, len(raw)+bytes.MinRead))
+	if _, err := text.ReadFrom(TextReader(bytes.NewReader(raw))); err != nil {
+		return nil, err
+	}
+	return text.Bytes(), CheckText(text.Bytes())
 }
 
 // EditDistance is the Levenshtein distance in bytes.

@@ -25,11 +25,11 @@ func TestReadAtMost(t *testing.T) {
 func TestDecodeTextRefuses(t *testing.T) {
 	t.Parallel()
 	for name, raw := range map[string]string{
-		"Latin-1":            "caf\xe9",
-		"half a code unit":   "\xff\xfe{\x00}",
-		"unpaired surrogate": "\xff\xfe\x3d\xd8{\x00",
-		"cut-off surrogate":  "\xff\xfe{\x00\x3d\xd8",
-		"UTF-32":             "\xff\xfe\x00\x00{\x00\x00\x00",
+		"Latin-1":                 "caf\xe9",
+		"Latin-1 after a mark":    "\ufeffcaf\xe9",
+		"UTF-16LE without a mark": "{\x00}\x00",
+		"UTF-16BE without a mark": "\x00{\x00}",
+		"UTF-32":                  "\xff\xfe\x00\x00{\x00\x00\x00",
 	} {
 		if text, err := DecodeText([]byte(raw)); err == nil {
 			t.Errorf("%s is read as %q", name, text)
@@ -37,7 +37,7 @@ func TestDecodeTextRefuses(t *testing.T) {
 	}
 }
 
-// Any input decodes to UTF-8 or fails. Text decodes to itself from every encoding that golang.org/x/text writes.
+// Any input decodes to UTF-8 or fails. Text decodes to itself from UTF-8 and from UTF-16 with a mark.
 func FuzzDecodeText(f *testing.F) {
 	for _, seed := range []string{"", "{}\r\n", "é😀\ufffd", "\xff\xfe{\x00", "\xfe\xff\xd8\x3d"} {
 		f.Add(seed)
@@ -52,10 +52,8 @@ func FuzzDecodeText(f *testing.F) {
 		text = "{" + text
 		encoded := []string{text, "\ufeff" + text}
 		for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
-			for _, mark := range []unicode.BOMPolicy{unicode.UseBOM, unicode.IgnoreBOM} {
-				raw, _ := unicode.UTF16(order, mark).NewEncoder().String(text)
-				encoded = append(encoded, raw)
-			}
+			raw, _ := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(text)
+			encoded = append(encoded, raw)
 		}
 		for _, raw := range encoded {
 			if got, err := DecodeText([]byte(raw)); err != nil || string(got) != text {

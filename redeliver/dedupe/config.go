@@ -37,7 +37,7 @@ type Config struct {
 	//
 	// Defaults to the message's id and a hash of its original routing key, type and body, so that a reused id does not
 	// drop another message. Headers do not count. A message without an id is not guarded. Amazon SQS gives each send a
-	// new id, so the id in redeliver.MessageIDHeader counts there too. Set Key to catch other producers' resends.
+	// new id, so the id in redeliver.MessageIDHeader comes first there. Set Key to catch other producers' resends.
 	Key func(msg *redeliver.Message) string
 
 	// Lease is how long a claim lasts without renewal, and so how long a message waits after its process has crashed.
@@ -70,24 +70,23 @@ func New(cfg Config) (redeliver.Middleware, error) {
 	return func(next redeliver.Handler) redeliver.Handler { return &guard{cfg: cfg, next: next} }, nil
 }
 
-// guardByID is the default guard. If the broker assigns ids, it guards by the publisher's id and then by the broker's,
-// which is the key that consumers of earlier releases read and write.
+// guardByID is the default guard. If the broker gives each send a new id, the publisher's id identifies the message.
 func (cfg *Config) guardByID(next redeliver.Handler) redeliver.Handler {
 	byID := &guard{cfg: *cfg, next: next}
 	byID.cfg.Key = func(msg *redeliver.Message) string { return idAndContent(msg.ID, msg) }
-	byBoth := &guard{cfg: *cfg, next: byID}
-	byBoth.cfg.Key = func(msg *redeliver.Message) string { return idAndContent(publishedID(msg), msg) }
+
+	byPublishedID := &guard{cfg: *cfg, next: next}
+	byPublishedID.cfg.Key = func(msg *redeliver.Message) string {
+		published, _ := msg.Headers[redeliver.MessageIDHeader].(string)
+		return idAndContent(cmp.Or(published, msg.ID), msg)
+	}
+
 	return redeliver.HandlerFunc(func(ctx context.Context, msg *redeliver.Message) redeliver.Outcome {
-		if dependency.HasAssignedIDs(ctx) && publishedID(msg) != msg.ID {
-			return byBoth.Handle(ctx, msg)
+		if dependency.HasAssignedIDs(ctx) {
+			return byPublishedID.Handle(ctx, msg)
 		}
 		return byID.Handle(ctx, msg)
 	})
-}
-
-func publishedID(msg *redeliver.Message) string {
-	id, _ := msg.Headers[redeliver.MessageIDHeader].(string)
-	return id
 }
 
 func (cfg *Config) validate() error {

@@ -86,7 +86,7 @@ type SASL struct {
 
 // transportConfig validates the manifest and the connection settings.
 func (cfg Config) transportConfig() (kafkatransport.Config, error) {
-	return cfg.transportConfigFor(cfg.Manifest.Contract())
+	return cfg.transportConfigFor(topology.ManifestOf(cfg.Manifest))
 }
 
 func (cfg Config) transportConfigFor(m topology.Manifest) (kafkatransport.Config, error) {

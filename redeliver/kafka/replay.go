@@ -40,7 +40,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}()
 	return consumer.Replay[*kgo.Record]{
-		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
+		Manifest: transportCfg.Manifest, Log: consumer.WithDefaults(cfg.Consumer).Logger,
 		Message: func(_ topology.ManifestQueue, r *kgo.Record) redeliver.Message { return kafkatransport.MessageOf(r) },
 		Open: func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*kgo.Record], error) {
 			if client, err = kafkaapi.DialMajority(ctx, transportCfg.Connection); err != nil {

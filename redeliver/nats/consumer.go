@@ -63,7 +63,7 @@ type Config struct {
 
 // transportConfig validates the manifest, and returns the connection settings for a role.
 func (cfg Config) transportConfig(role topology.AccessRole) (natstransport.Config, error) {
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	if doc.Topic == "" {
 		return natstransport.Config{}, redeliver.ErrNoManifest
 	}

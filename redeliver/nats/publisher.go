@@ -50,7 +50,7 @@ func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) 
 		return nil, fmt.Errorf("opening a publisher: %w", err)
 	}
 	connection := natsapi.Config{URL: cfg.URL, TLS: cfg.TLS, Options: cfg.Options, Name: "redeliver publisher"}
-	if own := cfg.Manifest.Contract(); own.Broker == natstopology.Name {
+	if own := topology.ManifestOf(cfg.Manifest); own.Broker == natstopology.Name {
 		connection.Domain = natstopology.DomainOf(own)
 		connection.Inbox = natstopology.InboxPrefix(own.Topic, topology.AccessConsumer)
 	}

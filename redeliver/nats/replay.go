@@ -36,7 +36,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}()
 	return consumer.Replay[*natstransfer.Message]{
-		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
+		Manifest: transportCfg.Manifest, Log: consumer.WithDefaults(cfg.Consumer).Logger,
 		Message: func(_ topology.ManifestQueue, m *natstransfer.Message) redeliver.Message {
 			return natstransport.MessageOf(m.Subject, m.Header, m.Data, m.Time)
 		},

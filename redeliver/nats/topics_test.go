@@ -53,11 +53,11 @@ func (s service) grant(t *testing.T, exceptTopic, exceptVerb string) (url string
 	all := map[string]map[string][]string{"publish": {}, "subscribe": {}}
 	for _, cfg := range s.configs {
 		for _, role := range []topology.AccessRole{topology.AccessConsumer, topology.AccessPublisher} {
-			grant, err := natstopology.Broker.Grant(cfg.Manifest.Contract(), role)
+			grant, err := natstopology.Broker.Grant(topology.ManifestOf(cfg.Manifest), role)
 			var own map[string]map[string][]string
 			testkit.Must(t, errors.Join(err, json.Unmarshal([]byte(grant.Policy), &own)))
 			for verb := range own {
-				if cfg.Manifest.Contract().Topic != exceptTopic || verb != exceptVerb {
+				if topology.ManifestOf(cfg.Manifest).Topic != exceptTopic || verb != exceptVerb {
 					all[verb]["allow"] = append(all[verb]["allow"], own[verb]["allow"]...)
 				}
 			}

@@ -106,7 +106,7 @@ var _ redeliver.Runner = (*Consumer)(nil)
 //
 // Workers and the other limits of cfg.Consumer apply to each shard. The context applies only to opening.
 func Open(ctx context.Context, cfg Config) (*Consumer, error) {
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	if doc.Topic == "" {
 		return nil, fmt.Errorf("opening a consumer: %w", redeliver.ErrNoManifest)
 	}
@@ -134,7 +134,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // permission on the dead-letter queue (the role operator of build_permissions includes it). Run and close the consumer
 // like one from [Open].
 func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) (*Consumer, error) {
-	o, err := consumer.DeadOptions(cfg.Manifest.Contract(), cfg.Consumer, handler)
+	o, err := consumer.DeadOptions(topology.ManifestOf(cfg.Manifest), cfg.Consumer, handler)
 	var c *Consumer
 	if err == nil {
 		c, err = cfg.open(ctx, o)
@@ -170,7 +170,7 @@ func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (
 		return nil, err
 	}
 	name := cmp.Or(cfg.ConnectionName, "redeliver:"+m.Topic)
-	log := cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "vhost", m.VHost)
+	log := consumer.WithDefaults(cfg.Consumer).Logger.With("topic", m.Topic, "vhost", m.VHost)
 	var credentials func(context.Context) (amqp.Credentials, error)
 	if cfg.Credentials != nil {
 		credentials = func(ctx context.Context) (amqp.Credentials, error) {

@@ -24,7 +24,7 @@ import (
 //
 // It does not use cfg.Handler or cfg.AcceptLoss, and only the Logger and WaitForBroker of cfg.Consumer.
 func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error) {
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	if doc.Topic == "" {
 		return nil, fmt.Errorf("opening a publisher: %w", redeliver.ErrNoManifest)
 	}
@@ -47,7 +47,7 @@ func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) 
 		WorkQueue: topology.ManifestQueue{Name: to.Name}, Bindings: []topology.ManifestBinding{{Exchange: to.Exchange}},
 	}
 	if u, err := url.Parse(cfg.URL); err == nil { // connecting reports an invalid URL
-		m.VHost = cmp.Or(strings.TrimPrefix(u.Path, "/"), cfg.Manifest.Contract().VHost, "/")
+		m.VHost = cmp.Or(strings.TrimPrefix(u.Path, "/"), topology.ManifestOf(cfg.Manifest).VHost, "/")
 	}
 	cfg.Publisher = publisher.Settings(cfg.Publisher, cfg.Consumer)
 	return publisher.OpenTo(ctx, to, m, cfg.Manifest, cfg.Publisher, cfg.openSender)

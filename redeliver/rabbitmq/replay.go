@@ -38,12 +38,12 @@ import (
 // the queue and write permission on the target exchange, which is "amq.default" unless the options name another.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	if doc.Topic == "" {
 		return redeliver.ReplayReport{Left: -1, DryRun: o.DryRun}, fmt.Errorf("replaying: %w", redeliver.ErrNoManifest)
 	}
 	report, err := consumer.Replay[*amqp091.Delivery]{
-		Manifest: doc, Log: cfg.Consumer.WithDefaults().Logger.With("vhost", doc.VHost), KeyIsQueue: true,
+		Manifest: doc, Log: consumer.WithDefaults(cfg.Consumer).Logger.With("vhost", doc.VHost), KeyIsQueue: true,
 		Message: func(_ topology.ManifestQueue, d *amqp091.Delivery) redeliver.Message {
 			return rmqtransport.MessageOf(d)
 		},

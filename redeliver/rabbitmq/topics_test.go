@@ -191,7 +191,7 @@ func TestTopicsOutlastARenewal(t *testing.T) {
 	s.w.spec.Sequenced = true
 	cfg := s.provision(1)
 	cfg.Consumer.Sequence = &redeliver.Sequence{Key: redeliver.KeyFromRoutingKey}
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	doc.Retry.ConsumerTimeout = topology.Duration(3 * time.Second)
 	var err error
 	cfg.Manifest, err = redeliver.ParseManifest(doc.Encode())

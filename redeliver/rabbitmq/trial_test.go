@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -285,5 +286,5 @@ func (tr *trial) prefetch() int {
 	if tr.w.spec.Sequenced {
 		return sequencedPrefetch
 	}
-	return redeliver.Config{}.WithDefaults().Prefetch
+	return consumer.WithDefaults(redeliver.Config{}).Prefetch
 }

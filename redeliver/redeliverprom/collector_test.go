@@ -124,7 +124,7 @@ func TestEveryPublishedMessageCountsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := redeliverprom.New(redeliverprom.Config{})
 		broker := make(answers, 1)
-		manifest := redelivertest.Manifest(t, redelivertest.Topic{}).Contract()
+		manifest := topology.ManifestOf(redelivertest.Manifest(t, redelivertest.Topic{}))
 		p := publisher.New(manifest, redeliver.PublisherConfig{Telemetry: c}, broker, time.Now)
 		expect(t, c, map[string]string{"published": "0", `"unreachable"`: "0", "publish_health": "0"})
 

@@ -78,7 +78,7 @@ func (b *Broker) With(manifest redeliver.Manifest) *Broker {
 
 func (s *sharedState) addTopic(manifest redeliver.Manifest) *Broker {
 	s.t.Helper()
-	doc := manifest.Contract()
+	doc := topology.ManifestOf(manifest)
 	if doc.Topic == "" {
 		s.t.Fatal(redeliver.ErrNoManifest)
 	}

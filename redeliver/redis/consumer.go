@@ -94,7 +94,7 @@ type Credentials struct {
 
 // transportConfig validates the manifest and the connection settings.
 func (cfg Config) transportConfig() (redistransport.Config, error) {
-	return cfg.transportConfigFor(cfg.Manifest.Contract())
+	return cfg.transportConfigFor(topology.ManifestOf(cfg.Manifest))
 }
 
 func (cfg Config) transportConfigFor(m topology.Manifest) (redistransport.Config, error) {

@@ -35,7 +35,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 		}
 	}()
 	return consumer.Replay[*redistransfer.Entry]{
-		Manifest: transportCfg.Manifest, Log: cfg.Consumer.WithDefaults().Logger,
+		Manifest: transportCfg.Manifest, Log: consumer.WithDefaults(cfg.Consumer).Logger,
 		Message: func(q topology.ManifestQueue, e *redistransfer.Entry) redeliver.Message {
 			return redistransport.MessageOf(e.ID, q.Redis.BodyField, e.Fields)
 		},

@@ -9,7 +9,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/redistest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -24,17 +23,10 @@ func TestShorterLeaseTakesNoRunningMessage(t *testing.T) {
 	owner := o.pending()[1].Consumer
 	o.claim(id, owner, time.Minute) // its next renewal is due after 100 seconds
 
-	// Earlier releases do not put the lease into the consumer's name.
-	const earlier = redistopology.ConsumerPrefix + "EARLIER"
-	id = o.add("payload", "slow")
-	conformance.WaitForStats(t, o.last, running(2))
-	o.claim(id, earlier, time.Minute)
-
 	o.spec.Lease = 10 * time.Second
 	o.doc = o.server.Provision(t, o.spec)
 	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
 	testkit.WaitFor(t, func() (bool, string) {
-		o.do("xreadgroup", "group", group, earlier, "streams", work, "18446744073709551615-0") // as its sweeps do
 		return c.Stats().Acked > 0, "the expired lease was not claimed"
 	})
 	testkit.Must(t, c.Close())

@@ -123,7 +123,7 @@ func HandleDead(ctx context.Context, cfg Config, handler redeliver.DeadHandler) 
 
 // sqsManifest returns the parsed manifest, or an error if it is missing or not for SQS.
 func (cfg Config) sqsManifest() (topology.Manifest, error) {
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	if doc.Topic == "" {
 		return doc, redeliver.ErrNoManifest
 	}
@@ -139,8 +139,8 @@ func (cfg Config) open(ctx context.Context, o consumer.Options) (*Consumer, erro
 		broker := sqstransport.NewBroker(sqstransport.Config{
 			Client: client.Client, Topic: m.Topic, Queue: queue, Headers: m.Headers, AckEach: cfg.Consumer.AckEach,
 			MaxReceives:  sqstopology.MaxReceiveCount(m),
-			DrainTimeout: cfg.Consumer.WithDefaults().DrainTimeout,
-			Log:          cfg.Consumer.WithDefaults().Logger.With("topic", m.Topic, "queue", queue.Name),
+			DrainTimeout: consumer.WithDefaults(cfg.Consumer).DrainTimeout,
+			Log:          consumer.WithDefaults(cfg.Consumer).Logger.With("topic", m.Topic, "queue", queue.Name),
 		})
 		if len(targets) == 0 {
 			return broker, nil, nil

@@ -54,7 +54,7 @@ func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) 
 		return nil, fmt.Errorf("opening a publisher: the destination is %q; use a URL such as "+
 			"https://sqs.us-east-1.amazonaws.com/123456789012/orders", to.Name)
 	}
-	own := cfg.Manifest.Contract()
+	own := topology.ManifestOf(cfg.Manifest)
 	if found := hostRegion.FindStringSubmatch(to.Name); found != nil {
 		own = topology.Manifest{}
 		if cfg.Client == nil {

@@ -41,7 +41,7 @@ func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliv
 	client, err := cfg.client(ctx, doc)
 	defer client.CloseIdle()
 	return consumer.Replay[*types.Message]{
-		Manifest: doc, Log: cfg.Consumer.WithDefaults().Logger, KeyIsQueue: true,
+		Manifest: doc, Log: consumer.WithDefaults(cfg.Consumer).Logger, KeyIsQueue: true,
 		Message: func(_ topology.ManifestQueue, m *types.Message) redeliver.Message { return sqstransport.MessageOf(m) },
 		Open: func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 			return sqstransfer.Open(client.Client, doc, q), err

@@ -97,7 +97,7 @@ func Open(ctx context.Context, cfg Config) (*Function, error) {
 }
 
 func open(ctx context.Context, cfg Config) (*Function, error) {
-	doc := cfg.Manifest.Contract()
+	doc := topology.ManifestOf(cfg.Manifest)
 	if doc.Topic == "" {
 		return nil, redeliver.ErrNoManifest
 	}
@@ -111,7 +111,7 @@ func open(ctx context.Context, cfg Config) (*Function, error) {
 		return nil, err
 	}
 	f := &Function{queue: doc.WorkQueue}
-	log := cfg.Consumer.WithDefaults().Logger.With("topic", doc.Topic, "queue", f.queue.Name)
+	log := consumer.WithDefaults(cfg.Consumer).Logger.With("topic", doc.Topic, "queue", f.queue.Name)
 	f.mappings = mappingChecker{
 		isDeclared: cfg.ReportBatchItemFailures, client: cfg.Mappings, queueARN: f.queue.ARN, log: log,
 	}

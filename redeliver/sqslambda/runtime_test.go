@@ -27,6 +27,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqslambda"
@@ -49,7 +50,7 @@ func TestMain(m *testing.M) {
 		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
 	}
 	if os.Getenv(envPartial) == "true" {
-		cfg.Mappings = (&topic{doc: manifest.Contract(), reports: true}).mappings()
+		cfg.Mappings = (&topic{doc: topology.ManifestOf(manifest), reports: true}).mappings()
 	}
 	function, err := sqslambda.Open(context.Background(), cfg)
 	if err != nil {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -56,9 +57,18 @@ func open(ctx context.Context, job child.Job, h redeliver.HandlerFunc) (redelive
 			return rabbitmq.Open(ctx, rabbitmq.Config{URL: job.URL, Manifest: m, Handler: h, Consumer: cfg})
 		},
 		"sqs": func() (redeliver.Runner, error) {
+			var doc struct {
+				WorkQueue struct {
+					ARN string `json:"arn"`
+				} `json:"work_queue"`
+			}
+			if err := json.Unmarshal(m.Bytes(), &doc); err != nil {
+				return nil, err
+			}
+
 			fake := aws.Config{
 				BaseEndpoint: &job.URL,
-				Region:       strings.Split(m.Contract().WorkQueue.ARN, ":")[3],
+				Region:       strings.Split(doc.WorkQueue.ARN, ":")[3],
 				Credentials:  credentials.NewStaticCredentialsProvider("test", "test", ""),
 			}
 			return sqs.Open(ctx, sqs.Config{AWS: &fake, Manifest: m, Handler: h, Consumer: cfg})

@@ -88,14 +88,15 @@ func (f *file) read() (string, error) {
 	opened, err := os.Open(f.name)
 	if err == nil {
 		defer opened.Close()
-		content, err = topology.ReadAtMost(opened, f.limit)
+		content, err = topology.ReadAtMost(topology.TextReader(opened), f.limit)
 	}
 	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
 		err = pathErr.Err
 	}
-	// Keep the raw bytes if they cannot be decoded, because a password need not be text.
-	if text, err := topology.DecodeText(content); err == nil {
-		content = text
+
+	// A password need not be UTF-8, but zero bytes come from UTF-16 without a byte order mark.
+	if slices.Contains(content, 0) {
+		return "", topology.ErrEncoding
 	}
 	return string(content), err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func write(t *testing.T, name, text string) string {
@@ -38,6 +39,10 @@ func TestFileDecodes(t *testing.T) {
 	_, err := File(write(t, name, strings.Repeat("y", maxSize+1)))()
 	if err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
 		t.Errorf("a file over the limit: %v", err)
+	}
+
+	if _, err := File(write(t, name, "p\x00w\x00"))(); !errors.Is(err, topology.ErrEncoding) {
+		t.Errorf("UTF-16 without a byte order mark: %v", err)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestReadFile(t *testing.T) {
 			t.Errorf("file %q: %q, %v", content, got, err)
 		}
 	}
-	if err := os.Truncate(name, 8<<20+1); err != nil {
+	if err := os.WriteFile(name, make([]byte, 8<<20+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Source(CA, name)(); err == nil || !strings.Contains(err.Error(), "larger than 8 MiB") {

@@ -100,8 +100,8 @@ func failureTime(headers map[string]any, storedAt time.Time) time.Time {
 }
 
 // SkipNote is the end of a note on other groups, if a replay has marked messages.
-const SkipNote = " Those that run this release of redeliver skip each message that is known to have failed in " +
-	"this topic. Earlier releases and other clients handle them again."
+const SkipNote = " Those that use redeliver skip each message that is known to have failed in this topic. " +
+	"Other clients handle them again."
 
 // DoubtNote continues a note on other groups, if a doubt has let one of them handle a message. Otherwise it is "".
 func (m *Marker) DoubtNote() string {

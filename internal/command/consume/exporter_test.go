@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // between returns the text between two marks in a file of the repository.
@@ -46,7 +47,7 @@ func TestExporterWithAReadOnlyUser(t *testing.T) {
 		t.Helper()
 		f := newFixture(t, b, spec{retries: 1, delay: 10 * time.Minute})
 		shell, discover := f.readOnlyShell()
-		e, name := shell.Listen("orders.json"), f.manifest.Contract().Topic
+		e, name := shell.Listen("orders.json"), topology.ManifestOf(f.manifest).Topic
 		e.AwaitBacklog(name, 0, 0)
 		e.Await("/metrics", `problems{.*} 0$`, `drifted_objects{.*} 0$`, `^redeliver_status_unchecked 0$`)
 

@@ -3,6 +3,8 @@ package consume
 import (
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func TestCommandsFollowAPause(t *testing.T) {
@@ -11,7 +13,7 @@ func TestCommandsFollowAPause(t *testing.T) {
 		t.Helper()
 		f := newFixture(t, b, spec{retries: 3})
 		shell, _ := f.readOnlyShell()
-		e, doc := shell.Listen("orders.json"), f.manifest.Contract()
+		e, doc := shell.Listen("orders.json"), topology.ManifestOf(f.manifest)
 		f.serve(accept)
 		f.start("--follow")
 		f.publish("before")

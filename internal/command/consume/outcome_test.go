@@ -21,6 +21,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -75,11 +76,11 @@ func TestOutcomes(t *testing.T) {
 			if h.Get("Redeliver-Max-Attempts") != "3" || id != r.body || h.Get("Redeliver-Topic") != f.manifest.Topic() {
 				t.Errorf("the headers of %q are %v", r.body, h)
 			}
-			if group := f.manifest.Contract().Group(); h.Get("Redeliver-Consumer-Group") != group {
+			if group := topology.ManifestOf(f.manifest).Group(); h.Get("Redeliver-Consumer-Group") != group {
 				t.Errorf("the headers do not name the group %q: %v", group, h)
 			}
 		}
-		group := f.manifest.Contract().Group()
+		group := topology.ManifestOf(f.manifest).Group()
 		if strings.Contains(f.log(), `"consumer_group":"`+group+`"`) != (group != "") {
 			t.Errorf("the log does not name exactly the group %q:\n%s", group, f.log())
 		}

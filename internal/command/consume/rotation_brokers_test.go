@@ -102,7 +102,7 @@ func rabbitMQLogin(user, file string) func(context.Context) (rabbitmq.Credential
 // rabbitMQAcks reads the work queue's count of acks. The count lags, so it never includes an ack in transit.
 func rabbitMQAcks(t *testing.T, b *rmqtest.Broker, m redeliver.Manifest) func() int {
 	t.Helper()
-	path := "/api/queues/" + url.PathEscape(m.VHost()) + "/" + m.Contract().WorkQueue.Name
+	path := "/api/queues/" + url.PathEscape(m.VHost()) + "/" + topology.ManifestOf(m).WorkQueue.Name
 
 	return func() int {
 		var queue struct {
@@ -468,7 +468,7 @@ func sqsSharedFile(t *testing.T, v volume, s spec) rotation {
 	r := rotation{topic: onSQS(t, s)}
 	var current atomic.Value
 	current.Store("FIRST")
-	target, err := url.Parse(r.manifest.Contract().WorkQueue.URL)
+	target, err := url.Parse(topology.ManifestOf(r.manifest).WorkQueue.URL)
 	testkit.Must(t, err)
 	service := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: target.Scheme, Host: target.Host})
 	service.ErrorLog = log.New(io.Discard, "", 0)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -104,7 +105,7 @@ func (f *fixture) rotate(r rotation) {
 	f.start(append(strings.Fields(r.flags), "--timeout=5m", "--workers=8")...)
 	exporter := shell.Listen("orders.json " + r.flags)
 	page := commandtest.StartUI(t, shell.Command("ui orders.json --interval 200ms "+r.flags), os.Interrupt)
-	name := f.manifest.Contract().Topic
+	name := topology.ManifestOf(f.manifest).Topic
 	exporter.AwaitBacklog(name, 0, 0)
 
 	var published atomic.Int64

@@ -21,6 +21,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -270,8 +271,8 @@ func (f *fixture) untilMetric(name string, least int) {
 	f.until(fmt.Sprint(name, " reaches ", least), func() bool { return f.metric(name) >= least })
 }
 
-func (f *fixture) dead() []string   { return f.failed(f.manifest.Contract().DeadLetter) }
-func (f *fixture) parked() []string { return f.failed(f.manifest.Contract().Parked) }
+func (f *fixture) dead() []string   { return f.failed(topology.ManifestOf(f.manifest).DeadLetter) }
+func (f *fixture) parked() []string { return f.failed(topology.ManifestOf(f.manifest).Parked) }
 
 // untilDead waits for dead letters, and expects exactly these.
 func (f *fixture) untilDead(want ...string) {

@@ -73,7 +73,7 @@ var (
 
 // NewBroker returns the transport for a queue. It does not connect.
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
-	m, settings := cfg.Manifest, settings.WithDefaults()
+	m, settings := cfg.Manifest, consumer.WithDefaults(settings)
 	b := &Broker{
 		cfg: cfg, settings: settings, log: settings.Logger.With("topic", m.Topic, "queue", queue.Name),
 		isWorkQueue: queue.Kafka.Topic == m.WorkQueue.Kafka.Topic, openedAt: time.Now(),

@@ -54,7 +54,7 @@ var (
 
 // NewBroker returns the transport for a queue. It does not connect.
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
-	settings = settings.WithDefaults()
+	settings = consumer.WithDefaults(settings)
 	log := settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name)
 	cfg.stream = queue.JetStream.Stream
 	return &Broker{cfg: cfg, queue: queue, workers: settings.Workers, log: log}

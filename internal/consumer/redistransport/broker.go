@@ -56,7 +56,7 @@ var (
 
 // NewBroker returns the transport for a queue. It does not connect.
 func NewBroker(cfg Config, queue topology.ManifestQueue, settings redeliver.Config) *Broker {
-	settings = settings.WithDefaults()
+	settings = consumer.WithDefaults(settings)
 	return &Broker{
 		link: link{cfg: cfg, key: cfg.key()}, queue: queue, workers: settings.Workers,
 		log:         settings.Logger.With("topic", cfg.Manifest.Topic, "queue", queue.Name),

@@ -68,10 +68,6 @@ var Counters = []Metric[uint64]{
 		func(s *redeliver.Stats) uint64 { return s.TooOld },
 	},
 	{
-		"redeliver.delay_too_long", Message, "Always 0: a delay that is too long is shortened.",
-		func(s *redeliver.Stats) uint64 { return s.DelayTooLong }, //nolint:staticcheck // the metric is released
-	},
-	{
 		"redeliver.undecodable", Message, "Bodies that did not decode.",
 		func(s *redeliver.Stats) uint64 { return s.Undecodable },
 	},

@@ -11,6 +11,8 @@ import (
 	"os"
 	"slices"
 	"sync"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // The limits of [Log.Recent]: actions, ids of each action, and bytes that one call reads.
@@ -87,8 +89,7 @@ func (r *recentCache) read(path string) error {
 			return nil
 		}
 		r.offset += int64(len(text))
-		text = bytes.Trim(text, "\ufeff \t\r\n")
-		if len(text) > 0 && !startsMidLine {
+		if len(bytes.TrimSpace(text)) > 0 && !startsMidLine {
 			r.add(text)
 		}
 	}
@@ -96,7 +97,8 @@ func (r *recentCache) read(path string) error {
 
 func (r *recentCache) add(text []byte) {
 	var line Line
-	if json.Unmarshal(text, &line) != nil || line.Version != version || line.Run == "" {
+	text, err := topology.DecodeText(text)
+	if err != nil || json.Unmarshal(text, &line) != nil || line.Version != version || line.Run == "" {
 		r.skippedLines++
 		return
 	}

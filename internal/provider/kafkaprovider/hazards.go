@@ -14,7 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// warningUnmanaged is a released value of acknowledge_warnings. It has no effect, because plans tolerate such configs.
+// warningUnmanaged has no effect, because plans tolerate such configs. A configuration that lists it must still plan.
 const warningUnmanaged = "kafka-unmanaged-config"
 
 const warningSizeLimit = string(kafkatopology.RuleSizeLimit)

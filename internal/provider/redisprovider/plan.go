@@ -2,17 +2,14 @@ package redisprovider
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
@@ -29,9 +26,6 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 	if !changesStream || c.AcceptLoss {
 		tfutil.WarnOfRedeploy(ctx, u.Private, redistopology.Broker, tfutil.Deployment{Manifest: state.manifest()},
 			tfutil.Deployment{Manifest: plan.manifest(), DeleteNonEmpty: c.AcceptLoss}, diags)
-		if !tfutil.WasImported(ctx, u.Private) { // an import guesses the lease
-			warnOfLease(state.manifest(), plan.manifest(), diags)
-		}
 	}
 	if !changesStream && !rt.MayQueryBroker(true) {
 		return
@@ -54,22 +48,6 @@ func (rt *runtime) PlanUpdate(ctx context.Context, u lifecycle.Update[model], re
 		return
 	}
 	diags.Append(objections...)
-}
-
-// warnOfLease warns if the lease changes, which is the time after which a crashed consumer's messages are claimed.
-// Consumers of earlier releases apply their own lease to every consumer's messages.
-func warnOfLease(state, plan types.String, diags *diag.Diagnostics) {
-	brokers := topology.Brokers{redistopology.Broker}
-	before, beforeErr := brokers.Decode([]byte(state.ValueString()))
-	after, afterErr := brokers.Decode([]byte(plan.ValueString()))
-	if beforeErr != nil || afterErr != nil || before.WorkQueue.Redis.Lease == after.WorkQueue.Redis.Lease {
-		return
-	}
-	diags.AddAttributeWarning(path.Root("lease"), "The lease of a topic changes",
-		fmt.Sprintf("Topic %q gets another lease. ", after.Topic)+
-			"Consumers with different leases can run side by side if XINFO CONSUMERS shows names that end in a dash and a "+
-			"number. Other consumers have an earlier library, and can claim a message that is still being handled, "+
-			"so that it runs twice at once. Upgrade them first, or stop them before you start the new ones.")
 }
 
 // Compute implements [lifecycle.Driver].

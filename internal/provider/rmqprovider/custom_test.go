@@ -109,7 +109,7 @@ func (b *bundle) consumeCustom(text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	doc := manifest.Contract()
+	doc := topology.ManifestOf(manifest)
 	may, err := rmqtopology.Permissions(doc, topology.AccessConsumer)
 	if err != nil {
 		t.Fatal(err)

@@ -147,9 +147,6 @@ func (loc location) checkSameLocation(arn string) error {
 	return fmt.Errorf("the state has queue %q in region %s of account %s, but the provider uses region %s of account "+
 		"%s, so nothing was read or changed. Restore sqs.region and the credentials (or sqs.account_id), "+
 		"or give the resource its own provider (provider = redeliver.ALIAS). "+
-		"If you have only upgraded the provider, remove the key of sqs that earlier versions ignored and that selects "+
-		"this account, such as assume_role_with_web_identity, shared_config_files, shared_credentials_files or "+
-		"endpoints. "+
 		"To leave that queue alone and create a new one here, remove it from the state (terraform state rm)",
 		queue, stateScope.Region, stateScope.Account, loc.scope.Region, loc.scope.Account)
 }

@@ -60,7 +60,7 @@ resource "redeliver_sqs_dead_letter_queue" "orders" { topic = %q }
 		"is in forbidden_account_ids":   `profile = "keys", forbidden_account_ids = ["000000000000"]`,
 		"of account 222222222222":       `shared_config_files = ["profiles"]`,
 		`duration is "1"`:               `assume_role = { role_arn = "x", duration = 1 }`,
-		"earlier versions ignored": `assume_role_with_web_identity = [{
+		"of account 111111111111": `assume_role_with_web_identity = [{
       role_arn = "arn:aws:iam::111111111111:role/ci", web_identity_token_file = "token" }]`,
 	} {
 		c.Configure(config(more))

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/rmqops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/sqsops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/natstopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
@@ -44,7 +45,7 @@ func Openers(ctx context.Context, all opsbrokers.Brokers, manifests []redeliver.
 	type location struct{ broker, vhost, url, domain string }
 	factories := map[location]brokerFactory{}
 	for _, m := range manifests {
-		contract := m.Contract()
+		contract := topology.ManifestOf(m)
 		open, ok := openers[contract.Broker]
 		if !ok {
 			return nil, fmt.Errorf("this version of redeliver cannot consume from broker %q: upgrade redeliver", contract.Broker)
@@ -83,13 +84,13 @@ func rabbitMQFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manif
 			return rabbitmq.Open(ctx, cfg)
 		}
 		return sidecar.Broker{
-			Open: open, Login: loginRabbitMQ(m.Contract(), settings), Publisher: bindConfig(rabbitmq.OpenPublisher, cfg),
+			Open: open, Login: loginRabbitMQ(topology.ManifestOf(m), settings), Publisher: bindConfig(rabbitmq.OpenPublisher, cfg),
 		}
 	}, nil
 }
 
 func sqsFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) (brokerFactory, error) {
-	settings, access, err := b.(*sqsops.Broker).AWSConfig(ctx, m.Contract())
+	settings, access, err := b.(*sqsops.Broker).AWSConfig(ctx, topology.ManifestOf(m))
 	cfg := sqs.Config{AWS: &settings, Region: access.Region, Endpoint: access.Endpoint}
 	return func(m redeliver.Manifest) sidecar.Broker {
 		cfg := cfg
@@ -103,7 +104,7 @@ func sqsFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manifest) 
 }
 
 func natsFactory(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (brokerFactory, error) {
-	domain := natstopology.DomainOf(m.Contract())
+	domain := natstopology.DomainOf(topology.ManifestOf(m))
 	settings, err := b.(*natsops.Broker).Config(domain)
 	if err == nil && settings.Domain != domain {
 		err = fmt.Errorf("the JetStream domain is set to %q, but the manifest has %q, and a consumer follows its "+
@@ -116,7 +117,7 @@ func natsFactory(_ context.Context, b opsbrokers.Broker, m redeliver.Manifest) (
 			return nats.Open(ctx, cfg)
 		}
 		return sidecar.Broker{
-			Open: open, Login: loginNATS(m.Contract(), settings), Publisher: bindConfig(nats.OpenPublisher, cfg),
+			Open: open, Login: loginNATS(topology.ManifestOf(m), settings), Publisher: bindConfig(nats.OpenPublisher, cfg),
 		}
 	}, err
 }
@@ -145,7 +146,7 @@ func redisFactory(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) 
 			return redis.Open(ctx, cfg)
 		}
 		return sidecar.Broker{
-			Open: open, Login: loginRedis(m.Contract(), settings), Publisher: bindConfig(redis.OpenPublisher, cfg),
+			Open: open, Login: loginRedis(topology.ManifestOf(m), settings), Publisher: bindConfig(redis.OpenPublisher, cfg),
 		}
 	}, nil
 }
@@ -163,7 +164,7 @@ func kafkaFactory(_ context.Context, b opsbrokers.Broker, _ redeliver.Manifest) 
 			return kafka.Open(ctx, cfg)
 		}
 		return sidecar.Broker{
-			Open: open, Login: loginKafka(m.Contract(), settings), Publisher: bindConfig(kafka.OpenPublisher, cfg),
+			Open: open, Login: loginKafka(topology.ManifestOf(m), settings), Publisher: bindConfig(kafka.OpenPublisher, cfg),
 		}
 	}, err
 }

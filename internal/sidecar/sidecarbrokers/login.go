@@ -37,7 +37,7 @@ func loginRabbitMQ(m topology.Manifest, cfg amqp.Config) sidecar.Login {
 
 // loginSQS makes the requests with which a consumer checks its permissions, because SQS has no connections.
 func loginSQS(cfg sqs.Config) sidecar.Login {
-	m := cfg.Manifest.Contract()
+	m := topology.ManifestOf(cfg.Manifest)
 	return func(ctx context.Context) error {
 		client, err := sqstransport.NewClient(ctx, m, sqstransport.ClientConfig{AWS: cfg.AWS, Region: cfg.Region, Endpoint: cfg.Endpoint})
 		if err != nil {

@@ -226,7 +226,7 @@ func TestTwoFailedGroupsEachGetOneCopy(t *testing.T) {
 				s.isDown.Store(false)
 			}
 
-			r.expectLine("dlq replay --all-topics --"+broker, 0, "2 replayed", "Earlier releases and other clients")
+			r.expectLine("dlq replay --all-topics --"+broker, 0, "2 replayed", "Other clients handle")
 			billing.await(1, 1, 1)
 			mailing.await(1, 1, 1)
 		})

@@ -13,11 +13,27 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
 
-// checkActionLog runs each action on the topic "payments" of RabbitMQ, which is the broker that fills every key. The
-// lines must have the release's keys and values, and the web page must list the actions in the release's file.
+// checkActionLog has the web page list the actions in the release's file.
 func (r release) checkActionLog(t *testing.T, env []string) {
 	t.Helper()
-	topic, exported := r.manifest("rabbitmq", "payments"), r.fixture("rabbitmq", "dead-letters.jsonl")
+	if r == latest {
+		checkNewActions(t, env)
+	}
+
+	file := filepath.Join(t.TempDir(), "actions.jsonl")
+	write(t, file, read(t, r.fixture("actions.jsonl")))
+	listed := listActions(t, env, r.manifest("rabbitmq", "payments"), file)
+	for _, line := range missing(r.pinned(t, listed, "listed-actions.txt"), listed) {
+		r.broken(t, "the web page does not list their action %q, but %q", line, listed)
+	}
+}
+
+// checkNewActions runs each action on the topic "payments" of RabbitMQ, which is the broker that fills every key. The
+// lines must have the release's keys and values.
+func checkNewActions(t *testing.T, env []string) {
+	t.Helper()
+	topic := latest.manifest("rabbitmq", "payments")
+	exported := latest.fixture("rabbitmq", "dead-letters.jsonl")
 	file := filepath.Join(t.TempDir(), "actions.jsonl")
 	commands := [][]string{
 		{"dlq", "import", topic, exported},
@@ -30,20 +46,13 @@ func (r release) checkActionLog(t *testing.T, env []string) {
 	for i := range commands {
 		commands[i] = append(commands[i], "--action-log", file)
 	}
-	r.checkOutput(t, "actions.txt", env, commands)
-	if r.updating() {
-		r.keep(t, read(t, file), "actions.jsonl")
-	}
-	old := read(t, r.fixture("actions.jsonl"))
-	for _, line := range missing(logValues(t, old), logValues(t, read(t, file))) {
-		r.broken(t, "the action log has no %s any more", line)
-	}
+	checkOutput(t, "actions.txt", env, commands)
 
-	write(t, file, old)
-	listed := listActions(t, env, topic, file)
-	for _, line := range missing(r.pinned(t, listed, "output", "listed-actions.txt"), listed) {
-		r.broken(t, "the web page does not list their action %q, but %q", line, listed)
+	if latest.updating() {
+		latest.keep(t, read(t, file), "actions.jsonl")
 	}
+	old := read(t, latest.fixture("actions.jsonl"))
+	expectListed(t, "actions.jsonl", gone(logValues(t, old), logValues(t, read(t, file))))
 }
 
 // logValues describes every key of a log's lines. It leaves out the values that differ between runs.

@@ -1,7 +1,6 @@
 package compat_test
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path"
@@ -40,51 +39,36 @@ func TestGoAPI(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building tools/apidiff: %v\n%s", err, out)
 	}
-	eachRelease(t, func(t *testing.T, r release) { r.checkAPI(t, program) })
-}
 
-func (r release) checkAPI(t *testing.T, program string) {
-	t.Helper()
-	// The program takes a directory with one file for each package.
-	dir := t.TempDir()
-	fileOf := func(pkg string) string { return path.Base(pkg) + ".txt" }
-	args := append([]string{dir}, r.packages()...)
-
-	if r.updating() {
+	args := append([]string{latest.ownPath("api")}, packages()...)
+	if latest.updating() {
+		testkit.Must(t, os.MkdirAll(args[0], 0o755))
 		testkit.Must(t, exec.CommandContext(t.Context(), program, append([]string{"-write"}, args...)...).Run())
-		for _, pkg := range r.packages() {
-			r.keep(t, read(t, filepath.Join(dir, fileOf(pkg))), "api", fileOf(pkg))
-		}
-	}
-	for _, pkg := range r.packages() {
-		write(t, filepath.Join(dir, fileOf(pkg)), read(t, r.fixture("api", fileOf(pkg))))
 	}
 
-	out, err := exec.CommandContext(t.Context(), program, args...).Output()
+	// The program exits with 1 if it prints changes.
+	compare := exec.CommandContext(t.Context(), program, args...)
+	compare.Stderr = t.Output()
+	out, err := compare.Output()
+	if err != nil && len(out) == 0 {
+		t.Fatalf("comparing the API: %v", err)
+	}
+
+	var changes []string
 	for change := range strings.Lines(string(out)) {
-		r.broken(t, "the Go API of %s", strings.TrimSpace(change))
+		changes = append(changes, strings.TrimSpace(strings.TrimPrefix(change, path.Dir(library)+"/")))
 	}
-	var exit *exec.ExitError
-	if errors.As(err, &exit) && len(out) == 0 || err != nil && exit == nil {
-		t.Fatalf("comparing the API: %v\n%s", err, exit.Stderr)
-	}
+	expectListed(t, "api", changes)
 }
 
-// packages returns the import paths of the release's library.
-func (r release) packages() []string {
+// packages returns the import paths of the library.
+func packages() []string {
 	all := []string{library}
-	all = append(all, library+"/rabbitmq", library+"/sqs", library+"/redelivertest", library+"/redeliverotel")
-	if r.since(b90bff2) {
-		all = append(all, library+"/nats", library+"/redis")
-	}
-	if r.since(r0bee47da) {
-		all = append(all, library+"/kafka", library+"/sqslambda", library+"/dedupe", library+"/dedupe/redisstore")
-	}
-	if r.since(fdf4b567) {
-		all = append(all, library+"/secrets")
-	}
-	if r.since(r5abc8bba) {
-		all = append(all, library+"/redeliverprom")
+	for _, name := range []string{
+		"dedupe", "dedupe/redisstore", "kafka", "nats", "rabbitmq", "redeliverotel", "redeliverprom", "redelivertest",
+		"redis", "secrets", "sqs", "sqslambda",
+	} {
+		all = append(all, library+"/"+name)
 	}
 	return all
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// release is a released commit, and the directory of its files in testdata.
+// release is a commit whose stored data must keep opening, and the directory of its files in testdata.
 type release string
 
 const (
@@ -23,11 +23,13 @@ const (
 	fdf4b567  release = "fdf4b567"
 	r95c36910 release = "95c36910"
 	r5abc8bba release = "5abc8bba"
-	latest            = r5abc8bba
+	b9bbb50f  release = "b9bbb50f"
+	// latest is the only release whose interface is pinned.
+	latest = b9bbb50f
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910, r5abc8bba}
+var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910, r5abc8bba, b9bbb50f}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 
@@ -56,10 +58,10 @@ func (r release) since(first release) bool {
 // updating reports whether this run rewrites the release's files.
 func (r release) updating() bool { return *update && r == latest }
 
-// broken reports something that the users of the release lose.
+// broken reports stored data that no longer works. No upgrade step excuses that.
 func (r release) broken(t *testing.T, format string, args ...any) {
 	t.Helper()
-	t.Errorf("this breaks users of the release "+string(r)+": "+format, args...)
+	t.Errorf("this breaks the stored data of "+string(r)+": "+format, args...)
 }
 
 // fixture is the path of a file of the release. A file that has not changed is in an earlier release's directory.

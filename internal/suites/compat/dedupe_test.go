@@ -67,6 +67,10 @@ func TestDedupeKeys(t *testing.T) {
 			r.broken(t, "a message that they are handling is acked")
 		}
 
+		if r != latest {
+			return
+		}
+
 		// During a rolling deploy, the release also reads the successes of this code.
 		testkit.Must(t, client.FlushDB(t.Context()).Err())
 		handle(t.Context(), "default", func() {})

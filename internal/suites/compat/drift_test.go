@@ -48,8 +48,8 @@ func (r release) checkIgnoredDrift(t *testing.T, broker string, env []string) {
 		r.broken(t, "their drift on %s is not reported once it is no longer ignored:\n%s", broker, out)
 	}
 
-	if r.since(r5abc8bba) {
+	if r == latest {
 		then.Write("plan.json", then.Must("show", "-json", "plan"))
-		r.checkOutput(t, name+".txt", nil, [][]string{{"plan", "summary", filepath.Join(then.Dir, "plan.json")}})
+		checkOutput(t, name+".txt", nil, [][]string{{"plan", "summary", filepath.Join(then.Dir, "plan.json")}})
 	}
 }

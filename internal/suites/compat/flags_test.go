@@ -16,24 +16,22 @@ import (
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	now := commandLines(command.Root())
-	eachRelease(t, func(t *testing.T, r release) { r.checkFlags(t, now) })
-}
+	old := latest.pinned(t, now, "flags.txt")
 
-func (r release) checkFlags(t *testing.T, now []string) {
-	t.Helper()
-	old := r.pinned(t, now, "flags.txt")
+	var differences []string
 	for _, line := range old {
 		// A flag that was required may become optional.
 		if !slices.Contains(now, line) && !slices.Contains(now, strings.TrimSuffix(line, required)) {
-			r.broken(t, "the command line has no %q any more", line)
+			differences = append(differences, "no "+line)
 		}
 	}
 	for _, line := range now {
 		name, _, _ := strings.Cut(line, " --")
 		if strings.HasSuffix(line, required) && slices.Contains(old, name) && !slices.Contains(old, line) {
-			r.broken(t, "%q is new", line)
+			differences = append(differences, "new "+line)
 		}
 	}
+	expectListed(t, "flags.txt", differences)
 }
 
 const required = ", required"

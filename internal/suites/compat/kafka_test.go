@@ -48,7 +48,7 @@ func TestStateOnKafka(t *testing.T) {
 		cluster.CreateTopic(t, "dlq.legacy", 1, map[string]string{"retention.ms": "-1"}) // import-config skips it
 		env, open := []string{"REDELIVER_KAFKA_BROKERS=" + cluster.Address()}, openKafka(cluster.Config().Brokers)
 		r.checkState(t, "kafka", env)
-		r.checkCommands(t, "kafka", env, []string{"--kafka"}, open)
+		r.checkExport(t, "kafka", env, []string{"--kafka"}, open)
 		r.checkIgnoredDrift(t, "kafka", env)
 		for _, name := range []string{"orders", "mails", "returns", "invoices"} {
 			t.Run(name, func(t *testing.T) {

@@ -31,7 +31,7 @@ func TestManifests(t *testing.T) {
 	})
 }
 
-// TestPolicyDigests compares the digests that a release computed for its own and all earlier manifests. The provider's
+// TestPolicyDigests compares the digests that the release computed for its own and all earlier manifests. The provider's
 // function is in the outputs of main.tf, so a plan shows if it changes.
 func TestPolicyDigests(t *testing.T) {
 	testtier.Slow(t)
@@ -52,19 +52,12 @@ func TestPolicyDigests(t *testing.T) {
 		ofLibrary = append(ofLibrary, name+" "+load(t, file).Policy())
 		ofCommand = append(ofCommand, name+" "+printed[i].Policy)
 	}
-	eachSince(t, dc70f74c, func(t *testing.T, r release) {
-		old := r.pinned(t, ofLibrary, "digests.txt")
-		for i, line := range old { // the release may share the manifest with an earlier one
-			owner, rest, _ := strings.Cut(line, "/")
-			name, digest, _ := strings.Cut(rest, " ")
-			old[i] = strings.TrimPrefix(filepath.ToSlash(release(owner).fixture(name)), "testdata/") + " " + digest
-		}
 
-		for _, line := range missing(old, ofLibrary) {
-			r.broken(t, "the library does not compute the digest %s", line)
-		}
-		for _, line := range missing(old, ofCommand) {
-			r.broken(t, "the command does not print the digest %s", line)
-		}
-	})
+	old := latest.pinned(t, ofLibrary, "digests.txt")
+	for _, line := range missing(old, ofLibrary) {
+		latest.broken(t, "the library does not compute the digest %s", line)
+	}
+	for _, line := range missing(old, ofCommand) {
+		latest.broken(t, "the command does not print the digest %s", line)
+	}
 }

@@ -35,39 +35,23 @@ func bodies(broker string) []string {
 	return []string{`{"payment":1}`, "\xff\x00payment"}
 }
 
-// checkCommands imports the dead letters that the release exported from the topic "payments", runs every command on
-// them, and has a consumer handle a replayed one. The selector flags name the broker.
-func (r release) checkCommands(t *testing.T, broker string, env, selector []string, open opener) {
+// checkExport imports and replays the dead letters that the release exported from the topic "payments", and has a
+// consumer handle them. The selector flags name the broker.
+func (r release) checkExport(t *testing.T, broker string, env, selector []string, open opener) {
 	t.Helper()
 	if r.updating() {
 		r.exportDeadLetters(t, broker, env, open)
 	}
-	topic, exported := r.manifest(broker, "payments"), r.fixture(broker, "dead-letters.jsonl")
-	waitForStatus(t, env, r.manifest(broker, "billing"))
-	const limit = "--limit=2" // without it, each scan of an SQS queue waits for more messages
-	commands := [][]string{
-		{"verify", r.manifest(broker, "billing")},
-		{"status", r.manifest(broker, "billing")},
-		append([]string{"audit"}, selector...),
-		append([]string{"import-config"}, selector...),
-		{"dlq", "import", topic, exported},
-		{"dlq", "list", topic},
-		{"dlq", "inspect", topic, limit},
-		{"dlq", "summary", topic, limit},
-		{"dlq", "export", topic, filepath.Join(t.TempDir(), fmt.Sprintf("%s-%s.jsonl", r, broker)), limit},
-		{"dlq", "replay", topic, "--dry-run", limit},
+
+	topic := r.manifest(broker, "payments")
+	exported := r.fixture(broker, "dead-letters.jsonl")
+	if r == latest {
+		replayWithEveryCommand(t, broker, env, selector)
+	} else {
+		mustRun(t, env, "dlq", "import", topic, exported)
+		mustRun(t, env, "dlq", "replay", topic, bothMessages)
 	}
-	if r.since(r5abc8bba) {
-		commands = append(commands, [][]string{
-			{"dlq", "summary", "--all-topics", topic},
-			{"dlq", "replay", "--all-topics", topic, "--dry-run", limit},
-		}...)
-	}
-	r.checkOutput(t, broker+".txt", env, append(commands, [][]string{
-		{"dlq", "replay", topic, limit},
-		{"parked", "import", topic, exported},
-		{"parked", "purge", topic, "--yes"},
-	}...))
+
 	replayed := map[string]redeliver.Message{}
 	for _, msg := range consume(t, open, topic, len(bodies(broker)), redeliver.Ack()) {
 		replayed[string(msg.Body)] = msg
@@ -88,6 +72,36 @@ func (r release) checkCommands(t *testing.T, broker string, env, selector []stri
 			r.broken(t, "their dead letter %q is replayed with the fields %+v", body, fields)
 		}
 	}
+}
+
+// bothMessages ends a scan early. Without a limit, each scan of an SQS queue waits for more messages.
+const bothMessages = "--limit=2"
+
+// replayWithEveryCommand imports and replays the latest export, and compares the output of every command on it.
+func replayWithEveryCommand(t *testing.T, broker string, env, selector []string) {
+	t.Helper()
+	topic := latest.manifest(broker, "payments")
+	other := latest.manifest(broker, "billing")
+	exported := latest.fixture(broker, "dead-letters.jsonl")
+	waitForStatus(t, env, other)
+
+	checkOutput(t, broker+".txt", env, [][]string{
+		{"verify", other},
+		{"status", other},
+		append([]string{"audit"}, selector...),
+		append([]string{"import-config"}, selector...),
+		{"dlq", "import", topic, exported},
+		{"dlq", "list", topic},
+		{"dlq", "inspect", topic, bothMessages},
+		{"dlq", "summary", topic, bothMessages},
+		{"dlq", "export", topic, filepath.Join(t.TempDir(), broker+".jsonl"), bothMessages},
+		{"dlq", "replay", topic, "--dry-run", bothMessages},
+		{"dlq", "summary", "--all-topics", topic},
+		{"dlq", "replay", "--all-topics", topic, "--dry-run", bothMessages},
+		{"dlq", "replay", topic, bothMessages},
+		{"parked", "import", topic, exported},
+		{"parked", "purge", topic, "--yes"},
+	})
 }
 
 // exportDeadLetters writes the release's file of messages that a consumer rejected.

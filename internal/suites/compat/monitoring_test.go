@@ -25,29 +25,27 @@ import (
 // have their output compared too.
 func TestExporterAndSidecar(t *testing.T) {
 	t.Parallel()
-	eachSince(t, dc70f74c, func(t *testing.T, r release) {
-		env := []string{"REDELIVER_REDIS_URL=" + redistest.New(t, redistest.Options{}).URL()}
-		payments, paused := r.manifest("redis", "payments"), r.manifest("redis", "paused")
-		r.checkOutput(t, "dev.txt", env, [][]string{
-			{"dev", "up", payments, paused},
-			{"publish", payments, "--body", "payment"},
-			{"publish", payments, "--jsonl", r.fixture("redis", "dead-letters.jsonl")},
-			{"dlq", "import", payments, r.fixture("redis", "dead-letters.jsonl")},
-			{"dlq", "summary", payments, "--by", "body.payment"},
-			{"status", paused},
-		})
-
-		exporter := listen(t, env, "status", payments, paused, "--interval=500ms")
-		r.checkRoutes(t, "exporter.txt", exporter, "redeliver_topic_drifted_objects{",
-			"/metrics", "/livez", "/backlog/payments", "/backlog/paused", "/backlog/no-such-topic",
-			"/backlog/payments?vhost=other", "/backlog/payments?region=other")
-
-		application := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-		t.Cleanup(application.Close)
-		sidecar := listen(t, env, "consume", payments, paused, "--url", application.URL)
-		r.checkRoutes(t, "sidecar.txt", sidecar, `(?s)redeliver_acked_total\S* 3\n.*redeliver_paused\S* 1\n`,
-			"/metrics", "/livez", "/readyz")
+	env := []string{"REDELIVER_REDIS_URL=" + redistest.New(t, redistest.Options{}).URL()}
+	payments, paused := latest.manifest("redis", "payments"), latest.manifest("redis", "paused")
+	checkOutput(t, "dev.txt", env, [][]string{
+		{"dev", "up", payments, paused},
+		{"publish", payments, "--body", "payment"},
+		{"publish", payments, "--jsonl", latest.fixture("redis", "dead-letters.jsonl")},
+		{"dlq", "import", payments, latest.fixture("redis", "dead-letters.jsonl")},
+		{"dlq", "summary", payments, "--by", "body.payment"},
+		{"status", paused},
 	})
+
+	exporter := listen(t, env, "status", payments, paused, "--interval=500ms")
+	checkRoutes(t, "exporter.txt", exporter, "redeliver_topic_drifted_objects{",
+		"/metrics", "/livez", "/backlog/payments", "/backlog/paused", "/backlog/no-such-topic",
+		"/backlog/payments?vhost=other", "/backlog/payments?region=other")
+
+	application := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(application.Close)
+	sidecar := listen(t, env, "consume", payments, paused, "--url", application.URL)
+	checkRoutes(t, "sidecar.txt", sidecar, `(?s)redeliver_acked_total\S* 3\n.*redeliver_paused\S* 1\n`,
+		"/metrics", "/livez", "/readyz")
 }
 
 // listen starts a command with --listen, and returns its URL.
@@ -65,7 +63,7 @@ func listen(t *testing.T, env []string, args ...string) string {
 
 // checkRoutes waits until a server has everything that the release served, because some values appear late. An update
 // first waits until the metrics match the pattern ready.
-func (r release) checkRoutes(t *testing.T, list, server, ready string, paths ...string) {
+func checkRoutes(t *testing.T, list, server, ready string, paths ...string) {
 	t.Helper()
 	describe := func() (all []string) {
 		for _, path := range paths {
@@ -79,17 +77,17 @@ func (r release) checkRoutes(t *testing.T, list, server, ready string, paths ...
 		}
 		return all
 	}
-	if r.updating() {
+	if latest.updating() {
 		testkit.WaitFor(t, func() (bool, string) {
 			metrics, err := get(t, server+"/metrics", nil)
 			return regexp.MustCompile(ready).Match(metrics.body), fmt.Sprintf("%v\n%s", err, metrics.body)
 		})
 	}
-	old := r.pinned(t, describe(), "output", list)
+
+	old := latest.pinned(t, describe(), "output", list)
 	testkit.WaitFor(t, func() (bool, string) {
-		gone := missing(old, describe())
-		return len(gone) == 0, fmt.Sprintf("this breaks users of the release %s: %s has no\n%s", r, list,
-			strings.Join(gone, "\n"))
+		problems := unlisted(list, gone(old, describe()))
+		return len(problems) == 0, strings.Join(problems, "\n")
 	})
 }
 
@@ -145,11 +143,9 @@ func TestInstruments(t *testing.T) {
 	meter := &listingMeter{}
 	_, err := redeliverotel.New(redeliverotel.Config{MeterProvider: meterProvider{meter: meter}})
 	testkit.Must(t, err)
-	eachSince(t, dc70f74c, func(t *testing.T, r release) {
-		for _, line := range missing(r.pinned(t, meter.instruments, "instruments.txt"), meter.instruments) {
-			r.broken(t, "the library has no %s any more", line)
-		}
-	})
+
+	old := latest.pinned(t, meter.instruments, "instruments.txt")
+	expectListed(t, "instruments.txt", gone(old, meter.instruments))
 }
 
 type meterProvider struct {

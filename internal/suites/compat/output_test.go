@@ -26,56 +26,34 @@ import (
 func TestOfflineOutput(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
-	r := ca66f50
-	orders, returns, queue := r.manifest("rabbitmq", "orders"), r.manifest("rabbitmq", "returns"), r.manifest("sqs", "orders")
-	r.checkOutput(t, "offline.txt", nil, [][]string{
+	const cluster = "arn:aws:kafka:us-east-1:000000000000:cluster/shop/0a1b2c3d-0000-0000-0000-000000000000-1"
+	commands := [][]string{
 		{"version"},
-		{"manifest", "show", orders},
-		{"manifest", "show", queue},
-		{"manifest", "validate", orders, "api_test.go"},
-		{"manifest", "diff", orders, orders},
-		{"manifest", "diff", orders, returns},
-		{"permissions", "--role", "consumer", orders},
-		{"permissions", "--role", "consumer", queue},
-		{"plan-schedule", orders},
-		{"graph", orders},
+		{"audit", "--definitions", latest.fixture("definitions.json")},
+		{"permissions", "--role", "consumer", "--msk-cluster", cluster, latest.manifest("kafka", "payments")},
 		{"verify", "--no-such-flag"},
 		{"verify", "no-such-file.json"},
-	})
-	eachSince(t, b90bff2, checkOfflineOutput)
-}
-
-func checkOfflineOutput(t *testing.T, r release) {
-	t.Helper()
-	brokers := []string{"rabbitmq", "sqs", "nats", "redis"}
-	if r.since(r0bee47da) {
-		brokers = append(brokers, "kafka")
 	}
-	commands := [][]string{{"version"}, {"audit", "--definitions", r.fixture("definitions.json")}}
-	for _, broker := range brokers {
-		topic := r.manifest(broker, "payments")
+
+	for _, broker := range []string{"rabbitmq", "sqs", "nats", "redis", "kafka"} {
+		topic := latest.manifest(broker, "payments")
+		paused := latest.manifest(broker, "paused")
 		commands = append(commands, [][]string{
 			{"manifest", "show", topic},
+			{"manifest", "show", paused},
+			{"manifest", "digest", paused},
 			{"manifest", "validate", topic, "api_test.go"},
-			{"manifest", "diff", topic, r.manifest(broker, "billing")},
+			{"manifest", "diff", topic, topic},
+			{"manifest", "diff", topic, latest.manifest(broker, "billing")},
 			{"permissions", "--role", "consumer", topic},
 			{"plan-schedule", topic},
 			{"graph", topic},
 		}...)
-		if r.since(dc70f74c) {
-			paused := r.manifest(broker, "paused")
-			commands = append(commands, []string{"manifest", "show", paused}, []string{"manifest", "digest", paused})
-		}
 	}
-	if r.since(r95c36910) {
-		const cluster = "arn:aws:kafka:us-east-1:000000000000:cluster/shop/0a1b2c3d-0000-0000-0000-000000000000-1"
-		topic := r.manifest("kafka", "payments")
-		commands = append(commands, []string{"permissions", "--role", "consumer", "--msk-cluster", cluster, topic})
-	}
-	r.checkOutput(t, "offline.txt", nil, commands)
+	checkOutput(t, "offline.txt", nil, commands)
 }
 
-// checkRabbitMQOutput is about the other commands of the first release, on the topics of its state.
+// checkRabbitMQOutput is about the commands on dead letters that have every AMQP property.
 func checkRabbitMQOutput(t *testing.T, broker *rmqtest.Broker, vhost string, env []string) {
 	t.Helper()
 	r := ca66f50
@@ -105,7 +83,7 @@ func checkRabbitMQOutput(t *testing.T, broker *rmqtest.Broker, vhost string, env
 		}...)
 	}
 	waitForStatus(t, env, r.manifest("rabbitmq", "invoices"))
-	r.checkOutput(t, "rabbitmq.txt", env, commands)
+	checkOutput(t, "rabbitmq-properties.txt", env, commands)
 }
 
 // cli is the command redeliver.
@@ -114,6 +92,14 @@ func cli(t *testing.T, env []string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), tftest.CommandBinary(t), args...)
 	cmd.Env = append(environment(), env...)
 	return cmd
+}
+
+// mustRun runs the command redeliver, which must succeed.
+func mustRun(t *testing.T, env []string, args ...string) {
+	t.Helper()
+	if out, err := cli(t, env, args...).CombinedOutput(); err != nil {
+		t.Fatalf("redeliver %q: %v\n%s", args, err, out)
+	}
 }
 
 // waitForStatus waits until a topic is healthy: a new RabbitMQ queue has no counts for some seconds.
@@ -128,7 +114,7 @@ func waitForStatus(t *testing.T, env []string, manifest string) {
 var releaseDirectory = regexp.MustCompile(`testdata/\w+/`)
 
 // checkOutput compares the exit code and the JSON keys of commands with a list. A key that is new is an addition.
-func (r release) checkOutput(t *testing.T, list string, env []string, commands [][]string) {
+func checkOutput(t *testing.T, list string, env []string, commands [][]string) {
 	t.Helper()
 	var now []string
 	for _, args := range commands {
@@ -166,8 +152,10 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 			now = append(now, name+": "+key)
 		}
 	}
+
+	var differences []string
 	failed := "\n"
-	for _, line := range r.pinned(t, now, "output", list) {
+	for _, line := range latest.pinned(t, now, "output", list) {
 		if strings.HasPrefix(line, failed) {
 			continue // another exit code says enough
 		}
@@ -176,12 +164,13 @@ func (r release) checkOutput(t *testing.T, list string, env []string, commands [
 		if !slices.ContainsFunc(now, func(has string) bool {
 			return has == line || has == key+isNull || isNothing && strings.HasPrefix(has, key)
 		}) {
-			r.broken(t, "redeliver --output json has no %q any more", line)
+			differences = append(differences, "no "+line)
 			if command, _, isCode := strings.Cut(line, ": exit code "); isCode {
 				failed = command + ": "
 			}
 		}
 	}
+	expectListed(t, list, differences)
 }
 
 // isNull is said of a value that the broker's statistics do not have yet.

@@ -28,33 +28,33 @@ const (
 
 // checkRetries speaks the /retries protocol in both directions: the release's command asks this consumer, and this
 // command asks the release's consumer.
-func (r release) checkRetries(t *testing.T, env []string, broker *rmqtest.Broker, vhost string) {
+func checkRetries(t *testing.T, env []string, broker *rmqtest.Broker, vhost string) {
 	t.Helper()
-	topic := r.manifest("rabbitmq", "refunds")
+	topic := latest.manifest("rabbitmq", "refunds")
 	config := rabbitmq.Config{URL: broker.AMQPURL(vhost), Manifest: load(t, topic)}
 	publishDue(t, config)
-	r.askAsRelease(t, failingReplica(t, config))
+	askAsRelease(t, failingReplica(t, config))
 
 	// The release's report lists one retry, which the command compares with the broker's statistics.
 	publishDue(t, config)
 	awaitOneRetry(t, broker, vhost)
 
-	report := read(t, r.fixture("retries", "report.json"))
+	report := read(t, latest.fixture("retries", "report.json"))
 	answers := map[string][]byte{"": report}
 	for _, action := range []string{"retry", "dead_letter"} {
-		answers[fmt.Sprintf(actionRequest, action, waitingHandle(report))] = read(t, r.fixture("retries", action+".json"))
+		answers[fmt.Sprintf(actionRequest, action, waitingHandle(report))] = read(t, latest.fixture("retries", action+".json"))
 	}
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
 		answer, isKnown := answers[string(body)]
 		isAllowed := request.Method == http.MethodGet || request.Header.Get("Authorization") == "Bearer "+actionToken
 		if !isKnown || !isAllowed || request.URL.Path != "/retries" {
-			r.broken(t, "their consumer refuses %s %s %s", request.Method, request.URL, body)
+			t.Errorf("the release's consumer refuses %s %s %s", request.Method, request.URL, body)
 		}
 		_, _ = w.Write(answer)
 	}))
 	defer old.Close()
-	r.checkOutput(t, "retries.txt", append(env, "REDELIVER_ACTION_TOKEN="+actionToken), [][]string{
+	checkOutput(t, "retries.txt", append(env, "REDELIVER_ACTION_TOKEN="+actionToken), [][]string{
 		{"retries", "summary", topic, "--replica", old.URL},
 		{"retries", "inspect", topic, "--replica", old.URL},
 		{"retries", "run", topic, "--replica", old.URL, "--reason", "boom"},
@@ -63,7 +63,7 @@ func (r release) checkRetries(t *testing.T, env []string, broker *rmqtest.Broker
 }
 
 // askAsRelease lists, retries and dead-letters a replica's message, and compares the answers with the release's.
-func (r release) askAsRelease(t *testing.T, replica http.Handler) {
+func askAsRelease(t *testing.T, replica http.Handler) {
 	t.Helper()
 	ask := func(method, body string) response {
 		request := httptest.NewRequestWithContext(t.Context(), method, "/retries", strings.NewReader(body))
@@ -75,13 +75,11 @@ func (r release) askAsRelease(t *testing.T, replica http.Handler) {
 		return response{answer.Code, answer.Header().Get("Content-Type"), answer.Body.Bytes()}
 	}
 	compare := func(name string, now response) {
-		if r.updating() {
-			r.keep(t, now.body, "retries", name+".json")
+		if latest.updating() {
+			latest.keep(t, now.body, "retries", name+".json")
 		}
-		old := response{http.StatusOK, "application/json", read(t, r.fixture("retries", name+".json"))}
-		for _, line := range missing(old.describe(t), now.describe(t)) {
-			r.broken(t, "the answer %q of /retries has no %q any more", name, line)
-		}
+		old := response{http.StatusOK, "application/json", read(t, latest.fixture("retries", name+".json"))}
+		expectListed(t, name+".json", gone(old.describe(t), now.describe(t)))
 	}
 	for _, action := range []string{"retry", "dead_letter"} {
 		var report response
@@ -92,7 +90,7 @@ func (r release) askAsRelease(t *testing.T, replica http.Handler) {
 		compare("report", report)
 		answer := ask(http.MethodPost, fmt.Sprintf(actionRequest, action, waitingHandle(report.body)))
 		if compare(action, answer); !strings.Contains(string(answer.body), `"status":"done"`) {
-			r.broken(t, "their action %q is answered with %s", action, answer.body)
+			t.Errorf("the release's action %q is answered with %s", action, answer.body)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package compat_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -24,16 +25,14 @@ func TestProviderSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eachRelease(t, func(t *testing.T, r release) { r.checkSchema(t, text) })
-}
 
-func (r release) checkSchema(t *testing.T, text []byte) {
-	t.Helper()
-	if r.updating() {
-		r.keep(t, withoutTexts(t, text), "schema.json")
+	if latest.updating() {
+		latest.keep(t, withoutTexts(t, text), "schema.json")
 	}
-	old, now := parseSchema(t, read(t, r.fixture("schema.json"))), parseSchema(t, text)
-	c := schemas{t, r}
+	old := parseSchema(t, read(t, latest.fixture("schema.json")))
+	now := parseSchema(t, text)
+
+	c := &schemas{}
 	c.schema("the provider's configuration", old.ConfigSchema, now.ConfigSchema)
 	c.all("the resource", old.ResourceSchemas, now.ResourceSchemas)
 	c.all("the data source", old.DataSourceSchemas, now.DataSourceSchemas)
@@ -41,7 +40,7 @@ func (r release) checkSchema(t *testing.T, text []byte) {
 	c.all("the list resource", old.ListResourceSchemas, now.ListResourceSchemas)
 	for name, action := range old.ActionSchemas {
 		if now.ActionSchemas[name] == nil {
-			r.broken(t, "the action %s is gone", name)
+			c.differs("the action %s is gone", name)
 			continue
 		}
 		c.block("the action "+name, action.Block, now.ActionSchemas[name].Block)
@@ -52,6 +51,7 @@ func (r release) checkSchema(t *testing.T, text []byte) {
 	for name, function := range old.Functions {
 		c.function("the function "+name, function, now.Functions[name])
 	}
+	expectListed(t, "schema", c.differences)
 }
 
 func parseSchema(t *testing.T, text []byte) *tfjson.ProviderSchema {
@@ -94,68 +94,71 @@ func withoutTexts(t *testing.T, text []byte) []byte {
 	return append(text, '\n')
 }
 
-// schemas compares what a release had with what there is.
+// schemas compares the release's schemas with today's.
 type schemas struct {
-	t *testing.T
-	release
+	differences []string
 }
 
-func (c schemas) all(kind string, old, now map[string]*tfjson.Schema) {
+func (c *schemas) differs(format string, args ...any) {
+	c.differences = append(c.differences, fmt.Sprintf(format, args...))
+}
+
+func (c *schemas) all(kind string, old, now map[string]*tfjson.Schema) {
 	for name, schema := range old {
 		c.schema(kind+" "+name, schema, now[name])
 	}
 }
 
-func (c schemas) schema(what string, old, now *tfjson.Schema) {
+func (c *schemas) schema(what string, old, now *tfjson.Schema) {
 	if now == nil {
-		c.broken(c.t, "%s is gone", what)
+		c.differs("%s is gone", what)
 		return
 	}
 	if now.Version < old.Version {
-		c.broken(c.t, "%s has schema version %d, and states of version %d exist", what, now.Version, old.Version)
+		c.differs("%s has schema version %d, and states of version %d exist", what, now.Version, old.Version)
 	}
 	c.block(what, old.Block, now.Block)
 }
 
-func (c schemas) block(what string, old, now *tfjson.SchemaBlock) {
+func (c *schemas) block(what string, old, now *tfjson.SchemaBlock) {
 	c.attributes(what, old.Attributes, now.Attributes)
 	for name, block := range old.NestedBlocks {
 		nested := now.NestedBlocks[name]
 		switch {
 		case nested == nil:
-			c.broken(c.t, "%s has no block %s any more", what, name)
+			c.differs("%s has no block %s any more", what, name)
 		case nested.NestingMode != block.NestingMode || nested.MinItems > block.MinItems || nested.MaxItems != block.MaxItems:
-			c.broken(c.t, "%s takes other numbers of blocks %s", what, name)
+			c.differs("%s takes other numbers of blocks %s", what, name)
 		default:
 			c.block(what+", block "+name, block.Block, nested.Block)
 		}
 	}
 	for name, block := range now.NestedBlocks {
 		if old.NestedBlocks[name] == nil && block.MinItems > 0 {
-			c.broken(c.t, "%s needs a block %s, which is new", what, name)
+			c.differs("%s needs a block %s, which is new", what, name)
 		}
 	}
 }
 
-func (c schemas) attributes(what string, old, now map[string]*tfjson.SchemaAttribute) {
+func (c *schemas) attributes(what string, old, now map[string]*tfjson.SchemaAttribute) {
 	for _, name := range slices.Sorted(maps.Keys(old)) {
 		before, after := old[name], now[name]
 		path := what + ", attribute " + name
 		if after == nil {
-			c.broken(c.t, "%s is gone", path)
+			c.differs("%s is gone", path)
 			continue
 		}
 		switch {
 		case after.Required && !before.Required:
-			c.broken(c.t, "%s is required now", path)
+			c.differs("%s is required now", path)
 		case (before.Required || before.Optional) && !after.Required && !after.Optional:
-			c.broken(c.t, "%s cannot be set any more", path)
+			c.differs("%s cannot be set any more", path)
 		case before.Computed && !after.Computed:
-			c.broken(c.t, "%s is not computed any more", path)
+			c.differs("%s is not computed any more", path)
 		case after.Sensitive && !before.Sensitive:
-			c.broken(c.t, "%s is sensitive now, which outputs have to say", path)
+			c.differs("%s is sensitive now, which outputs have to say", path)
 		case after.WriteOnly != before.WriteOnly:
-			c.broken(c.t, "%s changed whether it is write-only", path)
+			c.differs("%s changed whether it is write-only", path)
 		}
 		nested := after.AttributeNestedType
 		switch {
@@ -165,46 +168,46 @@ func (c schemas) attributes(what string, old, now map[string]*tfjson.SchemaAttri
 				same = extends(before.AttributeType, after.AttributeType)
 			}
 			if !same {
-				c.broken(c.t, "%s was %s and is %s", path, before.AttributeType.FriendlyName(), after.AttributeType.FriendlyName())
+				c.differs("%s was %s and is %s", path, before.AttributeType.FriendlyName(), after.AttributeType.FriendlyName())
 			}
 		case before.AttributeNestedType == nil || nested == nil || nested.NestingMode != before.AttributeNestedType.NestingMode:
-			c.broken(c.t, "%s is of another type", path)
+			c.differs("%s is of another type", path)
 		default:
 			c.attributes(path, before.AttributeNestedType.Attributes, nested.Attributes)
 		}
 	}
 	for name, attribute := range now {
 		if old[name] == nil && attribute.Required {
-			c.broken(c.t, "%s needs the attribute %s, which is new", what, name)
+			c.differs("%s needs the attribute %s, which is new", what, name)
 		}
 	}
 }
 
-func (c schemas) identity(what string, old, now *tfjson.IdentitySchema) {
+func (c *schemas) identity(what string, old, now *tfjson.IdentitySchema) {
 	if now == nil {
-		c.broken(c.t, "%s is gone", what)
+		c.differs("%s is gone", what)
 		return
 	}
 	for name, before := range old.Attributes {
 		after := now.Attributes[name]
 		if after == nil || !after.IdentityType.Equals(before.IdentityType) || after.RequiredForImport && !before.RequiredForImport {
-			c.broken(c.t, "%s has another attribute %s", what, name)
+			c.differs("%s has another attribute %s", what, name)
 		}
 	}
 	for name, attribute := range now.Attributes {
 		if old.Attributes[name] == nil && attribute.RequiredForImport {
-			c.broken(c.t, "%s needs %s, which is new", what, name)
+			c.differs("%s needs %s, which is new", what, name)
 		}
 	}
 }
 
-func (c schemas) function(what string, old, now *tfjson.FunctionSignature) {
+func (c *schemas) function(what string, old, now *tfjson.FunctionSignature) {
 	if now == nil {
-		c.broken(c.t, "%s is gone", what)
+		c.differs("%s is gone", what)
 		return
 	}
 	if len(now.Parameters) != len(old.Parameters) {
-		c.broken(c.t, "%s had %d parameters and has %d", what, len(old.Parameters), len(now.Parameters))
+		c.differs("%s had %d parameters and has %d", what, len(old.Parameters), len(now.Parameters))
 		return
 	}
 	for i, before := range old.Parameters {
@@ -214,13 +217,13 @@ func (c schemas) function(what string, old, now *tfjson.FunctionSignature) {
 		c.parameter(what, old.VariadicParameter, now.VariadicParameter)
 	}
 	if !extends(old.ReturnType, now.ReturnType) {
-		c.broken(c.t, "%s returned %s and returns %s", what, old.ReturnType.GoString(), now.ReturnType.GoString())
+		c.differs("%s returned %s and returns %s", what, old.ReturnType.GoString(), now.ReturnType.GoString())
 	}
 }
 
-func (c schemas) parameter(what string, old, now *tfjson.FunctionParameter) {
+func (c *schemas) parameter(what string, old, now *tfjson.FunctionParameter) {
 	if now == nil || !now.Type.Equals(old.Type) || old.IsNullable && !now.IsNullable {
-		c.broken(c.t, "%s takes another %s", what, old.Name)
+		c.differs("%s takes another %s", what, old.Name)
 	}
 }
 

@@ -50,12 +50,12 @@ func checkRabbitMQ(t *testing.T, r release) {
 	})
 	env := rabbitMQEnv(broker)
 	r.checkState(t, "rabbitmq", env)
-	r.checkCommands(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
+	r.checkExport(t, "rabbitmq", env, []string{"--vhost", vhost}, openRabbitMQ(broker.AMQPURL(vhost)))
 	if r.since(dc70f74c) {
 		r.checkActionLog(t, env)
 	}
-	if r.since(r19185e46) {
-		r.checkRetries(t, env, broker, vhost)
+	if r == latest {
+		checkRetries(t, env, broker, vhost)
 	}
 }
 
@@ -74,7 +74,7 @@ func checkNATS(t *testing.T, r release) {
 	}
 	env := []string{"REDELIVER_NATS_URL=" + server.URL()}
 	r.checkState(t, "nats", env)
-	r.checkCommands(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
+	r.checkExport(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
 	r.checkIgnoredDrift(t, "nats", env)
 }
 
@@ -93,7 +93,7 @@ func checkRedis(t *testing.T, r release) {
 	}
 	env := []string{"REDELIVER_REDIS_URL=" + server.URL()}
 	r.checkState(t, "redis", env)
-	r.checkCommands(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
+	r.checkExport(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
 	r.checkWaitingRetry(t, server)
 }
 
@@ -119,7 +119,7 @@ func TestStateOnSQS(t *testing.T) {
 		r.checkState(t, "sqs", env)
 		if r.since(b90bff2) {
 			prefix := load(t, r.manifest("sqs", "payments")).Topic()
-			r.checkCommands(t, "sqs", env, []string{"--sqs", "--name-prefix", prefix}, openSQS())
+			r.checkExport(t, "sqs", env, []string{"--sqs", "--name-prefix", prefix}, openSQS())
 		}
 		if r.since(r5abc8bba) {
 			r.checkIDTrails(t, env)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -83,7 +84,7 @@ func findLoggedIDs(t *testing.T, b broker, v variant) {
 	log := &deadLetterLog{}
 	v.logger = slog.New(slog.NewJSONHandler(log, nil))
 	o := b.open(t, v)
-	shell := shellOf(t, o.manifest.Contract(), o.env)
+	shell := shellOf(t, topology.ManifestOf(o.manifest), o.env)
 
 	o.base.Body = []byte("order")
 	testkit.Must(t, o.publisher.Publish(t.Context(), o.base))

@@ -170,7 +170,7 @@ func (j *journey) await(path string, poll func() byBody) (messages byBody) {
 				j.t.Errorf("%s: message %q has gained the header %q", path, body, name)
 			}
 		}
-		if m.Topic != j.manifest.Contract().Topic {
+		if m.Topic != topology.ManifestOf(j.manifest).Topic {
 			j.t.Errorf("%s: message %q has the topic %q", path, body, m.Topic)
 		}
 	}
@@ -239,7 +239,7 @@ func (j *journey) run() {
 	}
 	replay("replay", redeliver.ReplayDead)
 	if j.variant == (variant{}) {
-		doc := j.manifest.Contract()
+		doc := topology.ManifestOf(j.manifest)
 		shell, limit := shellOf(j.t, doc, j.env), fmt.Sprint(" --limit ", len(j.bodies))
 		j.await("second dead letter", j.deadLetters)
 		shell.Run("dlq move topic.json --to "+doc.Parked.Name+limit, 0)

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // runSidecar delivers the samples, and a message of "redeliver publish", to an HTTP application.
 func (j *journey) runSidecar() {
-	shell := shellOf(j.t, j.manifest.Contract(), j.env)
+	shell := shellOf(j.t, topology.ManifestOf(j.manifest), j.env)
 	const body = "from the command"
 	publish := shell.Command("publish topic.json")
 	publish.Args = append(publish.Args, "--body", body)

@@ -73,7 +73,7 @@ var (
 // storedAfter publishes a message, fails it up to two times, and describes it as the broker then has it.
 func (o *topic) storedAfter(t *testing.T, failures int) string {
 	t.Helper()
-	out, doc := o.base, o.manifest.Contract()
+	out, doc := o.base, topology.ManifestOf(o.manifest)
 	out.Body = []byte("order")
 	testkit.Must(t, o.publisher.Publish(t.Context(), out))
 	queue := doc.WorkQueue.Name

@@ -69,7 +69,7 @@ func (s *service) changePolicy() {
 func (s *service) pauseAndResume() {
 	running := s.deliver()
 	out := s.apply(retry("1s", 4) + "paused = true")
-	out.Says("will be paused", "refuse a paused manifest", "0 added, 1 changed").Omits("known after apply", "redeployed")
+	out.Says("will be paused", "publishers continue", "0 added, 1 changed").Omits("known after apply", "redeployed")
 	if limit, ok := map[string]string{"sqs": "at the age of", "kafka": "retention.ms"}[s.broker]; ok {
 		out.Says(limit)
 	} else {

@@ -245,7 +245,7 @@ var rules = []rule{
 	{
 		why:   "the duplicate guard works on every broker, and links no transport",
 		dirs:  []string{"redeliver/dedupe"},
-		allow: []string{module + "internal/consumer/dependency"},
+		allow: []string{module + "internal/consumer/dependency", module + "internal/consumer/capacity"},
 		deny:  []string{module + "internal/consumer", module + "internal/broker/redis"},
 	},
 	{
@@ -286,7 +286,7 @@ func TestRedeliverIsALeaf(t *testing.T) {
 		}
 		for _, dep := range pkg.Deps {
 			if strings.HasPrefix(dep, module) && !isBelow(dep, module+"internal/topology") &&
-				dep != batching && dep != module+"internal/retrying" {
+				dep != batching && dep != module+"internal/retrying" && dep != module+"internal/consumer/capacity" {
 				t.Errorf("%s links %s: it has types alone, which the engine imports", pkg.ImportPath, dep)
 			}
 		}

@@ -72,8 +72,8 @@ func onKafka(t *testing.T) broker {
 			return kafka.OpenPublisher(ctx, kafka.Config{Brokers: servers, Manifest: m})
 		},
 		unsettled: func(m redeliver.Manifest) (n int64) {
-			queues := []*topology.KafkaQueue{m.Contract().WorkQueue.Kafka}
-			for _, hold := range m.Contract().HoldQueues {
+			queues := []*topology.KafkaQueue{topology.ManifestOf(m).WorkQueue.Kafka}
+			for _, hold := range topology.ManifestOf(m).HoldQueues {
 				queues = append(queues, hold.Kafka)
 			}
 			for _, q := range queues {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 var confluent = pythonConsumer("confluent")
@@ -67,7 +68,7 @@ output "manifest" { value = redeliver_kafka_topic.t.manifest }`)
 		})
 		until(func() bool { return len(calls) == sent })
 	}
-	theirs := confluent(t, w.url, w.topic, w.manifest.Contract().WorkQueue.Kafka.Group, app.URL+"/theirs")
+	theirs := confluent(t, w.url, w.topic, topology.ManifestOf(w.manifest).WorkQueue.Kafka.Group, app.URL+"/theirs")
 	commands := map[string][]string{"/theirs": theirs, "/ours": slices.Concat(w.env, []string{
 		tftest.CommandBinary(w.t), "consume", filepath.Join(w.dir, "manifest.json"), "--url", app.URL + "/ours",
 	})}

@@ -102,9 +102,9 @@ func (c *cluster) update(b *rmqtest.Broker, manifest string) (secret string) {
 	for user, role := range map[string]topology.AccessRole{
 		"orders": topology.AccessConsumer, "operator": topology.AccessOperator, "monitor": "",
 	} {
-		p, _ := rmqtopology.Permissions(m.Contract(), role) // the monitor gets none
+		p, _ := rmqtopology.Permissions(topology.ManifestOf(m), role) // the monitor gets none
 		rmqtest.Request(c.t, b, "PUT", "/api/users/"+user, map[string]string{"password": secret, "tags": "management"})
-		rmqtest.Request(c.t, b, "PUT", "/api/permissions/"+url.PathEscape(m.Contract().VHost)+"/"+user,
+		rmqtest.Request(c.t, b, "PUT", "/api/permissions/"+url.PathEscape(topology.ManifestOf(m).VHost)+"/"+user,
 			map[string]string{"configure": "^$", "write": cmp.Or(p.Write, "^$"), "read": cmp.Or(p.Read, "^$")})
 		put("secret generic "+user+" --from-env-file=/dev/stdin",
 			fmt.Sprintf("password=%s\nlink-token=%[1]s\naction-token=%[1]s", secret))

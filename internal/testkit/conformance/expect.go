@@ -3,6 +3,7 @@ package conformance
 import (
 	"errors"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -29,7 +30,7 @@ type expectation struct {
 // expect computes a story's expected result, independently of the consumer's implementation.
 func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) expectation {
 	e := expectation{stats: redeliver.Stats{Delivered: 1}}
-	retryLimit := cfg.EffectiveMaxRetries(doc.Retry.MaxRetries)
+	retryLimit := consumer.MaxRetries(cfg, doc.Retry.MaxRetries)
 	deadLetterOrDiscard := func() {
 		e.state = stateDeadLettered
 		if doc.DeadLetter == nil {

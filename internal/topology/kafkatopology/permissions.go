@@ -43,7 +43,7 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 			allow(ResourceTopic, q.Topic, OperationRead)
 			allow(ResourceGroup, q.Group, OperationRead)
 		}
-		// Consumers of earlier releases read the work topic's configs to learn its retention.
+		// Consumers do not use this entry. Configurations make a resource of each ACL, so removing it would change plans.
 		allow(ResourceTopic, work.Topic, OperationDescribeConfigs)
 		for _, q := range m.HoldQueues {
 			allow(ResourceTopic, q.Kafka.Topic, OperationWrite)

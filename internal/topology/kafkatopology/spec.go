@@ -164,8 +164,8 @@ func (s Spec) Queue() topology.KafkaQueue {
 		q.ReplayTopic = replay.Topic
 	}
 	_, q.Draining = s.Holds()
-	// Set AcceptsSizeLimits only if a size limit is in use. If AllowMessageLoss alone set it, the manifests that
-	// earlier releases wrote would change.
+	// Set AcceptsSizeLimits only if a size limit is in use. A manifest has no such field otherwise, and an
+	// unchanged configuration must keep its manifest.
 	q.AcceptsSizeLimits = s.AllowMessageLoss &&
 		(s.AcknowledgesSizeLimit || hasSizeLimit(s.ExtraConfigs) || hasSizeLimit(s.ReplayConfigs))
 	return q

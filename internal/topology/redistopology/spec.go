@@ -32,8 +32,8 @@ const WaitingPrefix = "redeliver-waiting"
 
 // NamedAtPrefix starts the name of an empty consumer that records since when a group has had its name. That time
 // follows, in Unix microseconds. The provider leaves the record when it renames a group or adds one to an existing
-// stream, and a consumer adds it if it is missing. Every release takes the name for a placeholder that is never due,
-// and keeps it.
+// stream, and a consumer adds it if it is missing. The name has the form of a placeholder that is never due, so no
+// consumer deletes it.
 const NamedAtPrefix = WaitingPrefix + "-9999999999999."
 
 // NeedsNamedAt reports whether consumers add a missing record to a group. The default group of a stream's owner needs

@@ -10,8 +10,8 @@ import (
 const lineBreaks = "\n\r"
 
 // appendLoss appends a loss to metadata, if it fits. The loss is two varints, the offsets and the time in seconds after
-// 1970, with a line break for each bit. Earlier releases reject metadata that has any other addition, and would then
-// repeat settled records and forget retry counts. They ignore line breaks, because base64 does.
+// 1970, with a line break for each bit. The format redeliver1 allows no other addition, and its base64 ignores line
+// breaks.
 func appendLoss(metadata string, l Loss, limit int) string {
 	if l.Offsets == 0 {
 		return metadata

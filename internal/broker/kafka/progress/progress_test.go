@@ -43,7 +43,7 @@ func TestLossIsStoredUntilItsWindowEnds(t *testing.T) {
 	}
 }
 
-// Earlier releases share a group with this one during a deploy. If they could not decode a commit, they would repeat
+// The format redeliver1 allows only line breaks after its base64. A member that could not decode a commit would repeat
 // its settled records and forget its retry counts.
 func TestEarlierReleasesReadACommitWithALoss(t *testing.T) {
 	s := sample

@@ -75,12 +75,12 @@ func (r *Route) addMark(m *Message, out *nats.Msg) {
 	r.hasMarked = true
 }
 
-// deadLetterID matches the Nats-Msg-Id that a consumer of any release gives to a dead letter. It has the stream, the
+// deadLetterID matches the Nats-Msg-Id that a consumer gives to a dead letter. It has the stream, the
 // consumer, and the original's sequence and time. A move replaces the id.
 var deadLetterID = regexp.MustCompile(`^([^.]+)\.([^.]+)\.\d+\.\d{19}$`)
 
-// failureHeaders returns a dead letter's headers. Earlier releases do not set [topology.HeaderFailedGroup], so it comes
-// from the id if possible.
+// failureHeaders returns a dead letter's headers. A stored dead letter may lack [topology.HeaderFailedGroup], so that
+// header comes from the id if possible.
 func (m *Message) failureHeaders() map[string]any {
 	_, headers := natstopology.DecodeHeaders(m.Header)
 

@@ -128,7 +128,7 @@ func describePause(s Step, consumers Consumers) string {
 		text, waitText = "\nConsumers pause until they subscribe to the new queue.", "apply waits for it"
 	}
 	if consumers == OtherConsumers {
-		text += " Some consumers are other clients or older releases. While one keeps a message unacknowledged, such as " +
+		text += " Some consumers are other clients. While one keeps a message unacknowledged, such as " +
 			"for a retry, " + waitText + "."
 	}
 	return text

@@ -74,7 +74,7 @@ func TestChangeWarnings(t *testing.T) {
 			c.Explain(move, RequeueingConsumers),
 			`Warning: A work queue moves|"5" moves to "30"|no backlog|until they subscribe`,
 		},
-		{c.Explain(update, OtherConsumers), `Warning[arguments]: A work queue will be recreated|20 seconds|older releases`},
+		{c.Explain(update, OtherConsumers), `Warning[arguments]: A work queue will be recreated|20 seconds|other clients`},
 		{migrating.Explain(hold, NoConsumers), `Warning: A hold queue moves|wait the new queue's full delay`},
 		{c.Explain(discard, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are deleted`},
 		{

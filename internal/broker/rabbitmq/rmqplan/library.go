@@ -46,7 +46,6 @@ func CheckTiers(spec rmqtopology.Spec, acknowledged []string) Findings {
 		"Topic %q has %d retries, and %s uses one hold queue per retry, but the ladder ends before %q. "+
 			"The library creates the missing queues outside Terraform or, if it declares nothing, cannot delay those retries. "+
 			"Repeat %q in the ladder's delays until there are %d. "+
-			"Upgrade the redeliver library in Go consumers first, because older releases refuse repeated delays. "+
 			"If only Go consumers use the topic, set acknowledge_warnings = [%q].",
 		spec.Topic, spec.Retry.MaxRetries, spec.Convention, spec.HoldQueueName(tierCount, lastDelay, 0),
 		topology.FormatDuration(lastDelay), spec.Retry.MaxRetries, WarningMissingHoldQueues)).at("hold_queues")}

@@ -3,12 +3,15 @@ package jsonl
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
 	"unicode/utf16"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func bodies(from io.Reader) (text string, err error) {
@@ -28,14 +31,19 @@ func TestEncodings(t *testing.T) {
 		}
 		return out
 	}
-	for _, text := range []string{text, "\ufeff" + text + "\r\n"} {
-		for _, raw := range [][]byte{[]byte(text), wide(binary.LittleEndian, text), wide(binary.BigEndian, text)} {
-			for _, from := range []io.Reader{bytes.NewReader(raw), iotest.OneByteReader(bytes.NewReader(raw))} {
-				if got, err := bodies(from); err != nil || got != "1:\u0a41\u0100\u0a41😀 3:b " {
-					t.Errorf("% x: %q, %v", raw[:4], got, err)
-				}
+	marked := "\ufeff" + text + "\r\n"
+	for _, raw := range [][]byte{
+		[]byte(text), []byte(marked), wide(binary.LittleEndian, marked), wide(binary.BigEndian, marked),
+	} {
+		for _, from := range []io.Reader{bytes.NewReader(raw), iotest.OneByteReader(bytes.NewReader(raw))} {
+			if got, err := bodies(from); err != nil || got != "1:\u0a41\u0100\u0a41😀 3:b " {
+				t.Errorf("% x: %q, %v", raw[:4], got, err)
 			}
 		}
+	}
+
+	if _, err := bodies(bytes.NewReader(wide(binary.LittleEndian, text))); !errors.Is(err, topology.ErrEncoding) {
+		t.Errorf("UTF-16 without a byte order mark: %v", err)
 	}
 }
 

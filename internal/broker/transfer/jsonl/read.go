@@ -16,14 +16,9 @@ import (
 // Read calls visit with every record and its line number, from 1. It skips blank lines. It stops at the first error,
 // and adds the line number if the line is malformed.
 func Read(input io.Reader, visit func(number int, r *Record) error) error {
-	in := bufio.NewReader(input)
-	start, err := in.Peek(2)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	lines := bufio.NewScanner(in)
+	lines := bufio.NewScanner(topology.TextReader(input))
 	lines.Buffer(nil, MaxLine)
-	lines.Split(splitAt(newline(start)))
+	lines.Split(splitLines())
 	number := 1
 	for ; lines.Scan() && lines.Err() == nil; number++ {
 		r, err := parse(lines.Bytes())
@@ -42,48 +37,24 @@ func Read(input io.Reader, visit func(number int, r *Record) error) error {
 	return lines.Err()
 }
 
-// newline is the line feed in the encoding that [topology.DecodeText] detects from the first two bytes.
-func newline(start []byte) []byte {
-	switch {
-	case len(start) < 2:
-	case start[0] == 0xff && start[1] == 0xfe, start[1] == 0:
-		return []byte{'\n', 0}
-	case start[0] == 0xfe && start[1] == 0xff, start[0] == 0:
-		return []byte{0, '\n'}
-	}
-	return []byte{'\n'}
-}
-
-// splitAt returns a split function for separator, which is one UTF-8 or UTF-16 code unit. It searches each byte once,
-// however slowly a long line arrives.
-func splitAt(separator []byte) bufio.SplitFunc {
-	searchOffset := 0
+// splitLines is like [bufio.ScanLines], but searches each byte once, however slowly a long line arrives.
+func splitLines() bufio.SplitFunc {
+	searched := 0
 	return func(data []byte, atEOF bool) (int, []byte, error) {
-		for {
-			i := bytes.Index(data[searchOffset:], separator)
-			if i < 0 {
-				break
-			}
-			i += searchOffset
-			if i%len(separator) == 0 {
-				searchOffset = 0
-				return i + len(separator), data[:i], nil
-			}
-			searchOffset = i + 1
+		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
+			searched = len(data)
+			return 0, nil, nil
 		}
-		if atEOF && len(data) > 0 {
-			searchOffset = 0
-			return len(data), data, nil
-		}
-		searchOffset = max(0, len(data)-1)
-		return 0, nil, nil
+
+		searched = 0
+		return bufio.ScanLines(data, atEOF)
 	}
 }
 
 // parse returns nil for a blank line.
 func parse(raw []byte) (*Record, error) {
-	text, err := topology.DecodeText(raw)
-	text = bytes.TrimSpace(text)
+	text := bytes.TrimSpace(raw)
+	err := topology.CheckText(text)
 	if err != nil || len(text) == 0 {
 		return nil, err
 	}

@@ -62,11 +62,10 @@ for _, c in ipairs(consumers) do
     local opens = tonumber(name:sub(#waiting + 2)) or 0
     if opens <= now then open(name) else again = math.min(again, opens) end
   elseif lease > 0 then
-    -- Consumers can have different leases, so each has its own in its name. One from an earlier release does not, but
-    -- it shows itself as alive every second.
+    -- Consumers can have different leases, so each has its own in its name. A name without one gets our lease.
     local others = name:sub(1, #ours) ~= ours
     local its = not others and name:match('%-(%d+)$', #ours + 1)
-    if want > 0 and field(c, 'pending') > 0 and (others or its or field(c, 'idle') > 3000) then
+    if want > 0 and field(c, 'pending') > 0 then
       for _, p in ipairs(redis.call('XPENDING', key, group, 'IDLE', its or lease, '-', '+', want, name)) do
         take(p, others)
       end

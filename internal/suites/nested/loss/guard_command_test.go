@@ -11,6 +11,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
@@ -98,7 +99,7 @@ func editedManifestIsRefused(s *site) {
 func TestExitCodesWithoutABroker(t *testing.T) {
 	t.Parallel()
 	manifest := func(retries int) string {
-		return string(redelivertest.Manifest(t, redelivertest.Topic{MaxRetries: retries}).Contract().Encode())
+		return string(topology.ManifestOf(redelivertest.Manifest(t, redelivertest.Topic{MaxRetries: retries})).Encode())
 	}
 	definitions := func(deadLetterExchange string) string {
 		return `{"exchanges":[{"vhost":"/","name":"failed","type":"fanout","durable":true}],

@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -131,7 +132,7 @@ func (s *site) createTopic(changes ...string) (work, dead *block) {
 	var err error
 	s.manifest, err = redeliver.ParseManifest([]byte(work.text("manifest")))
 	testkit.Must(s.t, err)
-	s.contract = s.manifest.Contract()
+	s.contract = topology.ManifestOf(s.manifest)
 	s.work = s.contract.WorkQueue
 	s.dead = s.contract.DeadLetter.ManifestQueue
 	return work, dead

@@ -89,7 +89,7 @@ func newTopic(t *testing.T, v variant, create func(*topic) driver) *topic {
 		config:          redeliver.Config{Workers: 2, Prefetch: 32, AckEach: v.acksEach, Logger: log},
 		publisherConfig: redeliver.PublisherConfig{Logger: log},
 	}
-	tp.setManifest(manifest.Contract())
+	tp.setManifest(topology.ManifestOf(manifest))
 	tp.driver = create(tp)
 	return tp
 }
