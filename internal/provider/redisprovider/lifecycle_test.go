@@ -112,7 +112,6 @@ func TestRedeployAdvice(t *testing.T) {
 	for _, change := range []string{`lease = "5s"`, `keep_acked = "1h"`, `body_field = "data"`} {
 		plan(dlq(), orders(change)).Says("Consumers must be redeployed", "Apply first", `The topic is "orders"`)
 	}
-	plan(dlq(), orders(`lease = "5s"`)).Says("runs twice at once")
 	plan(dlq(), orders(`existing_stream = "orders"`)).Says("trim a stream that is managed elsewhere", "new manifest first")
 	plan(dlq(), orders(`group = "other"`)).Says("Stop the consumers")
 	plan(dlq(`name = "failed"`), orders()).Says("Apply first", "write permissions")

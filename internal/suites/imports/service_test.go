@@ -24,7 +24,7 @@ var raised = []string{
 	"github.com/pierrec/lz4/v4", "github.com/rabbitmq/amqp091-go", "github.com/redis/go-redis/v9",
 	"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg", "go.opentelemetry.io/auto/sdk",
 	"go.opentelemetry.io/otel", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/otel/trace",
-	"golang.org/x/crypto", "golang.org/x/sync", "golang.org/x/sys", "golang.org/x/text",
+	"golang.org/x/crypto", "golang.org/x/sync", "golang.org/x/sys",
 }
 
 func TestImportIntoAnOldService(t *testing.T) {
