@@ -119,7 +119,7 @@ func movedBacklog(r *resource, name string) topology.Finding {
 		IsDiscarded:    r.acceptsLoss() && !isMoved,
 		MayBeDiscarded: r.acceptsLoss() && mode.isNull(),
 		MayLoseByName:  r.planned.get("allow_default_exchange_loss").isTrue(),
-		LosesUsedName:  successor != name && r.isSentByName(name),
+		HasUsedName:    successor != name && r.isSentByName(name),
 		HasNewLimit:    slices.ContainsFunc(r.settingEdits(name, successor), topology.Difference.Loses),
 	}.Effect()
 }

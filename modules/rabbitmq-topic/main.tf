@@ -20,7 +20,8 @@ locals {
   names = {
     for key, queue in local.other_queues : key => [
       for name, rule in local.rule_of : name if(
-        startswith(name, "one_replica:") ? startswith(name, "one_replica:${queue.prefix}") : contains(queue.rules, rule)
+        startswith(name, "unused_queue_name:") ||
+        (startswith(name, "one_replica:") ? startswith(name, "one_replica:${queue.prefix}") : contains(queue.rules, rule))
       )
     ]
   }

@@ -37,6 +37,7 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 // statsReader is a client, or the statistics of a vhost that were read in bulk.
 type statsReader interface {
 	rmqadmin.ExchangeReader
+	Exchanges(ctx context.Context, vhost string) ([]rmqadmin.LiveExchange, error)
 	Stats(ctx context.Context, vhost, name string) (rmqadmin.Stats, error)
 	Depths(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error)
 }
@@ -132,7 +133,11 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 		q.Due = countDue(m, *q)
 	}
 	reportFlow(queues, histories)
-	s := ops.NewStatus(m, queues, each.Map(hazards, topology.Finding.String)...)
+	keptNotes, err := reportKeptQueues(ctx, client, m.VHost, queues)
+	if err != nil {
+		return ops.Status{}, err
+	}
+	s := ops.NewStatus(m, queues, append(each.Map(hazards, topology.Finding.String), keptNotes...)...)
 	s.DueIncludesRunning, s.ConsumerUnit = retriesWaitOnBroker(m), "subscription"
 	return s, nil
 }

@@ -184,7 +184,7 @@ func (b *bundle) publish(queue string, n int) {
 	for i := range messages {
 		messages[i] = amqp091.Publishing{DeliveryMode: amqp091.Persistent, Body: []byte(fmt.Sprint(i))}
 	}
-	rmqtest.Publish(b.t, b.broker, b.vhost, "", queue, messages...)
+	rmqtest.Fill(b.t, b.broker, b.vhost, queue, messages...)
 }
 
 // waitCounted waits until the broker's own statistics show n messages in a queue: a plan can know no more.

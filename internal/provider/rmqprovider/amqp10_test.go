@@ -25,6 +25,6 @@ func TestMigrationWarnsOfAMQP10(t *testing.T) {
 	tftest.ExpectNot(t, c.Plan(), "Warning")
 	c.Configure(b.provider + pair(edit))
 	tftest.Expect(t, c.Plan(), `Queue "orders" may have messages of AMQP 1.0`)
-	rmqtest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{Type: "amqp-1.0"})
+	rmqtest.Fill(t, b.broker, b.vhost, "orders", amqp091.Publishing{Type: "amqp-1.0"})
 	tftest.Expect(t, c.Apply(), "Some were published over AMQP 1.0")
 }

@@ -143,11 +143,10 @@ func TestTopicWithPublishersByName(t *testing.T) {
 	b.addHostPolicy()
 	x := newBusyTopic(b, "", "orders")
 	x.c.Configure(b.provider + slowRetries(lengthLimit))
-	testkit.WaitFor(t, func() (bool, string) {
-		out := x.c.Plan()
-		warning := tftest.OutputPattern(`Warning: Queue "orders" may get messages through the default exchange`)
-		return warning.MatchString(out), out
-	})
+	b.awaitPublishes("exchanges/%s/amq.default")
+
+	// The apply still watches the queue, in case the acknowledgement is wrong.
+	x.c.Configure(b.provider + slowRetries(lengthLimit+"\n"+acknowledgement(t, x.c.PlanFails())))
 	_, out, _ := strings.Cut(x.c.ApplyFails(), "Error:")
 	tftest.Expect(t, out, "through the default exchange", "rolled back", "allow_default_exchange_loss")
 	b.mustBeGone(migratingQueue, migratingSwitch)

@@ -293,7 +293,13 @@ func (r *exchangeResource) delete(
 		return err
 	}
 	defer r.Runtime.Locks.Lock(key)()
-	if deleteInUse {
+
+	// The bindings of a queue that is being replaced are restored with the exchange.
+	isUsedOnlyByVacated, err := r.Runtime.IsUsedOnlyByVacated(ctx, vhost, name)
+	if err != nil {
+		return err
+	}
+	if deleteInUse || isUsedOnlyByVacated {
 		source, destination, err := admin.ExchangeBindings(ctx, vhost, name)
 		if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
 			return err

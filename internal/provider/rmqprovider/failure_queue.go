@@ -93,7 +93,7 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningMessagesDropped, rmqplan.WarningPolicy,
 				judge.RuleOneReplica,
 				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,
-				rmqplan.WarningDeliveryLimit),
+				rmqplan.WarningDeliveryLimit, rmqplan.WarningUnusedQueueName),
 			"arguments": argumentsAttribute("the queue"),
 			"policy":    policyAttribute("the queue"),
 		})),

@@ -88,7 +88,7 @@ func (*holdLadderResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 			},
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
 				judge.RuleHoldConsumers, judge.RuleNoDelay, judge.RuleOneReplica,
-				rmqplan.WarningRoute, rmqplan.WarningLibraryArguments),
+				rmqplan.WarningRoute, rmqplan.WarningLibraryArguments, rmqplan.WarningUnusedQueueName),
 			"allow_message_loss": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Allow hold queues whose messages do not return to the work queue because " +

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -165,6 +166,8 @@ func (l *lifecycle) checkQueues(
 	} else if p.Before = priorQueues(ctx, resp.Private); len(p.Before) > 0 {
 		p.Replaced = true
 	}
+	recreatesSameQueues := state == nil && p.Replaced && slices.Equal(p.Before, p.After)
+	setFlag(ctx, resp.Private, replacedKey, recreatesSameQueues, &resp.Diagnostics)
 	l.Runtime.CheckQueues(ctx, p, &resp.Diagnostics)
 }
 
@@ -199,6 +202,7 @@ func newChange(
 		VHost: m.VHost.ValueString(), Before: before, After: after, LiveArguments: state.queueArguments(ctx),
 		LivePolicies: state.queuePolicies(ctx), LiveExchanges: tfutil.StringsOf(ctx, state.part().Exchanges),
 		Unfinished: state.changes().Migrating.ValueBool(), KeepsBacklog: keepsBacklog, MayDiscard: mayDiscard,
+		Acknowledged: plan.changes().acknowledged(ctx),
 		Options: rmqplan.Options{
 			Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), MergePolicy: m.MergePolicy.ValueBool(),
 			Discard: acceptsLoss && !keepsBacklog, AllowOverflow: acceptsLoss,
@@ -340,13 +344,16 @@ func (l *lifecycle) readQueues(
 
 // deleteQueues deletes the state's queues within its delete timeout. The request has what only the caller knows.
 func (l *lifecycle) deleteQueues(
-	ctx context.Context, state queueModel, request rmqadmin.SafeDelete, exchanges []rmqtopology.Exchange,
+	ctx context.Context, state queueModel, request rmqchange.DeleteRequest, private tfutil.PrivateState,
 	diags *diag.Diagnostics,
 ) error {
-	request.VHost, request.Queues = state.part().VHost.ValueString(), state.queueNames()
-	timeout := tfutil.Timeout(state.changes().Timeouts, "delete", defaultChangeTimeout)
-	mayMigrate := l.role != topology.RoleHold && state.onChange() != rmqplan.OnChangeReplace
-	return l.Runtime.SafeDelete(ctx, timeout, mayMigrate, request, exchanges, diags)
+	request.VHost = state.part().VHost.ValueString()
+	request.Queues = state.queueNames()
+	request.Role = l.role
+	request.Timeout = tfutil.Timeout(state.changes().Timeouts, "delete", defaultChangeTimeout)
+	request.MayMigrate = l.role != topology.RoleHold && state.onChange() != rmqplan.OnChangeReplace
+	request.IsReplaced = hasFlag(ctx, private, replacedKey)
+	return l.Runtime.SafeDelete(ctx, request, diags)
 }
 
 // importState saves m as the state of an import, after complete has filled in what the id says about this kind of

@@ -37,11 +37,16 @@ func (b *bundle) send(from, to int) {
 	b.sendTo("amq.topic", "order.made", from, to)
 }
 
+// sendTo fills the queue that the key names, if there is no exchange.
 func (b *bundle) sendTo(exchange, key string, from, to int) {
 	b.t.Helper()
 	messages := make([]amqp091.Publishing, to-from)
 	for i := range messages {
 		messages[i] = amqp091.Publishing{MessageId: fmt.Sprint(from + i), DeliveryMode: amqp091.Persistent}
+	}
+	if exchange == "" {
+		rmqtest.Fill(b.t, b.broker, b.vhost, key, messages...)
+		return
 	}
 	rmqtest.Publish(b.t, b.broker, b.vhost, exchange, key, messages...)
 }

@@ -20,6 +20,10 @@ const leaveIfUsedKey = "leave_if_used"
 // without a Terraform reference to the ladder.
 const awaitUsersKey = "await_users"
 
+// replacedKey is the private state key of the flag that tells Delete that the user replaces the resource, and that the
+// new one has the same queues.
+const replacedKey = "replaced"
+
 // allowLeaving sets whether Delete may leave an object that is still used.
 func allowLeaving(ctx context.Context, private tfutil.PrivateState, isAllowed bool, diags *diag.Diagnostics) {
 	setFlag(ctx, private, leaveIfUsedKey, isAllowed, diags)

@@ -184,12 +184,12 @@ func (l *sideLifecycle) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	l.Runtime.Deletions.SaveArguments(state.part().VHost.ValueString(), state.queueArguments(ctx))
-	request := rmqadmin.SafeDelete{
+	request := rmqchange.DeleteRequest{Objects: objects, SafeDelete: rmqadmin.SafeDelete{
 		DeleteNonEmpty:         tfutil.DeleteAnyway(ctx, req.Private, state.part().DeleteNonEmpty),
 		OwnBindings:            rmqchange.BindingsTo(objects.Bindings, state.queueNames()...),
 		RefuseDeadLetterTarget: l.role != topology.RoleHold || state.part().isCustom(),
-	}
+	}}
 	deleteTarget(ctx, l.Runtime, l.noun, func(ctx context.Context, diags *diag.Diagnostics) error {
-		return l.deleteQueues(ctx, state, request, objects.Exchanges, diags)
+		return l.deleteQueues(ctx, state, request, req.Private, diags)
 	}, req, resp)
 }

@@ -59,6 +59,7 @@ func deleteTarget(
 		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
 		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
 		setFlag(ctx, resp.Private, awaitUsersKey, false, &resp.Diagnostics)
+		setFlag(ctx, resp.Private, replacedKey, false, &resp.Diagnostics)
 		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -257,6 +257,7 @@ func (m *topicModel) change(
 		c.Options.WasBound = len(applied.Bindings) > 0
 	}
 	c.Options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
+	c.Options.NeedsUnusedName = c.NeedsUnusedNames()
 	return c
 }
 
@@ -280,16 +281,18 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 	r.Runtime.Deletions.SaveArguments(state.VHost.ValueString(), state.queueArguments(ctx))
 	sources, err := deadLetterSources(ctx, r.Runtime, &state)
 	if err == nil {
-		err = r.deleteQueues(ctx, &state, rmqadmin.SafeDelete{
-			AlsoEmpty: append(state.holdQueueNames(ctx), sources...), OwnBindings: objects.Bindings,
-			DeleteNonEmpty: tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty),
-		}, objects.Exchanges, &resp.Diagnostics)
+		request := rmqchange.DeleteRequest{Objects: objects, IsOrdered: state.Sequenced.ValueBool()}
+		request.AlsoEmpty = append(state.holdQueueNames(ctx), sources...)
+		request.OwnBindings = objects.Bindings
+		request.DeleteNonEmpty = tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty)
+		err = r.deleteQueues(ctx, &state, request, req.Private, &resp.Diagnostics)
 	}
 	if err == nil {
 		err = r.unbindFailureQueues(ctx, &state, storedBindings(ctx, req.Private, sharedRoutesKey), &resp.Diagnostics)
 	}
 	if err != nil {
 		r.Runtime.AddRefusal(&resp.Diagnostics, "Could not delete the topic", err)
+		setFlag(ctx, resp.Private, replacedKey, false, &resp.Diagnostics)
 		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -116,7 +116,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				rmqplan.WarningUnusedParkedQueue, rmqplan.WarningUnusedHoldQueues, rmqplan.WarningClassicInPlace,
 				rmqplan.WarningPolicy, rmqplan.WarningDefaultType,
 				rmqplan.WarningCycle, rmqplan.WarningRoute, rmqplan.WarningLibraryArguments,
-				rmqplan.WarningMissingHoldQueues, rmqplan.WarningNoSpareDelivery),
+				rmqplan.WarningMissingHoldQueues, rmqplan.WarningNoSpareDelivery, rmqplan.WarningUnusedQueueName),
 			"arguments": argumentsAttribute("the work queue"),
 			"shard_arguments": schema.MapAttribute{
 				Computed: true, ElementType: queueArgumentsType,

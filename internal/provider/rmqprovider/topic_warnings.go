@@ -3,6 +3,7 @@ package rmqprovider
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -62,9 +63,25 @@ func (r *topicResource) checkRequestedReplacement(ctx context.Context, p topicPl
 		warnOfConsumers(ctx, r.Runtime, p.plan.Name, queues, &warnings)
 		if len(warnings) > 0 && slices.ContainsFunc(queues, func(q rmqchange.Object) bool {
 			stats, _ := r.Runtime.Admin.Stats(ctx, q.VHost, q.Name)
-			return stats.Consumers == nil || stats.History.Published.Increase()+stats.History.Acked > 0
-		}) { // the topic had traffic in the last minute, or has no statistics that rule it out
+			return stats.History.Published.Increase()+stats.History.Acked > 0
+		}) { // the topic had traffic in the last minute
 			tfutil.RefuseReplacement(warnings, diags)
+		}
+		r.refuseReplacedNames(ctx, p.plan, queues, diags)
+	}
+}
+
+// refuseReplacedNames refuses to replace a work queue if clients may publish to its name.
+func (r *topicResource) refuseReplacedNames(
+	ctx context.Context, plan *topicModel, queues []rmqchange.Object, diags *diag.Diagnostics,
+) {
+	if plan.AllowDefaultExchangeLoss.ValueBool() {
+		return
+	}
+
+	for _, q := range queues {
+		if !diags.HasError() && !rmqplan.IsUnusedName(q.Name, plan.acknowledged(ctx)) {
+			rmqchange.AddBrokerError(diags, fmt.Sprintf("Queue %q cannot be replaced", q.Name), r.Runtime.CheckReplacedName(ctx, q))
 		}
 	}
 }

@@ -30,6 +30,9 @@
 // has other advice, as for an invalid value, the edit is dropped. Under a live load, consumers are busy and have a
 // waiting retry (consumer.go), and the step times their pauses (pause.go).
 //
+// An edit may also [Remove] or [Replace] a topic. A removal must be refused while messages still arrive, and a
+// replacement must keep those that arrive meanwhile.
+//
 // # A node away
 //
 // On a cluster, each step has an [Outage]. Once its plan has passed, a node is stopped, killed, frozen or partitioned:

@@ -97,6 +97,12 @@ type RenameWatcher interface {
 	Finished() bool
 }
 
+// DeleteWatcher is a [WriteWatcher] that sees the provider delete a queue.
+type DeleteWatcher interface {
+	// HasDeletedQueue reports whether the provider has deleted a queue since the last call.
+	HasDeletedQueue() bool
+}
+
 // FoundFunc reports a message by its id, and the place where it was read: see [Route.To].
 type FoundFunc func(id, place string)
 
@@ -114,6 +120,12 @@ type Route struct {
 	// Consumer names the queue or group that a consumer subscribes to. It is set only if the route delivers without a
 	// delay. An edit that changes this name needs a redeployment, so the consumer is then allowed to stop.
 	Consumer string
+	// IsPublisher marks the route of a client that is independent of the consumers. It also sends while a replaced queue
+	// is missing.
+	IsPublisher bool
+	// IsSilent marks a rare job. It sends only when the provider has deleted a queue, after an interruption, and after
+	// an apply.
+	IsSilent bool
 	// Send sends a message with this id, and returns nil once the broker has confirmed that it is stored. Calls never
 	// overlap.
 	Send func(ctx context.Context, id string) error

@@ -40,6 +40,16 @@ type Change struct {
 	Value     string `json:"value"`
 }
 
+// The attributes of changes that act on a whole resource. Their value is "true".
+const (
+	// Remove deletes the resource from the configuration.
+	Remove = "+remove"
+	// Replace passes the resource to -replace.
+	Replace = "+replace"
+)
+
+func (c Change) deletes() bool { return c.Attribute == Remove || c.Attribute == Replace }
+
 func (c Change) String() string {
 	if c.Value == "" {
 		return c.Address + "." + c.Attribute + " = null"
@@ -72,6 +82,12 @@ func (e Estate) With(changes ...Change) Estate {
 			resources = edited.Second
 		}
 
+		if c.Attribute == Remove {
+			delete(resources, c.Address)
+		}
+		if c.deletes() {
+			continue
+		}
 		if c.Value == "" {
 			delete(resources[c.Address], c.Attribute)
 			continue

@@ -127,8 +127,29 @@ func (d Driver) drawStep(e Estate, seed, index int) Step {
 			}
 		}
 		step.PlanRevert = Chance(t, 50)
+		if slices.ContainsFunc(step.Changes, Change.deletes) {
+			return asDeletion(t, step)
+		}
 		return step
 	}).Example(seed*1000 + index + 1)
+}
+
+// asDeletion limits a step to its removal or replacement, for which fewer promises hold than for an edit.
+func asDeletion(t *rapid.T, step Step) Step {
+	step.Changes = slices.DeleteFunc(step.Changes, func(c Change) bool { return !c.deletes() })
+	step.PlanRevert = false
+
+	if len(step.addressesFor(Remove)) > 0 {
+		step.Changes = slices.DeleteFunc(step.Changes, func(c Change) bool { return c.Attribute != Remove })
+		return Step{Changes: step.Changes, Load: Pick(t, Empty, Full, Trickle)}
+	}
+
+	// Terraform does not record a create that is killed.
+	step.Load = Pick(t, Empty, Empty, Full)
+	if step.Interruption.Signal != "" {
+		step.Interruption.Signal = Interrupt
+	}
+	return step
 }
 
 func (d Driver) isExcluded(e Estate, changes []Change) bool {
@@ -136,7 +157,7 @@ func (d Driver) isExcluded(e Estate, changes []Change) bool {
 		return e.Resources[c.Address] != nil && slices.Contains(d.Cluster.Unreplicates, c.Attribute)
 	}
 	return d.IsException != nil && d.IsException(e, e.With(changes...)) ||
-		d.isOnCluster && slices.ContainsFunc(changes, unreplicates)
+		d.isOnCluster && (slices.ContainsFunc(changes, unreplicates) || slices.ContainsFunc(changes, Change.deletes))
 }
 
 // targetsOf returns the attributes of an estate that have a generator's key.
@@ -167,7 +188,7 @@ func (d Driver) drawEdit(t *rapid.T, e Estate) (changes []Change) {
 		at := Pick(t, targets...)
 		at.Estate = e.With(changes...)
 		isSameAttribute := func(c Change) bool { return c.Address == at.Address && c.Attribute == at.Attribute }
-		if slices.ContainsFunc(changes, isSameAttribute) {
+		if slices.ContainsFunc(changes, isSameAttribute) || at.Estate.Resources[at.Address] == nil {
 			continue
 		}
 		if newChanges := d.Generators[TypeOf(at.Address)+"."+at.Attribute].drawChanges(t, at); len(newChanges) > 0 {

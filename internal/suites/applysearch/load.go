@@ -3,6 +3,7 @@ package applysearch
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 )
@@ -13,6 +14,9 @@ const (
 	storedPerRoute = 5
 	// publishInterval is the time between two messages of the [Live] load, which publishes throughout an apply.
 	publishInterval = 25 * time.Millisecond
+	// trickleTicks is the number of those intervals between two messages of the [Trickle] load. It sends
+	// trickleMessages before the apply, so that a broker's statistics show them.
+	trickleTicks, trickleMessages = 40, 11
 	// drainInterval is the time between two passes over the queues.
 	drainInterval = 100 * time.Millisecond
 	// lossTimeout is how long drain waits for a missing message once the broker has no pending messages, such as
@@ -30,18 +34,25 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) {
 			s.ledger.send(ctx, s.routes...)
 		}
 	}
-	if load != Live || len(s.routes) == 0 {
+	if load != Live && load != Trickle || len(s.routes) == 0 {
 		s.stopLoad = func() error { return nil }
 		return
 	}
+	var toConsumers []Route
 	seenConsumers := map[string]bool{"": true}
 	for _, route := range s.routes {
 		if !seenConsumers[route.Consumer] {
 			seenConsumers[route.Consumer] = true
-			s.ledger.sendWithSuffix(ctx, waitsSuffix, route)
-			s.ledger.send(ctx, route)
+			toConsumers = append(toConsumers, route)
 		}
 	}
+	for _, route := range toConsumers {
+		if load == Live {
+			s.ledger.sendWithSuffix(ctx, waitsSuffix, route)
+		}
+		s.ledger.send(ctx, route)
+	}
+	hasTrickled := make(chan struct{})
 	loadCtx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	var err error
@@ -54,7 +65,14 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) {
 			case <-loadCtx.Done():
 				return
 			case <-ticker.C:
-				s.ledger.send(ctx, s.routes[i%len(s.routes)])
+				switch {
+				case load == Live:
+					s.ledger.send(ctx, s.routes[i%len(s.routes)])
+				case i%trickleTicks == 0:
+					s.ledger.send(ctx, toConsumers...)
+				case i == trickleMessages*trickleTicks+1:
+					close(hasTrickled)
+				}
 				s.ledger.ticks.Add(1)
 			}
 		}
@@ -67,6 +85,27 @@ func (s *stepRun) startLoad(ctx context.Context, load Load) {
 		return err
 	}
 	s.awaitConsumers(ctx, beforeApply, s.routes)
+
+	if load == Trickle {
+		select {
+		case <-hasTrickled:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// sendIntoGap sends the messages of the clients that run just when the provider has deleted a queue.
+func (s *stepRun) sendIntoGap(ctx context.Context) {
+	if watcher, ok := s.broker.(DeleteWatcher); !ok || !watcher.HasDeletedQueue() {
+		return
+	}
+
+	s.ledger.send(ctx, s.silentRoutes...)
+	for _, route := range s.routes {
+		if route.IsPublisher && slices.Contains(s.addressesFor(Replace), route.To) {
+			s.ledger.send(ctx, route)
+		}
+	}
 }
 
 // stopAndDrain waits for every sent message. An empty queue is not enough: the broker requeues a cancelled consumer's

@@ -21,6 +21,9 @@ type Cause struct {
 	// Fix, if set, returns the edit for advice that gives no value, such as "choose another name". The search plans
 	// that edit but does not apply it.
 	Fix func(Target) []Change
+	// Confirm, if set, returns the edit with which a user rules out a hazard that the provider cannot. It returns nil if
+	// the estate has that hazard. The search applies that edit, also after a refusal in the apply.
+	Confirm func(Target) []Change
 }
 
 // maxAdviceRounds limits how often in a row the test makes the change that a refusal suggests and plans again.
@@ -51,7 +54,48 @@ func (s *stepRun) plan(ctx context.Context, e Estate, file string) (result, erro
 	if err := s.workspace.writeConfig(e); err != nil {
 		return result{}, err
 	}
-	return s.workspace.run(ctx, nil, "plan", "-out="+file)
+	args := []string{"-out=" + file}
+	for _, address := range s.addressesFor(Replace) {
+		args = append(args, "-replace="+address)
+	}
+	return s.workspace.run(ctx, nil, "plan", args...)
+}
+
+// confirmations returns the edits of [Cause.Confirm] for a run's errors.
+func (s *stepRun) confirmations(e Estate, run result) (changes []Change) {
+	for _, refusal := range run.errors {
+		if confirm := s.causeOf(refusal).Confirm; confirm != nil {
+			changes = append(changes, confirm(Target{Estate: e, Address: refusal.Address})...)
+		}
+	}
+	return changes
+}
+
+func (s *stepRun) asksForConfirmation(run result) bool {
+	return len(s.confirmations(s.edited, run)) > 0
+}
+
+// planConfirmed plans the edit. It adds the confirmations that the plan asks for.
+func (s *stepRun) planConfirmed(ctx context.Context) (result, error) {
+	plan, err := s.plan(ctx, s.edited, editPlanFile)
+	for round := 0; round < maxAdviceRounds && err == nil && s.asksForConfirmation(plan); round++ {
+		s.tally.count(adviceFollowed, "a confirmation")
+		s.edited = s.edited.With(s.confirmations(s.edited, plan)...)
+		plan, err = s.plan(ctx, s.edited, editPlanFile)
+	}
+	return plan, err
+}
+
+// applyConfirmed applies the configuration that was written last. It adds the confirmations that the apply asks for.
+func (s *stepRun) applyConfirmed(ctx context.Context, target *Estate) (result, error) {
+	apply, err := s.apply(ctx, nil, "-auto-approve")
+	for round := 0; round < maxAdviceRounds && err == nil && s.asksForConfirmation(apply); round++ {
+		*target = target.With(s.confirmations(*target, apply)...)
+		if err = s.workspace.writeConfig(*target); err == nil {
+			apply, err = s.apply(ctx, nil, "-auto-approve")
+		}
+	}
+	return apply, err
 }
 
 // checkRefusal checks that a refused plan was justified and changed nothing, and follows the advice in its error. It
@@ -68,7 +112,9 @@ func (s *stepRun) checkRefusal(ctx context.Context, plan result, oldSnapshot str
 		if cause := s.causeOf(plan.firstError()); cause.IsNeedless {
 			s.addViolation("A5", "a refusal has no hazard: "+cause.Name, plan.firstError().String())
 		}
-		plan, err = s.followAdvice(ctx, plan.firstError())
+		if plan, err = s.followAdvice(ctx, plan.firstError()); err == nil && s.asksForConfirmation(plan) {
+			plan, err = s.planConfirmed(ctx)
+		}
 	}
 	return plan, err
 }
@@ -146,7 +192,9 @@ func (s *stepRun) checkRevert(ctx context.Context) error {
 	plan, err := s.plan(ctx, s.old.Estate, checkPlanFile)
 	s.tally.count(revertPlanned, "")
 	// If the edit made a topic safer, its revert is rightly refused without allow_message_loss.
-	if refusal := plan.firstError(); err == nil && !plan.ok && !strings.Contains(refusal.Detail, "allow_message_loss") {
+	refusal := plan.firstError()
+	isRightlyRefused := strings.Contains(refusal.Detail, "allow_message_loss") || s.causeOf(refusal).Confirm != nil
+	if err == nil && !plan.ok && !isRightlyRefused {
 		s.addViolation("A5", "the revert is refused: "+s.causeOf(refusal).Name, refusal.String())
 	}
 	return err

@@ -42,6 +42,8 @@ const (
 	Live Load = "live"
 	// LiveAfterPlan is [Live] that starts once the plan is saved, so that the plan sees no message in flight.
 	LiveAfterPlan Load = "live after the plan"
+	// Trickle is [LiveAfterPlan] with one message a second for each consumer, and no retry, so that queues are empty.
+	Trickle Load = "trickle"
 )
 
 // Signal is how an apply is interrupted.
@@ -78,6 +80,16 @@ func (s Step) String() string {
 		fmt.Fprintf(&b, "; %s", s.Outage)
 	}
 	return b.String()
+}
+
+// addressesFor returns the resources that the step's changes [Remove] or [Replace].
+func (s Step) addressesFor(action string) (addresses []string) {
+	for _, c := range s.Changes {
+		if c.Attribute == action {
+			addresses = append(addresses, c.Address)
+		}
+	}
+	return addresses
 }
 
 func (s Step) hasOutage() bool { return s.Outage.Fault != "" }

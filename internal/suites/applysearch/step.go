@@ -33,6 +33,9 @@ var trafficRefusal = regexp.MustCompile(`has consumers|holds \d+ message`)
 // exchange. A plan cannot detect those publishers.
 var defaultExchangeRefusal = regexp.MustCompile(`(?s)through the default exchange.*allow_default_exchange_loss`)
 
+// flowRefusal matches the refusal to delete a topic that gets messages.
+var flowRefusal = regexp.MustCompile(`still gets messages`)
+
 // maxUnacked is how many messages the consumers and the provider can have unacked at once.
 const maxUnacked = 256
 
@@ -68,6 +71,8 @@ type stepRun struct {
 	edited Estate
 	// routes are the old configuration's paths from a publisher to a queue. The load (the test traffic) uses them.
 	routes []Route
+	// silentRoutes are those with [Route.IsSilent], which routes lacks.
+	silentRoutes []Route
 
 	// ledger records each sent message and the queues in which it was found.
 	ledger      *ledger
@@ -98,16 +103,25 @@ func (s *stepRun) run(ctx context.Context) error {
 			return err
 		}
 	}
-	s.routes = s.broker.Routes(s.old)
+	for _, route := range s.broker.Routes(s.old) {
+		if route.IsSilent {
+			s.silentRoutes = append(s.silentRoutes, route)
+		} else {
+			s.routes = append(s.routes, route)
+		}
+	}
 	snapshot, err := s.broker.Snapshot(ctx)
 	if err != nil {
 		return err
 	}
-	s.startLoad(ctx, s.Load)
+	s.stopLoad = func() error { return nil }
+	if s.Load != Trickle {
+		s.startLoad(ctx, s.Load)
+	}
 	defer func() { _ = s.stopLoad() }() // Every path that gives a verdict has checked this error.
 
 	s.tally.count(editTried, "")
-	plan, err := s.plan(ctx, s.edited, editPlanFile)
+	plan, err := s.planConfirmed(ctx)
 	passedFirstPlan := plan.ok
 	if err == nil && !passedFirstPlan {
 		s.PlanRevert = false
@@ -129,6 +143,8 @@ func (s *stepRun) run(ctx context.Context) error {
 
 	if s.Load == LiveAfterPlan {
 		s.startLoad(ctx, Live)
+	} else if s.Load == Trickle {
+		s.startLoad(ctx, Trickle)
 	}
 	if s.hasOutage() {
 		return s.applyWithOutage(ctx)
@@ -141,6 +157,9 @@ func (s *stepRun) run(ctx context.Context) error {
 		return err
 	case apply.ok:
 		s.tally.count(editApplied, "")
+		if s.Load == Trickle && len(s.addressesFor(Remove)) > 0 {
+			s.addViolation("A2", "a topic was deleted while messages arrived", "")
+		}
 		if s.review, err = s.readSummary(ctx); err != nil {
 			return err
 		}
@@ -165,6 +184,8 @@ func (s *stepRun) run(ctx context.Context) error {
 // isLateRefusal reports whether an apply was refused because of traffic that its plan could not see.
 func (s *stepRun) isLateRefusal(apply result) bool {
 	return s.Load == LiveAfterPlan && apply.failedOnlyBy(trafficRefusal) ||
+		s.Load == Trickle && apply.failedOnlyBy(flowRefusal) ||
+		s.asksForConfirmation(apply) ||
 		s.Load == Live && apply.failedOnlyBy(deleteRefusal) ||
 		s.hasLiveLoad.Load() && apply.failedOnlyBy(defaultExchangeRefusal)
 }
@@ -177,6 +198,7 @@ func (s *stepRun) apply(ctx context.Context, in *interrupter, arg string) (resul
 		if s.hasLiveLoad.Load() && !s.ledger.isFailingOver() {
 			s.ledger.send(ctx, s.routes...)
 		}
+		s.sendIntoGap(ctx)
 		in.countEvent()
 	})
 	defer s.setWriteHook(nil)
@@ -216,7 +238,7 @@ func (s *stepRun) applyAgain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.ledger.send(ctx, s.routes...)
+	s.ledger.send(ctx, slices.Concat(s.routes, s.silentRoutes)...)
 	target, targetName := s.edited, "new"
 	if s.Interruption.Revert {
 		target, targetName = s.old.Estate, "old"
@@ -224,14 +246,14 @@ func (s *stepRun) applyAgain(ctx context.Context) error {
 	if err := s.workspace.writeConfig(target); err != nil {
 		return err
 	}
-	apply, err := s.apply(ctx, nil, "-auto-approve")
+	apply, err := s.applyConfirmed(ctx, &target)
 	if err == nil && !apply.ok && (!apply.hasStarted || apply.failedOnlyBy(defaultExchangeRefusal)) {
 		// A backlog that arose meanwhile is a legal reason to refuse, so the queues are drained for a second attempt.
 		s.tally.count(recoveryRefused, apply.firstError().Summary)
 		if err := s.stopAndDrain(ctx, s.old, planned); err != nil {
 			return err
 		}
-		apply, err = s.apply(ctx, nil, "-auto-approve")
+		apply, err = s.applyConfirmed(ctx, &target)
 	}
 	if err != nil {
 		return err
@@ -286,6 +308,12 @@ func (s *stepRun) checkSuccess(ctx context.Context, target Estate, planned *Depl
 
 func (s *stepRun) checkConverged(ctx context.Context) error {
 	plan, err := s.workspace.run(ctx, nil, "plan", "-out="+checkPlanFile)
+	if err == nil && len(plan.changedAddresses) > 0 && slices.ContainsFunc(plan.warnings, keepsOldName) {
+		// Messages have arrived under the old name, and another apply moves them.
+		if plan, err = s.workspace.run(ctx, nil, "apply", checkPlanFile); err == nil && plan.ok {
+			plan, err = s.workspace.run(ctx, nil, "plan", "-out="+checkPlanFile)
+		}
+	}
 	switch {
 	case err != nil:
 		return err
@@ -326,6 +354,10 @@ func (s *stepRun) checkConverged(ctx context.Context) error {
 		s.addViolation("A4", verifyFails, output)
 	}
 	return err
+}
+
+func keepsOldName(warning diagnostic) bool {
+	return strings.Contains(warning.Detail, "Each apply moves the messages that have arrived there")
 }
 
 // checkOtherState checks that the step has left the other team's plan empty.

@@ -3,6 +3,7 @@ package rmqtest
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -87,6 +88,26 @@ func Publish(t testing.TB, b *Broker, vhost, exchange, key string, msgs ...amqp0
 		case r := <-returns:
 			t.Fatalf("publishing to exchange %q with key %q: returned: %d %s", exchange, key, r.ReplyCode, r.ReplyText)
 		default:
+		}
+	})
+}
+
+// Fill puts messages into a queue through a temporary exchange. A plan would take messages on the default exchange for
+// a sign of clients that publish by name.
+func Fill(t testing.TB, b *Broker, vhost, queue string, msgs ...amqp091.Publishing) {
+	t.Helper()
+	exchange := "fill-" + rand.Text()
+	withChannel(t, b, vhost, func(ch *amqp091.Channel) {
+		err := errors.Join(
+			ch.ExchangeDeclare(exchange, amqp091.ExchangeFanout, false, false, false, false, nil),
+			ch.QueueBind(queue, "", exchange, false, nil))
+		if err != nil {
+			t.Fatalf("binding queue %q: %v", queue, err)
+		}
+
+		Publish(t, b, vhost, exchange, queue, msgs...)
+		if err := ch.ExchangeDelete(exchange, false, false); err != nil {
+			t.Fatalf("deleting exchange %q: %v", exchange, err)
 		}
 	})
 }

@@ -55,8 +55,8 @@ type Backlog struct {
 	MayBeDiscarded bool
 	// MayLoseByName is true if allow_default_exchange_loss is set.
 	MayLoseByName bool
-	// LosesUsedName is true if the queue's name goes away, and another library's consumers may publish to that name.
-	LosesUsedName bool
+	// HasUsedName is true if the queue is renamed, and another library's consumers may publish to the old name.
+	HasUsedName bool
 	// HasNewLimit is true if the new queue deletes messages that the old queue kept.
 	HasNewLimit bool
 }
@@ -101,10 +101,8 @@ func (b Backlog) Effect() topology.Finding {
 		f.Loss = topology.LossPossible
 		f.Title += ", and may lose messages by name"
 		f.Effect += " allow_default_exchange_loss lets apply lose messages that are sent to it by name meanwhile."
-	case b.LosesUsedName:
-		f.Loss = topology.LossPossible
-		f.Effect += " Consumers of another library lose what they publish to the old name once it is gone. " +
-			"Those of redeliver do not."
+	case b.HasUsedName:
+		f.Effect += " If consumers of another library run, the old queue stays until you confirm that they no longer use it."
 	}
 	return f
 }

@@ -15,6 +15,7 @@
 //	                 sent yet; only a confirm proves that it arrived
 //	errors.go        the results of a publish, and the text of the broker's replies
 //	publisher.go     the pipelined, confirming publisher: its connection, its timeouts
+//	probe.go         whether the user may publish to an exchange
 //	lane.go          the messages in flight to one exchange or queue, their writer, and the channels that they use
 //	link.go          a channel in confirm mode: confirms, returns, closing
 //	size.go          how large a message's header frame is

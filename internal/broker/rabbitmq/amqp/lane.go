@@ -264,7 +264,7 @@ func (l *lane) openExtraLink() {
 	}
 	l.isOpeningLink, l.quickConfirms = true, 0
 	l.p.goroutines.Go(func() {
-		ch, err := l.p.openChannel(conn)
+		ch, err := l.p.openChannel(conn, confirmMode)
 		l.p.mu.Lock()
 		defer l.p.mu.Unlock()
 		l.isOpeningLink = false
@@ -335,7 +335,7 @@ func (l *lane) open() bool {
 	var ch *amqp091.Channel
 	var openErr error
 	if err == nil && !conn.isBlocked() {
-		ch, openErr = l.p.openChannelWithTimeout(conn)
+		ch, openErr = l.p.openChannelWithTimeout(conn, confirmMode)
 	}
 	l.p.mu.Lock()
 	if l.p.isClosed {

@@ -2,7 +2,6 @@ package amqp
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	mathrand "math/rand/v2"
 	"sync"
@@ -156,59 +155,6 @@ func (p *Publisher) Blocked() (reason string, blocked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.blockReason, p.isBlocked
-}
-
-// Probe checks that messages can be published to an exchange, as far as possible without delivering one. It publishes
-// an empty message with an unbound routing key, which the broker returns or refuses. If a binding matches every key
-// after all, the message expires at once.
-func (p *Publisher) Probe(ctx context.Context, exchange string) error {
-	return p.probe(ctx, exchange, amqp091.Publishing{Expiration: "0"})
-}
-
-// ProbeAny is Probe for an exchange that may route every key to a queue. The message has a user id that is not the
-// connection's. The broker refuses it, and logs that, after checking the exchange and the permission but before
-// routing. If the user has the tag impersonator, the broker accepts the id and routes the message, which expires at
-// once.
-func (p *Publisher) ProbeAny(ctx context.Context, exchange string) error {
-	err := p.probe(ctx, exchange, amqp091.Publishing{Expiration: "0", UserId: "redeliver-probe"})
-	if ReplyCode(err) == amqp091.PreconditionFailed {
-		return nil
-	}
-	return err
-}
-
-func (p *Publisher) probe(ctx context.Context, exchange string, msg amqp091.Publishing) error {
-	conn, err := p.connection(ctx)
-	if err != nil {
-		return err
-	}
-	if conn.isBlocked() {
-		return fmt.Errorf("%w: an alarm blocks publishers", ErrUnconfirmed)
-	}
-	ch, err := p.openChannelWithTimeout(conn)
-	if err != nil {
-		return err
-	}
-	closes := ch.NotifyClose(make(chan *amqp091.Error, 1))
-	defer func() {
-		// Close in the background, because a broker that blocks publishers answers only after it unblocks them.
-		go ch.Close()
-	}()
-	confirm, err := ch.PublishWithDeferredConfirm(exchange, "redeliver-probe-"+rand.Text(), true, false, msg)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNotConnected, FormatReply(err))
-	}
-	acked, err := confirm.WaitContext(ctx)
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
-	case acked:
-		return nil
-	case ch.IsClosed():
-		return closeReason(<-closes)
-	default:
-		return ErrNacked
-	}
 }
 
 // Close fails unconfirmed messages with ErrClosed, and closes the channels and the connection. It returns at the latest
@@ -378,22 +324,26 @@ func (p *Publisher) checkTimeouts() {
 
 // openChannelWithTimeout is openChannel with a timeout, for callers that wait. On a timeout it abandons the connection
 // as unusable.
-func (p *Publisher) openChannelWithTimeout(conn *Conn) (*amqp091.Channel, error) {
+func (p *Publisher) openChannelWithTimeout(conn *Conn, mode channelMode) (*amqp091.Channel, error) {
 	timer := time.AfterFunc(openTimeout, func() {
 		conn.Avoid()
 		conn.Abandon()
 	})
 	defer timer.Stop()
-	return p.openChannel(conn)
+	return p.openChannel(conn, mode)
 }
 
-// openChannel opens a channel in confirm mode. At the user's or the node's channel limit, the broker closes the
-// connection, which fails all messages in flight. Extra channels only add speed, so each lane uses one channel from
-// then on.
-func (p *Publisher) openChannel(conn *Conn) (*amqp091.Channel, error) {
+// channelMode prepares a new channel.
+type channelMode func(*amqp091.Channel) error
+
+func confirmMode(ch *amqp091.Channel) error { return ch.Confirm(false) }
+
+// openChannel opens a channel. At the user's or the node's channel limit, the broker closes the connection, which fails
+// all messages in flight. Extra channels only add speed, so each lane uses one channel from then on.
+func (p *Publisher) openChannel(conn *Conn, mode channelMode) (*amqp091.Channel, error) {
 	ch, err := conn.Channel()
 	if err == nil {
-		err = ch.Confirm(false)
+		err = mode(ch)
 	}
 	if ReplyCode(err) == amqp091.NotAllowed {
 		p.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -46,4 +47,14 @@ func parseRecord(name string, arguments topology.Arguments) (rmqplan.Step, bool)
 	named := []rmqplan.Kind{rmqplan.NewQueue, rmqplan.NewExchange, rmqplan.Update, rmqplan.Move, rmqplan.Rename}
 	valid := s.Kind == rmqplan.Unbind && s.Binding != nil || slices.Contains(named, s.Kind) && s.From != "" && s.To != ""
 	return s, valid && RecordName(s) == name
+}
+
+// KeptNames returns the moves, among the records in a vhost's exchanges, that keep their old queues.
+func KeptNames(exchanges []rmqadmin.LiveExchange) (steps []rmqplan.Step) {
+	for _, e := range exchanges {
+		if s, ok := parseRecord(e.Name, e.Arguments); ok && s.Options.KeepsName {
+			steps = append(steps, s)
+		}
+	}
+	return steps
 }

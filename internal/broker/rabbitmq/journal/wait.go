@@ -20,9 +20,11 @@ type Wait struct {
 	Blocked bool
 	// KeepOld is true if a [rmqplan.Move] may move bindings and messages, but must not delete its queue.
 	KeepOld bool
+	// KeepsName is true if the queue is kept because clients may publish to its name.
+	KeepsName bool
 	// AwayNode is set if the queue is kept because this node, which has one of its replicas, is away.
 	AwayNode string
-	// Reason explains Blocked or KeepOld. It is "" if the step only waits for another step.
+	// Reason explains Blocked or KeepOld. It is "" with KeepsName, and if the step only waits for another step.
 	Reason string
 	// HoldQueueMoves are the moves of hold queues (in which retries wait) that dead-letter to the old queue by name,
 	// through the default exchange. These hold queues must be empty when the old queue is deleted.
@@ -89,6 +91,13 @@ func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s rmqplan.
 	if err != nil || wait.Blocked {
 		return wait, err
 	}
+	old, hasOld, err := view.FindQueue(ctx, j.vhost, s.From)
+	if err != nil {
+		return wait, err
+	}
+	if hasOld && s.Options.KeepsName {
+		return Wait{KeepOld: true, KeepsName: true}, nil
+	}
 	sources, err := view.DeadLetteringByName(ctx, j.vhost, s.From)
 	if err != nil {
 		return wait, err
@@ -111,11 +120,10 @@ func (j *Journal) checkMove(ctx context.Context, view *rmqadmin.View, s rmqplan.
 	if len(users) > 0 {
 		return Wait{KeepOld: true, Reason: "these queues dead-letter to it by name: " + topology.QuotedList(users)}, nil
 	}
-	old, _, err := view.FindQueue(ctx, j.vhost, s.From)
 	if away := old.AwayMembers(); len(away) > 0 {
 		wait.KeepOld, wait.AwayNode, wait.Reason = true, away[0], AwayReason(away[0])
 	}
-	return wait, err
+	return wait, nil
 }
 
 // AwayReason is the reason for keeping a quorum queue that has a replica on an absent node.

@@ -3,10 +3,13 @@ package migration
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -28,16 +31,54 @@ func (o Options) guardsByName() bool {
 	return !o.AllowDefaultExchangeLoss && (o.From == "" || o.Queue.Role == topology.RoleWork)
 }
 
+// checkUnusedName refuses to recreate a queue if clients may publish to its name.
+func (m *run) checkUnusedName(ctx context.Context) error {
+	if !m.NeedsUnusedName || !m.guardsByName() || m.From != "" {
+		return nil
+	}
+
+	published, err := m.Client.PublishedByName(ctx, m.VHost)
+	if published.Lately == 0 {
+		return err
+	}
+	return refusal{&rmqplan.UsedNameError{VHost: m.VHost, Queue: m.Queue.Name, Count: published.Lately}}
+}
+
+// IsNamedByOtherLibrary reports whether running consumers of another library may publish to a hold, dead-letter or
+// parked queue. Only its name can reach it then. Our own consumers notice a missing queue.
+func IsNamedByOtherLibrary(ctx context.Context, o Options) (bool, error) {
+	m := newRun(o, o.Client.View())
+	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
+	if err != nil || len(bindings) > 0 {
+		return false, err
+	}
+
+	feeders, err := m.feeders(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, feeder := range feeders {
+		live, err := m.findQueue(ctx, feeder)
+		if err != nil {
+			return false, err
+		}
+		if live != nil && slices.ContainsFunc(live.ConsumerDetails, func(c rmqadmin.Consumer) bool { return !c.IsOurs }) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
 // watchTime returns how long to wait before the first attempt to delete the queue. The parameter inBacklog is true if
 // the queue's backlog included messages sent by name.
 func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) time.Duration {
-	if !d.guardsByName() {
+	if !d.guardsByName() || d.KeepOld {
 		return 0
 	}
 	var wait time.Duration
-	publishCount, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
+	published, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
 	switch {
-	case inBacklog, publishCount > 0 && d.Queue.Role == topology.RoleWork:
+	case inBacklog, published.Lately > 0 && d.Queue.Role == topology.RoleWork:
 		wait = longWatchTime
 	case hasConsumers:
 		wait = shortWatchTime

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -38,7 +39,7 @@ type busyError struct{ error }
 // NeedsIdle reports whether a migration was refused or stopped because clients use the queue.
 func NeedsIdle(err error) bool {
 	_, byName := errors.AsType[*ByNameError](err)
-	return byName || errors.As(err, &busyError{})
+	return byName || errors.As(err, &busyError{}) || errors.As(err, new(*rmqplan.UsedNameError))
 }
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
@@ -131,6 +132,9 @@ func (m *run) checkStart(ctx context.Context, live rmqadmin.LiveQueue) error {
 		return err
 	}
 	if err := m.checkBound(ctx); err != nil {
+		return err
+	}
+	if err := m.checkUnusedName(ctx); err != nil {
 		return err
 	}
 	if err := m.checkStuck(ctx); err != nil {
@@ -291,20 +295,31 @@ func (m *run) checkBound(ctx context.Context) error {
 	return refusal{&ByNameError{Queue: m.oldName(), Senders: "it has no bindings for publishers, and " + usage, Fix: fix}}
 }
 
-// describeFeederUsage describes a feeder that has consumers, or returns "". A feeder is a queue whose consumers may
-// publish to the migrated queue. The feeders of a hold queue, in which retries wait, are the queues that it
-// dead-letters to.
+// feeders returns the queues whose consumers may publish to the migrated queue. The feeders of a hold queue, in which
+// retries wait, are the queues that it dead-letters to.
+func (m *run) feeders(ctx context.Context) ([]string, error) {
+	if m.Queue.Role != topology.RoleHold {
+		return m.Feeders, nil
+	}
+
+	routing, settings, err := m.Client.View().Follow(ctx, m.VHost)
+	if err != nil {
+		return nil, err
+	}
+	route, hasRoute := routes.RouteOf(settings(m.oldName()))
+	if !hasRoute {
+		return m.Feeders, nil
+	}
+
+	targets := routing.DeadLetters(m.oldName(), route)
+	return slices.Concat(targets.Certain, targets.Possible), nil
+}
+
+// describeFeederUsage describes a feeder that has consumers, or returns "".
 func (m *run) describeFeederUsage(ctx context.Context) (string, error) {
-	feeders := m.Feeders
-	if m.Queue.Role == topology.RoleHold {
-		routing, settings, err := m.Client.View().Follow(ctx, m.VHost)
-		if err != nil {
-			return "", err
-		}
-		if route, hasRoute := routes.RouteOf(settings(m.oldName())); hasRoute {
-			targets := routing.DeadLetters(m.oldName(), route)
-			feeders = slices.Concat(targets.Certain, targets.Possible)
-		}
+	feeders, err := m.feeders(ctx)
+	if err != nil {
+		return "", err
 	}
 	for _, queue := range feeders {
 		if usage, err := m.describeUsage(ctx, queue, false); usage != "" || err != nil {

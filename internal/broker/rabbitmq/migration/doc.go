@@ -5,6 +5,7 @@
 //	migration.go         options, and one run from the lock to the report
 //	recreate.go          new arguments: messages move to a temporary queue, and back
 //	redirect.go          a new name: messages move to the new queue, the successor
+//	vacate.go            a replacement, whose caller deletes and declares the queue
 //	check.go             refusals, shared by plan and apply
 //	state.go             progress, read from the broker
 //	switch.go            the switch and its branch
@@ -87,6 +88,6 @@
 //
 // The default exchange cannot be rerouted. A message sent to the queue by name is lost during the second in which the
 // queue does not exist. [Check] refuses a queue that shows signs of such traffic, and a run keeps the queue if such a
-// message arrives after the bindings are diverted. Both checks can miss a client that publishes rarely. A replay
-// publishes by name, so it refuses a queue that is being migrated.
+// message arrives after the bindings are diverted. A client that publishes rarely shows only in the vhost's total:
+// see Options.NeedsUnusedName. A replay publishes by name, so it refuses a queue that is being migrated.
 package migration

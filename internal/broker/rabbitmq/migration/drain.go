@@ -74,6 +74,25 @@ func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() er
 	return err
 }
 
+// drainAndKeep moves the messages that a detached queue's consumers requeue, until they have none. It ends early if a
+// message arrives by name, because the queue may then never be empty.
+func (m *run) drainAndKeep(ctx context.Context, queue string) error {
+	if consumers, err := m.Client.ConsumerCount(ctx, m.VHost, queue); consumers == 0 {
+		return err
+	}
+
+	d := &drain{run: m, queue: queue, detach: func() error { return nil }}
+	err := d.retryUntilDeleted(ctx)
+	if d.stopForwarding != nil {
+		d.stopForwarding(false)
+	}
+
+	if errors.As(err, new(*ByNameError)) {
+		return nil
+	}
+	return err
+}
+
 func (d *drain) retryUntilDeleted(ctx context.Context) error {
 	if err := d.begin(ctx); err != nil {
 		return err
@@ -145,6 +164,9 @@ func (d *drain) tryDelete(ctx context.Context) error {
 	request := rmqadmin.SafeDelete{
 		VHost: d.VHost, Queues: []string{d.queue}, AlsoEmpty: d.returningQueues(),
 		DeleteNonEmpty: d.Discard && (d.queue == d.oldName() || d.broker == nil),
+	}
+	if d.KeepOld {
+		request = rmqadmin.SafeDelete{VHost: d.VHost, AlsoEmpty: []string{d.queue}}
 	}
 	if d.hasClients() {
 		request.Watch = func() error { return d.checkAbort(ctx) }

@@ -34,6 +34,9 @@ type Options struct {
 	From string
 	// KeepOld leaves From on the broker.
 	KeepOld bool
+	// AwaitsConsumers makes a redirect with KeepOld move the messages that From's consumers requeue, such as their waiting
+	// retries. Those would otherwise return to From when the consumers leave.
+	AwaitsConsumers bool
 	// Returning has the redirects of hold queues that dead-letter to From by name (through the default exchange). From
 	// is deleted only while these queues are empty, so their messages are moved before each attempt. If publishers keep
 	// filling them, they are deleted too, once the old queue's consumers have settled every message.
@@ -50,6 +53,8 @@ type Options struct {
 	PlannedSources []rmqadmin.NameSource
 	// AllowDefaultExchangeLoss accepts the loss of messages that are sent by name while the queue does not exist.
 	AllowDefaultExchangeLoss bool
+	// NeedsUnusedName refuses to recreate a work queue if any client of the vhost has published by name lately.
+	NeedsUnusedName bool
 	// AllowOverflow lets a full queue drop its oldest messages to fit moved messages. Otherwise the moved messages wait
 	// for capacity.
 	AllowOverflow bool

@@ -246,17 +246,7 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 	}
 	defer endReading()
 
-	temp := m.names.TempQueue
-	if err := m.declareBranch(ctx); err != nil {
-		return err
-	}
-	// Reuse the temporary queue of an earlier run, even if its type differs.
-	if !s.hasTemp {
-		if err := m.Client.CreateQueue(ctx, m.VHost, temp); err != nil {
-			return err
-		}
-	}
-	if err := m.bind(ctx, m.names.Branch, temp.Name); err != nil {
+	if err := m.openBranch(ctx, s.hasTemp); err != nil {
 		return err
 	}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -277,6 +267,19 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 		return err
 	}
 	return m.drainAndDelete(ctx, m.Queue.Name, func() error { return m.detach(ctx, m.Queue.Name) })
+}
+
+// openBranch routes the branch to the temporary queue. It reuses that of an earlier run, even if its type differs.
+func (m *run) openBranch(ctx context.Context, hasTemp bool) error {
+	if err := m.declareBranch(ctx); err != nil {
+		return err
+	}
+	if !hasTemp {
+		if err := m.Client.CreateQueue(ctx, m.VHost, m.names.TempQueue); err != nil {
+			return err
+		}
+	}
+	return m.bind(ctx, m.names.Branch, m.names.TempQueue.Name)
 }
 
 // moveBack returns the messages and bindings to the queue, new or old, and deletes the migration's objects.

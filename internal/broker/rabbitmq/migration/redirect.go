@@ -90,8 +90,10 @@ func (m *run) forward(ctx context.Context) error {
 		if err := m.detach(ctx, m.From); err != nil {
 			return err
 		}
-		_, err := m.move(ctx, m.From, nil)
-		return err
+		if _, err := m.move(ctx, m.From, nil); err != nil || !m.AwaitsConsumers {
+			return err
+		}
+		return m.drainAndKeep(ctx, m.From)
 	}
 	err = m.drainAndDelete(ctx, m.From, func() error {
 		if err := m.detach(ctx, m.From); err != nil {

@@ -88,20 +88,3 @@ func effectiveSettings(q LiveQueue, policies []rmqtopology.Policy) map[string]st
 	}
 	return settings
 }
-
-// PublishedByName counts the messages that clients have published to a vhost's default exchange in the last ten
-// minutes. The statistics are up to 10 s old. Without them the count is 0.
-func (c *Client) PublishedByName(ctx context.Context, vhost string) (int64, error) {
-	type exchange struct {
-		Stats struct {
-			In rate `json:"publish_in_details"`
-		} `json:"message_stats"`
-	}
-	if c.cachedBroker().StatisticsDisabled {
-		return 0, nil
-	}
-	x := c.newCall(ctx, opRead, "the statistics of the default exchange", vhost)
-	response, err := get[exchange](x, query("msg_rates_age", "600", "msg_rates_incr", "5"), "exchanges", vhost,
-		"amq.default")
-	return response.Stats.In.Samples.Increase(), err
-}

@@ -113,7 +113,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	c.countList = newSharedRead(c.readCounts)
 	c.queueList = newSharedRead(c.Queues)
-	c.exchangeList = newSharedRead(c.listExchanges)
+	c.exchangeList = newSharedRead(c.Exchanges)
 	c.bindingList = newSharedRead(c.bindingsByEnd)
 	c.view = newView(c)
 	return c, nil

@@ -22,6 +22,8 @@ type Consumer struct {
 	// RequeuesForMigration is true if the consumer has announced that it requeues messages that wait for a retry when
 	// its queue is migrated.
 	RequeuesForMigration bool
+	// IsOurs is true for a consumer of the library, the sidecar or a command.
+	IsOurs bool
 }
 
 func (c Consumer) String() string {
@@ -48,8 +50,11 @@ type wireConsumer struct {
 func (w wireConsumer) toConsumer() Consumer {
 	var arguments map[string]json.RawMessage
 	_ = json.Unmarshal(w.Arguments, &arguments) // some brokers send an empty table as a list
-	releases := string(arguments[rmqtopology.ArgReleases]) == "true"
-	return Consumer{Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection, RequeuesForMigration: releases}
+	releases, isOurs := arguments[rmqtopology.ArgReleases]
+	return Consumer{
+		Queue: w.Queue.Name, Tag: w.Tag, Connection: w.Channel.Connection,
+		RequeuesForMigration: string(releases) == "true", IsOurs: isOurs,
+	}
 }
 
 // consumerList returns the consumers in the response for a single queue. Unlike the list of consumers, that response

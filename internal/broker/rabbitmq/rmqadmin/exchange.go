@@ -74,8 +74,8 @@ func (x *call) getExchange(params url.Values, vhost, name string) (wireExchange,
 	return get[wireExchange](x, params, "exchanges", vhost, name)
 }
 
-// listExchanges lists the exchanges of a vhost, the built-in ones included.
-func (c *Client) listExchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
+// Exchanges lists the exchanges of a vhost, the built-in ones included.
+func (c *Client) Exchanges(ctx context.Context, vhost string) ([]LiveExchange, error) {
 	response, err := listRequest[wireExchange]{
 		c: c, kind: "exchanges", vhost: vhost, params: query("columns", columnsExchange, "disable_stats", "true"),
 	}.read(ctx)

@@ -119,7 +119,7 @@ func TestLiveTrials(t *testing.T) {
 	}
 	queues, err := c.Queues(t.Context(), vhost)
 	testkit.Must(t, err)
-	exchanges, err := c.listExchanges(t.Context(), vhost)
+	exchanges, err := c.Exchanges(t.Context(), vhost)
 	testkit.Must(t, err)
 	for _, e := range exchanges {
 		if strings.Contains(e.Name, "-trial-") {

@@ -104,7 +104,7 @@ func TestLiveManyExchanges(t *testing.T) {
 	check := func(what string, c *Client, want int64) {
 		t.Helper()
 		before := c.Requests()
-		got, err := c.listExchanges(t.Context(), vhost)
+		got, err := c.Exchanges(t.Context(), vhost)
 		testkit.Must(t, err)
 		seen := map[string]LiveExchange{}
 		for _, e := range got {
@@ -158,7 +158,7 @@ func TestPagesThatChangeAreReadAgain(t *testing.T) {
 			})
 			c, _ := newClient(t, nil, f.URL)
 			c.pagingThreshold = 1
-			got, err := c.listExchanges(t.Context(), "v")
+			got, err := c.Exchanges(t.Context(), "v")
 			if err != nil || len(got) != 2 || got[0].Name != "a" || got[1].Name != "c" {
 				t.Errorf("%+v, %v, after\n%s", got, err, strings.Join(f.requests(), "\n"))
 			}

@@ -25,6 +25,8 @@ type SafeDelete struct {
 	AlsoEmpty []string
 	// RefuseDeadLetterTarget refuses while a queue that is not among Queues dead-letters to one of them.
 	RefuseDeadLetterTarget bool
+	// IgnoredSources may dead-letter to the queues nonetheless.
+	IgnoredSources []string
 	// OwnBindings are the bindings that the caller manages. They are removed before messages are counted, so that none
 	// come in any more, and restored on a refusal and on every error. Bindings that do not exist are ignored.
 	OwnBindings []rmqtopology.Binding
@@ -94,19 +96,31 @@ func (d *deletion) queuesToCheck() []string {
 	return names
 }
 
+// RequireNoDeadLetterSources is the check of [SafeDelete.RefuseDeadLetterTarget].
+func (c *Client) RequireNoDeadLetterSources(ctx context.Context, req SafeDelete) error {
+	if !req.RefuseDeadLetterTarget {
+		return nil
+	}
+
+	ignored := slices.Concat(req.Queues, req.IgnoredSources)
+	for _, queue := range req.Queues {
+		sources, err := c.DeadLetterSources(ctx, req.VHost, queue)
+		if err != nil {
+			return err
+		}
+
+		sources = slices.DeleteFunc(sources, func(name string) bool { return slices.Contains(ignored, name) })
+		if len(sources) > 0 {
+			return &DeadLetterTargetError{VHost: req.VHost, Queue: queue, Sources: sources}
+		}
+	}
+	return nil
+}
+
 // check runs the checks that need no change to the broker. It returns depths if they prove that all queues are empty.
 func (d *deletion) check(ctx context.Context) (map[string]count, error) {
-	if d.req.RefuseDeadLetterTarget {
-		for _, queue := range d.req.Queues {
-			sources, err := d.c.DeadLetterSources(ctx, d.req.VHost, queue)
-			if err != nil {
-				return nil, err
-			}
-			sources = slices.DeleteFunc(sources, func(name string) bool { return slices.Contains(d.req.Queues, name) })
-			if len(sources) > 0 {
-				return nil, &DeadLetterTargetError{VHost: d.req.VHost, Queue: queue, Sources: sources}
-			}
-		}
+	if err := d.c.RequireNoDeadLetterSources(ctx, d.req); err != nil {
+		return nil, err
 	}
 	if len(d.req.OwnBindings) == 0 {
 		return d.proveEmpty(ctx)

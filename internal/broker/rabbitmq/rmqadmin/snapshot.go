@@ -27,7 +27,7 @@ func (c *Client) Snapshot(ctx context.Context, vhost string) (definitions.Snapsh
 			return s, err
 		}
 	}
-	exchanges, err := c.listExchanges(ctx, vhost)
+	exchanges, err := c.Exchanges(ctx, vhost)
 	if err != nil {
 		return s, err
 	}

@@ -3,6 +3,7 @@ package rmqadmin
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -149,7 +150,7 @@ func (c *Client) ListStats(ctx context.Context, vhost string) (*StatsList, error
 	if err != nil {
 		return nil, err
 	}
-	exchanges, err := c.listExchanges(ctx, vhost)
+	exchanges, err := c.Exchanges(ctx, vhost)
 	if err != nil {
 		return nil, err
 	}
@@ -178,6 +179,11 @@ func (l *StatsList) Exchange(_ context.Context, _, name string) (LiveExchange, e
 		return e, nil
 	}
 	return LiveExchange{}, ErrNotFound
+}
+
+// Exchanges returns the exchanges of the snapshot.
+func (l *StatsList) Exchanges(context.Context, string) ([]LiveExchange, error) {
+	return slices.Collect(maps.Values(l.exchanges)), nil
 }
 
 // Depths is [Client.Depths] for queues that have no statistics yet.

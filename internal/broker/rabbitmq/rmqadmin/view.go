@@ -102,7 +102,7 @@ func (v *View) newVHostView(vhost string) *vhostView {
 		exchanges: newReadCache(singleExchangeReads,
 			func(ctx context.Context, name string) (LiveExchange, error) { return c.Exchange(ctx, vhost, name) },
 			func(ctx context.Context) (map[string]LiveExchange, error) {
-				all, err := c.listExchanges(ctx, vhost)
+				all, err := c.Exchanges(ctx, vhost)
 				return indexByName(all, func(e LiveExchange) string { return e.Name }), v.logListFailure(ctx, err)
 			}),
 		bindings: newReadCache(singleBindingReads,

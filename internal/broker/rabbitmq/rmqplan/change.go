@@ -26,6 +26,8 @@ type Change struct {
 	// LiveExchanges has the state's exchanges, in the form that [CheckExchange] takes.
 	LiveExchanges []string
 	Options       Options
+	// Acknowledged is the value of acknowledge_warnings.
+	Acknowledged []string
 	// Surroundings make the explanations of differences exact. They are optional.
 	Surroundings rmqtopology.Surroundings
 	// Unfinished is true if an earlier change was interrupted.
@@ -98,6 +100,7 @@ func (c Change) RefreshMoves(pendingSteps []Step) []Step {
 		if i := slices.Index(QueueNames(c.After.Queues), s.To); i >= 0 && s.Kind == Move {
 			step := QueueStep(s.From, c.After.Queues[i], c.Options)
 			step.Exchanges = s.Exchanges
+			step.Options.KeepsName = s.Options.KeepsName && c.MayKeepName(step)
 			steps = append(steps, step)
 		}
 	}

@@ -15,7 +15,7 @@ func (c Change) CheckInterrupted() Findings {
 		return nil
 	}
 	return Findings{newWarning(fmt.Sprintf("An interrupted change of %q will be finished", c.After.Queues[0].Name),
-		fmt.Sprintf("An earlier apply left steps to do in vhost %q. No message was lost. Apply finishes or reverts "+
+		fmt.Sprintf("An earlier apply left steps to do in vhost %q. Apply finishes or reverts "+
 			"them, and then makes any remaining change. It fails if another run is still at work.", c.VHost))}
 }
 
@@ -51,10 +51,14 @@ func (c Change) Explain(s Step, consumers Consumers) Findings {
 	qualifiers := backlog.Title + pauseTitles[consumers]
 
 	if s.Kind == Move {
+		end := "The old queue is deleted once no other queue dead-letters to it by name." + pause
+		if s.Options.KeepsName {
+			qualifiers = backlog.Title + ", and keeps the old one"
+			end = fmt.Sprintf("The old queue stays, because %s. %s", s.KeptNameReason(), s.ReleaseAdvice())
+		}
 		return Findings{newWarning(fmt.Sprintf("A %s moves to another name%s", s.Role.Text(), qualifiers),
 			fmt.Sprintf("Queue %q moves to %q in vhost %q, with all its bindings, including those of other "+
-				"configurations. %s The old queue is deleted once no other queue dead-letters to it by name.%s",
-				s.From, s.To, c.VHost, backlog.Effect, pause))}
+				"configurations. %s %s", s.From, s.To, c.VHost, backlog.Effect, end))}
 	}
 
 	effect := "Its consumers are cancelled, and get no more messages unless they subscribe again."

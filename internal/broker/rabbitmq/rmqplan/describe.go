@@ -20,17 +20,13 @@ func (c Change) describeChanges(q rmqtopology.Queue) []topology.Finding {
 		current.Policy = &own
 	}
 
-	applied := appliedVersion(q, c.Applied)
-	movesSettings := (current.Policy == nil) != (q.Policy == nil)
-
 	edits := editsOf(current, q, c.Surroundings)
 	var found []topology.Finding
 	for _, d := range c.Differences(q) {
-		isEdited := movesSettings || applied.Settings().Canonical()[d.Key] != q.Settings().Canonical()[d.Key]
 		edit, changesSetting := edits[d.Key]
 
 		switch {
-		case !isEdited:
+		case !c.isEdited(q, d.Key):
 			found = append(found, d.Drift())
 		case changesSetting:
 			found = append(found, edit)
@@ -41,6 +37,16 @@ func (c Change) describeChanges(q rmqtopology.Queue) []topology.Finding {
 		}
 	}
 	return found
+}
+
+// isEdited reports whether an argument differs from the broker's because the configuration has changed.
+func (c Change) isEdited(q rmqtopology.Queue, key string) bool {
+	own, err := rmqtopology.ParsePolicy(c.LivePolicies[q.Name])
+	hasPolicy := err == nil && own.Name != ""
+	movesSettings := hasPolicy != (q.Policy != nil)
+
+	applied := appliedVersion(q, c.Applied)
+	return movesSettings || applied.Settings().Canonical()[key] != q.Settings().Canonical()[key]
 }
 
 // appliedVersion returns the queue as the last apply left it, or the queue itself if that is not known.

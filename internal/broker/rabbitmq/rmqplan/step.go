@@ -64,6 +64,10 @@ type Options struct {
 	AllowOverflow            bool     `json:"allow_overflow,omitempty"`
 	AllowMessageLoss         bool     `json:"allow_message_loss,omitempty"`
 	AllowDefaultExchangeLoss bool     `json:"allow_default_exchange_loss,omitempty"`
+	// KeepsName keeps the old queue of a Move, because clients may publish to its name.
+	KeepsName bool `json:"keeps_name,omitempty"`
+	// NeedsUnusedName is [Change.NeedsUnusedNames]. Only an Update of a work queue uses it, which is never stored.
+	NeedsUnusedName bool `json:"-"`
 	// WasBound is true if the last applied configuration binds the queue for publishers. The journal does not need it.
 	WasBound bool `json:"-"`
 }

@@ -35,7 +35,8 @@ type StepFacts struct {
 	Advice    string
 	// ReadOnly is true if the provider's user may not change the queue.
 	ReadOnly bool
-	// PublishedByName counts the vhost's recent publishes through the default exchange.
+	// PublishedByName counts the vhost's publishes through the default exchange in the last hour. It is set only for a
+	// repair of drift, which they do not refuse.
 	PublishedByName  int64
 	HasAMQP10Clients bool
 	// WrongRoute describes the route on which dead letters are stuck, if the migration frees them.
@@ -58,7 +59,7 @@ func (s Step) Check(vhost string, f StepFacts) (found Findings) {
 	}
 	if n := f.PublishedByName; n > 0 && s.GuardsByName() {
 		found = append(found, newWarning(fmt.Sprintf("Queue %q may get messages through the default exchange", s.From),
-			fmt.Sprintf("Clients have published %d %s by queue name in vhost %q in the last ten minutes. RabbitMQ does not "+
+			fmt.Sprintf("Clients have published %d %s by queue name in vhost %q in the last hour. RabbitMQ does not "+
 				"say to which queues. Apply watches this queue for some seconds, and fails without deleting it if such a "+
 				"message arrives. A rarer publisher can lose a message while the queue does not exist.",
 				n, plural.Of(int(n), "message", "messages"), vhost)+f.Advice))

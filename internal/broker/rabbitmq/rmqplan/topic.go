@@ -99,8 +99,8 @@ func CheckTopicSources(vhost, queue, action string, sources []string, depths []D
 // message count does not show that it is in use.
 func CheckConsumers(vhost, topic, queue string, n int, addressAdvice string) Findings {
 	return newWarning(fmt.Sprintf("Topic %q is in use", topic), fmt.Sprintf("This plan deletes queue %q in vhost %q, "+
-		"which has %d %s. RabbitMQ then drops new messages that no other queue is bound for. Stop the topic's publishers "+
-		"and consumers first. %s", queue, vhost, n, plural.Of(n, "consumer", "consumers"), addressAdvice)).when(n > 0)
+		"which has %d %s. The apply refuses if messages still arrive then. Stop the topic's publishers and consumers "+
+		"first. %s", queue, vhost, n, plural.Of(n, "consumer", "consumers"), addressAdvice)).when(n > 0)
 }
 
 // CheckHoldRoute refuses a plan that removes the route through which a topic's retries reach a hold queue.

@@ -14,7 +14,7 @@ import (
 // withOverrideHint adds the attribute with which the user can override a refusal, if there is one.
 func withOverrideHint(err error) error {
 	switch {
-	case errors.As(err, new(*migration.ByNameError)):
+	case errors.As(err, new(*migration.ByNameError)), errors.As(err, new(*rmqplan.UsedNameError)):
 		return fmt.Errorf("%w. To accept the loss, set allow_default_exchange_loss = true", err)
 	case errors.Is(err, migration.ErrMayOverflow):
 		return fmt.Errorf("%w. To accept an overflow, set delete_non_empty = true", err)

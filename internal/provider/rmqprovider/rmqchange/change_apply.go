@@ -44,7 +44,10 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 		return err
 	}
 	rt.discardIfImmovable(ctx, &c, request.Diags)
-	moves := c.MoveSteps(allSteps(j))
+	moves, err := rt.moveSteps(ctx, j, c)
+	if err != nil {
+		return err
+	}
 	if err := awaitMembers(ctx, admin, c.VHost, slices.Concat(c.UpdateSteps(), moves)); err != nil {
 		return err
 	}
@@ -96,6 +99,9 @@ func (rt *Runtime) FinishChange(ctx context.Context, c rmqplan.Change, diags *di
 func (rt *Runtime) CreateResource(
 	ctx context.Context, request CreateRequest, referencedQueues []string, setState func(leftoverQueues []string),
 ) error {
+	if _, err := rt.ClientForWrite(); err != nil {
+		return err
+	}
 	if j, err := rt.Journal(ctx, request.VHost); err == nil {
 		if request.Adopt {
 			j.Keep(request.Objects)
@@ -103,9 +109,19 @@ func (rt *Runtime) CreateResource(
 		request.Objects.Bindings = j.WithCopies(request.Objects.Bindings)
 	}
 
-	leftoverQueues, err := rt.create(ctx, request)
+	vacated, err := rt.findVacated(ctx, request)
+	if err != nil {
+		return err
+	}
+	diverted := request
+	diverted.Objects.Bindings = throughSwitches(request.Objects.Bindings, vacated)
+
+	leftoverQueues, err := rt.create(ctx, diverted)
 	if err == nil || len(leftoverQueues) > 0 {
 		setState(leftoverQueues)
+	}
+	if err == nil && len(vacated) > 0 {
+		rt.refill(ctx, request, vacated)
 	}
 	if err == nil {
 		rt.FinishOrWarn(ctx, request.VHost, slices.Concat(referencedQueues, rmqplan.NamesOf(request.Objects)), request.Diags)

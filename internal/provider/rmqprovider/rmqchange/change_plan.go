@@ -29,7 +29,10 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 	}
 	c.Surroundings = rt.Surroundings(ctx, c.VHost)
 	j, err := rt.Journal(ctx, c.VHost)
-	if len(j.Backups(rmqplan.ExchangeNames(c.Before.Exchanges)...)) == 0 { // otherwise the refresh has warned
+
+	// The refresh has warned of saved bindings, and of an old queue that is kept.
+	hasBackups := len(j.Backups(rmqplan.ExchangeNames(c.Before.Exchanges)...)) > 0
+	if !hasBackups && len(rt.keptQueues(ctx, c.VHost, rmqplan.QueueNames(c.Before.Queues))) == 0 {
 		AddFindings(diags, c.CheckInterrupted()...)
 	}
 	if err == nil {
@@ -38,7 +41,11 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 	if err == nil {
 		rt.discardIfImmovable(ctx, c, diags)
 	}
-	steps := slices.Concat(c.UpdateSteps(), c.MoveSteps(allSteps(j)))
+	moves := c.MoveSteps(allSteps(j))
+	if err == nil {
+		moves, err = rt.moveSteps(ctx, j, *c)
+	}
+	steps := slices.Concat(c.UpdateSteps(), moves)
 	for _, s := range steps {
 		rt.Claims.RemovesOrRecreatesAny.Store(true)
 		rt.Claims.Add(tfutil.ObjectKey("queue", c.VHost, s.To), Recreates)
@@ -91,7 +98,7 @@ func (rt *Runtime) checkSteps(
 		if diags.HasError() {
 			return
 		}
-		rt.Report(diags, s.Check(c.VHost, rt.gatherStepFacts(ctx, c.VHost, s, deletedQueues, diags))...)
+		rt.Report(diags, s.Check(c.VHost, rt.gatherStepFacts(ctx, c, s, deletedQueues, diags))...)
 		// Skip this check if Terraform may be planning again inside an apply, because that plan has not seen the
 		// resources that are applied later.
 		if s.MayStrand() && rt.MayQueryBroker(true) {
@@ -106,9 +113,10 @@ func (rt *Runtime) checkSteps(
 
 // gatherStepFacts checks a step's migration. The parameter queues lists the queues of all steps of the change.
 func (rt *Runtime) gatherStepFacts(
-	ctx context.Context, vhost string, s rmqplan.Step, queues []string, diags *diag.Diagnostics,
+	ctx context.Context, c rmqplan.Change, s rmqplan.Step, queues []string, diags *diag.Diagnostics,
 ) (f rmqplan.StepFacts) {
 	client := rt.Admin
+	vhost := c.VHost
 	f.ReadOnly = rt.PlansReadOnly(ctx, vhost, s.From, diags)
 	o := migrationOf(ctx, client, vhost, s)
 	o.PlannedSources, o.ReadOnly = rt.RoutingOf(vhost).plannedSources(s.From), f.ReadOnly
@@ -120,8 +128,9 @@ func (rt *Runtime) gatherStepFacts(
 		return f
 	}
 	f.WrongRoute = migration.WrongRoute(ctx, o)
-	if s.GuardsByName() {
-		f.PublishedByName, _ = client.PublishedByName(ctx, vhost) // apply watches the queue for such messages anyway
+	if s.GuardsByName() && s.Kind == rmqplan.Update && !rmqplan.IsUnusedName(s.From, c.Acknowledged) {
+		published, _ := client.PublishedByName(ctx, vhost) // apply watches the queue for such messages anyway
+		f.PublishedByName = published.Lately
 	}
 	if f.PublishedByName > 0 {
 		f.Advice = policyAdvice(ctx, client.View(), vhost, s, []string{s.From})

@@ -47,7 +47,12 @@ func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error
 	if errors.As(err, new(*rmqadmin.DeadLetterTargetError)) {
 		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
 	}
-	if errors.As(err, new(*rmqadmin.NotEmptyError)) || errors.As(err, new(*rmqadmin.DeadLetterTargetError)) {
+	isFlowing := errors.As(err, new(*rmqadmin.FlowError))
+	if isFlowing {
+		err = fmt.Errorf("%w. The topic was not changed. Stop its publishers, or first remove its bindings and let it "+
+			"drain. Then apply again.\n%s", err, strings.TrimSuffix(tfutil.HandoverAdvice, "."))
+	}
+	if isFlowing || errors.As(err, new(*rmqadmin.NotEmptyError)) || errors.As(err, new(*rmqadmin.DeadLetterTargetError)) {
 		err = fmt.Errorf("%w.\nTo accept the loss, set delete_non_empty = true. Before a destroy, "+
 			"apply that setting first (terraform apply -target=ADDRESS)", err)
 	}

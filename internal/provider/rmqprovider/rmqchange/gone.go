@@ -20,6 +20,8 @@ type Deletions struct {
 	objects []deletedObject
 	// arguments has the state's arguments of the deleted queues.
 	arguments map[Object]map[string]string
+	// vacated has the objects of each resource whose queues were deleted for a replacement, by its first queue.
+	vacated map[Object]rmqtopology.Objects
 }
 
 // maxListedDeletions is how many objects an error lists: Terraform shows the others as destroyed.
@@ -68,6 +70,38 @@ func (g *Deletions) savedArguments(queue Object) map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.arguments[queue]
+}
+
+func (g *Deletions) noteVacated(vhost string, objects rmqtopology.Objects) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.vacated == nil {
+		g.vacated = map[Object]rmqtopology.Objects{}
+	}
+	g.vacated[QueueObject(vhost, objects.Queues[0].Name)] = objects
+}
+
+func (g *Deletions) takeVacated(vhost, firstQueue string) (rmqtopology.Objects, bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	key := QueueObject(vhost, firstQueue)
+	objects, ok := g.vacated[key]
+	delete(g.vacated, key)
+	return objects, ok
+}
+
+// temporaryNames returns the name that the temporary queue and the switch of each vacated queue share.
+func (g *Deletions) temporaryNames(vhost string) (names []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for key, objects := range g.vacated {
+		for _, q := range objects.Queues {
+			if key.VHost == vhost {
+				names = append(names, q.Migrating().Switch)
+			}
+		}
+	}
+	return names
 }
 
 // NoteRestored records that an object was recreated.

@@ -44,6 +44,12 @@ func (rt *Runtime) CheckQueues(ctx context.Context, p QueuePlan, diags *diag.Dia
 		Before: owned(p.Before), After: owned(p.After), Destroyed: p.Destroyed, Replaced: p.Replaced,
 		IsReplacementCreate: p.IsReplacementCreate,
 	}.Loss()
+	if p.Destroyed {
+		for _, queue := range rt.keptQueues(ctx, l.VHost, l.Queues) {
+			rt.Claims.Add(QueueObject(l.VHost, queue).Key(), Destroys)
+			l.Queues = append(l.Queues, queue)
+		}
+	}
 	await := func(client *rmqadmin.Client) error { return client.AwaitMembers(ctx, l.VHost, l.Queues...) }
 	if len(l.Queues) > 0 && (l.MayBeAdopted || !rt.refuseAwayMember(diags, await)) {
 		l.Queues, l.Accepted = append(l.Queues, p.AlsoEmpty...), p.DeleteNonEmpty

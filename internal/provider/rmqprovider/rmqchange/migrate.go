@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
@@ -74,6 +73,7 @@ func (rt *Runtime) move(
 ) error {
 	o := migrationOf(ctx, rt.Admin, vhost, s)
 	o.KeepOld = wait.KeepOld
+	o.AwaitsConsumers = wait.KeepsName && s.Role == topology.RoleWork
 	for _, holdStep := range wait.HoldQueueMoves {
 		o.Returning = append(o.Returning, migrationOf(ctx, o.Client, vhost, holdStep))
 	}
@@ -150,91 +150,6 @@ func unfinishedError(err error, vhost, queue string, report migration.Report) er
 		text += ". The resource's timeouts attribute sets the time limit"
 	}
 	return fmt.Errorf("%w.\nProgress: %s", withOverrideHint(err), text)
-}
-
-// SafeDelete deletes a resource's queues. It first finishes interrupted changes, so that every message is counted.
-func (rt *Runtime) SafeDelete(
-	ctx context.Context, timeout time.Duration, mayMigrate bool, request rmqadmin.SafeDelete,
-	exchanges []rmqtopology.Exchange, diags *diag.Diagnostics,
-) error {
-	admin, err := rt.ClientForWrite()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	vhost := request.VHost
-	if request.Queues, err = rt.finishMigrations(ctx, request, diags); err != nil {
-		return err
-	}
-	if err := rt.remove(ctx, request, exchanges); err != nil {
-		return err
-	}
-	// Check that no other apply has started a migration meanwhile. A deleted queue would then have been empty only
-	// because its messages are in the temporary queue.
-	for _, queue := range request.Queues {
-		if !mayMigrate {
-			break
-		}
-		switch isMigrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue); {
-		case err != nil:
-			return fmt.Errorf("queue %q in vhost %q was deleted, but the resource stays in the state: %w", queue, vhost, err)
-		case isMigrating:
-			return fmt.Errorf("queue %q in vhost %q was deleted while another apply started to migrate it, so messages may "+
-				"be in queue %q. The resource stays in the state. Wait for the other apply to end, then destroy again, "+
-				"which first moves the messages back", queue, vhost, rmqtopology.Queue{Name: queue}.Migrating().TempQueue.Name)
-		}
-	}
-	return rt.forgetQueues(ctx, vhost, request.Queues, diags)
-}
-
-// finishMigrations finishes the interrupted migrations of queues that are about to be deleted. It returns the queues to
-// delete: the requested queues, and the old and new queues of their unfinished renames and creates. An old queue is
-// kept if other queues still dead-letter to it.
-func (rt *Runtime) finishMigrations(
-	ctx context.Context, request rmqadmin.SafeDelete, diags *diag.Diagnostics,
-) ([]string, error) {
-	admin, vhost, queues := rt.Admin, request.VHost, request.Queues
-	if j, err := rt.Journal(ctx, vhost); err == nil {
-		queues = slices.Clone(queues)
-		for _, queue := range j.RelatedNames(queues, rmqplan.NewQueue, rmqplan.Move) {
-			if slices.Contains(queues, queue) {
-				continue
-			}
-			sources, err := admin.DeadLetteringByName(ctx, vhost, queue)
-			if err != nil {
-				return nil, err
-			}
-			isMigrating, err := rmqadmin.IsMigrating(ctx, admin, vhost, queue)
-			if err != nil {
-				return nil, err
-			}
-			if len(sources) == 0 || isMigrating {
-				queues = append(queues, queue)
-			} else {
-				WarnOfLeftover(QueueObject(vhost, queue), diags)
-			}
-		}
-	}
-	for _, queue := range queues {
-		if isMigrating, err := rmqadmin.IsMigrating(ctx, admin.View(), vhost, queue); err != nil {
-			return nil, err
-		} else if !isMigrating {
-			continue
-		}
-		unlock := rt.Locks.Lock(tfutil.ObjectKey("queue", vhost, queue))
-		report, err := rt.runMigration(ctx, migration.Options{
-			Client: admin, VHost: vhost, Queue: rmqtopology.Queue{Name: queue}, ResumeOnly: true,
-			AllowOverflow: request.DeleteNonEmpty, Progress: LogProgress(ctx, queue),
-		}, rmqplan.Options{})
-		unlock()
-		if err != nil {
-			err = fmt.Errorf("an interrupted migration must be finished before the queue is deleted: %w", err)
-			return nil, unfinishedError(err, vhost, queue, report)
-		}
-		warnOfMigration(vhost, queue, report, diags)
-	}
-	return queues, nil
 }
 
 // progressLogInterval is the minimum time between two log lines about one step (a phase of a migration).

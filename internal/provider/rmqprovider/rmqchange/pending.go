@@ -105,6 +105,15 @@ func (rt *Runtime) ReadSteps(
 		if wait.Reason != "" {
 			warnOfPending(vhost, s, wait.Reason, diags)
 		}
+
+		if wait.KeepsName {
+			AddFindings(diags, s.KeptName(vhost))
+			hasArrivals, err := rt.hasArrivals(ctx, vhost, s)
+			if err != nil {
+				return false, err
+			}
+			ready = ready || hasArrivals
+		}
 	}
 	return ready, nil
 }
@@ -249,6 +258,9 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 		}
 		if wait.AwayNode != "" {
 			warnOfPending(f.vhost, s, journal.AwayReason(wait.AwayNode), f.diags)
+		}
+		if wait.KeepsName {
+			AddFindings(f.diags, s.KeptName(f.vhost))
 		}
 		view = f.rt.Admin.FreshView()
 	}

@@ -43,6 +43,11 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 		rt.Report(diags, rmqplan.VHostMissing(p.VHost))
 		return true
 	}
+	j, _ := rt.Journal(ctx, p.VHost) // an unreadable journal has no steps
+	if found := p.CheckKeptNames(allSteps(j)); found.Refuses() {
+		AddFindings(diags, found...)
+		return false
+	}
 	facts, needs := rt.gatherFacts(ctx, client, p, diags)
 	facts.IsManaged = func(policy string) bool { return rt.Claims.managesPolicy(p.VHost, policy) }
 

@@ -41,6 +41,10 @@ type broker struct {
 	written func()
 	// finished is set when the provider sends the last request of a rename.
 	finished atomic.Bool
+	// hasDeletedQueue is set when the provider has deleted a queue that is not temporary.
+	hasDeletedQueue atomic.Bool
+	// jobQueue is the name that the silent job uses.
+	jobQueue string
 	// partnerExchange is the exchange to which the other team's hold queue dead-letters.
 	partnerExchange string
 	deployed        bool
@@ -57,6 +61,7 @@ var lastDelete = regexp.MustCompile(`-[0-9a-f]{10}-migrating$|^/api/bindings/.*/
 var (
 	_ search.WriteWatcher  = (*broker)(nil)
 	_ search.RenameWatcher = (*broker)(nil)
+	_ search.DeleteWatcher = (*broker)(nil)
 )
 
 func open(t *testing.T, nodes rmqtest.Nodes, e search.Estate) *broker {
@@ -115,6 +120,10 @@ func (b *broker) newProxy(t *testing.T, node *rmqtest.Broker) string {
 			}
 		},
 		ModifyResponse: func(r *http.Response) error {
+			path := r.Request.URL.Path
+			if r.Request.Method == http.MethodDelete && strings.HasPrefix(path, "/api/queues/") && !isTemporary(path) {
+				b.hasDeletedQueue.Store(true)
+			}
 			if r.Request.Method != http.MethodGet {
 				b.written()
 			}
@@ -159,6 +168,8 @@ func (b *broker) WatchWrites(written func()) { b.written = written }
 
 func (b *broker) Finished() bool { return b.finished.Swap(false) }
 
+func (b *broker) HasDeletedQueue() bool { return b.hasDeletedQueue.Swap(false) }
+
 func (b *broker) Config() string {
 	return fmt.Sprintf("provider \"redeliver\" {}\nlocals {\n  vhost = %q\n  second_vhost = %q\n}",
 		b.vhosts[0], b.vhosts[len(b.vhosts)-1])
@@ -188,6 +199,10 @@ type object struct {
 	Definition  json.RawMessage `json:"definition,omitempty"`
 	// DeadLetters counts the messages that a quorum queue has yet to hand over to their dead-letter target.
 	DeadLetters int `json:"messages_dlx,omitempty"`
+	// Stats counts the messages that were published to an exchange.
+	Stats struct {
+		In int `json:"publish_in"`
+	} `json:"message_stats,omitzero"`
 }
 
 const withoutStatistics = "?disable_stats=true"

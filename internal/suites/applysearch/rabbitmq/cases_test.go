@@ -39,8 +39,26 @@ func cases() map[string]search.Scenario {
 	maps.Copy(all, policyCases())
 	maps.Copy(all, ordinaryCases())
 	maps.Copy(all, lossyCases())
+	maps.Copy(all, deletionCases())
 	maps.Copy(all, subscriberCases())
 	return all
+}
+
+// deletionCases delete a queue that clients may still use.
+func deletionCases() map[string]search.Scenario {
+	const mail = topicType + ".mail"
+	replace := change(orders, search.Replace, "true")
+	withPartner := plainTopic().with(partnerPublishes, "true")
+
+	return map[string]search.Scenario{
+		"remove a topic that gets messages": scenario(plainTopic().named("mail", "redeliver"),
+			mustApply(search.Trickle, change(mail, search.Remove, "true"), change(dlqType+".mail", search.Remove, "true"))),
+		"replace a topic, also with Ctrl-C": scenario(withPartner,
+			mustApply(search.Empty, replace), interrupted(mustApply(search.Empty, replace), search.Interrupt, 10, false)),
+		"limit and rename a topic with a silent job": scenario(plainTopic().with(silentJob, "true"),
+			mayRefuse(search.Empty, change(orders, "extra_arguments", `{ "x-max-length" = 100000 }`)),
+			mustApply(search.Empty, change(orders, "name", `"sales"`), change(ordersDLQ, "topic", `"sales"`))),
+	}
 }
 
 // lossyCases opt out of the promises, so that the summary has a loss to claim.

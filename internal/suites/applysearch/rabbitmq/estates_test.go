@@ -51,6 +51,8 @@ const (
 	partnerPolicy = "partner_policy"
 	// publishesByName adds publishers that use the default exchange.
 	publishesByName = "publishes_by_name"
+	// silentJob adds a rare job that publishes to the first name of the queue of orders.
+	silentJob = "silent_job"
 	// hostPolicy is "policies" or "operator-policies". It limits the length of every queue, as Amazon MQ does.
 	hostPolicy = "host_policy"
 	// foreignConsumers replaces the library with a client that does not release a waiting message for a migration.
@@ -229,6 +231,9 @@ func drawEstate(t *rapid.T) search.Estate {
 	staysInOneVHost := e.Resources[managedVHost] == nil && e.Setup[secondVHost] == ""
 	if staysInOneVHost && search.Chance(t, 30) {
 		e = e.subscriber()
+	}
+	if staysInOneVHost && e.Resources[orders]["sequence_shards"] == "" && search.Chance(t, 10) {
+		e.Setup[silentJob] = "true"
 	}
 	return e.Estate
 }

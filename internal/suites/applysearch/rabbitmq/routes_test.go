@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	search "github.com/redeliver/terraform-provider-redeliver/internal/suites/applysearch"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -23,7 +25,7 @@ const (
 func isPartners(name string) bool { return strings.HasPrefix(name, "partner-") }
 
 // Deployed adds the other team's objects after the first apply. The team never changes them afterwards.
-func (b *broker) Deployed(_ context.Context, d search.Deployment) error {
+func (b *broker) Deployed(ctx context.Context, d search.Deployment) error {
 	if b.deployed {
 		return nil
 	}
@@ -49,7 +51,26 @@ func (b *broker) Deployed(_ context.Context, d search.Deployment) error {
 		})
 		problems = append(problems, err)
 	}
+	if b.setup[silentJob] != "" {
+		problems = append(problems, b.runJob(ctx, d.Manifests()[orders].WorkQueue.Name))
+	}
 	return errors.Join(problems...)
+}
+
+// runJob publishes by name, and waits until the statistics show that. The ledger ignores the message.
+func (b *broker) runJob(ctx context.Context, queue string) error {
+	b.jobQueue = queue
+	if err := b.publish(ctx, located{b.vhosts[0], ""}, queue, amqp091.Publishing{MessageId: "job"}); err != nil {
+		return err
+	}
+
+	return testkit.Await(ctx, func(ctx context.Context) error {
+		exchanges, err := b.list(ctx, "exchanges", b.vhosts[0], "?msg_rates_age=60&msg_rates_incr=5")
+		if err == nil && !slices.ContainsFunc(exchanges, func(e object) bool { return e.Name == "" && e.Stats.In > 0 }) {
+			return errors.New("the statistics do not show the job")
+		}
+		return err
+	})
 }
 
 // routeTable collects the routes of a deployment.
@@ -73,6 +94,12 @@ func (b *broker) Routes(d search.Deployment) []search.Route {
 	}
 	table.addBindings()
 	table.addPartner()
+	if b.jobQueue != "" {
+		job := table.route("a job", located{b.vhosts[0], ""}, b.jobQueue, orders, "")
+		job.IsSilent = true
+		job.ExceptWhileChanging = ""
+		table.routes = append(table.routes, job)
+	}
 	return table.routes
 }
 
@@ -80,7 +107,7 @@ func (b *broker) Routes(d search.Deployment) []search.Route {
 func (r *routeTable) route(purpose string, exchange located, key, to, messageType string) search.Route {
 	route := search.Route{
 		Name: fmt.Sprintf("%s through %q with the key %q in %s", purpose, exchange.name, key, exchange.vhost),
-		To:   to,
+		To:   to, IsPublisher: strings.HasSuffix(purpose, "publish") && exchange.name != "",
 		Send: func(ctx context.Context, id string) error {
 			return r.publish(ctx, exchange, key, amqp091.Publishing{
 				MessageId: id, Type: messageType, Body: []byte(to), DeliveryMode: amqp091.Persistent,

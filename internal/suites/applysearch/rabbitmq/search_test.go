@@ -1,9 +1,11 @@
 package rabbitmq_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 
@@ -58,6 +60,8 @@ func TestApply(t *testing.T) {
 				IsNeedless: true,
 			},
 			{Name: "a backlog under replace", Pattern: `holds.*on_argument_change`},
+			{Name: "a name that may be used", Pattern: `by queue name in vhost`, Confirm: confirmUnusedName},
+			{Name: "messages that still arrive", Pattern: `still gets messages`},
 			{Name: "messages that arrive by name", Pattern: `through the default exchange`},
 			{Name: "the order of messages", Pattern: `message order|lose their order|single active consumer`},
 			{Name: "an exchange in use", Pattern: `cannot change an exchange`, Fix: func(at search.Target) []search.Change {
@@ -73,6 +77,17 @@ func TestApply(t *testing.T) {
 			"drops messages at its delivery limit", "Dead-lettering forms a cycle", "A full queue loses dead letters",
 		},
 	})
+}
+
+// confirmUnusedName answers the plan's question, unless a job would prove that wrong. The apply itself notices the busy
+// publishers of publishesByName.
+func confirmUnusedName(at search.Target) []search.Change {
+	if at.Estate.Setup[silentJob] != "" {
+		return nil
+	}
+
+	others := strings.TrimPrefix(cmp.Or(at.Get("acknowledge_warnings"), "[]"), "[")
+	return []search.Change{change(at.Address, "acknowledge_warnings", `["unused_queue_name", `+others)}
 }
 
 // movesBeforeDestroy reports whether an edit changes the vhost of an estate that has create_before_destroy.

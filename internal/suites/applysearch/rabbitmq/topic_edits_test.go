@@ -29,6 +29,8 @@ func sibling(at search.Target, resourceType string) string {
 
 func topicEdits() table {
 	return table{
+		search.Remove:       draw(3, removeTopic),
+		search.Replace:      draw(4, replaceTopic),
 		"name":              draw(8, renameTopic),
 		"bindings":          draw(8, topicBindings),
 		"dead_letter_queue": draw(4, otherDeadLetterQueue),
@@ -48,6 +50,33 @@ func topicEdits() table {
 		"sequenced": search.OneOf("", "true").If(lacks("retry.strategy")).
 			If(under("redeliver", "custom", "acemq", "rabbitkit")).WithWeight(4),
 	}
+}
+
+// removeTopic removes the second topic with its queues, unless another resource refers to one of them.
+func removeTopic(_ *rapid.T, at search.Target) (changes []search.Change) {
+	if labelOf(at.Address) != "mail" || len(at.Estate.Second) > 0 {
+		return nil
+	}
+
+	for _, address := range at.Estate.Addresses() {
+		if labelOf(address) == "mail" {
+			changes = append(changes, change(address, search.Remove, "true"))
+		}
+	}
+	if strings.Contains(at.Estate.With(changes...).HCL(), ".mail.") {
+		return nil
+	}
+	return changes
+}
+
+// replaceTopic leaves out the replacements that Terraform turns into an adoption or a failed create, and those whose
+// new messages cannot be moved back.
+func replaceTopic(_ *rapid.T, at search.Target) []search.Change {
+	createsFirst := strings.Contains(at.Estate.HCL(), "create_before_destroy")
+	if createsFirst || at.Estate.Setup[withoutAMQP] != "" || len(at.Estate.Second) > 0 {
+		return nil
+	}
+	return at.Set("true")
 }
 
 func topicBindings(t *rapid.T, at search.Target) []search.Change {

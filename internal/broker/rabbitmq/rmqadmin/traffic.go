@@ -1,0 +1,165 @@
+package rmqadmin
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
+)
+
+// By default, RabbitMQ keeps a sample for every 5 s of the last ten minutes, and for every minute of the last hour.
+func tenMinutes() url.Values { return query("msg_rates_age", "600", "msg_rates_incr", "5") }
+func oneHour() url.Values    { return query("msg_rates_age", "3600", "msg_rates_incr", "60") }
+
+// counters has the samples of a queue's or an exchange's counters.
+type counters struct {
+	Stats struct {
+		ToExchange   rate `json:"publish_in_details"`
+		FromExchange rate `json:"publish_out_details"`
+		ToQueue      rate `json:"publish_details"`
+		Acked        rate `json:"ack_details"`
+		AutoAcked    rate `json:"deliver_no_ack_details"`
+	} `json:"message_stats"`
+}
+
+// readCounters returns no samples if the broker keeps no statistics, or lacks the object.
+func (c *Client) readCounters(ctx context.Context, period url.Values, kind, vhost, name string) (counters, error) {
+	if c.cachedBroker().StatisticsDisabled {
+		return counters{}, nil
+	}
+
+	x := c.newCall(ctx, opRead, fmt.Sprintf("the statistics of %q", name), vhost)
+	response, err := get[counters](x, period, kind, vhost, name)
+	return response, ignoreNotFound(err)
+}
+
+// Published counts the messages that clients have published. The counts are up to 10 s old, and 0 without statistics.
+type Published struct {
+	// Lately covers the last hour, as far as the broker keeps samples. Total restarts with a node.
+	Lately, Total int64
+}
+
+// PublishedByName counts the messages that were published to a vhost's default exchange. RabbitMQ does not say to which
+// queues.
+func (c *Client) PublishedByName(ctx context.Context, vhost string) (Published, error) {
+	return c.published(ctx, "exchanges", vhost, "amq.default")
+}
+
+// PublishedTo counts the messages that clients have published to a queue, by any route.
+func (c *Client) PublishedTo(ctx context.Context, vhost, queue string) (Published, error) {
+	return c.published(ctx, "queues", vhost, queue)
+}
+
+func (c *Client) published(ctx context.Context, kind, vhost, name string) (p Published, err error) {
+	// The hour's samples lack the current minute, so both periods are needed.
+	for _, period := range []url.Values{tenMinutes(), oneHour()} {
+		response, err := c.readCounters(ctx, period, kind, vhost, name)
+		if err != nil {
+			return Published{}, err
+		}
+
+		// RabbitMQ keeps an exchange's incoming messages for only ten minutes, and its outgoing ones for the hour.
+		for _, samples := range []Series{
+			response.Stats.ToExchange.Samples, response.Stats.FromExchange.Samples, response.Stats.ToQueue.Samples,
+		} {
+			p.Lately = max(p.Lately, samples.Increase())
+			if len(samples) > 0 {
+				p.Total = max(p.Total, samples[0].Value)
+			}
+		}
+	}
+	return p, nil
+}
+
+// FlowError says that a queue was not deleted, because messages still arrive.
+type FlowError struct{ VHost, Queue string }
+
+func (e *FlowError) Error() string {
+	return fmt.Sprintf("queue %q in vhost %q still gets messages, and RabbitMQ would drop them without it",
+		e.Queue, e.VHost)
+}
+
+const (
+	// stopTime is how long the statistics can show new messages after the publishers have stopped.
+	stopTime = 15 * time.Second
+	// A flow has ended after minQuietSamples to maxQuietSamples without a message, depending on its own pauses.
+	minQuietSamples, maxQuietSamples = 2, 15
+)
+
+// AwaitQuiet returns once no messages flow to the queues, and at once if none did lately. It returns a [*FlowError] if
+// messages keep arriving.
+func (c *Client) AwaitQuiet(ctx context.Context, vhost string, queues ...string) error {
+	start := time.Now()
+	// The map has each queue's count at the end of stopTime.
+	finalCounts := map[string]int64{}
+
+	for queues = slices.Clone(queues); ; {
+		var flowing []string
+		for _, queue := range queues {
+			response, err := c.readCounters(ctx, tenMinutes(), "queues", vhost, queue)
+			if err != nil {
+				return err
+			}
+
+			// Acks show the messages of protocols whose publishes RabbitMQ does not count.
+			samples := sum(response.Stats.ToQueue.Samples, response.Stats.Acked.Samples, response.Stats.AutoAcked.Samples)
+			if !samples.isFlowing() {
+				continue
+			}
+			flowing = append(flowing, queue)
+
+			finalCount, isKnown := finalCounts[queue]
+			switch {
+			case isKnown && samples[0].Value > finalCount:
+				return &FlowError{VHost: vhost, Queue: queue}
+			case time.Since(start) > stopTime:
+				finalCounts[queue] = samples[0].Value
+			}
+		}
+
+		if queues = flowing; len(queues) == 0 {
+			return nil
+		}
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+// sum adds up counters that cover the same period. A counter without samples is 0.
+func sum(all ...Series) (total Series) {
+	for _, series := range all {
+		total = append(total, make(Series, max(0, len(series)-len(total)))...)
+		for i, sample := range series {
+			total[i].Value += sample.Value
+		}
+	}
+	return total
+}
+
+// isFlowing reports whether a counter may still be rising: its present pause is not clearly longer than earlier ones.
+func (s Series) isFlowing() bool {
+	var rises []int
+	for i := 1; i < len(s); i++ {
+		if s[i-1].Value > s[i].Value {
+			rises = append(rises, i-1)
+		}
+	}
+	if len(rises) == 0 {
+		return false
+	}
+
+	longestPause := 0
+	for i := 1; i < len(rises); i++ {
+		// A longer pause separates two flows.
+		if pause := rises[i] - rises[i-1] - 1; pause < maxQuietSamples {
+			longestPause = max(longestPause, pause)
+		}
+	}
+
+	presentPause := rises[0]
+	return presentPause < min(minQuietSamples+longestPause*3/2, maxQuietSamples)
+}

@@ -1,0 +1,86 @@
+package rmqchange
+
+import (
+	"context"
+	"slices"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+// moveSteps returns a change's moves. A move keeps its old queue if clients may publish to that name.
+func (rt *Runtime) moveSteps(ctx context.Context, j *journal.Journal, c rmqplan.Change) ([]rmqplan.Step, error) {
+	pending := allSteps(j)
+	moves := c.MoveSteps(pending)
+
+	for i, s := range moves {
+		if !c.MayKeepName(s) {
+			continue
+		}
+
+		// Clients cannot know a name that only an interrupted apply has created.
+		if !slices.Contains(rmqplan.QueueNames(c.Before.Queues), s.From) {
+			moves[i].Options.KeepsName = slices.ContainsFunc(pending, func(earlier rmqplan.Step) bool {
+				return earlier.From == s.From && earlier.Options.KeepsName
+			})
+			continue
+		}
+
+		var err error
+		if moves[i].Options.KeepsName, err = rt.mayBeUsedByName(ctx, c.VHost, s); err != nil {
+			return moves, err
+		}
+	}
+	return moves, nil
+}
+
+func (rt *Runtime) mayBeUsedByName(ctx context.Context, vhost string, s rmqplan.Step) (bool, error) {
+	if s.Role != topology.RoleWork {
+		return migration.IsNamedByOtherLibrary(ctx, migrationOf(ctx, rt.Admin, vhost, s))
+	}
+
+	published, err := rt.Admin.PublishedByName(ctx, vhost)
+	return published.Total > 0, err
+}
+
+// keptQueues returns the old queues that a resource with these queues keeps after a rename.
+func (rt *Runtime) keptQueues(ctx context.Context, vhost string, queues []string) (kept []string) {
+	j, _ := rt.Journal(ctx, vhost) // an unreadable journal has no steps
+	for _, s := range allSteps(j) {
+		if s.Options.KeepsName && slices.Contains(queues, s.To) {
+			kept = append(kept, s.From)
+		}
+	}
+	return kept
+}
+
+// hasArrivals reports whether messages wait in the old queue that a move keeps. Those in a hold queue leave by
+// themselves.
+func (rt *Runtime) hasArrivals(ctx context.Context, vhost string, s rmqplan.Step) (bool, error) {
+	if s.Role == topology.RoleHold {
+		return false, nil
+	}
+
+	depths, err := rt.Admin.ExactDepths(ctx, vhost, []string{s.From})
+	return err == nil && depths[0].Ready > 0, err
+}
+
+// CheckReplacedName returns a [*rmqplan.UsedNameError] if clients may publish to a replaced work queue by its name.
+func (rt *Runtime) CheckReplacedName(ctx context.Context, queue Object) error {
+	client, err := rt.ClientForChecks()
+	if err != nil {
+		return nil //nolint:nilerr // the plan's other checks report that
+	}
+
+	// The plan's other checks report a failed read too.
+	byName, _ := client.PublishedByName(ctx, queue.VHost)
+	if byName.Lately == 0 {
+		return nil
+	}
+	if toQueue, _ := client.PublishedTo(ctx, queue.VHost, queue.Name); toQueue.Lately == 0 {
+		return nil
+	}
+	return withOverrideHint(&rmqplan.UsedNameError{VHost: queue.VHost, Queue: queue.Name, Count: byName.Lately})
+}
