@@ -82,7 +82,7 @@ func migrateAttributes(ctx context.Context, object string) map[string]schema.Att
 		"timeouts": tfutil.TimeoutsAttribute(ctx, timeouts.Opts{
 			Update: true, UpdateDescription: "The time limit for an update. If consumers keep messages unacknowledged, a " +
 				"migration makes short attempts for a quarter of it, and then waits for half of the rest. Defaults to an hour.",
-			Delete: true, DeleteDescription: "The time limit for finishing an interrupted migration before a delete. " +
+			Delete: true, DeleteDescription: "The time limit for a delete, which first finishes an interrupted migration. " +
 				"Defaults to an hour.",
 		}),
 	}
