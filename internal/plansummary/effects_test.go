@@ -187,3 +187,25 @@ func TestFailedChecks(t *testing.T) {
 		},
 	})
 }
+
+func TestRetriesMoveToTheQueueThatTheApplyChooses(t *testing.T) {
+	t.Parallel()
+	const ladder = "hold_ladder.payments"
+	check(t, map[string]scenario{
+		"a tier that stays is long enough": {
+			"rabbitmq", func(p *plan) { p.edit(ladder, "5s", "6h", `"5000"`, `"21600000"`) },
+			[]string{"replaces queue payments-hold-5s with payments-hold-30s", "creates queue payments-hold-6h"},
+			[]string{"with payments-hold-6h"},
+		},
+		"the new tier is the closest": {
+			"rabbitmq", func(p *plan) { p.edit(ladder, "5s", "9s", `"5000"`, `"9000"`) },
+			[]string{"replaces queue payments-hold-5s with payments-hold-9s"},
+			[]string{"creates queue"},
+		},
+		"no tier is long enough": {
+			"rabbitmq", func(p *plan) { p.edit(ladder, "30s", "1s", `"30000"`, `"1000"`) },
+			[]string{"replaces queue payments-hold-30s with payments-hold-5s", "creates queue payments-hold-1s"},
+			nil,
+		},
+	})
+}

@@ -137,11 +137,28 @@ func (c comparison) changes() []ObjectChange {
 		}
 	}
 
-	if c.isMain && len(created) == 1 && len(removed) == 1 {
-		removed[0] = c.rename(removed[0], created[0].Name)
-		created = nil
+	successors := map[string]bool{}
+	for i, change := range removed {
+		if successor := c.successorOf(change.Name, created, removed); successor != "" {
+			removed[i] = c.rename(change, successor)
+			successors[successor] = true
+		}
 	}
+	created = slices.DeleteFunc(created, func(change ObjectChange) bool { return successors[change.Name] })
 	return slices.Concat(created, removed, updated)
+}
+
+// successorOf names the object that replaces a removed one, or returns "".
+func (c comparison) successorOf(name string, created, removed []ObjectChange) string {
+	if c.successor != nil {
+		if successor := c.successor(c.r, name); successor != "" {
+			return successor
+		}
+	}
+	if c.isMain && len(created) == 1 && len(removed) == 1 {
+		return created[0].Name
+	}
+	return ""
 }
 
 // rename turns a removal into a replacement. It lists only the new settings that lose messages, because many settings

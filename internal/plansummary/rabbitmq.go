@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
@@ -34,7 +36,7 @@ var rabbitMQQueues = layout{
 		{
 			kind: "queue", from: []string{"name", "arguments", "shard_arguments"}, read: queueArguments, diff: diffQueue,
 			edit: editArguments, isMain: true, isMirror: true, needsRecreate: hasBreakingArguments,
-			deleted: missingQueue, removed: movedBacklog, recreated: movedBacklog,
+			deleted: missingQueue, removed: movedBacklog, recreated: movedBacklog, successor: holdSuccessor,
 			destroyed: destroyedQueue("RabbitMQ drops new messages that no other queue is bound for"),
 		},
 		{
@@ -66,6 +68,32 @@ func (r *resource) convention() topology.Convention {
 }
 
 func isLadder(v value) bool { return !v.get("delays").isNull() }
+
+// holdSuccessor returns the hold queue to which the apply moves the retries of a removed one. It returns "" if the
+// resource is not a ladder.
+func holdSuccessor(r *resource, removed string) string {
+	change := rmqplan.Change{LiveArguments: map[string]map[string]string{removed: {}}}
+	change.Before.Queues = holdQueues(r.live)
+	change.After.Queues = holdQueues(r.planned)
+	if !isLadder(r.planned) || len(change.After.Queues) == 0 {
+		return ""
+	}
+
+	steps := change.MoveSteps(nil)
+	if len(steps) == 0 { // the queue stays
+		return ""
+	}
+	return steps[0].To
+}
+
+func holdQueues(ladder value) (queues []rmqtopology.Queue) {
+	for _, item := range ladder.get("queues").items {
+		delay, _ := topology.ParseDuration(item.get("delay").text) // the provider has computed both
+		shard, _ := strconv.Atoi(item.get("shard").text)
+		queues = append(queues, rmqtopology.Queue{Name: item.get("name").text, Delay: delay, Shard: shard})
+	}
+	return queues
+}
 
 func queueArguments(v value) objects {
 	switch {

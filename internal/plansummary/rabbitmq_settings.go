@@ -1,6 +1,7 @@
 package plansummary
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -108,7 +109,7 @@ func movedBacklog(r *resource, name string) topology.Finding {
 
 	successor := name
 	if planned := queueArguments(r.planned); planned[name] == nil && len(planned) > 0 {
-		successor = sortedKeys(planned)[0]
+		successor = cmp.Or(holdSuccessor(r, name), sortedKeys(planned)[0])
 	}
 
 	isMoved := mode.text != rmqplan.OnChangeReplace

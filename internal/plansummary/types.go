@@ -84,6 +84,8 @@ type part struct {
 	diff func(r *resource, name string, from, to settings) []topology.Difference
 	// edit replaces diff for the change from a live object to a planned one. It may be nil.
 	edit func(r *resource, live, planned string) []topology.Difference
+	// successor names the planned object that gets the messages of a removed one. It may be nil, or return "".
+	successor func(r *resource, removed string) string
 
 	// isMain marks the objects that the resource stands for.
 	isMain bool
