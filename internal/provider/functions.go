@@ -149,6 +149,16 @@ func (o *options) finish() error {
 	return nil
 }
 
+// require returns an error for the first of these options that is not set.
+func (o *options) require(names []string) error {
+	for _, name := range names {
+		if o.fields[name] == nil {
+			return fmt.Errorf("option %q is missing: set all of %s", name, strings.Join(names, ", "))
+		}
+	}
+	return nil
+}
+
 func argumentError(position int64, err error) *function.FuncError {
 	// Trim the final period, because Terraform adds its own when it prints the error.
 	return function.NewArgumentFuncError(position, strings.TrimSuffix(tfutil.Sentence(err), "."))
@@ -297,17 +307,20 @@ func buildSchedule(ctx context.Context, args function.ArgumentsData) (attr.Value
 	o := newOptions(raw)
 	broker, attempts, granularity := o.broker(), o.number("attempts"), o.duration("granularity")
 	var build func() ([]time.Duration, error)
+	var required []string
 	switch kind {
 	case "fixed":
+		required = []string{"attempts", "delay"}
 		delay := o.duration("delay")
 		build = func() ([]time.Duration, error) { return topology.Fixed(attempts, delay) }
 	case "exponential":
+		required = []string{"attempts", "initial", "max"}
 		initial, maxDelay := o.duration("initial"), o.duration("max")
 		build = func() ([]time.Duration, error) { return topology.Exponential(attempts, initial, maxDelay) }
 	default:
 		return nil, argumentError(0, fmt.Errorf("kind %q: use \"fixed\" or \"exponential\"", kind))
 	}
-	if err := o.finish(); err != nil {
+	if err := cmp.Or(o.finish(), o.require(required)); err != nil {
 		return nil, argumentError(1, err)
 	}
 	delays, err := build()
