@@ -53,8 +53,9 @@ type queueScan struct {
 	peek                     PeekResult
 	matches, expired, copies map[*topology.Manifest]int
 	// others counts the messages of topics outside the set.
-	others int
-	err    error
+	others    int
+	leftovers []leftover
+	err       error
 }
 
 // scan reads each queue once.
@@ -130,6 +131,7 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 		return scan
 	}
 
+	skipped := map[string]int{}
 	filter := func(msg *Message) bool {
 		how.mu.Lock()
 		defer how.mu.Unlock()
@@ -138,6 +140,7 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 		switch {
 		case isOther:
 			scan.others++
+			skipped[msg.OriginalQueue]++
 			return false
 		case how.filter != nil && !how.filter(msg):
 			return false
@@ -159,7 +162,17 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 	}
 
 	options := PeekOptions{Filter: filter, OtherTopics: true, Each: each, Progress: progress}
-	scan.peek, scan.err = reader.Peek(ctx, s.role, options)
+	if scan.peek, scan.err = reader.Peek(ctx, s.role, options); scan.err != nil {
+		return scan
+	}
+
+	retired, retiredErr := s.retiredLeftovers(ctx, q, reader)
+	how.mu.Lock()
+	defer how.mu.Unlock()
+	renamed, renamedErr := s.renamedLeftovers(ctx, q, skipped)
+
+	scan.leftovers = slices.Concat(retired, renamed)
+	scan.err = cmp.Or(retiredErr, renamedErr)
 	return scan
 }
 
@@ -196,6 +209,10 @@ func (r *SetReport) addScan(scan queueScan) {
 			"inspect each by its name.")
 	}
 	r.noteCount(rest, scan.others, func(sum int) string { return OthersNote(sum)[0] })
+	for _, l := range scan.leftovers {
+		r.note(rest, l.note)
+		r.LeftBehind = appendNew(r.LeftBehind, l.queue)
+	}
 	r.note(rest, peek.Notes...)
 	if rest.Matched > 0 {
 		advice := "inspect each queue by its name."

@@ -16,6 +16,8 @@ type Unknown struct {
 	IsUncounted bool `json:"uncounted,omitempty"`
 	// Unanswered lists the replicas whose retries are missing from the result.
 	Unanswered []string `json:"unanswered,omitempty"`
+	// LeftBehind lists the queues with messages from before a rename, which a run for all topics has not covered.
+	LeftBehind []string `json:"left_behind,omitempty"`
 
 	// causes are the errors behind IsUncounted and Unanswered.
 	causes []error
@@ -26,7 +28,7 @@ type Unknown struct {
 }
 
 // IsIncomplete reports whether the run may have missed selected messages. A command must then not exit with 0.
-func (u Unknown) IsIncomplete() bool { return len(u.notes()) > 0 }
+func (u Unknown) IsIncomplete() bool { return len(u.notes())+len(u.LeftBehind) > 0 }
 
 // notes says what is unknown and what to do, a sentence each.
 func (u Unknown) notes() (notes []string) {

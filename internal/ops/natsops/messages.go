@@ -49,3 +49,20 @@ func withBody(
 	clone.Header.Set(topology.HeaderEdited, patchDigest)
 	return &clone
 }
+
+// FormerQueues implements [ops.Renamed]. They have no messages, because a rename moves them.
+func (t *topic) FormerQueues(ctx context.Context, q topology.ManifestQueue) ([]ops.FormerQueue, error) {
+	if q.JetStream.Existing {
+		return nil, nil
+	}
+	stream, err := t.conn.Stream(ctx, q.JetStream.Stream)
+	if natsapi.IsDenied(err) || natsapi.IsMissing(err) {
+		return nil, nil
+	}
+
+	var queues []ops.FormerQueue
+	for _, name := range stream.Config.FormerNames() {
+		queues = append(queues, ops.FormerQueue{Name: name})
+	}
+	return queues, err
+}

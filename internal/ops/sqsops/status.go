@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
@@ -22,7 +23,7 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 	return sqsadmin.Verify(ctx, t.Attributes, t.m)
 }
 
-// Statuses returns the status of each topic. SQS has no bulk read, so it takes one request for each queue, however
+// Statuses returns the status of each topic. SQS has no bulk read, so it takes two requests for each queue, however
 // many topics share that queue.
 func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
 	var reads sync.Map // a function that reads only once, by region and queue
@@ -31,18 +32,39 @@ func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 		if err != nil {
 			return ops.Status{}, err
 		}
-		return newTopic(r, m).status(ctx, func(ctx context.Context, q topology.ManifestQueue) (sqsadmin.LiveQueue, error) {
-			readOnce := sync.OnceValues(func() (sqsadmin.LiveQueue, error) { return r.Attributes(ctx, q) })
+		return newTopic(r, m).status(ctx, func(ctx context.Context, q topology.ManifestQueue) (queueState, error) {
+			readOnce := sync.OnceValues(func() (queueState, error) { return r.readState(ctx, q) })
 			read, _ := reads.LoadOrStore(r.Name+" "+q.URL, readOnce)
-			return read.(func() (sqsadmin.LiveQueue, error))()
+			return read.(func() (queueState, error))()
 		})
 	})
 }
 
-func (t *topic) Status(ctx context.Context) (ops.Status, error) { return t.status(ctx, t.Attributes) }
+// queueState is what a status reads of one queue.
+type queueState struct {
+	sqsadmin.LiveQueue
+	retired []sqsadmin.RetiredQueue
+	// hidesRetired says that the user may not read the tags that name the retired queues.
+	hidesRetired bool
+}
+
+func (r *Region) readState(ctx context.Context, q topology.ManifestQueue) (state queueState, err error) {
+	if state.LiveQueue, err = r.Attributes(ctx, q); err != nil {
+		return state, err
+	}
+
+	state.retired, err = r.retired(ctx, q)
+	if denied, _ := sqsapi.Denied(err); denied {
+		state.hidesRetired = true
+		return state, nil
+	}
+	return state, err
+}
+
+func (t *topic) Status(ctx context.Context) (ops.Status, error) { return t.status(ctx, t.readState) }
 
 func (t *topic) status(
-	ctx context.Context, read func(context.Context, topology.ManifestQueue) (sqsadmin.LiveQueue, error),
+	ctx context.Context, read func(context.Context, topology.ManifestQueue) (queueState, error),
 ) (ops.Status, error) {
 	queues := ops.QueuesOf(t.m)
 	notes := []string{
@@ -50,6 +72,7 @@ func (t *topic) status(
 		"SQS does not report rates, consumers or the age of the oldest message; for the " +
 			"age, see ApproximateAgeOfOldestMessage in CloudWatch.",
 	}
+	states := make([]queueState, len(queues))
 	for i := range queues {
 		q := &queues[i]
 		live, err := read(ctx, q.Manifest)
@@ -64,6 +87,7 @@ func (t *topic) status(
 		case err != nil:
 			return ops.Status{}, err
 		}
+		states[i] = live
 		depth := live.Depth()
 		total, visible, inFlight, delayed := int64(depth.Total()), int64(depth.Visible), int64(depth.InFlight), int64(depth.Delayed)
 		q.Messages, q.Ready, q.Unacked, q.Delayed = &total, &visible, &inFlight, &delayed
@@ -83,7 +107,14 @@ func (t *topic) status(
 				"use --watch, or see NumberOfMessagesDeleted in CloudWatch.", q.Name))
 		}
 	}
+	if slices.ContainsFunc(states, func(state queueState) bool { return state.hidesRetired }) {
+		notes = append(notes, "queues from before a rename are not checked without "+sqstopology.ActionListTags+".")
+	}
+
 	s := ops.NewStatus(t.m, queues, notes...)
 	s.CountsDelayed = true
+	for i, q := range queues {
+		t.reportRetired(&s, q, states[i].retired)
+	}
 	return s, nil
 }

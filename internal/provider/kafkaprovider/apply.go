@@ -19,6 +19,12 @@ import (
 // saved even after an error.
 func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags *diag.Diagnostics) (bool, error) {
 	c := rt.changeOf(ctx, e)
+	if e.GuardsTraffic() {
+		if err := kafkaadmin.AwaitQuiet(ctx, client, c.RemovedTopics()); err != nil {
+			return false, tfutil.ExplainArrivals("topic", c.name(), err)
+		}
+	}
+
 	report, err := rt.recheck(ctx, client, c, diags)
 	if err != nil || diags.HasError() {
 		return false, err

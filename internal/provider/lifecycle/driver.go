@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // Driver implements the broker-specific steps of a resource's lifecycle. M is the interface of the broker's resource
@@ -59,6 +60,11 @@ type Edit[M Modeler] struct {
 	Asker Asker
 
 	onlyRepairs bool
+}
+
+// GuardsTraffic reports whether the edit deletes a topic, and must first find that no messages arrive.
+func (e Edit[M]) GuardsTraffic() bool {
+	return e.Destroys && !e.AcceptLoss && e.State.Common().Role == topology.RoleWork
 }
 
 // Update is the planned edit of a resource that exists.

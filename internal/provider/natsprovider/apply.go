@@ -44,6 +44,16 @@ func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags 
 	if err != nil {
 		return false, err
 	}
+	if e.GuardsTraffic() {
+		err := rt.withFailover(ctx, conn, func(current *natsapi.Conn) error {
+			conn = current
+			return natsadmin.AwaitQuiet(ctx, conn, *c.From)
+		})
+		if err != nil {
+			return false, tfutil.ExplainArrivals("stream", c.stream(), err)
+		}
+	}
+
 	defer rt.Locks.Lock(c.stream())()
 	var objections diag.Diagnostics
 	err = rt.withFailover(ctx, conn, func(current *natsapi.Conn) error {

@@ -18,6 +18,14 @@ func (rt *runtime) Write(
 	ctx context.Context, conn *redisapi.Conn, e edit, diags *diag.Diagnostics,
 ) (written bool, err error) {
 	c := rt.changeOf(ctx, e)
+	if e.GuardsTraffic() {
+		for _, step := range c.steps() {
+			if err := redisadmin.AwaitQuiet(ctx, conn, *step.From); err != nil {
+				return false, tfutil.ExplainArrivals("stream", step.From.Stream, err)
+			}
+		}
+	}
+
 	// Retry failed checks until the deadline. If the configuration has a literal name instead of a reference, Terraform
 	// does not order the resources, so another resource may still create a stream or delete a group.
 	for deadline := time.Now().Add(tfutil.FailureQueueWait); err == nil; {
@@ -33,6 +41,9 @@ func (rt *runtime) Write(
 			err = redisadmin.Write(ctx, conn, step.Change)
 			written = written || err == nil && step.hasPlan
 		}
+	}
+	if written {
+		c.recordRetired(ctx, conn)
 	}
 	// If a delete failed, list all old queues in the retired attribute, which tracks the resource's earlier streams and
 	// groups. The next refresh drops any that no longer exist.

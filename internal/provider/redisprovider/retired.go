@@ -118,6 +118,16 @@ func (c change) steps() []change {
 	return steps
 }
 
+// recordRetired lets commands find the retired streams. It ignores errors, because an ACL may forbid the record, and
+// every plan warns of those streams too.
+func (c change) recordRetired(ctx context.Context, conn *redisapi.Conn) {
+	for _, q := range c.queuesToRetire {
+		if !q.Existing {
+			_ = redisadmin.RecordRetired(ctx, conn, *c.To, q.Stream)
+		}
+	}
+}
+
 // claimRetired records the resource's current and retired queues for the rest of the plan. It refuses a queue that one
 // resource has retired and another one manages: the first could delete it.
 func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {

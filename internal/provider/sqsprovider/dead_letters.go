@@ -263,7 +263,7 @@ func (w queueWrite) keepsRouteTo(ctx context.Context, spec sqstopology.Spec, que
 	case queue == spec.DeadLetterQueue:
 		return !w.state.changesRedrive(ctx, spec)
 	}
-	return queue == w.queue.PreviousSpec.ParkedQueue
+	return queue == w.oldParkedQueue
 }
 
 // awaitFailureQueues refuses a topic whose dead-letter or parked queue is missing or unsuitable. It waits for a queue

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
@@ -51,7 +52,7 @@ func (rt *runtime) drift(
 	}
 	tags := m.TagsAll.Elements()
 	maps.DeleteFunc(tags, func(key string, _ attr.Value) bool {
-		isForeign := key == successorTag || rt.defaultTags.IsUnknown() || rt.defaultTags.Elements()[key] != nil
+		isForeign := key == sqsadmin.SuccessorTag || rt.defaultTags.IsUnknown() || rt.defaultTags.Elements()[key] != nil
 		return isForeign && m.Tags.Elements()[key] == nil
 	})
 	for key, value := range m.Tags.Elements() {
@@ -66,7 +67,7 @@ func (rt *runtime) drift(
 }
 
 func (r *topicResource) drift(ctx context.Context, m *topicModel, loc location, policy string) tfutil.Drift {
-	spec := m.specOrNil(ctx, loc)
+	spec := m.appliedSpec(ctx, loc)
 	spec.Tags = nil // the live tags need not be valid
 	applied, _ := spec.Attributes()
 	live := sqstopology.SpecOf(spec.Identity, tfutil.MapOf(ctx, m.Attributes))

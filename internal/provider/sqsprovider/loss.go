@@ -2,6 +2,7 @@ package sqsprovider
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -90,23 +91,19 @@ func (rt *runtime) depth(ctx context.Context, name string, diags *diag.Diagnosti
 	return live.Depth()
 }
 
-// checkRetention refuses a shorter retention while the queue has a backlog. It only warns if the queue has messages but
-// its consumers keep up, or if delete_non_empty is set.
-func (p *resourcePlan) checkRetention(queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
-	acceptsLoss, summary := queue.DeleteNonEmpty, fmt.Sprintf("Queue %q would lose messages", queue.Name)
-	queue.DeleteNonEmpty = false
-	switch err := queue.CheckRetention(live); {
-	case err == nil && live.Depth().Total() > 0 && queue.Attributes.Retention() < live.Attributes.Retention():
-		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"),
-			fmt.Sprintf("Queue %q gets a shorter retention", queue.Name), fmt.Sprintf("It holds %s. Its consumers keep up, "+
-				"and its retries end in time. SQS deletes a message that is older than the new retention all the same, for "+
-				"example after an outage. CloudWatch shows the age as ApproximateAgeOfOldestMessage.", live.Depth()))
-	case err == nil:
-	case acceptsLoss:
-		p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(
+// checkRetention refuses a shorter retention while the queue has messages that do not drain. It only warns if
+// delete_non_empty is set.
+func (p *resourcePlan) checkRetention(ctx context.Context, queue sqsadmin.Queue, live sqsadmin.LiveQueue) {
+	diags := &p.resp.Diagnostics
+	summary := fmt.Sprintf("Queue %q would lose messages", queue.Name)
+	switch err := p.loc.client.CheckRetention(ctx, queue, live); {
+	case errors.As(err, new(*sqsadmin.RetentionError)):
+		diags.AddAttributeError(path.Root("retention"), summary, tfutil.Sentence(err))
+	case err != nil:
+		p.rt.warnUnchecked(diags, err)
+	case queue.DeleteNonEmpty && queue.ShortensRetention(live) && live.Depth().Total() > 0:
+		diags.AddAttributeWarning(path.Root("retention"), summary, fmt.Sprintf(
 			"It holds %s, and this plan lowers its retention. delete_non_empty is true, so they may be lost.", live.Depth()))
-	default:
-		p.resp.Diagnostics.AddAttributeError(path.Root("retention"), summary, tfutil.Sentence(err))
 	}
 }
 

@@ -34,8 +34,6 @@ type resourcePlan struct {
 	isReplacement bool
 	// changesQueues is true if an existing topic gets another work, dead-letter or parked queue.
 	changesQueues bool
-	// oldSpec is the spec of an existing topic, built from its state.
-	oldSpec *sqstopology.Spec
 	// resourceType is for the import block in a diagnostic.
 	resourceType string
 	// adopted has the live attributes of a queue that the plan adopts.
@@ -63,6 +61,8 @@ func (rt *runtime) beginPlan(
 	if sameAccessPolicy(livePolicy, plan.AccessPolicy) {
 		// Keep the state's text of an equivalent policy, so that the plan shows no change.
 		plan.AccessPolicy = livePolicy
+	} else {
+		p.checkPolicyQuotas()
 	}
 	p.planPolicy(ctx, req)
 	p.warnOfMove(ctx, req.Private)
@@ -127,7 +127,6 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 	if p.loc.client != nil && !p.rt.Applying.Load() {
 		p.checkWrite(ctx, sqsadmin.Queue{
 			Address: p.loc.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
-			PreviousSpec: p.oldSpec,
 		})
 	}
 	if p.plan.AccessPolicy.IsUnknown() {
@@ -165,9 +164,6 @@ func (p *resourcePlan) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 		read = p.loc.client.KnownAttributes
 	}
 	live, err := read(ctx, queue.Address)
-	if err == nil && isOwned && p.oldSpec != nil && live.Depth().InFlight > 0 {
-		live, err = p.loc.client.Recount(ctx, queue, live)
-	}
 	switch {
 	case err != nil:
 		p.rt.warnUnchecked(diags, err)
@@ -183,7 +179,7 @@ func (p *resourcePlan) checkWrite(ctx context.Context, queue sqsadmin.Queue) {
 		tfutil.AddError(diags, fmt.Sprintf("Queue %q already exists", queue.Name), err)
 		return
 	}
-	p.checkRetention(queue, live)
+	p.checkRetention(ctx, queue, live)
 }
 
 // recreates reports whether this create replaces a queue of the same name, as for -replace or a tainted resource.

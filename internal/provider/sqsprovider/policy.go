@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -62,6 +63,19 @@ func (p *resourcePlan) planPolicy(ctx context.Context, req resource.ModifyPlanRe
 		}
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"),
 			fmt.Sprintf("The access policy of queue %q is not managed here", queue), detail)
+	}
+}
+
+// checkPolicyQuotas checks an access policy that SQS has not accepted yet.
+func (p *resourcePlan) checkPolicyQuotas() {
+	const summary = "The access policy exceeds a quota of SQS"
+	excesses, err := sqstopology.CheckPolicyQuotas(p.plan.AccessPolicy.ValueString())
+	if err != nil {
+		p.resp.Diagnostics.AddAttributeError(path.Root("policy"), summary, tfutil.Sentence(err))
+	}
+	if len(excesses) > 0 {
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"), summary, "The apply may fail at this queue. "+
+			strings.Join(excesses, " ")+" Shorten the policy, or grant the access in IAM policies.")
 	}
 }
 

@@ -43,6 +43,8 @@ type queueWrite struct {
 	queue       sqsadmin.Queue
 	// configuredPolicy is set in an update, whose plan may have the state's spelling of the same access policy.
 	configuredPolicy types.String
+	// oldParkedQueue is the parked queue in a topic's state.
+	oldParkedQueue string
 	// noun and resourceType name the resource in errors.
 	noun, resourceType string
 }
@@ -100,9 +102,14 @@ func (rt *runtime) writeQueue(ctx context.Context, w queueWrite, diags *diag.Dia
 	shouldSave = created || err == nil
 	retiredNames := w.state.queuesExcept(ctx, w.queue.Name)
 	for w.queue.DeleteNonEmpty && err == nil && len(retiredNames) > 0 {
-		if err = rt.deleteQueue(ctx, w.loc, retiredNames[0], true); err == nil {
+		deletion := sqsadmin.Deletion{Address: w.loc.address(retiredNames[0]), DeleteNonEmpty: true}
+		if err = rt.deleteQueue(ctx, w.loc, deletion); err == nil {
 			retiredNames = retiredNames[1:]
 		}
+	}
+	if shouldSave && len(retiredNames) > 0 {
+		// Ignore an error, because IAM may forbid tagging, and every plan warns of these queues too.
+		_ = w.loc.client.TagRetired(ctx, w.queue.Address, retiredNames)
 	}
 	w.plan.Retired = tfutil.OptionalSet(retiredNames)
 	rt.addFailure(diags, "Could not "+operation+" the "+w.noun, err)
@@ -120,16 +127,17 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 		if w.state.queueName() == queue.Name {
 			return false, client.Update(ctx, queue)
 		}
+		if w.resourceType == topicTypeName && !queue.DeleteNonEmpty {
+			if err := client.CheckRetirement(ctx, w.loc.address(w.state.queueName())); err != nil {
+				return false, err
+			}
+		}
 	}
 	// Check first whether the queue exists, because CreateQueue also succeeds for a queue with the same attributes.
 	missing, live, err := client.Missing(ctx, queue.Address)
 	switch {
 	case missing:
-		if w.state != nil {
-			// This is a rename, so tag the old queue with the new name. Ignore an error, because IAM may forbid
-			// tagging. The tag is needed only to recover from a killed apply, and adopt_existing can also do that.
-			_ = client.Tag(ctx, w.loc.address(w.state.queueName()), map[string]string{successorTag: queue.Name})
-		}
+		w.tagSuccessor(ctx)
 		if created, err = client.Create(ctx, queue); created {
 			rt.NoteCreated(key)
 			rt.deletedQueues.NoteRestored(queue.ARN)
@@ -138,12 +146,14 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 	case err != nil:
 		return false, err
 	case w.state.owns(ctx, queue.Name):
+		w.tagSuccessor(ctx)
 		return false, client.Update(ctx, queue)
 	case w.plan.AdoptExisting.ValueBool() && !rt.WasCreated(key):
 		if err = client.Update(ctx, queue); err == nil {
 			// Also mark the queue as created, so that no second resource adopts it.
 			rt.NoteCreated(key)
 			rt.NoteAdopted(key)
+			w.tagSuccessor(ctx)
 		}
 		return false, err
 	case w.plan.AdoptExisting.ValueBool():
@@ -167,7 +177,7 @@ func existsError(queue sqsadmin.Queue, live sqsadmin.LiveQueue, cause, resourceT
 }
 
 // destroy deletes a resource's retired queues and then its current one.
-func (rt *runtime) destroy(ctx context.Context, state *queueModel, deleteNonEmpty bool) error {
+func (rt *runtime) destroy(ctx context.Context, state *queueModel, isTopic, deleteNonEmpty bool) error {
 	rt.Applying.Store(true)
 	loc, err := rt.locate(ctx)
 	if err != nil {
@@ -177,25 +187,25 @@ func (rt *runtime) destroy(ctx context.Context, state *queueModel, deleteNonEmpt
 	for _, name := range state.queueNames(ctx) {
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, tfutil.Timeout(state.Timeouts, "delete", defaultTimeout))
-			err = rt.deleteQueue(ctx, loc, name, deleteNonEmpty)
+			deletion := sqsadmin.Deletion{Address: loc.address(name), DeleteNonEmpty: deleteNonEmpty, IsWorkQueue: isTopic}
+			err = tfutil.ExplainArrivals("queue", name, rt.deleteQueue(ctx, loc, deletion))
 			cancel()
 		}
 	}
 	return err
 }
 
-func (rt *runtime) deleteQueue(ctx context.Context, loc location, name string, deleteNonEmpty bool) error {
-	address := loc.address(name)
-	key := queueKey(address.ARN)
+func (rt *runtime) deleteQueue(ctx context.Context, loc location, d sqsadmin.Deletion) error {
+	key := queueKey(d.ARN)
 	defer rt.Locks.Lock(key)()
 	if rt.WasAdopted(key) {
 		return nil
 	}
-	if err := loc.client.Delete(ctx, sqsadmin.Deletion{Address: address, DeleteNonEmpty: deleteNonEmpty}); err != nil {
+	if err := loc.client.Delete(ctx, d); err != nil {
 		return err
 	}
 	rt.ForgetCreated(key)
-	rt.deletedQueues.Add(address.ARN)
+	rt.deletedQueues.Add(d.ARN)
 	return nil
 }
 
@@ -263,7 +273,7 @@ func (r *queueResource) delete(
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.rt.destroy(ctx, state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	err := r.rt.destroy(ctx, state, r.TypeName == topicTypeName, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err == nil {
 		return
 	}

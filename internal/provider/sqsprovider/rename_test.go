@@ -41,11 +41,11 @@ func TestSQSRenameKeepsTheOldQueues(t *testing.T) {
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsPair("TOPIC", "")))
 	c.Apply()
-	b.send(b.topic)
 	c.Configure(b.config(sqsPair("TOPIC", "fifo = true")))
-	tftest.Expect(t, c.Apply(), "is retired", "about 1 message", "0 added, 2 changed, 0 destroyed")
+	tftest.Expect(t, c.Apply(), "is retired", "0 added, 2 changed, 0 destroyed")
 	b.exist(true, "", "-dlq", ".fifo", "-dlq.fifo")
-	tftest.Expect(t, c.Plan(), "No changes", "is retired")
+	b.send(b.topic) // a publisher with the old manifest
+	tftest.Expect(t, c.Plan(), "No changes", "is retired", "about 1 message")
 	tftest.Expect(t, c.PlanFails("-destroy"), "holds messages")
 
 	// The way back needs no new queue, so it does not wait for a name.

@@ -18,9 +18,15 @@ import (
 // SQS cannot rename a queue, and has no delete-if-empty operation. Clients also use the old URL until they are
 // redeployed. A rename therefore creates the new queue and retires the old one, which stays until the user removes it.
 
-// successorTag is set on the old queue before the new queue is created, and its value is the new queue's name. If the
-// apply is killed before it saves the state, the tag shows that the new queue belongs to the resource.
-const successorTag = "redeliver:renamed-to"
+// tagSuccessor tags the old queue of a rename with the new queue's name. If the apply is killed before it saves the
+// state, the tag shows that the new queue belongs to the resource. Errors are ignored, because IAM may forbid tagging,
+// and adopt_existing can also recover from a killed apply.
+func (w queueWrite) tagSuccessor(ctx context.Context) {
+	if w.state != nil {
+		tags := map[string]string{sqsadmin.SuccessorTag: w.queue.Name}
+		_ = w.loc.client.Tag(ctx, w.loc.address(w.state.queueName()), tags)
+	}
+}
 
 // queueName is the name of the resource's current queue.
 func (m *queueModel) queueName() string {
@@ -55,8 +61,8 @@ func (rt *runtime) refreshRetired(ctx context.Context, m *queueModel, loc locati
 	names := m.queuesExcept(ctx, m.queueName())
 	// Ignore the tag if it is in the resource's tags attribute. An import copies it there, so that an imported queue
 	// does not take over the successor of another resource.
-	_, isConfigured := m.Tags.Elements()[successorTag]
-	if successor := tags[successorTag]; successor != "" && !isConfigured && !m.owns(ctx, successor) {
+	_, isConfigured := m.Tags.Elements()[sqsadmin.SuccessorTag]
+	if successor := tags[sqsadmin.SuccessorTag]; successor != "" && !isConfigured && !m.owns(ctx, successor) {
 		names = append(names, successor)
 	}
 	var remainingNames []string
@@ -98,8 +104,24 @@ func (p *resourcePlan) planRetired(ctx context.Context) {
 		case deletesRetired:
 			p.rt.refuseLoss(ctx, diags, name, plannedDeletion{verb: verbDestroys, acceptsLoss: true})
 		default:
+			p.checkRetirement(ctx, name)
 			p.warnOfRetired(ctx, name)
 		}
+	}
+}
+
+// checkRetirement refuses the rename of a topic whose backlog does not drain.
+func (p *resourcePlan) checkRetirement(ctx context.Context, name string) {
+	retiresWorkQueue := p.resourceType == topicTypeName && name == p.state.queueName()
+	if !retiresWorkQueue || p.plan.DeleteNonEmpty.IsUnknown() {
+		return
+	}
+
+	err := p.loc.client.CheckRetirement(ctx, p.loc.address(name))
+	if errors.As(err, new(*sqsadmin.BacklogError)) {
+		tfutil.AddError(&p.resp.Diagnostics, fmt.Sprintf("Queue %q would lose messages", name), err)
+	} else {
+		p.rt.warnUnchecked(&p.resp.Diagnostics, err)
 	}
 }
 

@@ -73,14 +73,13 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 		plan.warn(ctx, spec, state, &resp.Diagnostics)
 	}
-	p.oldSpec = state.specOrNil(ctx, p.loc)
 	p.planAttributes(ctx, name.ValueString(), attributes)
 	if attributes != nil {
 		p.warnOfRaisedReceives(ctx, spec, state)
 	}
 	if state != nil {
 		p.claimRedriveTarget(ctx)
-		oldAttributes, _ := p.oldSpec.Attributes()
+		oldAttributes, _ := state.appliedSpec(ctx, p.loc).Attributes()
 		p.explainDrift(ctx, attributes, oldAttributes)
 		if !p.isRename() || plan.DeleteNonEmpty.ValueBool() { // otherwise warnOfRetired gives the advice
 			before := tfutil.Deployment{Manifest: state.Manifest, SetLive: func(m *topology.Manifest) {
@@ -124,13 +123,10 @@ func setManifest(m *topicModel, spec sqstopology.Spec, diags *diag.Diagnostics) 
 	return attributes
 }
 
-// specOrNil returns the topic's spec, or nil if m is nil.
-func (m *topicModel) specOrNil(ctx context.Context, loc location) *sqstopology.Spec {
-	if m == nil {
-		return nil
-	}
+// appliedSpec returns the spec of a topic in the state, which has no unknown value.
+func (m *topicModel) appliedSpec(ctx context.Context, loc location) sqstopology.Spec {
 	spec, _ := m.spec(ctx, loc, &diag.Diagnostics{})
-	return &spec
+	return spec
 }
 
 // warn adds the topic's warnings that acknowledge_warnings does not list. The parameter state is nil in a create.
@@ -180,7 +176,9 @@ func (r *topicResource) apply(
 	}
 	w.loc, w.plan, w.noun, w.resourceType = loc, &plan.queueModel, "topic", topicTypeName
 	w.queue = plan.setComputed(ctx, loc.address(spec.WorkQueueName()), attributes)
-	w.queue.PreviousSpec = state.specOrNil(ctx, loc)
+	if state != nil {
+		w.oldParkedQueue = state.appliedSpec(ctx, loc).ParkedQueue
+	}
 	plan.ID = types.StringValue(plan.importID())
 	if plan.QueueName.IsUnknown() {
 		plan.QueueName = plan.workQueue()

@@ -1,5 +1,12 @@
 package tfutil
 
+import (
+	"errors"
+	"fmt"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/arrivals"
+)
+
 // ExistsCause explains why a queue may already exist when Terraform tries to create it.
 const ExistsCause = "An operator, an application or an interrupted apply may have created it. " +
 	"If the resource has create_before_destroy, " +
@@ -20,3 +27,15 @@ const AddressChangeAdvice = "If only the address changed, such as a for_each key
 const HandoverAdvice = "To keep the topic for another configuration, run terraform state rm ADDRESS for the " +
 	"topic and " +
 	"each of its queues before you apply. That also works for one instance under for_each."
+
+// ExplainArrivals adds the object and the ways out to [arrivals.ErrStillArriving], and returns other errors unchanged.
+// The parameter kind is the broker's word for a queue.
+func ExplainArrivals(kind, name string, err error) error {
+	if !errors.Is(err, arrivals.ErrStillArriving) {
+		return err
+	}
+	return fmt.Errorf("%s %q still gets messages, and was not deleted. Stop its publishers, let the consumers finish, "+
+		"and apply again. If only the resource's address changed, add a moved block. %s\n"+
+		"To lose the messages, set delete_non_empty = true. A replacement can set it in the same apply, "+
+		"and a destroy needs a separate apply first", kind, name, HandoverAdvice)
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -26,6 +27,9 @@ const (
 	// Owner permanently marks a stream or consumer that a Terraform update created. Its value is a random token that is
 	// also in the resource's state, so the provider can find the object without knowing its name.
 	Owner = "owner"
+	// FormerNames permanently lists the names that a stream has had, with spaces between them. Dead letters from before
+	// a rename still have those names.
+	FormerNames = "former_names"
 )
 
 // Stranded is a pseudo-setting of a consumer: the number of messages that it will never deliver again.
@@ -53,6 +57,16 @@ func (c Config) SetNote(name, value string) {
 		delete(metadata, notePrefix+name)
 	}
 	c["metadata"] = encode(metadata)
+}
+
+// FormerNames returns the names in the note [FormerNames].
+func (c Config) FormerNames() []string { return strings.Fields(c.Note(FormerNames)) }
+
+// AddFormerName adds a name to the note [FormerNames].
+func (c Config) AddFormerName(name string) {
+	if names := c.FormerNames(); !slices.Contains(names, name) {
+		c.SetNote(FormerNames, strings.Join(append(names, name), " "))
+	}
 }
 
 // Cap is a default that was lowered to a limit of the server, the account or the stream.

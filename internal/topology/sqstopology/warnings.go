@@ -129,11 +129,6 @@ func (s Spec) explainFIFORedrive() string {
 		s.Topic, s.MaxReceiveCount(), edit, receives, ViaRedrive, ViaSend, topology.FormatDuration(blocked))
 }
 
-// RetriesEndWithin reports whether a message that always fails leaves the queue before this retention ends.
-func (s Spec) RetriesEndWithin(retention time.Duration) bool {
-	return s.maxMessageAge() <= float64(topology.MaxWaitAge(retention))
-}
-
 // formatSaturationRate formats the messages per second that reach [MaxInFlight] if each message waits for ns
 // nanoseconds.
 func formatSaturationRate(ns float64) string {

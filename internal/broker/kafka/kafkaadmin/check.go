@@ -297,6 +297,11 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 	if len(alterations) > 0 {
 		c.writes = append(c.writes, alterRequest(q.Topic, alterations))
 	}
+	if endsTieredStorage(live, alterations) {
+		if err := c.checkTieredRecords(ctx, live); err != nil {
+			return err
+		}
+	}
 	oldRetention, retention := kafkatopology.RetentionOf(live.Configs), kafkatopology.RetentionOf(q.Configs)
 	if retention == 0 || oldRetention != 0 && oldRetention <= retention {
 		return nil
@@ -342,27 +347,38 @@ func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic
 
 // checkRetention finds the records that a shorter retention deletes before their retries end.
 func (c *checker) checkRetention(ctx context.Context, t kafkatopology.Topic, retention time.Duration) error {
-	cutoff := max(0, time.Now().Add(c.Wait-retention).UnixMilli())
-	cutoffOffsets, err := listOffsets(ctx, map[string]kafkatopology.Topic{t.Name: t},
-		func(ctx context.Context, names ...string) (kadm.ListedOffsets, error) {
-			return kadm.NewClient(c.client).ListOffsetsAfterMilli(ctx, cutoff, names...)
-		})
-	if err != nil || cutoffOffsets[t.Name] == nil {
+	cutoffOffsets, err := offsetsAfter(ctx, c.client, map[string]kafkatopology.Topic{t.Name: t},
+		time.Now().Add(c.Wait-retention))
+	if err != nil {
 		return err
 	}
-	n := countUnsettled(kafkatopology.Group{}, t, cutoffOffsets[t.Name])
+
+	limit := topology.ShowDuration(retention)
+	return c.checkDeletedRecords(ctx, t, cutoffOffsets[t.Name], "With a retention of "+limit,
+		fmt.Sprintf("They are too old for a retention of %s.", limit))
+}
+
+// checkDeletedRecords checks a config under which Kafka deletes the records before end. The parameter condition starts
+// the sentence of a note, and cause ends the text of a loss.
+func (c *checker) checkDeletedRecords(
+	ctx context.Context, t kafkatopology.Topic, end []int64, condition, cause string,
+) error {
+	if end == nil { // the topic was deleted meanwhile
+		return nil
+	}
+	n := countUnsettled(kafkatopology.Group{}, t, end)
 	if n == 0 {
 		return nil
 	}
 	if err := c.readGroups(ctx); err != nil {
 		return err
 	}
-	limit := topology.ShowDuration(retention)
-	appendf(&c.Notes, "With a retention of %s, Kafka soon deletes %s of topic %q.", limit, plural.Messages(n), t.Name)
+
+	appendf(&c.Notes, "%s, Kafka soon deletes %s of topic %q.", condition, plural.Messages(n), t.Name)
 	c.checkUnknownReaders(t)
 	for _, g := range c.readers(t.Name) {
-		if text := c.describeUnread(t, g, cutoffOffsets[t.Name]); text != "" {
-			appendf(&c.Losses, "%s They are too old for a retention of %s.", text, limit)
+		if text := c.describeUnread(t, g, end); text != "" {
+			appendf(&c.Losses, "%s %s", text, cause)
 		}
 	}
 	return nil

@@ -88,6 +88,7 @@ func (w *writer) rename(ctx context.Context, from, to topology.JetStreamQueue) e
 	}
 	config := natstopology.Stream.Write(base, withoutSizeLimit(to.StreamSettings))
 	config.SetNote(natstopology.RenamedFrom, from.Stream)
+	config.AddFormerName(from.Stream)
 	config.SetNote(natstopology.Owner, w.owner)
 	if err := w.writeStream(ctx, verb, to.Stream, config); err != nil {
 		return err

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/arrivals"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
@@ -22,6 +24,8 @@ type Deletion struct {
 	Address
 	// DeleteNonEmpty deletes the queue even if it holds messages or other queues redrive to it.
 	DeleteNonEmpty bool
+	// IsWorkQueue says that the queue may be empty because its consumers keep up.
+	IsWorkQueue bool
 }
 
 // NotEmptyError says that a queue was not deleted because it holds messages.
@@ -63,7 +67,7 @@ func (e *RedriveTargetError) Error() string {
 // already is no error.
 func (c *Client) Delete(ctx context.Context, d Deletion) error {
 	if !d.DeleteNonEmpty {
-		err := c.checkUnused(ctx, d.Address)
+		err := c.checkUnused(ctx, d)
 		if errors.Is(err, ErrNotFound) {
 			return nil
 		}
@@ -95,8 +99,13 @@ func (c *Client) Delete(ctx context.Context, d Deletion) error {
 
 // checkUnused refuses a queue that holds messages or that another queue redrives to. It waits for a source queue that
 // is being deleted concurrently.
-func (c *Client) checkUnused(ctx context.Context, q Address) error {
-	if err := c.checkEmpty(ctx, q); err != nil {
+func (c *Client) checkUnused(ctx context.Context, d Deletion) error {
+	q := d.Address
+	checkEmpty := c.checkEmpty
+	if d.IsWorkQueue {
+		checkEmpty = c.awaitQuiet
+	}
+	if err := checkEmpty(ctx, q); err != nil {
 		return err
 	}
 	for n := range emptyChecks {
@@ -132,4 +141,28 @@ func (c *Client) checkEmpty(ctx context.Context, q Address) error {
 		}
 	}
 	return nil
+}
+
+// awaitQuiet refuses a queue that keeps or still gets messages. SQS shows no total, so a message is seen only if a read
+// finds it waiting or in flight. For an idle queue, this takes as long as [Client.checkEmpty].
+func (c *Client) awaitQuiet(ctx context.Context, q Address) error {
+	var depth Depth
+	sightings := 0
+	wasEmpty := false
+	read := func(ctx context.Context) (arrivals.Reading, error) {
+		live, err := c.KnownAttributes(ctx, q)
+		depth = live.Depth()
+		if depth.Total() > 0 {
+			sightings++
+		} else {
+			wasEmpty = true
+		}
+		return arrivals.Reading{Position: strconv.Itoa(sightings)}, err
+	}
+
+	err := arrivals.AwaitQuiet(ctx, (emptyChecks-1)*c.timing.countPause, read)
+	if errors.Is(err, arrivals.ErrStillArriving) && !wasEmpty {
+		return &NotEmptyError{ARN: q.ARN, Depth: depth}
+	}
+	return err
 }

@@ -109,7 +109,17 @@ func (c *Client) Missing(ctx context.Context, q Address) (bool, LiveQueue, error
 	return true, live, nil
 }
 
+// tags reads the tags that a configuration can manage.
 func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error) {
+	tags, err := c.allTags(ctx, q)
+	maps.DeleteFunc(tags, func(key, _ string) bool {
+		isInternal := strings.HasPrefix(key, attributeTagPrefix) || strings.HasPrefix(key, RetiredTagPrefix)
+		return isInternal || strings.HasPrefix(key, "aws:") || c.cfg.IgnoreTags.Match(key)
+	})
+	return tags, err
+}
+
+func (c *Client) allTags(ctx context.Context, q Address) (map[string]string, error) {
 	var answer *sqs.ListQueueTagsOutput
 	err := c.awaitAccess(ctx, q.ARN, func() (err error) {
 		answer, err = c.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: aws.String(q.URL)})
@@ -120,11 +130,7 @@ func (c *Client) tags(ctx context.Context, q Address) (map[string]string, error)
 	}
 	// This read confirms the account, because SQS shows tags only to the account that owns the queue.
 	c.isAccountUnconfirmed.Store(false)
-	tags := maps.Clone(answer.Tags)
-	maps.DeleteFunc(tags, func(key, _ string) bool {
-		return strings.HasPrefix(key, "aws:") || strings.HasPrefix(key, attributeTagPrefix) || c.cfg.IgnoreTags.Match(key)
-	})
-	return tags, nil
+	return answer.Tags, nil
 }
 
 // RedriveSources returns the ARNs of the live queues whose redrive policy targets q.

@@ -14,7 +14,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
@@ -28,36 +27,6 @@ type Queue struct {
 	Tags map[string]string
 	// DeleteNonEmpty allows lowering the retention of a queue that holds messages.
 	DeleteNonEmpty bool
-	// PreviousSpec is the topic's previous spec, which its consumers still use. It is nil if the queue is new or is not a
-	// work queue.
-	PreviousSpec *sqstopology.Spec
-}
-
-// CheckRetention refuses a shorter retention if the queue may hold older messages, which SQS would delete.
-func (q Queue) CheckRetention(live LiveQueue) error {
-	oldRetention, newRetention := live.Attributes.Retention(), q.Attributes.Retention()
-	isAtRisk := q.mayHoldOlderMessages(live.Depth(), newRetention) || q.mayHoldFailedMessages(live)
-	if q.DeleteNonEmpty || newRetention >= oldRetention || !isAtRisk {
-		return nil
-	}
-	return fmt.Errorf("%s holds %s, and SQS silently deletes older messages if its retention is lowered from %s to %s. "+
-		"Drain it first, set retention = %[3]q, or set delete_non_empty = true to lose the messages",
-		describeQueue(q.ARN), live.Depth(), topology.FormatDuration(oldRetention), topology.FormatDuration(newRetention))
-}
-
-// mayHoldOlderMessages estimates the age of the oldest message, which SQS does not tell. If at least as many messages
-// are in flight as are visible, the consumers keep up, and no message is older than its retries take.
-func (q Queue) mayHoldOlderMessages(depth Depth, retention time.Duration) bool {
-	keepsUp := q.PreviousSpec != nil && depth.Visible <= depth.InFlight
-	return depth.Total() > 0 && (!keepsUp || !q.PreviousSpec.RetriesEndWithin(retention))
-}
-
-// mayHoldFailedMessages reports whether the redrive policy was removed from a queue with messages. Failed messages then
-// stay in flight after their last retry, and can have any age.
-func (q Queue) mayHoldFailedMessages(live LiveQueue) bool {
-	_, _, redrives := live.Attributes.RedriveTarget()
-	shouldRedrive := q.PreviousSpec != nil && q.PreviousSpec.DeadLetterQueue != ""
-	return shouldRedrive && !redrives && live.Depth().Total() > 0
 }
 
 // Create creates a queue and waits until it is visible. The result exists is true if the queue exists, even if the wait
@@ -134,32 +103,13 @@ func accountAndName(url string) string {
 	return strings.Join(parts[max(0, len(parts)-2):], "/")
 }
 
-// retentionTries is how often an update counts the messages again before it refuses a shorter retention.
-const retentionTries = 40
-
-// Recount reads a queue again while [Queue.CheckRetention] refuses it, because consumers may catch up in a moment.
-func (c *Client) Recount(ctx context.Context, q Queue, live LiveQueue) (_ LiveQueue, err error) {
-	for try := 0; try < retentionTries && q.CheckRetention(live) != nil &&
-		sleep.For(ctx, c.timing.initialPause) == nil; try++ {
-		live, err = c.KnownQueue(ctx, q.Address)
-		if err != nil {
-			break
-		}
-	}
-	return live, err
-}
-
 // Update writes the attributes and tags that differ from q, and waits until they are visible.
 func (c *Client) Update(ctx context.Context, q Queue) error {
 	live, err := c.KnownQueue(ctx, q.Address)
 	if err != nil {
 		return err
 	}
-	live, err = c.Recount(ctx, q, live)
-	if err != nil {
-		return err
-	}
-	if err := q.CheckRetention(live); err != nil {
+	if err := c.CheckRetention(ctx, q, live); err != nil {
 		return err
 	}
 	changes := q.Attributes.Repair(live.Attributes)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -180,25 +179,35 @@ func TestIgnoredTags(t *testing.T) {
 	}
 }
 
-func TestShorterRetentionOfABusyQueue(t *testing.T) {
+func TestEditsNeedADrainingQueue(t *testing.T) {
 	t.Parallel()
-	retrying := func(delay time.Duration) Queue {
-		return Queue{
-			PreviousSpec: &sqstopology.Spec{Retry: topology.RetryPolicy{MaxRetries: 3, Delays: []time.Duration{delay}}},
-		}
-	}
 	for name, c := range map[string]struct {
-		queue   Queue
-		depth   Depth
-		refused bool
+		reads             []answer
+		shortens, renames bool
 	}{
-		"consumers keep up": {retrying(time.Minute), Depth{Visible: 1, InFlight: 3}, false},
-		"a backlog":         {retrying(time.Minute), Depth{Visible: 100, InFlight: 3}, true},
-		"long retries":      {retrying(10 * time.Hour), Depth{InFlight: 3}, true},
-		"dead letters":      {Queue{}, Depth{InFlight: 3}, true},
+		"drained":           {[]answer{count("0", "0", "0")}, true, true},
+		"consumers keep up": {[]answer{count("1", "0", "0"), count("0", "1", "0"), count("0", "0", "0")}, true, true},
+		"retries wait":      {[]answer{count("0", "50", "0")}, false, true},
+		"a backlog moves":   {[]answer{count("90", "3", "0"), count("90", "3", "0"), count("80", "3", "0")}, false, true},
+		"no consumer":       {[]answer{count("20", "0", "0"), count("21", "0", "0")}, false, false},
+		"retries fall due":  {[]answer{count("20", "5", "0"), count("22", "3", "0")}, false, false},
 	} {
-		if got := c.queue.mayHoldOlderMessages(c.depth, topology.Day); got != c.refused {
-			t.Errorf("%s: refused is %t", name, got)
+		start := func() (*Client, Address) {
+			s := newService(t, map[string][]answer{"GetQueueAttributes": c.reads})
+			return s.client(&lines{}), s.orders()
+		}
+
+		client, orders := start()
+		if err := client.CheckRetirement(t.Context(), orders); (err == nil) != c.renames {
+			t.Errorf("%s: the rename got %v", name, err)
+		}
+
+		client, orders = start()
+		live, _ := client.Attributes(t.Context(), orders)
+		live.Attributes[sqstopology.AttrRetention] = "7200"
+		shorter := Queue{Address: orders, Attributes: sqstopology.Attributes{sqstopology.AttrRetention: "60"}}
+		if err := client.CheckRetention(t.Context(), shorter, live); (err == nil) != c.shortens {
+			t.Errorf("%s: the shorter retention got %v", name, err)
 		}
 	}
 }

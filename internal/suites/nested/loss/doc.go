@@ -16,7 +16,7 @@
 //	lifecycle_test.go  create, import, drift and repair with real Terraform
 //	*_estate_test.go   each broker's configuration, settings and drifts for that test
 //	provider_test.go   the provider, called in process as Terraform calls it
-//	guard_*_test.go    the guards of the provider and of the command that all brokers share
+//	guard_*_test.go    the guards of the provider, of the command and of renames that brokers share
 //	*_guard_test.go    each broker's own guards, and its hazard and drift for the shared guards
 //	site_test.go       the steps that the cases of guards share: refresh, plan and apply
 //	rabbitmq*_test.go  the shared RabbitMQ, with the provider's deletes and a migration

@@ -1,10 +1,12 @@
 package loss_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -13,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // brokerGuards is what a broker supplies to the cases of guards.
@@ -76,8 +79,17 @@ func TestGuardsOfAnApply(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			t.Parallel()
 			cases := guardCases{"exists": createRefusesAnExistingQueue, "destroy": destroyNeedsDeleteNonEmpty}
+			if b.name != rmqtopology.Name {
+				cases["arriving"] = destroyNeedsStoppedPublishers
+			}
 			if b.name == redistopology.Name {
 				cases["other-group"] = redisDestroyKeepsOtherGroups
+			}
+			if b.name == sqstopology.Name {
+				cases["retention-in-flight"] = sqsRetentionNeedsADrainedQueue
+				cases["rename"] = sqsRenameNeedsADrainingQueue
+				cases["retired-dead-letters"] = replayReportsARetiredDeadLetterQueue
+				cases["renamed-topic"] = replayReportsARenamedTopic
 			}
 			cases.run(t, b, guardsOf(b.name))
 		})
@@ -148,6 +160,33 @@ func destroyNeedsDeleteNonEmpty(s *site) {
 	s.expectRefusal(planErr, "delete_non_empty")
 	s.expectRefusal(applyErr, "delete_non_empty")
 	s.expect(s.work, "ack 1")
+}
+
+func slowAck(context.Context, *redeliver.Message) redeliver.Outcome {
+	time.Sleep(200 * time.Millisecond)
+	return redeliver.Ack()
+}
+
+func destroyNeedsStoppedPublishers(s *site) {
+	work, _ := s.createTopic()
+	c := s.run(s.open(redeliver.HandlerFunc(slowAck)))
+	publisher, err := s.openPublisher()
+	testkit.Must(s.t, err)
+	defer publisher.Close()
+
+	sent := 0
+	send := func(ctx context.Context) error {
+		sent++
+		return publisher.Publish(ctx, redeliver.Outgoing{Body: []byte("ack")})
+	}
+	flow := testkit.StartFlow(s.t, send, func(context.Context) error { return nil })
+	_, applyErr := work.destroy()
+	s.expectRefusal(applyErr, "still gets messages")
+
+	flow.StopAndExpectAll()
+	c.await(sent, acked)
+	c.stop()
+	work.mustDestroy()
 }
 
 func deleteNonEmptyAllowsADestroy(s *site) {

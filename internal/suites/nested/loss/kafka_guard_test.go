@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 )
@@ -40,7 +41,8 @@ var kafkaGuards = brokerGuards{
 			safe: `{"retention":"30d"}`, lossy: `{"name":"NAME-new"}`,
 			reason: "would not read it", override: deleteNonEmpty,
 		}.check,
-		"dlq-retention": kafkaDeadLettersDoNotExpire,
+		"tiered-storage": kafkaTieredStorageKeepsUnreadRecords,
+		"dlq-retention":  kafkaDeadLettersDoNotExpire,
 	},
 	// The driver reads only the first partition.
 	topicConfig: `{"partitions":1}`,
@@ -72,4 +74,45 @@ func kafkaDeadLettersDoNotExpire(s *site) {
 	s.expectRefusal(dead.tryPlan(limit), "allow_message_loss")
 	dead.mustPlan(`{"retention":"forever"}`)
 	dead.mustPlan(limit, allowMessageLoss)
+}
+
+// The first two of three records are only in tiered storage.
+func kafkaTieredStorageKeepsUnreadRecords(s *site) {
+	const (
+		on      = `{"extra_configs":{"remote.storage.enable":"true"}}`
+		off     = `{"extra_configs":{"remote.storage.enable":"false","remote.log.delete.on.disable":"true"}}`
+		removed = `{"extra_configs":{"remote.log.delete.on.disable":"true"}}`
+		frozen  = `{"extra_configs":{"remote.storage.enable":"true","remote.log.copy.disable":"true"}}`
+	)
+	work, _ := s.createTopic(on)
+	s.publish("ack 1", "ack 2", "ack 3")
+	s.setLocalStart(2)
+
+	s.expectRefusal(work.tryPlan(off), "holds 2 messages")
+	s.expectRefusal(work.tryPlan(removed), "tiered storage")
+	work.mustPlan(frozen)
+	work.mustPlan(off, deleteNonEmpty)
+
+	c := s.consume()
+	c.await(3, acked)
+	c.stop()
+	work.mustApply(off)
+}
+
+// setLocalStart makes the work topic report that its earlier records have left the broker's disk.
+func (s *site) setLocalStart(offset int64) {
+	const earliestLocal = -4
+	cluster := s.driver.(*kafkaDriver).cluster
+	cluster.ControlKey(kmsg.ListOffsets.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		if request.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp != earliestLocal {
+			return nil, nil, false
+		}
+
+		response := request.ResponseKind().(*kmsg.ListOffsetsResponse)
+		response.Topics = []kmsg.ListOffsetsResponseTopic{
+			{Topic: s.name, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}},
+		}
+		return response, nil, true
+	})
 }

@@ -4,6 +4,7 @@ import "time"
 
 var natsGuards = brokerGuards{
 	cases: guardCases{
+		"renamed-topic": replayReportsARenamedTopic,
 		"max-messages": refusedEdit{
 			safe: `{"max_messages":3}`, lossy: `{"max_messages":2}`,
 			reason: "may delete the oldest", override: deleteNonEmpty,

@@ -8,7 +8,9 @@ import (
 
 var redisGuards = brokerGuards{
 	cases: guardCases{
-		"page": pageIsReadOnlyByDefault,
+		"retired-dead-letters": replayReportsARetiredDeadLetterQueue,
+		"renamed-topic":        replayReportsARenamedTopic,
+		"page":                 pageIsReadOnlyByDefault,
 	},
 	addHazard: func(s *site) string {
 		conn, group := s.driver.(*redisDriver).conn, s.work.Redis.Group

@@ -128,14 +128,19 @@ func (s *site) createTopic(changes ...string) (work, dead *block) {
 	dead = s.create("dead_letter_queue", failureQueueConfig, s.guards.deadConfig)
 	config := fmt.Sprintf(`{"name":"NAME","dead_letter_queue":%q,"retry":{"delays":["1s"]}}`, dead.text("name"))
 	work = s.create("topic", config, s.guards.topicConfig, s.merge(changes...))
+	s.useManifestOf(work)
+	return work, dead
+}
 
+// useManifestOf gives a topic's manifest to the site's clients.
+func (s *site) useManifestOf(work *block) {
+	s.t.Helper()
 	var err error
 	s.manifest, err = redeliver.ParseManifest([]byte(work.text("manifest")))
 	testkit.Must(s.t, err)
 	s.contract = topology.ManifestOf(s.manifest)
 	s.work = s.contract.WorkQueue
 	s.dead = s.contract.DeadLetter.ManifestQueue
-	return work, dead
 }
 
 // refresh reads the resource into its state, as Terraform does before a plan.

@@ -5,12 +5,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 const otherAccount = "999999999999"
@@ -32,8 +35,10 @@ var sqsGuards = brokerGuards{
 			right:  `{"account_id":"` + fake.Account + `"}`,
 			reason: "but account_id is " + otherAccount,
 		}.check,
-		"other-region":  func(s *site) { stateKeepsItsLocation(s, fake.Account, `{"region":"eu-west-1"}`) },
-		"other-account": func(s *site) { stateKeepsItsLocation(s, otherAccount, `{"account_id":null}`) },
+		"other-region":   func(s *site) { stateKeepsItsLocation(s, fake.Account, `{"region":"eu-west-1"}`) },
+		"other-account":  func(s *site) { stateKeepsItsLocation(s, otherAccount, `{"account_id":null}`) },
+		"policy-quotas":  sqsPolicyKeepsToItsQuotas,
+		"retired-status": sqsStatusFailsForARetiredQueue,
 		"retention": refusedEdit{
 			safe: `{"retention":"5d"}`, lossy: `{"retention":"1h"}`,
 			reason: "would lose messages", override: deleteNonEmpty,
@@ -100,4 +105,46 @@ func stateKeepsItsLocation(s *site, account, settings string) {
 	s.expectRefusal(errorOf(work.plan(work.newProvider(), work.config).Diagnostics), reason)
 	_, applyErr := work.destroy()
 	s.expectRefusal(applyErr, reason)
+}
+
+// A message in flight may be a retry of any age.
+func sqsRetentionNeedsADrainedQueue(s *site) {
+	const shorter = `{"retention":"1h"}`
+	work, _ := s.createTopic()
+	s.publish("block 1")
+	c := s.consume()
+	s.awaitCalls(1, "block 1")
+	s.expectRefusal(work.tryPlan(shorter), "would lose messages")
+
+	c.stop()
+	s.run(s.open(redeliver.HandlerFunc(slowAck)))
+	work.mustApply(shorter)
+}
+
+// sqsPolicy returns the setting of a policy with so many statements, each with so many actions and principals.
+func sqsPolicy(statements, actions, principals int) string {
+	list := func(n int, format string) string {
+		items := make([]string, n)
+		for i := range items {
+			items[i] = fmt.Sprintf(format, i)
+		}
+		return "[" + strings.Join(items, ",") + "]"
+	}
+	statement := fmt.Sprintf(`{"Sid":"s%%d","Effect":"Allow","Action":%s,"Principal":{"AWS":%s},"Resource":"*"}`,
+		list(actions, `"sqs:Action%d"`), list(principals, `"%012d"`))
+	return fmt.Sprintf(`{"policy":%q}`, `{"Statement":`+list(statements, statement)+`}`)
+}
+
+func sqsPolicyKeepsToItsQuotas(s *site) {
+	work, dead := s.createTopic()
+	for _, b := range []*block{work, dead} {
+		s.expectRefusal(b.tryPlan(sqsPolicy(1, 8, 1)), "Statement 1 has 8 actions")
+		tftest.Expect(s.t, b.mustPlan(sqsPolicy(21, 1, 1)), "21 statements")
+		tftest.Expect(s.t, b.mustPlan(sqsPolicy(1, 1, 51)), "51 principals")
+		tftest.Expect(s.t, b.mustPlan(sqsPolicy(20, 1, 30)), "8192 bytes")
+		tftest.ExpectNot(s.t, b.mustPlan(sqsPolicy(20, 7, 2)), "quota")
+	}
+
+	work.mustApply(sqsPolicy(21, 1, 1))
+	tftest.ExpectNot(s.t, work.mustPlan(), "quota")
 }
