@@ -49,6 +49,7 @@ func TestApply(t *testing.T) {
 			{Name: "fewer partitions or other replicas", Pattern: `cannot remove any|replication factor`},
 			{Name: "dead letters would stay behind", Pattern: `would leave them behind`},
 			{Name: "new consumers would not read a topic in use", Pattern: `new manifest would not read`},
+			{Name: "a deleted topic still gets messages", Pattern: `still gets messages`, OnlyUnderLiveLoad: true},
 			{Name: "the order of messages", Pattern: `break the order`},
 		},
 		// The revert of a killed update leaves a config that no state has recorded.

@@ -31,6 +31,7 @@ func TestApply(t *testing.T) {
 			{Name: "running or waiting messages", Pattern: `in progress or waiting`, OnlyUnderLiveLoad: true, IsNeedless: true},
 			{Name: "unacked messages leave the filter", Pattern: `removes from its filter`},
 			{Name: "a change that NATS cannot make", Pattern: `NATS cannot|cannot move`},
+			{Name: "a deleted topic still gets messages", Pattern: `still gets messages`, OnlyUnderLiveLoad: true},
 			{Name: "more replicas than servers", Pattern: `cannot have \d replicas`},
 		},
 		Warnings: []string{

@@ -40,6 +40,9 @@ func TestApply(t *testing.T) {
 				"existing_stream": `"log"`,
 			},
 		},
+		Causes: []search.Cause{
+			{Name: "a deleted topic still gets messages", Pattern: `still gets messages`, OnlyUnderLiveLoad: true},
+		},
 		Warnings:   []string{"is retired", "redis-shared-group"},
 		Exemptions: map[string]string{"*.delete_non_empty": "it opts out of the promises"},
 	})
@@ -172,6 +175,10 @@ func cases() map[string]search.Scenario {
 		"a rename that deletes": {Estate: baseEstate(), Steps: []search.Step{{
 			Changes: []search.Change{set(orders, "name", `"sales"`), set(orders, "delete_non_empty", "true")},
 			Load:    search.Full, MustApply: true, Loses: true,
+		}}},
+		"a deletion under traffic is given up": {Estate: baseEstate(), Steps: []search.Step{{
+			Changes: []search.Change{set(orders, "count", "0")}, Load: search.LiveAfterPlan,
+			Interruption: search.Interruption{Revert: true},
 		}}},
 		"renames under traffic": {Estate: baseEstate(), Steps: []search.Step{
 			step(finish, set(dead, "name", `"failed"`)),

@@ -45,10 +45,12 @@ func TestApply(t *testing.T) {
 		},
 		Causes: []search.Cause{
 			{
-				Name: "running or waiting messages", Pattern: `\(redeliver_sqs_topic.*in flight`, OnlyUnderLiveLoad: true,
+				Name: "a rename while consumers run", Pattern: `backlog does not drain`, OnlyUnderLiveLoad: true,
 				IsNeedless: true,
 			},
-			{Name: "a shorter retention with a backlog", Pattern: `retention is lowered`},
+			{Name: "a rename with a backlog", Pattern: `backlog does not drain`},
+			{Name: "a shorter retention with messages", Pattern: `retention is lowered`},
+			{Name: "a deleted topic still gets messages", Pattern: `still gets messages`, OnlyUnderLiveLoad: true},
 			{Name: "the dead-letter queue excludes a source", Pattern: `does not allow queue`},
 		},
 		Warnings: []string{
@@ -161,7 +163,11 @@ func cases() map[string]search.Scenario {
 			step(finish, set(orders, "convention", `"shove"`)),
 		}},
 		"a shorter retention while a retry waits": {Estate: baseEstate(), Steps: []search.Step{
-			step(finish, set(orders, "retention", `"1d"`)),
+			{Changes: []search.Change{set(orders, "retention", `"1d"`)}, Load: search.Live},
+			{Changes: []search.Change{set(orders, "retention", `"2h"`)}, Load: search.Empty, MustApply: true},
+		}},
+		"a rename with a backlog": {Estate: baseEstate(), Steps: []search.Step{
+			{Changes: []search.Change{set(dead, "topic", named("sales")), set(orders, "name", named("sales"))}, Load: search.Full},
 		}},
 		"a FIFO dead-letter queue has a shorter retention": {Estate: baseEstate().With(
 			set(dead, "fifo", "true"), set(dead, "retention", `"1d"`), set(orders, "fifo", "true"),
