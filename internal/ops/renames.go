@@ -85,7 +85,7 @@ func (s *TopicSet) renamedLeftovers(ctx context.Context, q *setQueue, skipped ma
 	for _, origin := range slices.Sorted(maps.Keys(skipped)) {
 		if m, isRenamed := successors[origin]; isRenamed {
 			found = append(found, leftover{q.Name, fmt.Sprintf("%s failed in %q before its rename to %q. "+
-				"For those, run: redeliver %s replay %s --other-topics --to %s --where %s",
+				"Unless another topic has taken that name, run: redeliver %s replay %s --other-topics --to %s --where %s",
 				MessageCount(skipped[origin]), origin, m.WorkQueue.Name, s.commandName(), selectorOf(m, q.Name),
 				ShellQuote(m.WorkQueue.Name), ShellQuote(InQueues(origin)))})
 		}

@@ -184,8 +184,10 @@ func TestBuildSchedule(t *testing.T) {
 		kind    string
 		options map[string]attr.Value
 	}{
-		`Kind "linear": use "fixed" or "exponential"`:                                  {"linear", nil},
-		`Option "attempts" is missing`:                                                 {"fixed", map[string]attr.Value{"delay": types.StringValue("30s")}},
+		`Kind "linear": use "fixed" or "exponential"`: {"linear", nil},
+		`Option "attempts" is missing`: {
+			"fixed", map[string]attr.Value{"delay": types.StringValue("30s")},
+		},
 		`Option "initial" is unknown: use one of attempts, broker, delay, granularity`: {"fixed", exponential("5", "1s", "60s")},
 		`Option "max" is missing`: {"exponential", map[string]attr.Value{
 			"attempts": num("5"), "initial": types.StringValue("1s"),
@@ -193,8 +195,10 @@ func TestBuildSchedule(t *testing.T) {
 		"Initial delay 0s: a delay must be positive": {"exponential", exponential("5", "0s", "60s")},
 		`Option "delay" is missing`:                  {"fixed", map[string]attr.Value{"attempts": num("2")}},
 		`Option initial: duration "1M"`:              {"exponential", exponential("5", "1M", "60s")},
-		"Delay 12h is too long for SQS":              {"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")}},
-		"is shorter than the initial one":            {"exponential", exponential("5", "2m", "60s")},
+		"Delay 12h is too long for SQS": {
+			"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")},
+		},
+		"is shorter than the initial one": {"exponential", exponential("5", "2m", "60s")},
 	} {
 		if _, err := call(t, buildScheduleFunction, types.StringValue(test.kind), object(test.options)); err == nil ||
 			!strings.Contains(err.Text, says) {

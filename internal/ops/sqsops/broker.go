@@ -62,6 +62,9 @@ type Region struct {
 	Name   string
 	Client *sqs.Client
 	Admin  *sqsadmin.Client
+
+	// deniedTags has the URLs of the queues whose tags the user may not read.
+	deniedTags sync.Map
 }
 
 // New returns a broker. It loads no AWS configuration until a topic is opened.

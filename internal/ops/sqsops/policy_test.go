@@ -17,7 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// TestOperatorPolicy: what build_iam_policy allows an operator covers every request that the command makes.
+// TestOperatorPolicy: what build_iam_policy allows an operator covers every request that the command makes,
+// except one optional read of each queue's tags.
 func TestOperatorPolicy(t *testing.T) {
 	t.Parallel()
 	service := fake.New()
@@ -62,8 +63,13 @@ func TestOperatorPolicy(t *testing.T) {
 	}
 	_, err = topic.Verify(t.Context())
 	check("verify", err)
-	_, err = topic.Status(t.Context())
-	check("status", err)
+	for range 2 {
+		status, err := topic.Status(t.Context())
+		check("status", err)
+		if len(status.Unchecked) > 0 || !slices.Contains(status.Notes, errTagsDenied.Error()+".") {
+			t.Errorf("the status has the notes %q, and has not checked %q", status.Notes, status.Unchecked)
+		}
+	}
 	for _, role := range []topology.Role{topology.RoleDeadLetter, topology.RoleParked} {
 		_, err = topic.Peek(t.Context(), role, ops.PeekOptions{Limit: 1})
 		check("inspect", err)
@@ -74,7 +80,11 @@ func TestOperatorPolicy(t *testing.T) {
 	}
 	_, err = topic.Move(t.Context(), topology.RoleDeadLetter, ops.MoveOptions{Replay: true})
 	check("replay", err)
-	if denied := service.Denied(); len(denied) > 0 {
+	var optional []string
+	for _, q := range ops.QueuesOf(m) {
+		optional = append(optional, sqstopology.ActionListTags+" "+q.Manifest.ARN)
+	}
+	if denied := service.Denied(); !slices.Equal(denied, optional) {
 		t.Errorf("the policy lacks %q", denied)
 	}
 

@@ -12,12 +12,25 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
-// retired reads the queues that renames of a queue have left.
+// errTagsDenied says that the user may not read the tags that name retired queues. The role operator may not.
+var errTagsDenied = errors.New("queues from before a rename are not checked without " + sqstopology.ActionListTags)
+
+// retired reads the queues that renames of a queue have left. It does not repeat a denied request, because AWS logs
+// each one.
 func (r *Region) retired(ctx context.Context, q topology.ManifestQueue) ([]sqsadmin.RetiredQueue, error) {
+	if _, wasDenied := r.deniedTags.Load(q.URL); wasDenied {
+		return nil, errTagsDenied
+	}
+
 	queues, err := r.Admin.Retired(ctx, sqsadmin.Address{Name: q.Name, URL: q.URL, ARN: q.ARN})
-	if errors.Is(err, sqsadmin.ErrNotFound) {
+	switch denied, _ := sqsapi.Denied(err); {
+	case denied:
+		r.deniedTags.Store(q.URL, true)
+		return nil, errTagsDenied
+	case errors.Is(err, sqsadmin.ErrNotFound):
 		return nil, nil
 	}
+
 	for i, old := range queues {
 		if denied, _ := sqsapi.Denied(old.Err); denied {
 			queues[i].Err = fmt.Errorf("the credentials lack %s or %s on %s", sqstopology.ActionGetAttributes,
@@ -30,7 +43,7 @@ func (r *Region) retired(ctx context.Context, q topology.ManifestQueue) ([]sqsad
 // FormerQueues implements [ops.Renamed].
 func (t *topic) FormerQueues(ctx context.Context, q topology.ManifestQueue) ([]ops.FormerQueue, error) {
 	retired, err := t.retired(ctx, q)
-	if denied, _ := sqsapi.Denied(err); denied {
+	if errors.Is(err, errTagsDenied) {
 		return nil, nil
 	}
 

@@ -54,7 +54,7 @@ func (r *Region) readState(ctx context.Context, q topology.ManifestQueue) (state
 	}
 
 	state.retired, err = r.retired(ctx, q)
-	if denied, _ := sqsapi.Denied(err); denied {
+	if errors.Is(err, errTagsDenied) {
 		state.hidesRetired = true
 		return state, nil
 	}
@@ -108,7 +108,7 @@ func (t *topic) status(
 		}
 	}
 	if slices.ContainsFunc(states, func(state queueState) bool { return state.hidesRetired }) {
-		notes = append(notes, "queues from before a rename are not checked without "+sqstopology.ActionListTags+".")
+		notes = append(notes, errTagsDenied.Error()+".")
 	}
 
 	s := ops.NewStatus(t.m, queues, notes...)

@@ -273,7 +273,8 @@ func (r *queueResource) delete(
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.rt.destroy(ctx, state, r.TypeName == topicTypeName, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
+	isTopic := r.TypeName == topicTypeName
+	err := r.rt.destroy(ctx, state, isTopic, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteNonEmpty))
 	if err == nil {
 		return
 	}

@@ -21,7 +21,7 @@ func endsTieredStorage(t kafkatopology.Topic, alterations []kadm.AlterConfig) bo
 	return isTrue(t.Configs[tieredStorage]) && slices.ContainsFunc(alterations, turnsOff)
 }
 
-// checkTieredRecords finds the unread records that are only in tiered storage. Kafka deletes them when it is turned off.
+// checkTieredRecords finds the unread records that are only in tiered storage. Turning it off deletes them.
 func (c *checker) checkTieredRecords(ctx context.Context, t kafkatopology.Topic) error {
 	topics := map[string]kafkatopology.Topic{t.Name: t}
 	localStarts, err := listOffsets(ctx, topics, kadm.NewClient(c.client).ListLocalLogStartOffsets)

@@ -40,7 +40,8 @@ type RetiredQueue struct {
 	Err error
 }
 
-// Retired reads the queues that [Client.TagRetired] has recorded, and that are still retired.
+// Retired reads the queues that [Client.TagRetired] has recorded, unless another resource has taken their names.
+// A deleted queue is listed as empty, because dead letters may still have its name.
 func (c *Client) Retired(ctx context.Context, q Address) ([]RetiredQueue, error) {
 	tags, err := c.allTags(ctx, q)
 	if err != nil {
@@ -56,8 +57,10 @@ func (c *Client) Retired(ctx context.Context, q Address) ([]RetiredQueue, error)
 
 		address := q.Sibling(name)
 		live, err := c.Queue(ctx, address)
-		isReused := err == nil && live.Tags[SuccessorTag] == ""
-		if !isReused && !errors.Is(err, ErrNotFound) {
+		switch isReused := err == nil && live.Tags[SuccessorTag] == ""; {
+		case errors.Is(err, ErrNotFound):
+			queues = append(queues, RetiredQueue{Address: address})
+		case !isReused:
 			queues = append(queues, RetiredQueue{Address: address, Depth: live.Depth(), Err: err})
 		}
 	}

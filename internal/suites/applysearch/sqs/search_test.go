@@ -166,9 +166,10 @@ func cases() map[string]search.Scenario {
 			{Changes: []search.Change{set(orders, "retention", `"1d"`)}, Load: search.Live},
 			{Changes: []search.Change{set(orders, "retention", `"2h"`)}, Load: search.Empty, MustApply: true},
 		}},
-		"a rename with a backlog": {Estate: baseEstate(), Steps: []search.Step{
-			{Changes: []search.Change{set(dead, "topic", named("sales")), set(orders, "name", named("sales"))}, Load: search.Full},
-		}},
+		"a rename with a backlog": {Estate: baseEstate(), Steps: []search.Step{{
+			Changes: []search.Change{set(dead, "topic", named("sales")), set(orders, "name", named("sales"))},
+			Load:    search.Full,
+		}}},
 		"a FIFO dead-letter queue has a shorter retention": {Estate: baseEstate().With(
 			set(dead, "fifo", "true"), set(dead, "retention", `"1d"`), set(orders, "fifo", "true"),
 		)},

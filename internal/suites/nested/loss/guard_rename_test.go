@@ -52,6 +52,9 @@ func replayReportsARenamedTopic(s *site) {
 
 	work.mustApply(`{"name":"NAME-between"}`)
 	work.mustApply(`{"name":"NAME-new"}`)
+	if d, isSQS := s.driver.(*sqsDriver); isSQS {
+		d.refuse(s.work, refuseMissing) // the user deletes the retired queue
+	}
 	s.useManifestOf(work)
 
 	// The record of the rename must outlast a consumer.
