@@ -196,7 +196,9 @@ func TestBuildSchedule(t *testing.T) {
 		`Option "delay" is missing`:                  {"fixed", map[string]attr.Value{"attempts": num("2")}},
 		`Option initial: duration "1M"`:              {"exponential", exponential("5", "1M", "60s")},
 		"Delay 12h is too long for SQS": {
-			"fixed", map[string]attr.Value{"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs")},
+			"fixed", map[string]attr.Value{
+				"attempts": num("2"), "delay": types.StringValue("12h"), "broker": types.StringValue("sqs"),
+			},
 		},
 		"is shorter than the initial one": {"exponential", exponential("5", "2m", "60s")},
 	} {

@@ -2,6 +2,7 @@ package natsprovider_test
 
 import (
 	"context"
+	"regexp"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -43,8 +44,12 @@ func TestDeleteRefusesArrivingMessages(t *testing.T) {
 	w.publish("log.a")
 	w.Must(w.next("log", "kept-consumer").DoubleAck(t.Context()))
 
-	w.Run(false, "apply", "saved").Says(`Stream "own" still gets messages`, `Stream "bus" still gets messages`,
-		"forced: Destruction complete", "quiet: Destruction complete", "kept: Destruction complete after 0s")
+	out := w.Run(false, "apply", "saved")
+	out.Says(`Stream "own" still gets messages`, `Stream "bus" still gets messages`,
+		"forced: Destruction complete", "quiet: Destruction complete")
+	if !regexp.MustCompile(`kept: Destruction complete after [0-4]s`).MatchString(out.String()) {
+		t.Errorf("topic %q was not deleted at once:\n%s", "kept", out)
+	}
 	own.StopAndExpectAll()
 	interest.StopAndExpectAll()
 

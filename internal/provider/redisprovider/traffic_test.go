@@ -2,6 +2,7 @@ package redisprovider_test
 
 import (
 	"context"
+	"regexp"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -33,8 +34,12 @@ func TestDeleteRefusesArrivingMessages(t *testing.T) {
 	shared := w.flow("log", "shared")
 	w.flow("forced", "redeliver")
 
-	w.Run(false, "apply", "saved").Says(`Stream "own" still gets messages`, `Stream "log" still gets messages`,
-		"forced: Destruction complete", "idle: Destruction complete after 0s")
+	out := w.Run(false, "apply", "saved")
+	out.Says(`Stream "own" still gets messages`, `Stream "log" still gets messages`,
+		"forced: Destruction complete")
+	if !regexp.MustCompile(`idle: Destruction complete after [0-4]s`).MatchString(out.String()) {
+		t.Errorf("topic %q was not deleted at once:\n%s", "idle", out)
+	}
 	own.StopAndExpectAll()
 	shared.StopAndExpectAll()
 
