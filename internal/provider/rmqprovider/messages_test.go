@@ -223,7 +223,12 @@ func TestReplacedQueueWhoseExchangeIsGoneIsAWarning(t *testing.T) {
 	c.Configure(b.provider + shovePair("max_priority = 5"))
 	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	b.mustHave(before...) // an update never leaves the exchange without a binding
-	tftest.Expect(t, c.Apply("-replace=redeliver_rabbitmq_topic.orders"),
+	tftest.ExpectNot(t, c.Apply(replaceOrders), "are gone")
+	b.mustHave(before...)
+
+	c.Configure(b.provider + shovePair("max_priority = 5\ndelete_non_empty = true"))
+	c.Apply()
+	tftest.Expect(t, c.Apply(replaceOrders),
 		"Warning: Bindings of a replaced queue are gone", `exchange "fleeting" to queue "orders" with key "a"`, "1 added, 0 changed, 1 destroyed")
 }
 

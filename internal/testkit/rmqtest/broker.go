@@ -83,7 +83,8 @@ type Options struct {
 
 // erlArgs returns the settings as arguments of the Erlang VM.
 func (o Options) erlArgs() string {
-	settings := o.Settings
+	// Every two minutes, RabbitMQ would discard the counts of closed channels that its statistics have not read yet.
+	settings := append([]string{"core_metrics_gc_interval 86400000"}, o.Settings...)
 	if !o.DefaultStatistics {
 		interval := strconv.FormatInt(StatisticsInterval.Milliseconds(), 10)
 		settings = append([]string{"collect_statistics_interval " + interval, "quorum_tick_interval " + interval}, settings...)

@@ -341,7 +341,7 @@ func TestConnectionLost(t *testing.T) {
 		return false, "no message is confirmed"
 	})
 	n := stop()
-	f.await(n)
+	f.await(n + probes)
 	f.want(ids("", n), nil, ErrUnconfirmed, ErrNotConnected)
 	f.kept(drained(t, b, vhost, "orders"), ids("", n))
 	t.Logf("%d published, %d failed until the broker came back", n, failed)
