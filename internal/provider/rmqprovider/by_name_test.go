@@ -188,8 +188,11 @@ func TestOurConsumerLeavesNoSignOfPublishesByName(t *testing.T) {
 	testkit.Must(t, err)
 
 	consumer, err := rabbitmq.Open(t.Context(), rabbitmq.Config{
-		URL: b.broker.AMQPURL(b.vhost), Manifest: manifest, Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
-		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }),
+		URL: b.broker.AMQPURL(b.vhost), Manifest: manifest,
+		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
+		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+			return redeliver.Ack()
+		}),
 	})
 	testkit.Must(t, err)
 	defer consumer.Close()

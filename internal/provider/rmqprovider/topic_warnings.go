@@ -81,7 +81,8 @@ func (r *topicResource) refuseReplacedNames(
 
 	for _, q := range queues {
 		if !diags.HasError() && !rmqplan.IsUnusedName(q.Name, plan.acknowledged(ctx)) {
-			rmqchange.AddBrokerError(diags, fmt.Sprintf("Queue %q cannot be replaced", q.Name), r.Runtime.CheckReplacedName(ctx, q))
+			err := r.Runtime.CheckReplacedName(ctx, q)
+			rmqchange.AddBrokerError(diags, fmt.Sprintf("Queue %q cannot be replaced", q.Name), err)
 		}
 	}
 }

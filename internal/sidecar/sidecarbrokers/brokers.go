@@ -84,7 +84,8 @@ func rabbitMQFactory(ctx context.Context, b opsbrokers.Broker, m redeliver.Manif
 			return rabbitmq.Open(ctx, cfg)
 		}
 		return sidecar.Broker{
-			Open: open, Login: loginRabbitMQ(topology.ManifestOf(m), settings), Publisher: bindConfig(rabbitmq.OpenPublisher, cfg),
+			Open: open, Login: loginRabbitMQ(topology.ManifestOf(m), settings),
+			Publisher: bindConfig(rabbitmq.OpenPublisher, cfg),
 		}
 	}, nil
 }

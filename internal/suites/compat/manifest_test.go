@@ -31,8 +31,8 @@ func TestManifests(t *testing.T) {
 	})
 }
 
-// TestPolicyDigests compares the digests that the release computed for its own and all earlier manifests. The provider's
-// function is in the outputs of main.tf, so a plan shows if it changes.
+// TestPolicyDigests compares the digests that the release computed for its own and all earlier manifests. The
+// provider's function is in the outputs of main.tf, so a plan shows if it changes.
 func TestPolicyDigests(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()

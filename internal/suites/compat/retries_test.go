@@ -42,7 +42,8 @@ func checkRetries(t *testing.T, env []string, broker *rmqtest.Broker, vhost stri
 	report := read(t, latest.fixture("retries", "report.json"))
 	answers := map[string][]byte{"": report}
 	for _, action := range []string{"retry", "dead_letter"} {
-		answers[fmt.Sprintf(actionRequest, action, waitingHandle(report))] = read(t, latest.fixture("retries", action+".json"))
+		request := fmt.Sprintf(actionRequest, action, waitingHandle(report))
+		answers[request] = read(t, latest.fixture("retries", action+".json"))
 	}
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)

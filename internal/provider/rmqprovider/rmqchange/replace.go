@@ -71,7 +71,9 @@ func (rt *Runtime) vacate(ctx context.Context, req DeleteRequest, diags *diag.Di
 
 // resumeOptions describe the migration that finishes an interrupted one.
 func (rt *Runtime) resumeOptions(ctx context.Context, vhost string, q rmqtopology.Queue) migration.Options {
-	return migration.Options{Client: rt.Admin, VHost: vhost, Queue: q, ResumeOnly: true, Progress: LogProgress(ctx, q.Name)}
+	return migration.Options{
+		Client: rt.Admin, VHost: vhost, Queue: q, ResumeOnly: true, Progress: LogProgress(ctx, q.Name),
+	}
 }
 
 // findVacated returns the queues of a create whose routes a delete has kept.
@@ -128,8 +130,9 @@ func (rt *Runtime) refill(ctx context.Context, req CreateRequest, vacated []rmqt
 		err = rt.dropOldRoutes(ctx, req)
 	}
 	if err != nil {
-		req.Diags.AddWarning(fmt.Sprintf("The replacement of %q is not finished", vacated[0].Name), fmt.Sprintf("%s New "+
-			"messages may wait in queue %q. Apply again to finish it.", tfutil.Sentence(err), vacated[0].Migrating().TempQueue.Name))
+		req.Diags.AddWarning(fmt.Sprintf("The replacement of %q is not finished", vacated[0].Name),
+			fmt.Sprintf("%s New messages may wait in queue %q. Apply again to finish it.",
+				tfutil.Sentence(err), vacated[0].Migrating().TempQueue.Name))
 	}
 }
 
