@@ -256,6 +256,8 @@ func (m *topicModel) change(
 		applied, _ := brokers.All.Decode([]byte(state.Manifest.ValueString()))
 		c.Options.WasBound = len(applied.Bindings) > 0
 	}
+	c.Options.DeadLetterQueue = m.DeadLetterQueue.ValueString()
+	c.Options.HasRetryLoop = m.retry(ctx).Strategy.ValueString() == string(topology.DeadLetterLoop)
 	c.Options.Ordered = m.Sequenced.ValueBool() || state.Sequenced.ValueBool()
 	return c
 }

@@ -67,6 +67,12 @@ func Deaths(headers map[string]any) []Death {
 	return nil
 }
 
+// DeathQueue returns the queue in the headers that start with [topology.PrefixFirstDeath] or
+// [topology.PrefixLastDeath], or "".
+func DeathQueue(headers map[string]any, prefix string) string {
+	return topology.HeaderText(headers[prefix+deathQueue])
+}
+
 // parseDeath parses one entry of x-death. A missing or invalid count becomes 1.
 func parseDeath(table map[string]any) Death {
 	d := Death{

@@ -3,6 +3,7 @@ package rmqtopology
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -127,6 +128,9 @@ func (f *Failure) completeFrom(deaths []Death) {
 func (d Death) isFailure() bool { return d.Reason != DeathExpired }
 
 func (d Death) origin() topology.Origin {
+	// A message that died in a migration's temporary queue belongs to the migrated queue.
+	d.Queue = strings.TrimSuffix(d.Queue, topology.MigratingSuffix)
+
 	o := topology.Origin{Queue: d.Queue, Route: topology.Route{Exchange: d.Exchange}}
 	if len(d.RoutingKeys) > 0 {
 		o.RoutingKey, o.KeyKnown = d.RoutingKeys[0], true

@@ -46,6 +46,9 @@ type Migrating struct {
 	Lock string
 	// SpareLocks take the place of a lock that has outlived its node.
 	SpareLocks [2]string
+	// Spill names a fanout exchange for the messages that expire in the temporary queue or overflow it, and the queue
+	// of [Migrating.SpillQueue].
+	Spill string
 }
 
 // Migrating returns the objects for a migration to q. The temporary queue has q's type and dead-letter route, and none
@@ -69,10 +72,30 @@ func (q Queue) Migrating() Migrating {
 		name = hashedName(q.Name, q.Name)
 	}
 	branch := name + topology.MigratingSuffix
+	spill := branch + topology.MigratingSuffix
+	if len(spill) > MaxNameBytes {
+		spill = hashedName(q.Name, q.Name+" spill")
+	}
 	return Migrating{
 		TempQueue: Queue{Name: name, Type: q.Type, Arguments: args}, Switch: name, Branch: branch, Lock: branch,
 		SpareLocks: [2]string{hashedName(q.Name, q.Name+" lock 1"), hashedName(q.Name, q.Name+" lock 2")},
+		Spill:      spill,
 	}
+}
+
+// SpillingTempQueue returns the temporary queue with the spill as its dead-letter route.
+func (m Migrating) SpillingTempQueue() Queue {
+	q := m.TempQueue
+	q.Arguments = q.Arguments.Clone()
+	q.Arguments[ArgDeadLetterExchange] = m.Spill
+	delete(q.Arguments, ArgDeadLetterKey)
+	return q
+}
+
+// SpillQueue returns the queue that keeps spilled messages if no dead-letter queue does. It is classic, because only a
+// classic queue can be deleted at once on the condition that it is empty.
+func (m Migrating) SpillQueue() Queue {
+	return Queue{Name: m.Spill, Type: Classic, Arguments: topology.Arguments{ArgQueueType: string(Classic)}}
 }
 
 // IsTempQueue reports whether a queue with a reserved name has the arguments of a temporary quorum queue.

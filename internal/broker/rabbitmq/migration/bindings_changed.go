@@ -66,7 +66,7 @@ func (m *run) verifyRoutes(ctx context.Context, from string) error {
 // queue that they leave.
 func (m *run) verifyBranch(ctx context.Context, from string) error {
 	other := m.names.TempQueue.Name
-	if from == other {
+	if from == other || from == m.names.Spill {
 		other = m.Queue.Name
 	}
 	targets, err := m.destinations(ctx, m.names.Branch)

@@ -112,11 +112,11 @@ func (m *run) awaitMessageCapacity(ctx context.Context, from string) (int, error
 		if err != nil || ready < m.capacity.Messages {
 			return int(min(m.capacity.Messages-ready, math.MaxInt32)), err
 		}
-		remaining, err := m.countReady(ctx, m.names.TempQueue.Name)
+		remaining, err := m.countReady(ctx, from)
 		if err != nil || remaining == 0 {
 			return 1, err
 		}
-		if err := m.waitForCapacity(ctx, remaining, start); err != nil {
+		if err := m.waitForCapacity(ctx, from, remaining, start); err != nil {
 			return 0, err
 		}
 	}
@@ -143,19 +143,19 @@ func (m *run) awaitByteCapacity(ctx context.Context, from string) (int64, error)
 		if usedBytes < c.Bytes {
 			return (c.Bytes - usedBytes + 1) / 2, nil
 		}
-		remaining, err := m.countReady(ctx, m.names.TempQueue.Name)
+		remaining, err := m.countReady(ctx, from)
 		if err != nil || remaining == 0 {
 			return 1, err
 		}
-		if err := m.waitForCapacity(ctx, remaining, start); err != nil {
+		if err := m.waitForCapacity(ctx, from, remaining, start); err != nil {
 			return 0, err
 		}
 	}
 }
 
 // waitForCapacity pauses once. It fails if the queue has been full for too long.
-func (m *run) waitForCapacity(ctx context.Context, remaining int64, start time.Time) error {
-	fullErr := &FullError{Queue: m.Queue.Name, Migrating: m.names.TempQueue.Name, Capacity: m.capacity, Left: remaining}
+func (m *run) waitForCapacity(ctx context.Context, from string, remaining int64, start time.Time) error {
+	fullErr := &FullError{Queue: m.Queue.Name, Migrating: from, Capacity: m.capacity, Left: remaining}
 	m.reportProgress(Progress{Left: int(remaining), Waiting: fullErr.Error()})
 	if err := sleep.For(ctx, movePause); err != nil || time.Since(start) > capacityTimeout {
 		return errors.Join(fullErr, err)

@@ -100,10 +100,14 @@ func (m *run) checkPermissions(ctx context.Context) error {
 	if m.ReadOnly {
 		return nil
 	}
-	for _, name := range []string{m.names.Switch, m.names.Branch} {
+	names := []string{m.names.Switch, m.names.Branch}
+	if m.needsSpill() {
+		names = append(names, m.names.Spill)
+	}
+	for _, name := range names {
 		if err := m.Client.CheckPermissions(ctx, m.VHost, name); err != nil {
-			return fmt.Errorf("the migration needs the configure, write and read permissions on %q and %q: %w",
-				m.names.Switch, m.names.Branch, err)
+			return fmt.Errorf("the migration needs the configure, write and read permissions on %s: %w",
+				topology.QuotedList(names), err)
 		}
 	}
 	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())

@@ -14,6 +14,7 @@
 //	byname.go            noticing publishers that use the queue's name
 //	demand.go            whether the messages fit under policies
 //	pin.go               keeping hold queues from expiring into a missing queue
+//	spill.go             keeping the messages that expire in the temporary queue
 //	autodelete.go        reading a queue that its last consumer deletes
 //	stream.go            copying a stream
 //	stuck.go             finding dead letters that wait for a route
@@ -76,6 +77,9 @@
 // lost connection can duplicate up to [rmqtransfer.DefaultPrefetch] messages that were being moved. A client that
 // rebinds the queue during a run causes duplicates until the run sees the binding. A stream is copied, so an
 // interruption duplicates all that was copied.
+//
+// A message that expires in the temporary queue, or overflows it, is dead-lettered or returns at the end: see spill.go.
+// The spill is declared before the temporary queue and deleted after it, so it adds no row to the table above.
 //
 // Messages keep their order if there are no publishers or consumers. A message published while the switch changes can
 // overtake the last moved ones. After a rollback, moved messages return behind the others.

@@ -120,6 +120,7 @@ func (d *drain) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	d.hadConsumers = consumers > 0
 	inBacklog := d.sentByNameCount.Swap(0) > 0
 	if consumers > 0 {
 		d.startForwarding(ctx)

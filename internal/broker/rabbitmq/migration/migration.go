@@ -46,6 +46,10 @@ type Options struct {
 	Feeders []string
 	// WasBound says that publishers use an exchange, even if the queue has lost its bindings.
 	WasBound bool
+	// DeadLetterQueue, if set, gets the messages that expire in the temporary queue or overflow it, unless Queue's own
+	// route keeps them. HasRetryLoop says that this route leads back to Queue.
+	DeadLetterQueue string
+	HasRetryLoop    bool
 	// PlannedSources lists queues that will dead-letter to the queue by name once the plan's earlier steps are applied.
 	PlannedSources []rmqadmin.NameSource
 	// AllowDefaultExchangeLoss accepts the loss of messages that are sent by name while the queue does not exist.
@@ -159,6 +163,8 @@ type run struct {
 	hasLock bool
 	// hasCreatedQueue is true if this run declared the new queue.
 	hasCreatedQueue bool
+	// hadConsumers is true if the old queue had consumers when it was detached.
+	hadConsumers bool
 	// The field old is the queue that is being emptied. hasKeeper is true if the run keeps it from deleting itself.
 	old       rmqadmin.LiveQueue
 	hasKeeper bool

@@ -63,7 +63,7 @@ func (m *run) move(ctx context.Context, queue string, watch watchFunc) (transfer
 	for remaining := r.Found - r.Moved; err == nil && isFull && remaining > 0; remaining -= r.Moved {
 		if r.Moved > 0 {
 			lastMoveAt = time.Now()
-		} else if err := m.waitForCapacity(ctx, int64(remaining), lastMoveAt); err != nil {
+		} else if err := m.waitForCapacity(ctx, queue, int64(remaining), lastMoveAt); err != nil {
 			// The target did not free enough capacity for the next message in time.
 			return r, err
 		}
@@ -145,6 +145,9 @@ func (m *run) transferOptions(queue string) rmqtransfer.Options {
 			}
 		},
 		Edit: func(original *amqp091.Delivery, publishing *amqp091.Publishing) {
+			if queue == m.names.Spill {
+				original = m.beforeSpill(original)
+			}
 			if isSentByName(original) {
 				m.sentByNameCount.Add(1)
 			}
@@ -153,7 +156,12 @@ func (m *run) transferOptions(queue string) rmqtransfer.Options {
 			}
 			m.preserveMetadata(original, publishing)
 		},
-		Route: func(d *amqp091.Delivery) string { return d.RoutingKey },
+		Route: func(d *amqp091.Delivery) string {
+			if queue == m.names.Spill {
+				return m.beforeSpill(d).RoutingKey
+			}
+			return d.RoutingKey
+		},
 	}
 }
 

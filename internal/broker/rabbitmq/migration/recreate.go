@@ -250,6 +250,12 @@ func (m *run) moveOut(ctx context.Context, s state) error {
 	if err := m.declareBranch(ctx); err != nil {
 		return err
 	}
+	if m.needsSpill() {
+		temp = m.names.SpillingTempQueue()
+		if err := m.declareSpill(ctx); err != nil {
+			return err
+		}
+	}
 	// Reuse the temporary queue of an earlier run, even if its type differs.
 	if !s.hasTemp {
 		if err := m.Client.CreateQueue(ctx, m.VHost, temp); err != nil {
@@ -290,6 +296,9 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 	m.enterStep(StepReturn)
 	temp := m.names.TempQueue.Name
 	if hasSwitched := s.branchToQueue && !s.branchToTemp && !s.switchToTemp; !hasSwitched {
+		if err := m.awaitConsumers(ctx); err != nil {
+			return err
+		}
 		if err := m.reverseRoutes(ctx, s); err != nil {
 			return err
 		}

@@ -164,7 +164,7 @@ func (m *run) restoreLateBindings(ctx context.Context) error {
 	return nil
 }
 
-// restore moves the bindings from the switch to the queue, and deletes the branch and the switch.
+// restore moves the bindings from the switch to the queue, and deletes the spill, the branch and the switch.
 func (m *run) restore(ctx context.Context) error { return m.restoreTo(ctx, m.Queue.Name) }
 
 func (m *run) restoreTo(ctx context.Context, queue string) error {
@@ -180,6 +180,9 @@ func (m *run) restoreTo(ctx context.Context, queue string) error {
 		if err := m.rebind(ctx, inbound, queue, rmqtopology.BindingToQueue); err != nil {
 			return err
 		}
+	}
+	if err := m.deleteSpill(ctx); err != nil {
+		return err
 	}
 	if err := m.emptyCatchQueues(ctx, queue); err != nil {
 		return err

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
 // terraformParallelism is how many resources Terraform applies at a time by default.
@@ -32,10 +34,12 @@ func (d *QueueDemand) Add(r Resource, f Facts) (total int) {
 		d.created[name] = true
 	}
 	d.temporary[r.Objects.Queues[0].Name] = temporary
+	largest := migrationQueues
 	for _, n := range d.temporary {
 		total += n
+		largest = max(largest, n)
 	}
-	return len(d.created) + min(total, migrationQueues*terraformParallelism)
+	return len(d.created) + min(total, largest*terraformParallelism)
 }
 
 // queueDemand returns the queues that the state lacks, and how many temporary queues the resource needs at a time.
@@ -44,13 +48,24 @@ func (r Resource) queueDemand() (created []string, temporary int) {
 		if len(r.StateArguments[q.Name]) == 0 {
 			created = append(created, q.Name)
 		} else if r.isDeclared(q) {
-			temporary = migrationQueues
+			temporary = max(temporary, migrationQueues+r.spillQueues(q))
 		}
 	}
 	if kept := len(r.Objects.Queues) - len(created); len(created) > 0 && kept < len(r.StateArguments) {
 		temporary = max(temporary, 1)
 	}
 	return created, temporary
+}
+
+// spillQueues returns 1 if a queue's migration needs a queue for the messages that expire meanwhile, and otherwise 0.
+func (r Resource) spillQueues(q rmqtopology.Queue) int {
+	_, hasRoute := routes.RouteOf(q.Settings())
+	hasDeadLetterQueue := r.Spec != nil && r.Spec.DeadLetterQueue != ""
+	holdsFailures := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
+	if hasRoute || hasDeadLetterQueue || holdsFailures {
+		return 0
+	}
+	return 1
 }
 
 // unmetDemand is [Resource.queueDemand] without the queues that exist.

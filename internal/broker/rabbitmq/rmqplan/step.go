@@ -66,6 +66,9 @@ type Options struct {
 	AllowDefaultExchangeLoss bool     `json:"allow_default_exchange_loss,omitempty"`
 	// WasBound is true if the last applied configuration binds the queue for publishers. The journal does not need it.
 	WasBound bool `json:"-"`
+	// DeadLetterQueue and HasRetryLoop are for the recreation of a work queue, which is never in the journal.
+	DeadLetterQueue string `json:"-"`
+	HasRetryLoop    bool   `json:"-"`
 }
 
 // QueueStep returns the step that turns an existing queue into q. The parameter from is the queue's current name.

@@ -53,7 +53,7 @@ func migrationOf(ctx context.Context, client *rmqadmin.Client, vhost string, s r
 	o := migration.Options{
 		Client: client, VHost: vhost, Queue: s.Queue(), Ignore: s.Options.Ignore, Feeders: s.Options.Feeders,
 		Ordered: s.Options.Ordered, Discard: s.Options.Discard, AllowOverflow: s.Options.AllowOverflow,
-		WasBound:                 s.Options.WasBound,
+		WasBound: s.Options.WasBound, DeadLetterQueue: s.Options.DeadLetterQueue, HasRetryLoop: s.Options.HasRetryLoop,
 		AllowDefaultExchangeLoss: s.Options.AllowDefaultExchangeLoss, Progress: LogProgress(ctx, s.From),
 	}
 	if s.Kind == rmqplan.Move {

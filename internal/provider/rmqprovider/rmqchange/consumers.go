@@ -7,13 +7,11 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
-
-// resubscribeTimeout is how long cancelled consumers may take to return. Client libraries pause for up to 5 seconds.
-const resubscribeTimeout = 10 * time.Second
 
 // watchConsumers is called before a step that cancels a queue's consumers. Many clients then stay connected and receive
 // nothing. The returned function warns if the queue had consumers, and none has returned.
@@ -31,7 +29,7 @@ func (rt *Runtime) watchConsumers(ctx context.Context, vhost string, s rmqplan.S
 		return isKnown && !has
 	}
 	return func(diags *diag.Diagnostics) {
-		for deadline := time.Now().Add(resubscribeTimeout); had && isStranded(); {
+		for deadline := time.Now().Add(migration.ResubscribeTimeout); had && isStranded(); {
 			switch {
 			case s.From != s.To: // no consumer finds the new name by itself
 				diags.AddWarning(fmt.Sprintf("Queue %q has no consumers yet", s.To), fmt.Sprintf("In vhost %q queue %q had "+
@@ -39,7 +37,7 @@ func (rt *Runtime) watchConsumers(ctx context.Context, vhost string, s rmqplan.S
 			case time.Now().After(deadline):
 				diags.AddWarning(fmt.Sprintf("Queue %q has lost its consumers", s.To), fmt.Sprintf("In vhost %q the queue "+
 					"was recreated, which cancelled its consumers. None has subscribed again within %s. Restart them, even "+
-					"if they look healthy. Messages wait until then.", vhost, resubscribeTimeout))
+					"if they look healthy. Messages wait until then.", vhost, migration.ResubscribeTimeout))
 			case sleep.For(ctx, 50*time.Millisecond) == nil:
 				continue
 			}
