@@ -105,9 +105,9 @@ func (r *policyResource) apply(ctx context.Context, plan, state *policyModel, ex
 	}
 	for deadline := time.Now().Add(policyWait); ; {
 		isLastTry := time.Now().After(deadline)
-		current := exemptions{certain: exempt.certain}
-		if isLastTry {
-			current = exempt
+		current := exempt
+		if !isLastTry {
+			current.presumed = nil
 		}
 
 		err := r.checkAndWrite(ctx, client, plan, steps, current)
@@ -165,14 +165,14 @@ func (r *policyResource) checkStep(
 	for _, e := range live.Exchanges {
 		v.Exchanges = append(v.Exchanges, routes.Exchange{Name: e.Name, Type: e.Type, Arguments: e.Arguments})
 	}
-	exemptQueues := exempt.of(live)
+	isBusy := busyQueues(live)
 	risks := slices.DeleteFunc(v.Risks(step.Change, nil), func(risk impact.Risk) bool {
 		// Ignore the risk that a queue discards messages if this apply created the queue, because the plan may not have
 		// seen that queue. Also ignore a tie between two policies' priorities, which lasts only until the other policy
 		// changes.
 		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
 		return !rmqplan.IsBlocking(risk) || risk.Kind == impact.Tie ||
-			risk.Kind == impact.Discards && (isNew || slices.Contains(exemptQueues, risk.Queue))
+			risk.Kind == impact.Discards && (isNew || exempt.covers(risk, isBusy))
 	})
 	if risks, err = filterByDepth(ctx, client, step.vhost, risks); err != nil || len(risks) == 0 {
 		return err
@@ -181,8 +181,15 @@ func (r *policyResource) checkStep(
 	for _, f := range rmqplan.CheckRisks(step.vhost, step.Change, risks, plan == nil) {
 		texts = append(texts, f.Detail)
 	}
-	return &riskError{
-		text:        "nothing was changed. " + strings.Join(texts, "\n"),
-		isTemporary: !slices.ContainsFunc(risks, func(risk impact.Risk) bool { return risk.Kind != impact.Discards }),
+	isTemporary := !slices.ContainsFunc(risks, func(risk impact.Risk) bool { return risk.Kind != impact.Discards })
+	if isTemporary && plan == nil {
+		texts = append(texts, unfinishedDeleteAdvice)
 	}
+	return &riskError{text: "nothing was changed. " + strings.Join(texts, "\n"), isTemporary: isTemporary}
 }
+
+// unfinishedDeleteAdvice is for a delete that has waited in vain. Terraform deletes a resource before it updates those
+// that depended on it, so the next apply may fail too.
+const unfinishedDeleteAdvice = "The plan counted on other resources to prevent this, and they are not applied yet. " +
+	"Apply again to delete the policy. If one of them depended on the policy, put the policy back into the " +
+	"configuration, apply, and then remove it"

@@ -9,43 +9,61 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
 
 // The keys of [exemptions] in the private state.
 const (
 	certainQueuesKey  = "excused_queues"
+	renamedQueuesKey  = "renamed_queues"
 	presumedQueuesKey = "presumed_queues"
 )
 
-// exemptions are the queues that may discard messages after a policy's delete. The plan passes them to the apply.
+// exemptions are the queues that may discard messages after a policy's delete. The plan passes them to the apply. Only
+// certain queues may lose their dead-letter route: the others can outlast an apply that fails.
 type exemptions struct {
 	// certain queues are destroyed by the same plan, or were idle in the plan of a full destroy.
 	certain []string
-	// presumed queues were not planned yet. The plan has passed, so it destroys them or gives them another policy. The
+	// renamed queues have their traffic until another resource moves it.
+	renamed []string
+	// presumed queues were not settled yet. The plan has passed, so it destroys them or gives them another policy. The
 	// apply waits for that, and then exempts only those that are idle.
 	presumed []string
 }
 
-func (e exemptions) store(ctx context.Context, private tfutil.PrivateState, diags *diag.Diagnostics) {
-	for key, queues := range map[string][]string{certainQueuesKey: e.certain, presumedQueuesKey: e.presumed} {
+func (e *exemptions) byKey() map[string]*[]string {
+	return map[string]*[]string{
+		certainQueuesKey: &e.certain, renamedQueuesKey: &e.renamed, presumedQueuesKey: &e.presumed,
+	}
+}
+
+func (e *exemptions) store(ctx context.Context, private tfutil.PrivateState, diags *diag.Diagnostics) {
+	for key, queues := range e.byKey() {
 		text, _ := json.Marshal(queues) // strings always encode
 		diags.Append(private.SetKey(ctx, key, text)...)
 	}
 }
 
 func loadExemptions(ctx context.Context, private tfutil.PrivateState) (e exemptions) {
-	for key, queues := range map[string]*[]string{certainQueuesKey: &e.certain, presumedQueuesKey: &e.presumed} {
+	for key, queues := range e.byKey() {
 		text, _ := private.GetKey(ctx, key)
 		_ = json.Unmarshal(text, queues) // without the key, no queue is exempt
 	}
 	return e
 }
 
-// of returns the exempt queues of a live vhost.
-func (e exemptions) of(live definitions.Snapshot) []string {
-	isBusy := busyQueues(live)
-	idle := slices.DeleteFunc(slices.Clone(e.presumed), func(queue string) bool { return isBusy[queue] })
-	return slices.Concat(e.certain, idle)
+// covers reports whether a risk of the kind [impact.Discards] is exempt. isBusy is from [busyQueues].
+func (e *exemptions) covers(risk impact.Risk, isBusy map[string]bool) bool {
+	switch {
+	case slices.Contains(e.certain, risk.Queue):
+		return true
+	case risk.LosesRoute:
+		return false
+	case slices.Contains(e.renamed, risk.Queue):
+		return true
+	default:
+		return slices.Contains(e.presumed, risk.Queue) && !isBusy[risk.Queue]
+	}
 }
 
 // busyQueues says which queues have messages or consumers.

@@ -20,6 +20,10 @@ import (
 func (r *policyResource) checkRisks(
 	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
 ) exemptions {
+	if isDelete && r.Runtime.IsUpdatePlan() {
+		r.awaitOwners(ctx, client.View(), step)
+	}
+
 	var reported exemptions
 	isReported := r.Runtime.Ask(ctx, diags, tfutil.Question{
 		Subject: step.Change.String(),
@@ -33,7 +37,7 @@ func (r *policyResource) checkRisks(
 				risks, err = filterByDepth(ctx, client, step.vhost, risks)
 			}
 
-			reported.certain = exempt
+			reported = exempt
 			rmqchange.AddFindings(diags, rmqplan.CheckRisks(step.vhost, step.Change, risks, isDelete)...)
 			r.Runtime.WarnUnchecked(diags, err)
 		},
@@ -47,39 +51,78 @@ func (r *policyResource) checkRisks(
 
 	// The plan fails unless another resource removes each risk. The resource that reports them also reports an error.
 	risks, exempt, _ := r.finalRisks(ctx, client, step, isDelete, &diag.Diagnostics{})
-	e := exemptions{certain: exempt}
 	for _, risk := range risks {
 		if risk.Kind == impact.Discards && rmqplan.IsBlocking(risk) {
-			e.presumed = append(e.presumed, risk.Queue)
+			exempt.presumed = append(exempt.presumed, risk.Queue)
 		}
 	}
-	return e
+	return exempt
+}
+
+// awaitOwners waits until the plan shows whether the objects that would lose their routes are destroyed too. Only this
+// resource can tell that to its delete, so it cannot leave the question with another one. The apply could not find out
+// either: Terraform deletes a policy before the queues that it refers to.
+func (r *policyResource) awaitOwners(ctx context.Context, view *rmqadmin.View, step policyStep) {
+	isUndecided := func(risk impact.Risk) bool {
+		isKept := r.keepsQueue(step.vhost, risk.Queue) ||
+			r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), rmqchange.Keeps)
+		return risk.LosesRoute && rmqplan.IsBlocking(risk) && !isKept
+	}
+
+	r.Runtime.Await(ctx, func() bool {
+		risks, _, err := r.remainingRisks(ctx, view, step, &diag.Diagnostics{})
+		return err != nil || !slices.ContainsFunc(risks, isUndecided)
+	})
 }
 
 // remainingRisks returns a step's risks without those of the objects that the plan removes. exempt names the queues
 // among those objects that would discard messages.
 func (r *policyResource) remainingRisks(
 	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
-) (risks []impact.Risk, exempt []string, err error) {
+) (risks []impact.Risk, exempt exemptions, err error) {
 	const removes = rmqchange.Destroys | rmqchange.RenamesFrom
 	claims := &r.Runtime.Claims
 
 	risks, err = r.plannedRisks(ctx, view, step, diags)
 	risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
-		isRemoved := claims.DestroysQueue(step.vhost, risk.Queue) ||
+		isRenamed := r.isRenamed(ctx, step.vhost, risk.Queue)
+		isRemoved := isRenamed || claims.DestroysQueue(step.vhost, risk.Queue) ||
 			claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), removes)
-		if isRemoved && risk.Kind == impact.Discards {
-			exempt = append(exempt, risk.Queue)
+
+		switch {
+		case risk.Kind != impact.Discards:
+		case isRenamed:
+			exempt.renamed = append(exempt.renamed, risk.Queue)
+		case isRemoved:
+			exempt.certain = append(exempt.certain, risk.Queue)
 		}
 		return isRemoved && risk.Kind != impact.Deletes
 	})
 	return risks, exempt, err
 }
 
+// isRenamed reports whether this plan, or an unfinished apply, moves a queue's traffic to another queue.
+func (r *policyResource) isRenamed(ctx context.Context, vhost, queue string) bool {
+	queue = rmqplan.MigratedFrom(queue)
+	if r.Runtime.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), rmqchange.RenamesFrom) {
+		return true
+	}
+
+	// This plan finishes an earlier rename only if it has the new queue.
+	j, err := r.Runtime.Journal(ctx, vhost)
+	return err == nil && j.Has(func(s rmqplan.Step) bool {
+		return s.Kind == rmqplan.Move && s.From == queue && r.keepsQueue(vhost, s.To)
+	})
+}
+
+func (r *policyResource) keepsQueue(vhost, queue string) bool {
+	return r.Runtime.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), rmqchange.Provides)
+}
+
 // finalRisks is [policyResource.remainingRisks] if no other resource follows.
 func (r *policyResource) finalRisks(
 	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
-) (risks []impact.Risk, exempt []string, err error) {
+) (risks []impact.Risk, exempt exemptions, err error) {
 	risks, exempt, err = r.remainingRisks(ctx, client.View(), step, diags)
 	if err != nil || !isDelete || r.Runtime.IsUpdatePlan() {
 		return risks, exempt, err
@@ -89,14 +132,14 @@ func (r *policyResource) finalRisks(
 	// known yet. Assume that idle queues are destroyed too, and only warn that they would discard messages.
 	live, err := client.Snapshot(ctx, step.vhost)
 	if err != nil {
-		return nil, nil, err
+		return nil, exemptions{}, err
 	}
 
 	isBusy := busyQueues(live)
 	for i, risk := range risks {
 		if risk.Kind == impact.Discards && !isBusy[risk.Queue] {
 			risks[i].Accepted = true
-			exempt = append(exempt, risk.Queue)
+			exempt.certain = append(exempt.certain, risk.Queue)
 		}
 	}
 	return risks, exempt, nil

@@ -71,6 +71,8 @@ type Risk struct {
 	Problem, Fix string
 	// MaxMessages is the number of messages that the queue can hold without a loss, if Kind is Deletes.
 	MaxMessages int64
+	// LosesRoute is true if Kind is Discards because a dead-letter route or an alternate exchange stops working.
+	LosesRoute bool
 	// Accepted is true if the change opts out of this kind of risk.
 	Accepted bool
 	// OtherPolicy is set if the risk comes from a concurrent change. Only that policy can accept it.

@@ -76,8 +76,15 @@ func (a *analysis) compareQueue(q rmqtopology.Queue, from, to rmqtopology.Policy
 	}
 	before, after := a.settingsUnder(q, from), a.settingsUnder(q, to)
 	risks := storedMessageRisks(before, after)
-	if problem, fix := a.findNewLoss(before, after); problem != "" {
-		risks = append(risks, Risk{Kind: Discards, Problem: fmt.Sprintf("queue %q %s", q.Name, problem), Fix: fix})
+	problem, fix := a.findLostRoute(before, after)
+	losesRoute := problem != ""
+	if !losesRoute {
+		problem, fix = a.findNewLoss(before, after)
+	}
+	if problem != "" {
+		risks = append(risks, Risk{
+			Kind: Discards, LosesRoute: losesRoute, Problem: fmt.Sprintf("queue %q %s", q.Name, problem), Fix: fix,
+		})
 	}
 	for _, key := range a.keys(q.Name) {
 		oldTargets, newTargets := a.deadLetters(before, key).Certain, a.deadLetters(after, key).Certain
@@ -127,8 +134,8 @@ const (
 	bindFix  = "Bind a queue first. If this configuration does that, list the queue or binding in depends_on"
 )
 
-// findNewLoss describes the first way in which the queue starts to lose messages. problem is "" if there is none.
-func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
+// findLostRoute describes how the queue's dead letters stop reaching a queue. problem is "" if they do not.
+func (a *analysis) findLostRoute(before, after settings) (problem, fix string) {
 	route, hasRoute := routes.RouteOf(after.Arguments)
 	oldRoute, hadRoute := routes.RouteOf(before.Arguments)
 	routeChanged := hasRoute != hadRoute || route != oldRoute
@@ -148,6 +155,12 @@ func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
 			return "loses its dead-letter route, and discards rejected and expired messages", routeFix
 		}
 	}
+	return "", ""
+}
+
+// findNewLoss describes the first other way in which the queue starts to lose messages. problem is "" if there is none.
+func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
+	_, hadRoute := routes.RouteOf(before.Arguments)
 	if before.atLeastOnce() && !after.atLeastOnce() {
 		return "stops dead-lettering at least once, and discards dead letters that no queue has confirmed",
 			`Keep dead-letter-strategy = "at-least-once" and overflow = "reject-publish"`
@@ -285,7 +298,7 @@ func (a *analysis) compareExchange(e routes.Exchange, from, to rmqtopology.Polic
 	reaches := func(exchange string) bool {
 		return exchange != "" && !a.Routes.Publish(exchange, routes.Message{AnyKey: true, AnyHeaders: true}).IsEmpty()
 	}
-	risk := Risk{Kind: Discards, Exchange: e.Name}
+	risk := Risk{Kind: Discards, LosesRoute: true, Exchange: e.Name}
 	switch {
 	case e.Arguments[key] != nil, hadAlternate == hasAlternate && before == after:
 		return nil
