@@ -83,6 +83,9 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 	}
 	j.Add(slices.Concat(blockedSteps, moves, c.RefreshMoves(pendingSteps))...)
 	AddUnbindSteps(j, c.RemovedBindings(), wanted, c.OldExchanges(), false)
+	if err := rt.removeStrayBindings(ctx, j, c); err != nil {
+		return err
+	}
 	return rt.deleteExchanges(ctx, c.VHost, c.OldExchanges())
 }
 
