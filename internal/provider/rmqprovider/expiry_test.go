@@ -2,8 +2,11 @@ package rmqprovider_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,7 +15,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
 
 // flow is a confirming publisher to "amq.direct" with the key "jobs", and the consumers of its messages.
@@ -186,4 +192,107 @@ func TestMigrationKeepsMessagesWithATTL(t *testing.T) {
 			c.Plan("-detailed-exitcode")
 		})
 	}
+}
+
+// waitingRetries gives a classic queue without a dead-letter exchange ten retries that wait in the library's consumer,
+// and whose TTL has passed. The returned function counts the messages that have run again.
+func waitingRetries(c *commandLine) (countRetried func() int) {
+	b := c.b
+	manifest, err := redeliver.ParseManifest([]byte(c.Must("output", "-raw", "manifest")))
+	testkit.Must(b.t, err)
+
+	var mu sync.Mutex
+	calls := map[string]int{}
+	count := func(least int) (n int) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, got := range calls {
+			if got >= least {
+				n++
+			}
+		}
+		return n
+	}
+	handle := func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if string(m.Body) != "retry" {
+			return redeliver.Ack()
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if calls[m.ID]++; calls[m.ID] == 1 {
+			return redeliver.Retry(errors.New("not yet"))
+		}
+		return redeliver.Ack()
+	}
+	consumer, err := rabbitmq.Open(b.t.Context(), rabbitmq.Config{
+		URL: b.broker.AMQPURL(b.vhost), Manifest: manifest, Handler: redeliver.HandlerFunc(handle),
+		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
+	})
+	testkit.Must(b.t, err)
+	var running sync.WaitGroup
+	b.t.Cleanup(running.Wait)
+	running.Go(func() { _ = consumer.Run(b.t.Context()) })
+
+	for i := range 10 {
+		rmqtest.Publish(b.t, b.broker, b.vhost, "amq.direct", "jobs",
+			amqp091.Publishing{MessageId: fmt.Sprint("retry-", i), Body: []byte("retry"), Expiration: "1000"})
+		testkit.WaitFor(b.t, func() (bool, string) { return count(1) == i+1, "a message has not run" })
+	}
+	time.Sleep(time.Second) // the TTL passes
+	return func() int { return count(2) }
+}
+
+func retryingJobs(delay, more string) string {
+	return failedQueue + jobsTopic(customWithoutDLQ+`retry = { max_retries = 3, delays = ["`+delay+`"] }
+  `+more) + `output "manifest" { value = redeliver_rabbitmq_topic.jobs.manifest }`
+}
+
+// A migration asks consumers to requeue their waiting retries, and RabbitMQ then drops those whose TTL has passed.
+func TestMigrationKeepsRequeuedMessagesWithATTL(t *testing.T) {
+	renamed := strings.Replace(retryingJobs("5m", ""), `= "jobs"`, `= "tasks"`, 1)
+	for name, edit := range map[string]struct{ after, queue, kill string }{
+		"new arguments": {after: retryingJobs("5m", toQuorum)},
+		"new route":     {after: retryingJobs("5m", toQuorum+routeArgument)},
+		"killed":        {after: retryingJobs("5m", toQuorum), kill: `DELETE /api/queues/.*/jobs$`},
+		"rename":        {after: renamed, queue: "tasks"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			p := newProxy(t, b.broker, "")
+			c := b.commandLine(b.throughProxy(p) + retryingJobs("5m", ""))
+			c.Apply()
+			countRetried := waitingRetries(c)
+
+			c.Configure(b.throughProxy(p) + edit.after)
+			if edit.kill != "" {
+				c.killBefore(p, edit.kill)
+			}
+			c.Apply()
+
+			testkit.WaitFor(t, func() (bool, string) {
+				kept := countRetried() + rmqtest.Depth(t, b.broker, b.vhost, "failed")
+				if edit.queue != "" {
+					kept += rmqtest.Depth(t, b.broker, b.vhost, edit.queue)
+				}
+				return kept == 10, fmt.Sprintf("%d of 10 are kept", kept)
+			})
+			mustEqual(t, "the policies", b.policyNames(), "")
+			tftest.ExpectNot(t, strings.Join(b.objects(), "\n"), "migrating")
+		})
+	}
+}
+
+// A user that may not write policies cannot give the old queue a route, so the retries keep waiting in the consumer.
+func TestMigrationWithoutPoliciesRequeuesNoMessageWithATTL(t *testing.T) {
+	b := setup(t)
+	user, password := rmqtest.User(t, b.broker, b.vhost, ".*", ".*", ".*", "management")
+	provider := b.blockAt(b.broker.ManagementURL(), user, password, fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
+	c := b.commandLine(provider + retryingJobs("7s", ""))
+	c.Apply()
+	countRetried := waitingRetries(c)
+
+	b.startFlow("60000")
+	c.Configure(provider + retryingJobs("7s", toQuorum))
+	c.Apply()
+	mustEqual(t, "the retries that ran", countRetried(), 10)
 }

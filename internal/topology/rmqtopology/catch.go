@@ -30,19 +30,36 @@ func (q Queue) ReleaseName() string { return hashedName(q.Name, q.Name+" dead le
 // A change of its policy makes a queue route its waiting dead letters at once, instead of within three minutes
 // (measured on 3.10 and 4.3). If setsKey is true, the policy also gives the queue a dead-letter routing key.
 func (q Queue) ReleasePolicy(policies []Policy, livePolicy string, setsKey bool) Policy {
-	release := Policy{
-		Name: q.ReleaseName(), Pattern: exactPattern([]string{q.Name}), ApplyTo: "queues",
-		Definition: topology.Arguments{PolicyKey(ArgDeadLetterStrategy): "at-least-once"},
-	}
-	for _, p := range q.Policies(policies, livePolicy) {
-		if !p.Operator {
-			release.Definition = p.Definition.Clone()
-			release.Priority = p.Priority + 1
-		}
+	release := q.temporaryPolicy(policies, livePolicy)
+	if len(release.Definition) == 0 {
+		release.Definition[PolicyKey(ArgDeadLetterStrategy)] = "at-least-once"
 	}
 
 	if setsKey {
 		release.Definition[PolicyKey(ArgDeadLetterKey)] = q.ReleaseName()
 	}
 	return release
+}
+
+// SpillPolicy returns a policy that replaces the present policy of a queue without a dead-letter route, and adds the
+// route to [Migrating.Spill].
+func (q Queue) SpillPolicy(policies []Policy, livePolicy string) Policy {
+	p := q.temporaryPolicy(policies, livePolicy)
+	p.Definition[PolicyKey(ArgDeadLetterExchange)] = q.Migrating().Spill
+	return p
+}
+
+// temporaryPolicy returns a copy of the queue's present policy, if any, that outranks it and matches only this queue.
+func (q Queue) temporaryPolicy(policies []Policy, livePolicy string) Policy {
+	temporary := Policy{
+		Name: q.ReleaseName(), Pattern: exactPattern([]string{q.Name}), ApplyTo: "queues",
+		Definition: topology.Arguments{},
+	}
+	for _, p := range q.Policies(policies, livePolicy) {
+		if !p.Operator {
+			temporary.Definition = p.Definition.Clone()
+			temporary.Priority = p.Priority + 1
+		}
+	}
+	return temporary
 }

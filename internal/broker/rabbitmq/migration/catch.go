@@ -147,7 +147,8 @@ func (m *run) retryDeadLetters(ctx context.Context, view *rmqadmin.View, setsKey
 	return m.Client.DeletePolicy(ctx, m.VHost, policy.Name)
 }
 
-// deleteReleasePolicy deletes the policy of [run.retryDeadLetters], if this or an interrupted run has left it.
+// deleteReleasePolicy deletes the policy of [run.retryDeadLetters] or [drain.routeToSpill], if this or an interrupted
+// run has left it.
 func (m *run) deleteReleasePolicy(ctx context.Context) error {
 	name := rmqtopology.Queue{Name: m.oldName()}.ReleaseName()
 	policies, err := m.Client.View().Policies(ctx, m.VHost)

@@ -15,6 +15,7 @@
 //	demand.go            whether the messages fit under policies
 //	pin.go               keeping hold queues from expiring into a missing queue
 //	spill.go             keeping the messages that expire in the temporary queue
+//	requeue.go           keeping the messages that expire when consumers requeue them
 //	autodelete.go        reading a queue that its last consumer deletes
 //	stream.go            copying a stream
 //	stuck.go             finding dead letters that wait for a route

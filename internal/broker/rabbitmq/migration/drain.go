@@ -46,6 +46,8 @@ type drain struct {
 	// hasUnacked is true if the queue's last reported depth included unacked messages.
 	hasUnacked atomic.Bool
 	stall      stallDetector
+	// keepsExpired is true once the queue is known to have a dead-letter route. Only signalRequeue uses it.
+	keepsExpired bool
 	// nextReleaseAt is when waiting dead letters count as stuck. It is zero while none wait.
 	nextReleaseAt time.Time
 }

@@ -179,6 +179,9 @@ func (d *drain) signalRequeue(ctx context.Context) {
 		if !d.hasUnacked.Load() {
 			continue
 		}
+		if !d.mayAskToRequeue(ctx, conn) {
+			return
+		}
 		var ch *amqp091.Channel
 		if ch, err = conn.Channel(); err != nil {
 			return

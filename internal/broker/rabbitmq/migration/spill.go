@@ -27,15 +27,19 @@ const ResubscribeTimeout = 10 * time.Second
 // needsSpill reports whether the temporary queue cannot use the new queue's dead-letter route. A route that only a
 // shared policy sets does not count, because that policy may not match the temporary queue.
 func (m *run) needsSpill() bool {
-	// Dead letters have no TTL of their own. Without AMQP, only an idle queue is migrated.
-	holdsFailures := m.Queue.Role == topology.RoleDeadLetter || m.Queue.Role == topology.RoleParked
-	if holdsFailures || m.From != "" || m.broker == nil {
+	// Without AMQP, only an idle queue is migrated.
+	if m.holdsFailures() || m.From != "" || m.broker == nil {
 		return false
 	}
 
 	// A retry loop would bring a message back to the temporary queue, and RabbitMQ drops it in such a cycle.
 	_, hasRoute := routes.RouteOf(m.Queue.Settings())
 	return !hasRoute || m.HasRetryLoop
+}
+
+// holdsFailures is true for a queue of dead letters, which have no TTL of their own.
+func (m *run) holdsFailures() bool {
+	return m.Queue.Role == topology.RoleDeadLetter || m.Queue.Role == topology.RoleParked
 }
 
 // declareSpill declares the spill, and gives it one destination.
@@ -68,15 +72,15 @@ func (m *run) declareSpill(ctx context.Context) error {
 
 // deleteSpill returns the messages of the spill's queue, and deletes the spill. The temporary queue must be empty.
 func (m *run) deleteSpill(ctx context.Context) error {
-	if m.From != "" {
-		return nil
-	}
 	if _, err := m.Client.Exchange(ctx, m.VHost, m.names.Spill); errors.Is(err, rmqadmin.ErrNotFound) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 
+	if err := m.deleteReleasePolicy(ctx); err != nil {
+		return err
+	}
 	if err := m.returnSpilled(ctx); err != nil {
 		return err
 	}
@@ -121,11 +125,11 @@ func (m *run) moveSpilled(ctx context.Context) error {
 	return err
 }
 
-// beforeSpill returns a spilled message as it was in the temporary queue.
+// beforeSpill returns a spilled message as it was before it was dead-lettered.
 func (m *run) beforeSpill(spilled *amqp091.Delivery) *amqp091.Delivery {
 	death := lastDeath(spilled)
 	history, _ := spilled.Headers[topology.HeaderDeath].([]any)
-	if death.Queue != m.names.TempQueue.Name || len(history) == 0 {
+	if len(history) == 0 {
 		return spilled
 	}
 

@@ -181,8 +181,11 @@ func (m *run) restoreTo(ctx context.Context, queue string) error {
 			return err
 		}
 	}
-	if err := m.deleteSpill(ctx); err != nil {
-		return err
+	// An aborted rename has no queue for the spilled messages. The next run returns them.
+	if queue == m.Queue.Name {
+		if err := m.deleteSpill(ctx); err != nil {
+			return err
+		}
 	}
 	if err := m.emptyCatchQueues(ctx, queue); err != nil {
 		return err

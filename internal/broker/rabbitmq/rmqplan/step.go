@@ -1,6 +1,7 @@
 package rmqplan
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -66,9 +67,16 @@ type Options struct {
 	AllowDefaultExchangeLoss bool     `json:"allow_default_exchange_loss,omitempty"`
 	// WasBound is true if the last applied configuration binds the queue for publishers. The journal does not need it.
 	WasBound bool `json:"-"`
-	// DeadLetterQueue and HasRetryLoop are for the recreation of a work queue, which is never in the journal.
+	// DeadLetterQueue and HasRetryLoop are not stored either. Without them, expired messages return to the queue.
 	DeadLetterQueue string `json:"-"`
 	HasRetryLoop    bool   `json:"-"`
+}
+
+// IsZero reports whether no stored option is set. A step's JSON must be the same after it was read back, because the
+// name of its record is derived from it.
+func (o Options) IsZero() bool {
+	text, _ := json.Marshal(o) // every field can be encoded
+	return string(text) == "{}"
 }
 
 // QueueStep returns the step that turns an existing queue into q. The parameter from is the queue's current name.

@@ -1,0 +1,66 @@
+package migration
+
+import (
+	"context"
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
+)
+
+// An unacked message outlives its TTL, but expires as soon as it is requeued. A queue without a dead-letter route then
+// drops it. So before a run asks consumers to requeue, it gives such a queue a policy that routes to the spill.
+
+// policyTimeout bounds the requests that write that policy. A cancelled request has an unknown result, so the end of
+// the drain does not interrupt them.
+const policyTimeout = time.Minute
+
+// mayAskToRequeue reports whether consumers can requeue their messages without a loss, as far as the broker shows.
+func (d *drain) mayAskToRequeue(ctx context.Context, conn *amqp.Conn) bool {
+	if d.keepsExpired || d.holdsFailures() {
+		return true
+	}
+	policies, err := d.Client.View().Policies(ctx, d.VHost)
+	if err != nil {
+		return false
+	}
+
+	old := d.oldQueue(argumentsOf(d.old))
+	settings := old.EffectiveSettings(policies, d.old.Policy)
+	if _, d.keepsExpired = routes.RouteOf(settings); d.keepsExpired {
+		return true
+	}
+
+	if d.keepsExpired = d.routeToSpill(ctx, old.SpillPolicy(policies, d.old.Policy)); d.keepsExpired {
+		return true
+	}
+	return settings[rmqtopology.ArgMessageTTL] == nil && !d.divertsMessagesWithTTL(conn)
+}
+
+// routeToSpill writes the old queue's policy, and reports whether that was possible.
+func (d *drain) routeToSpill(ctx context.Context, policy rmqtopology.Policy) bool {
+	if mayWrite, _ := d.Client.MayWritePolicies(ctx); !mayWrite {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTimeout)
+	defer cancel()
+	return d.declareSpill(ctx) == nil && d.Client.PutPolicy(ctx, d.VHost, policy) == nil
+}
+
+// divertsMessagesWithTTL reports whether the temporary queue's first message has a TTL. Unacked messages cannot be
+// read, but they come from the same publishers.
+func (d *drain) divertsMessagesWithTTL(conn *amqp.Conn) bool {
+	if d.From != "" {
+		return false
+	}
+	ch, err := conn.Channel()
+	if err != nil {
+		return false
+	}
+	defer ch.Close() // this requeues the message
+
+	first, _ := conn.Get(ch, d.names.TempQueue.Name) // a failure shows no TTL
+	return first != nil && first.Expiration != ""
+}
