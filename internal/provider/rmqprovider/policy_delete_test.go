@@ -121,11 +121,12 @@ resource "redeliver_rabbitmq_binding" "fallback" {
   depends_on  = [terraform_data.planned]
 }`
 	c.Configure(fallback + slowResource(0, 1))
-	tftest.Expect(t, c.ApplyFails(), "Could not delete the policy", "Apply again")
+	out := c.ApplyFails()
 	for _, queue := range queues {
 		b.rejectMany(queue, 10)
 	}
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "failed", 30)
+	tftest.Expect(t, out, "Could not delete the policy", "Apply again")
 
 	c.Configure(fallback + slowResource(0, 0))
 	c.Apply()
