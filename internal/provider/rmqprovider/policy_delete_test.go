@@ -108,17 +108,28 @@ func TestPoliciesOutlastAnUnboundFallback(t *testing.T) {
 		b.request("PUT", "queues/%s/"+queue, map[string]bool{"durable": true})
 		policies += policyConfig(queue, "^"+queue+"$", 5, `"dead-letter-exchange" = "dlx"`)
 	}
-	c := b.commandLine(b.provider + policies)
+	p := newProxy(t, b.broker, "")
+	c := b.commandLine(b.throughProxy(p) + policies)
 	c.Apply()
 	b.policy("policies", "fallback", "^jobs-", map[string]any{"dead-letter-exchange": "amq.fanout"})
 
-	// The binding is planned last, so that the policies have to wait for it.
-	fallback := b.provider + `
-resource "terraform_data" "planned" { input = terraform_data.slow.id }
+	// The new queue's plan is slow, so the policies have to wait for its binding.
+	p.answer(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/archive-trial-") {
+			time.Sleep(500 * time.Millisecond)
+		}
+		return false
+	})
+	fallback := b.throughProxy(p) + `
+resource "redeliver_rabbitmq_dead_letter_queue" "archive" {
+  convention      = "custom"
+  name            = "archive"
+  extra_arguments = { "x-max-priority" = 1 }
+}
 resource "redeliver_rabbitmq_binding" "fallback" {
   source      = "amq.fanout"
-  destination = "failed"
-  depends_on  = [terraform_data.planned]
+  destination = redeliver_rabbitmq_dead_letter_queue.archive.name
+  depends_on  = [terraform_data.slow]
 }`
 	c.Configure(fallback + slowResource(0, 1))
 	out := c.ApplyFails()

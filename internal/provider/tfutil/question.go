@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
@@ -105,5 +106,15 @@ func (rt *Run) Expect(
 // Await is [Run.Expect] for the rare caller whose planned values depend on the answer. Every such caller occupies one
 // of Terraform's workers.
 func (rt *Run) Await(ctx context.Context, isPlanned func() bool) bool {
-	return isPlanned() || rt.waiter.waitAlone(ctx, func() bool { return rt.Applying.Load() || isPlanned() })
+	return rt.await(ctx, quietPeriod, isPlanned)
+}
+
+// AwaitBriefly is [Run.Await] for a caller that can do without the answer. It frees its worker before a resource that
+// waits for a [Question] would give up.
+func (rt *Run) AwaitBriefly(ctx context.Context, isPlanned func() bool) {
+	rt.await(ctx, yieldPeriod, isPlanned)
+}
+
+func (rt *Run) await(ctx context.Context, maxIdle time.Duration, isPlanned func() bool) bool {
+	return isPlanned() || rt.waiter.waitAlone(ctx, maxIdle, func() bool { return rt.Applying.Load() || isPlanned() })
 }

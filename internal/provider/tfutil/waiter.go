@@ -111,12 +111,13 @@ func (w *Waiter) wait(ctx context.Context, own *Question) (settled []*Question) 
 	}
 }
 
-// waitAlone waits for a condition without help, and reports whether it has come true.
-func (w *Waiter) waitAlone(ctx context.Context, condition func() bool) bool {
+// waitAlone waits for a condition without help, and reports whether it has come true. It gives up once no
+// request has been in progress for maxIdle.
+func (w *Waiter) waitAlone(ctx context.Context, maxIdle time.Duration, condition func() bool) bool {
 	defer w.beginWait()()
 
 	for !condition() {
-		if w.idleTime() > quietPeriod || sleep.For(ctx, pollPeriod) != nil {
+		if w.idleTime() > maxIdle || sleep.For(ctx, pollPeriod) != nil {
 			return false
 		}
 	}

@@ -70,7 +70,9 @@ func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest,
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	err := r.apply(ctx, nil, &state, loadExemptions(ctx, req.Private))
+	exempt := loadExemptions(ctx, req.Private)
+	r.Runtime.DestroyedQueues.Add(exempt.shared...)
+	err := r.apply(ctx, nil, &state, exempt)
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", err)
 	r.Runtime.FinishAll(ctx, state.VHost.ValueString(), &resp.Diagnostics)
 }
@@ -170,9 +172,11 @@ func (r *policyResource) checkStep(
 		// Ignore the risk that a queue discards messages if this apply created the queue, because the plan may not have
 		// seen that queue. Also ignore a tie between two policies' priorities, which lasts only until the other policy
 		// changes.
-		isNew := r.Runtime.WasCreated(tfutil.ObjectKey("queue", step.vhost, risk.Queue))
+		key := tfutil.ObjectKey("queue", step.vhost, risk.Queue)
+		isNew := r.Runtime.WasCreated(key)
+		isDestroyed := plan == nil && r.Runtime.DestroyedQueues.Has(key)
 		return !rmqplan.IsBlocking(risk) || risk.Kind == impact.Tie ||
-			risk.Kind == impact.Discards && (isNew || exempt.covers(risk, isBusy))
+			risk.Kind == impact.Discards && (isNew || isDestroyed || exempt.covers(risk, isBusy))
 	})
 	if risks, err = filterByDepth(ctx, client, step.vhost, risks); err != nil || len(risks) == 0 {
 		return err

@@ -17,6 +17,7 @@ const (
 	certainQueuesKey  = "excused_queues"
 	renamedQueuesKey  = "renamed_queues"
 	presumedQueuesKey = "presumed_queues"
+	sharedQueuesKey   = "shared_queues"
 )
 
 // exemptions are the queues that may discard messages after a policy's delete. The plan passes them to the apply. Only
@@ -29,11 +30,24 @@ type exemptions struct {
 	// presumed queues were not settled yet. The plan has passed, so it destroys them or gives them another policy. The
 	// apply waits for that, and then exempts only those that are idle.
 	presumed []string
+	// shared has certain queues of any policy, for [rmqchange.DestroyedQueues].
+	shared []string
+}
+
+// certainKeys returns the keys of the certain queues. The name "" stands for the policy's exchanges.
+func (e *exemptions) certainKeys(vhost string) (keys []string) {
+	for _, queue := range e.certain {
+		if queue != "" {
+			keys = append(keys, tfutil.ObjectKey("queue", vhost, queue))
+		}
+	}
+	return keys
 }
 
 func (e *exemptions) byKey() map[string]*[]string {
 	return map[string]*[]string{
 		certainQueuesKey: &e.certain, renamedQueuesKey: &e.renamed, presumedQueuesKey: &e.presumed,
+		sharedQueuesKey: &e.shared,
 	}
 }
 

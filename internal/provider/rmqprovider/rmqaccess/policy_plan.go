@@ -98,6 +98,7 @@ func (r *policyResource) ModifyPlan(
 		exempt := r.checkRisks(ctx, client, step, plan == nil, diags)
 		r.Runtime.WarnOfFullQueues(ctx, rmqchange.PolicyWrite{VHost: step.vhost, Change: step.Change}, diags)
 		if plan == nil {
+			exempt.shared = r.Runtime.DestroyedQueues.Take()
 			exempt.store(ctx, resp.Private, diags)
 		}
 		if !diags.HasError() {

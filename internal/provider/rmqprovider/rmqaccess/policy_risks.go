@@ -38,6 +38,7 @@ func (r *policyResource) checkRisks(
 			}
 
 			reported = exempt
+			r.Runtime.DestroyedQueues.Add(exempt.certainKeys(step.vhost)...)
 			rmqchange.AddFindings(diags, rmqplan.CheckRisks(step.vhost, step.Change, risks, isDelete)...)
 			r.Runtime.WarnUnchecked(diags, err)
 		},
@@ -59,9 +60,9 @@ func (r *policyResource) checkRisks(
 	return exempt
 }
 
-// awaitOwners waits until the plan shows whether the objects that would lose their routes are destroyed too. Only this
-// resource can tell that to its delete, so it cannot leave the question with another one. The apply could not find out
-// either: Terraform deletes a policy before the queues that it refers to.
+// awaitOwners waits until the plan shows whether the objects that would lose their routes are destroyed too. The apply
+// cannot find that out, because Terraform deletes a policy before the queues that it refers to. A policy that leaves
+// the question with another one occupies a worker in the apply until that one is deleted, so few should do that.
 func (r *policyResource) awaitOwners(ctx context.Context, view *rmqadmin.View, step policyStep) {
 	isUndecided := func(risk impact.Risk) bool {
 		isKept := r.keepsQueue(step.vhost, risk.Queue) ||
@@ -69,7 +70,7 @@ func (r *policyResource) awaitOwners(ctx context.Context, view *rmqadmin.View, s
 		return risk.LosesRoute && rmqplan.IsBlocking(risk) && !isKept
 	}
 
-	r.Runtime.Await(ctx, func() bool {
+	r.Runtime.AwaitBriefly(ctx, func() bool {
 		risks, _, err := r.remainingRisks(ctx, view, step, &diag.Diagnostics{})
 		return err != nil || !slices.ContainsFunc(risks, isUndecided)
 	})

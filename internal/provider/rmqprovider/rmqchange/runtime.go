@@ -20,6 +20,8 @@ type Runtime struct {
 	Connection
 	Claims    Claims
 	Deletions Deletions
+	// DestroyedQueues has the queues that may lose their dead-letter route with a policy.
+	DestroyedQueues DestroyedQueues
 	// reportedKeys has the keys of the findings that the run has reported.
 	reportedKeys sync.Map
 	// changes has the parts of changes that the run has not finished yet, by vhost.
