@@ -148,13 +148,13 @@ resource "redeliver_rabbitmq_binding" "fallback" {
 func TestPoliciesGoWithTheirQueues(t *testing.T) {
 	const estate = `
 resource "redeliver_rabbitmq_topic" "jobs" {
-  count              = 6
+  count              = 30
   convention         = "custom"
   name               = "jobs-${count.index}"
   allow_message_loss = true
 }
 resource "redeliver_rabbitmq_policy" "route" {
-  count      = 6
+  count      = 30
   name       = "route-${count.index}"
   pattern    = "^${redeliver_rabbitmq_topic.jobs[count.index].name}$"
   definition = { "dead-letter-exchange" = "dlx" }
