@@ -20,7 +20,9 @@ import (
 func (r *policyResource) checkRisks(
 	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
 ) exemptions {
-	if isDelete && r.Runtime.IsUpdatePlan() {
+	// Wait even if this looks like a full destroy. Terraform plans a removed resource before it refreshes it, so every
+	// plan looks like that until another resource is read or planned.
+	if isDelete {
 		r.awaitOwners(ctx, client.View(), step)
 	}
 
