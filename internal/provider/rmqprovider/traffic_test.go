@@ -18,16 +18,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
-// flow is a publisher that sends two messages a second to the topic orders, and a consumer that keeps up.
-type flow struct {
+// trickle is a publisher that sends two messages a second to the topic orders, and a consumer that keeps up.
+type trickle struct {
 	*bundle
 	stop          func()
 	sent, handled atomic.Int64
 }
 
-// startFlow returns when the broker's statistics show the traffic.
-func (b *bundle) startFlow() *flow {
-	f := &flow{bundle: b}
+// startTrickle returns when the broker's statistics show the traffic.
+func (b *bundle) startTrickle() *trickle {
+	f := &trickle{bundle: b}
 	ctx, cancel := context.WithCancel(b.t.Context())
 	var publishing sync.WaitGroup
 	f.stop = func() {
@@ -57,7 +57,7 @@ func (b *bundle) startFlow() *flow {
 	return f
 }
 
-func (f *flow) stopAndExpectAll() {
+func (f *trickle) stopAndExpectAll() {
 	f.t.Helper()
 	f.stop()
 	testkit.WaitFor(f.t, func() (bool, string) {
@@ -87,7 +87,7 @@ func TestTopicIsNotDeletedWhileMessagesArrive(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + boundOrders(""))
 	c.Apply()
-	f := b.startFlow()
+	f := b.startTrickle()
 
 	// The plan may see a message in flight, so the test saves a plan that has none.
 	c.Configure(b.provider)
@@ -109,7 +109,7 @@ func TestBusyTopicIsDeletedAfterItsBindings(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + boundOrders(""))
 	c.Apply()
-	b.startFlow()
+	b.startTrickle()
 
 	c.Configure(b.provider + pair(""))
 	c.Apply()
@@ -121,7 +121,7 @@ func TestBusyTopicIsDeletedWithDeleteNonEmpty(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + boundOrders("delete_non_empty = true"))
 	c.Apply()
-	b.startFlow()
+	b.startTrickle()
 
 	c.Apply(replaceOrders)
 	c.Apply("-destroy")

@@ -46,6 +46,8 @@ type drain struct {
 	// hasUnacked is true if the queue's last reported depth included unacked messages.
 	hasUnacked atomic.Bool
 	stall      stallDetector
+	// keepsExpired is true once the queue is known to have a dead-letter route. Only signalRequeue uses it.
+	keepsExpired bool
 	// nextReleaseAt is when waiting dead letters count as stuck. It is zero while none wait.
 	nextReleaseAt time.Time
 }
@@ -139,6 +141,7 @@ func (d *drain) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	d.hadConsumers = consumers > 0
 	inBacklog := d.sentByNameCount.Swap(0) > 0
 	if consumers > 0 {
 		d.startForwarding(ctx)

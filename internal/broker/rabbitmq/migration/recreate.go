@@ -274,12 +274,21 @@ func (m *run) openBranch(ctx context.Context, hasTemp bool) error {
 	if err := m.declareBranch(ctx); err != nil {
 		return err
 	}
-	if !hasTemp {
-		if err := m.Client.CreateQueue(ctx, m.VHost, m.names.TempQueue); err != nil {
+
+	temp := m.names.TempQueue
+	if m.needsSpill() {
+		temp = m.names.SpillingTempQueue()
+		if err := m.declareSpill(ctx); err != nil {
 			return err
 		}
 	}
-	return m.bind(ctx, m.names.Branch, m.names.TempQueue.Name)
+
+	if !hasTemp {
+		if err := m.Client.CreateQueue(ctx, m.VHost, temp); err != nil {
+			return err
+		}
+	}
+	return m.bind(ctx, m.names.Branch, temp.Name)
 }
 
 // moveBack returns the messages and bindings to the queue, new or old, and deletes the migration's objects.
@@ -293,6 +302,9 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 	m.enterStep(StepReturn)
 	temp := m.names.TempQueue.Name
 	if hasSwitched := s.branchToQueue && !s.branchToTemp && !s.switchToTemp; !hasSwitched {
+		if err := m.awaitConsumers(ctx); err != nil {
+			return err
+		}
 		if err := m.reverseRoutes(ctx, s); err != nil {
 			return err
 		}

@@ -164,7 +164,7 @@ func (m *run) restoreLateBindings(ctx context.Context) error {
 	return nil
 }
 
-// restore moves the bindings from the switch to the queue, and deletes the branch and the switch.
+// restore moves the bindings from the switch to the queue, and deletes the spill, the branch and the switch.
 func (m *run) restore(ctx context.Context) error { return m.restoreTo(ctx, m.Queue.Name) }
 
 func (m *run) restoreTo(ctx context.Context, queue string) error {
@@ -178,6 +178,12 @@ func (m *run) restoreTo(ctx context.Context, queue string) error {
 			break
 		}
 		if err := m.rebind(ctx, inbound, queue, rmqtopology.BindingToQueue); err != nil {
+			return err
+		}
+	}
+	// An aborted rename has no queue for the spilled messages. The next run returns them.
+	if queue == m.Queue.Name {
+		if err := m.deleteSpill(ctx); err != nil {
 			return err
 		}
 	}
