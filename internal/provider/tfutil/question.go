@@ -111,8 +111,8 @@ func (rt *Run) Await(ctx context.Context, isPlanned func() bool) bool {
 
 // AwaitBriefly is [Run.Await] for a caller that can do without the answer. It frees its worker before a resource that
 // waits for a [Question] would give up.
-func (rt *Run) AwaitBriefly(ctx context.Context, isPlanned func() bool) {
-	rt.await(ctx, yieldPeriod, isPlanned)
+func (rt *Run) AwaitBriefly(ctx context.Context, isPlanned func() bool) bool {
+	return rt.await(ctx, yieldPeriod, isPlanned)
 }
 
 func (rt *Run) await(ctx context.Context, maxIdle time.Duration, isPlanned func() bool) bool {

@@ -72,11 +72,21 @@ func (r *policyResource) awaitOwners(ctx context.Context, view *rmqadmin.View, s
 		return risk.LosesRoute && rmqplan.IsBlocking(risk) && !isKept
 	}
 
-	r.Runtime.AwaitBriefly(ctx, func() bool {
+	isAnswered := r.Runtime.AwaitBriefly(ctx, func() bool {
+		if r.Runtime.VainPolicyWaits.Load() >= waitsThatProveDestroy && !r.Runtime.IsUpdatePlan() {
+			return true
+		}
 		risks, _, err := r.remainingRisks(ctx, view, step, &diag.Diagnostics{})
 		return err != nil || !slices.ContainsFunc(risks, isUndecided)
 	})
+	if !isAnswered {
+		r.Runtime.VainPolicyWaits.Add(1)
+	}
 }
+
+// waitsThatProveDestroy is the number of vain waits after which a plan without a refresh is a full destroy. The first
+// policy goes on to wait for the others. The second returns, and any other plan refreshes it during the third wait.
+const waitsThatProveDestroy = 3
 
 // remainingRisks returns a step's risks without those of the objects that the plan removes. exempt names the queues
 // among those objects that would discard messages.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -22,6 +23,8 @@ type Runtime struct {
 	Deletions Deletions
 	// DestroyedQueues has the queues that may lose their dead-letter route with a policy.
 	DestroyedQueues DestroyedQueues
+	// VainPolicyWaits counts the removed policies that have waited for the owners of their queues without an answer.
+	VainPolicyWaits atomic.Int32
 	// reportedKeys has the keys of the findings that the run has reported.
 	reportedKeys sync.Map
 	// changes has the parts of changes that the run has not finished yet, by vhost.
