@@ -8,6 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
@@ -68,6 +71,24 @@ func TestReplacementIsFinishedByTheNextApply(t *testing.T) {
 	b.holdsEach("orders", 40)
 	b.mustBeGone(migratingQueue, migratingSwitch)
 	c.Plan("-detailed-exitcode")
+}
+
+// TestInterruptedReplacementKeepsExpiredMessages uses a topic without a dead-letter route.
+func TestInterruptedReplacementKeepsExpiredMessages(t *testing.T) {
+	b := setup(t)
+	p := newProxy(t, b.broker, "")
+	c := b.commandLine(b.throughProxy(p) + jobsTopic(customWithoutDLQ))
+	c.Apply()
+	before := b.objects()
+
+	p.beforeCreate("jobs", func() bool { return true })
+	c.ApplyFails("-replace=redeliver_rabbitmq_topic.jobs")
+	rmqtest.Publish(t, b.broker, b.vhost, "amq.direct", "jobs", amqp091.Publishing{Expiration: "1"})
+	b.waitCounted("jobs-migrating-migrating-migrating", 1)
+
+	p.answerNoMore()
+	c.Apply()
+	b.mustHave(before...)
 }
 
 // TestIdleResourcesAreReplacedTogether also changes a binding, which the replacement must not keep.

@@ -27,6 +27,9 @@ func Divert(ctx context.Context, o Options) error {
 		return fmt.Errorf("queue %q already exists, and the replacement needs that name: delete the queue", temp.Name)
 	}
 
+	if err := m.connect(ctx); err != nil {
+		return err
+	}
 	if err := m.declareSwitch(ctx, argumentsOf(*live)); err != nil {
 		return err
 	}
