@@ -82,6 +82,15 @@ func (s Step) String() string {
 	return b.String()
 }
 
+// RefusedDeletion deletes a topic whose traffic starts after the plan, and then restores the configuration.
+func RefusedDeletion(e Estate, topic string) Scenario {
+	return Scenario{Estate: e, Steps: []Step{{
+		Changes:      []Change{{Address: topic, Attribute: Remove, Value: "true"}},
+		Load:         LiveAfterPlan,
+		Interruption: Interruption{Revert: true},
+	}}}
+}
+
 // addressesFor returns the resources that the step's changes [Remove] or [Replace].
 func (s Step) addressesFor(action string) (addresses []string) {
 	for _, c := range s.Changes {

@@ -27,7 +27,7 @@ const duplicateWait = 2 * time.Second
 
 // trafficRefusal matches the provider's error for an edit that is safe only without traffic. Promise A1 (a plan that
 // passes applies) does not cover traffic that starts after the plan, but the other promises in doc.go do.
-var trafficRefusal = regexp.MustCompile(`has consumers|holds \d+ message|still gets messages`)
+var trafficRefusal = regexp.MustCompile(`has consumers|holds (about )?\d+ message|still gets messages`)
 
 // defaultExchangeRefusal matches the error of an apply that has rolled back because publishers use the default
 // exchange. A plan cannot detect those publishers.

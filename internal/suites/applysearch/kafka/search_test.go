@@ -273,6 +273,7 @@ func cases() map[string]search.Scenario {
 			step(search.Live, kill, set(ladder, "delays", `["5s", "30s", "1m"]`), set(orders, "retry.delays", `["30s", "1m"]`)),
 			step(search.Live, finish, set(ladder, "delays", `["30s", "1m"]`)),
 		}},
+		"a deletion under traffic is given up": search.RefusedDeletion(baseEstate(), orders),
 		"renames": {Estate: baseEstate(), Steps: []search.Step{
 			step(search.Full, finish, set(orders, "group_id", named("workers"))),
 			step(search.Empty, revert, set(orders, "name", named("sales")), set(dead, "name", named("failed"))),

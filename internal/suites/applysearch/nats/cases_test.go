@@ -74,6 +74,8 @@ func cases() map[string]search.Scenario {
 	replacement.Loses = true
 	all["a replacement that deletes"] = search.Scenario{Estate: estate("log", nil), Steps: []search.Step{replacement}}
 
+	all["a deletion under traffic is given up"] = search.RefusedDeletion(estate("log", nil), orders)
+
 	all["shared dead-letter queue rename"] = killedAtEachWrite(estate("log", nil), 7, shared, "name", `"failed"`, "")
 	for _, stream := range []string{"log", "bus", "jobs"} {
 		all[fmt.Sprint("consumer rename on ", stream)] = killedAtEachWrite(estate(stream, nil), 4, billing, "consumer",

@@ -176,10 +176,7 @@ func cases() map[string]search.Scenario {
 			Changes: []search.Change{set(orders, "name", `"sales"`), set(orders, "delete_non_empty", "true")},
 			Load:    search.Full, MustApply: true, Loses: true,
 		}}},
-		"a deletion under traffic is given up": {Estate: baseEstate(), Steps: []search.Step{{
-			Changes: []search.Change{set(orders, "count", "0")}, Load: search.LiveAfterPlan,
-			Interruption: search.Interruption{Revert: true},
-		}}},
+		"a deletion under traffic is given up": search.RefusedDeletion(baseEstate(), orders),
 		"renames under traffic": {Estate: baseEstate(), Steps: []search.Step{
 			step(finish, set(dead, "name", `"failed"`)),
 			step(kill, set(orders, "name", `"sales"`)),

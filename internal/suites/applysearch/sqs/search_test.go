@@ -166,6 +166,7 @@ func cases() map[string]search.Scenario {
 			{Changes: []search.Change{set(orders, "retention", `"1d"`)}, Load: search.Live},
 			{Changes: []search.Change{set(orders, "retention", `"2h"`)}, Load: search.Empty, MustApply: true},
 		}},
+		"a deletion under traffic is given up": search.RefusedDeletion(baseEstate(), orders),
 		"a rename with a backlog": {Estate: baseEstate(), Steps: []search.Step{{
 			Changes: []search.Change{set(dead, "topic", named("sales")), set(orders, "name", named("sales"))},
 			Load:    search.Full,
