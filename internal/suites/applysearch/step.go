@@ -141,9 +141,10 @@ func (s *stepRun) run(ctx context.Context) error {
 		return s.checkMessages(ctx, s.old, s.old)
 	}
 
-	if s.Load == LiveAfterPlan {
+	switch s.Load {
+	case LiveAfterPlan:
 		s.startLoad(ctx, Live)
-	} else if s.Load == Trickle {
+	case Trickle:
 		s.startLoad(ctx, Trickle)
 	}
 	if s.hasOutage() {
