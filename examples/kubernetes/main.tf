@@ -12,7 +12,6 @@ resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }
 resource "redeliver_rabbitmq_topic" "orders" {
   name              = "orders"
   dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
-  dead_letter_via   = "publish"
   retry             = { delays = ["1m", "5m"], max_retries = 10 }
   paused            = false
 }

@@ -38,7 +38,7 @@ type Policy struct {
 	HoldTiers []holdTier
 	// RejectTarget is the queue to which the consumer publishes a copy of a message, with a confirm, instead of
 	// rejecting it. With the dead_letter_loop strategy, this applies to retries. Otherwise it applies to dead letters
-	// that the broker could drop. It is nil if rejects need no copy.
+	// that the broker could drop, or that record their error. It is nil if rejects need no copy.
 	RejectTarget *topology.ManifestTarget
 	// HoldFrom is the shortest delay that uses a hold queue, if there are hold queues. With 0, every delay does.
 	HoldFrom time.Duration
@@ -176,7 +176,7 @@ func (p *Policy) Targets() []*topology.ManifestTarget {
 	if p.RejectTarget != nil {
 		targets = append(targets, p.RejectTarget)
 	}
-	if p.PublishFinal && p.DeadLetter != nil {
+	if p.PublishFinal && p.DeadLetter != nil && p.DeadLetter != p.RejectTarget {
 		targets = append(targets, p.DeadLetter)
 	}
 	if p.Parked != nil {

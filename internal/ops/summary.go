@@ -55,8 +55,10 @@ func summarize(fields []string, scan func(each func(*Message) error) (PeekResult
 			s.Ungrouped++
 		}
 	}
+	withoutErrors := missingErrors{}
 	each := func(msg *Message) error {
 		s.Matched++
+		withoutErrors.count(msg)
 		g := by.groupOf(msg)
 		// A full summary merges no groups, because their ids could then select messages that it has left out.
 		if len(groups) < maxGroups && finder.learn(g) != inputs[g.template] {
@@ -74,6 +76,7 @@ func summarize(fields []string, scan func(each func(*Message) error) (PeekResult
 	peek, err := scan(each)
 	s.Found, s.Scanned, s.Missed, s.Notes = peek.Found, peek.Scanned, peek.Missed, append([]string{}, peek.Notes...)
 	s.Lost, s.Unknown = peek.Lost, peek.Unknown
+	s.Notes = append(s.Notes, withoutErrors.notes()...)
 	if s.Ungrouped > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("only the first %s groups are counted, which leaves out %s; "+
 			"group by fewer fields, or add a filter.", FormatCount(maxGroups), MessageCount(s.Ungrouped)))

@@ -122,3 +122,32 @@ func TestGzipBodies(t *testing.T) {
 		t.Errorf("a corrupt body is decoded: %+v", d)
 	}
 }
+
+func TestSummarySaysWhereMissingErrorsAre(t *testing.T) {
+	t.Parallel()
+	death := func(reason string) map[string]any {
+		return map[string]any{"x-death": []any{map[string]any{"queue": "orders", "reason": reason, "count": int64(1)}}}
+	}
+	names := topology.Redeliver.Headers()
+
+	for want, headers := range map[string][]map[string]any{
+		`error of 2 messages is only in the consumer's log; to record errors, set dead_letter_via = "publish"`: {
+			death("rejected"), death("rejected"), death("expired"),
+		},
+		`error of 1 message is only in the consumer's log; to record errors, set dead_letter_via = "send"`: {
+			{consumer.HeaderDeadLetterSource: "arn:aws:sqs:eu-west-1:1:orders"},
+		},
+		"[]": {death("maxlen"), {names.Error: "rejected"}},
+	} {
+		s, err := summarize([]string{ByKey}, func(each func(*Message) error) (PeekResult, error) {
+			for _, h := range headers {
+				msg := NewMessage(topology.Manifest{}, consumer.ParseDead(redeliver.Message{Headers: h}, names))
+				_ = each(&msg) // it cannot fail
+			}
+			return PeekResult{}, nil
+		})
+		if err != nil || len(s.Notes) > 1 || !strings.Contains(fmt.Sprint(s.Notes), want) {
+			t.Errorf("the notes are %q, want %q: %v", s.Notes, want, err)
+		}
+	}
+}

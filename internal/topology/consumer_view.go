@@ -43,6 +43,9 @@ type Limits struct {
 	Lease time.Duration
 	// Trims says that consumers delete acked messages from the stream.
 	Trims bool
+	// RejectsUnpublished says that consumers reject a dead letter that they cannot publish, unless the queue could drop
+	// it.
+	RejectsUnpublished bool
 	// Bounds names the settings that limit the backlog while no consumer reads the queue, besides
 	// [Capabilities.Retention].
 	Bounds []string
@@ -90,8 +93,14 @@ func (v consumerView) problemsOn(live consumerView) (found problems) {
 		}
 	}
 
+	// The queue's own dead-letter route takes a message that consumers cannot publish.
+	needed := v
+	if v.RejectsUnpublished && !v.DropsDeadLetters && !live.DropsDeadLetters {
+		needed.Final = FinalBroker
+	}
+
 	var missing []string
-	for _, t := range v.targets() {
+	for _, t := range needed.targets() {
 		if !slices.ContainsFunc(live.queues(), func(q target) bool { return q.route == t.route && q.delay >= t.delay }) {
 			missing = append(missing, t.route.queue)
 		}

@@ -44,7 +44,7 @@ variable "paused" {
 }
 
 variable "dead_letter_via" {
-  description = "reject, or publish to record the error in each dead letter. publish needs write permission."
+  description = "publish records the error in each dead letter, and reject does not. A new topic gets publish, and an existing one keeps its value."
   type        = string
   default     = null
 }

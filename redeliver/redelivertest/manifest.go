@@ -19,7 +19,7 @@ import (
 )
 
 // Topic describes a topic for tests that have no real manifest. Each zero value is the default of Terraform's topic
-// resource, except that the topic has a dead-letter queue.
+// resource, except for DeadLetterVia and that the topic has a dead-letter queue.
 type Topic struct {
 	// Broker is "rabbitmq", "sqs", "nats", "redis" or "kafka". Defaults to "rabbitmq".
 	Broker string
@@ -58,7 +58,7 @@ type Topic struct {
 	Shards    int
 
 	// DeadLetterVia is how a message that failed permanently is dead-lettered: "reject" or "publish" on RabbitMQ,
-	// "redrive" or "send" on Amazon SQS. Defaults to the first.
+	// "redrive" or "send" on Amazon SQS. Defaults to the first. Terraform gives a new topic the second.
 	DeadLetterVia string
 
 	// The remaining fields apply to Amazon SQS, NATS and Redis, which ignore QueueType, MaxPriority and Shards and accept

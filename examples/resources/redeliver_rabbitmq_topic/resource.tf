@@ -1,4 +1,4 @@
-# A minimal topic: retries wait in the consumer, which needs read permission only.
+# A minimal topic: retries wait in the consumer, and each dead letter records its error.
 resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }
 
 resource "redeliver_rabbitmq_topic" "orders" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,7 @@ type Publisher struct {
 	out    *amqp.Publisher
 	// rejectForbidden says that the broker has refused a copy in place of a reject since the last Check.
 	rejectForbidden atomic.Bool
+	warnOfForbidden sync.Once
 }
 
 // NewPublisher makes a publisher. It connects when it is first used.
@@ -99,11 +101,12 @@ func (p *Publisher) publishAsReject(c consumer.Copy, done func(error)) {
 	}
 	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
 		if errors.Is(err, amqp.ErrForbidden) {
-			if !p.rejectForbidden.Swap(true) {
-				cfg.Log.Warn("the consumer may not publish by the dead-letter route, so it cannot confirm that a message arrives; "+
-					"grant write permission with the role confirming_consumer, and restart the consumer",
-					"queue", target.Name, "error", err)
-			}
+			p.rejectForbidden.Store(true)
+			p.warnOfForbidden.Do(func() {
+				cfg.Log.Warn("the consumer may not publish by the dead-letter route, so it cannot record a message's error "+
+					"or confirm that the message arrives; grant write permission with the role confirming_consumer, and "+
+					"restart the consumer", "queue", target.Name, "error", err)
+			})
 			err = consumer.ErrNoRejectCopy
 		}
 		done(err)

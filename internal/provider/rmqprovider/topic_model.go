@@ -54,6 +54,7 @@ type bindingModel struct {
 // configured values. It also resets unmanaged_bindings.
 func (m *topicModel) resetToConfig(config *topicModel) {
 	m.QueueType, m.Park, m.Retry = config.QueueType, config.Park, config.Retry
+	m.DeadLetterVia = config.DeadLetterVia
 	m.UnmanagedBindings = plannedUnmanagedBindings(config.ExclusiveBindings)
 }
 

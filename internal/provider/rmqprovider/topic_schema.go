@@ -70,11 +70,16 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"and the exchange `orders-seq-hash` picks one by routing key, which needs the plugin `" + rmqtopology.ConsistentHashPlugin + "`. " +
 					"Changing it needs a topic without consumers or messages.",
 			},
-			"dead_letter_via": tfutil.ChoiceAttribute([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish},
-				"How a message that failed permanently reaches the dead-letter queue: `reject` (the broker moves it, and the "+
-					"error is only logged) or `publish` (the consumer publishes it with cause, error, attempts and time, which "+
-					"needs write permission). Defaults to `reject`; the strategies `republish` and `dead_letter_loop` and the "+
-					"convention `queuey` always publish."),
+			"dead_letter_via": schema.StringAttribute{
+				Optional: true, Computed: true,
+				Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
+				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `publish` (the " +
+					"consumer publishes it with cause, error, attempts and time) or `reject` (the broker moves it, and the " +
+					"error is only logged). A consumer that may not write rejects, if the queue has a dead-letter route. " +
+					"A new topic of the convention `redeliver` gets `publish`, unless it sets `adopt_existing`. " +
+					tfutil.KeptDescription + " Null means `reject`, but the strategies `republish` and `dead_letter_loop` " +
+					"and the convention `queuey` always publish.",
+			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),
 				MarkdownDescription: "How a consumer that retries in place parks a message: " +

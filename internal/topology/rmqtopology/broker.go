@@ -18,7 +18,8 @@ var Broker = topology.Broker{
 		limits := topology.Limits{Redeliveries: limit, Limited: limited}
 		limits.Bounds = topology.BoundsAmong(m.WorkQueue.Arguments.Canonical(),
 			ArgMessageTTL, ArgExpires, ArgMaxLength, ArgMaxLengthBytes)
-		if target := RejectTarget(m); target != nil {
+		limits.RejectsUnpublished = rejectsUnpublished(m)
+		if target := RejectTarget(m); target != nil && !limits.RejectsUnpublished {
 			limits.Other = strconv.Quote(target.Exchange) + target.RoutingKey
 		}
 		return limits

@@ -112,7 +112,8 @@ func RejectsTo(m topology.Manifest) string {
 // RejectTarget returns the destination for a consumer that imitates a reject: it publishes the message along the work
 // queue's dead-letter route, to the queue of [RejectsTo], and waits for the confirm. Consumers do so for retries with
 // the dead_letter_loop strategy, and for dead letters that the broker would drop if they were unroutable. In other
-// cases the result is nil. If [RejectsByKey] is true, each message's own routing key replaces the target's.
+// cases the result is nil, unless consumers publish every dead letter and a reject would reach the same queue. If
+// [RejectsByKey] is true, each message's own routing key replaces the target's.
 //
 // If a policy sets the route, the manifest does not name it. Retries then use the default exchange. For dead letters
 // the result is then nil, so consumers reject them: publishing directly to the dead-letter queue would miss any other
@@ -121,6 +122,8 @@ func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
 	exchange, hasExchange := m.WorkQueue.Arguments[ArgDeadLetterExchange].(string)
 	var target topology.ManifestTarget
 	switch {
+	case rejectsUnpublished(m):
+		return m.DeadLetter
 	case m.Retry.Strategy == topology.DeadLetterLoop:
 		target = *m.HoldTarget(m.HoldQueues[0])
 	case RejectsTo(m) != "" && hasExchange && m.WorkQueue.Arguments[ArgDeadLetterStrategy] != "at-least-once":

@@ -14,6 +14,22 @@ const (
 	ViaPublish DeadLetterVia = "publish"
 )
 
+// NewDeadLetterVia returns the default for a new topic. It is "" under other libraries' conventions, whose tools may
+// expect the broker's x-death header.
+func (id Identity) NewDeadLetterVia() DeadLetterVia {
+	if id.Convention.OrDefault() == topology.Redeliver {
+		return ViaPublish
+	}
+	return ""
+}
+
+// rejectsUnpublished reports whether consumers publish dead letters by a route that a reject takes too. They then reject
+// a message that they cannot publish.
+func rejectsUnpublished(m topology.Manifest) bool {
+	_, hasRoute := m.WorkQueue.Arguments[ArgDeadLetterExchange]
+	return m.Broker == Name && m.Final == topology.FinalPublish && hasRoute && m.Convention != topology.Custom
+}
+
 // finalMode returns how a permanently failed message leaves the work queue. Consumers must publish it if they republish
 // retries anyway, if a reject would retry it, or if the convention has no dead-letter exchange. The last rule does not
 // apply to [topology.Custom], because such a topic can get its dead-letter exchange from a policy.
@@ -26,7 +42,8 @@ func (s Spec) finalMode() topology.FinalMode {
 	return topology.FinalBroker
 }
 
-func (s Spec) validateDeadLetterVia() error {
+// ValidateDeadLetterVia refuses a DeadLetterVia that the spec's other fields rule out.
+func (s Spec) ValidateDeadLetterVia() error {
 	switch via := s.DeadLetterVia; {
 	case via == "":
 	case via != ViaReject && via != ViaPublish:

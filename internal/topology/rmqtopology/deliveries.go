@@ -114,6 +114,19 @@ func (d Deliveries) Hazards(version string) []topology.Finding {
 	}}
 }
 
+// CheckNew refuses to create a dead-letter or parked queue that would keep RabbitMQ's default delivery limit.
+func (d Deliveries) CheckNew(version string) error {
+	if !d.DropsFailures(version) || d.Setting(ArgDeliveryLimit) != nil {
+		return nil
+	}
+
+	return fmt.Errorf("one peek can delete the messages in the %s %q. RabbitMQ %s gives a quorum queue a delivery limit "+
+		"of %d, and deliveries from the work queue can count too. There are two fixes.\nSet extra_arguments = { %q = %d }. "+
+		"An application that declares the queue must then declare that argument too.\n%s",
+		d.Queue.Role.Text(), d.Queue.Name, version, implicitDeliveryLimit, ArgDeliveryLimit, failureQueueDeliveryLimit,
+		d.advice(version))
+}
+
 // advice says how to raise a low limit. The lowest of the argument, the policy and the operator policy applies.
 // Only one policy applies to a queue, so a new policy must outrank the current policy and repeat its settings.
 func (d Deliveries) advice(version string) string {

@@ -19,7 +19,7 @@ func (s Spec) Validate() error {
 	if err := s.Identity.Validate(); err != nil {
 		return err
 	}
-	return errors.Join(s.validateQueueType(), s.validateFailureQueues(), s.validateDeadLetterVia(), s.ValidateLadder(), s.validateSequence(), s.validateRetry(), s.validateLimits(),
+	return errors.Join(s.validateQueueType(), s.validateFailureQueues(), s.ValidateDeadLetterVia(), s.ValidateLadder(), s.validateSequence(), s.validateRetry(), s.validateLimits(),
 		s.validateBindings(), s.validateExtra())
 }
 

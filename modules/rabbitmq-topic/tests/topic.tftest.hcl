@@ -83,7 +83,7 @@ run "defaults_retry_in_place_and_dead_letter" {
   }
 
   assert {
-    condition     = jsondecode(output.manifest).final == "broker" && jsondecode(output.manifest).park == "reject"
-    error_message = "The consumer must need no write permission."
+    condition     = jsondecode(output.manifest).final == "publish" && jsondecode(output.manifest).park == "reject"
+    error_message = "Dead letters must record their error."
   }
 }

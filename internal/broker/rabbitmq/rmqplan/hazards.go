@@ -111,15 +111,27 @@ func (r Resource) checkPolicies(f Facts) Findings {
 	return append(r.hazardFindings(hazards).provisional(), r.hazardFindings(ofOperators)...)
 }
 
-// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit.
-func (r Resource) checkDeliveryLimit(f Facts) Findings {
+// CheckDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit. It refuses to
+// create such a queue under the convention custom, which computes no limit.
+func (r Resource) CheckDeliveryLimit(f Facts) Findings {
 	if !f.Version.Known || !f.Policies.Known || !f.Queues.Known {
 		return nil
 	}
 
 	q := r.kept(r.Objects.Queues[0], f)
-	deliveries := rmqtopology.Deliveries{Queue: q, Policies: f.Policies.Value, Policy: f.Queues.Value[q.Name].Policy}
-	return r.hazardFindings(deliveries.Hazards(f.Version.Value)).provisional()
+	live, isLive := f.Queues.Value[q.Name]
+	deliveries := rmqtopology.Deliveries{Queue: q, Policies: f.Policies.Value, Policy: live.Policy}
+	found := r.hazardFindings(deliveries.Hazards(f.Version.Value))
+
+	isCreated := !r.Exists && !r.IsReplacementCreate && !isLive
+	if len(found) > 0 && isCreated && q.Custom {
+		deliveries.VHost = r.VHost
+		if err := deliveries.CheckNew(f.Version.Value); err != nil {
+			found = Findings{newRefusal(fmt.Sprintf("Queue %q would drop messages at its delivery limit", q.Name), "").
+				because(err).at("queue_type")}
+		}
+	}
+	return found.provisional()
 }
 
 // CheckDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.

@@ -45,7 +45,7 @@ type Resource struct {
 func (r Resource) Check(f Facts) Findings {
 	return slices.Concat(
 		r.checkReplicas(f), r.checkTrial(f), r.checkExisting(f), r.checkExchanges(f), r.checkPolicyConflicts(f),
-		r.checkPolicies(f), r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.checkDeliveryLimit(f),
+		r.checkPolicies(f), r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.CheckDeliveryLimit(f),
 		r.checkQueueLimit(f), r.checkOneReplica(f), r.checkSources(f), r.checkDeadLetterPermissions(f),
 	)
 }

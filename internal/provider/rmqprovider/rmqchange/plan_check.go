@@ -36,8 +36,12 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 	if p.Adopt && !rt.Applying.Load() {
 		rt.noteAdoptable(ctx, client.View(), p)
 	}
-	if !rt.MayQueryBroker(p.Exists) || rt.Claims.Has(VHostKey(p.VHost), Creates) {
+	if !rt.MayQueryBroker(p.Exists) {
 		return true
+	}
+	if rt.Claims.Has(VHostKey(p.VHost), Creates) {
+		rt.checkInNewVHost(ctx, client, p, diags)
+		return !diags.HasError()
 	}
 	if client.VHostGone(ctx, p.VHost) {
 		rt.Report(diags, rmqplan.VHostMissing(p.VHost))
@@ -68,6 +72,25 @@ func (rt *Runtime) CheckPlan(ctx context.Context, p rmqplan.Resource, diags *dia
 	}
 	rt.checkQueues(ctx, diags, p.VHost, p.Objects.Queues, find)
 	return !diags.HasError()
+}
+
+// checkInNewVHost refuses a resource whose vhost the same plan creates. That vhost has only the planned policies.
+func (rt *Runtime) checkInNewVHost(
+	ctx context.Context, client *rmqadmin.Client, p rmqplan.Resource, diags *diag.Diagnostics,
+) {
+	broker, err := client.Ping(ctx)
+	if err != nil {
+		return
+	}
+
+	rt.checkQueues(ctx, diags, p.VHost, p.Objects.Queues, func(context.Context, *diag.Diagnostics) rmqplan.Findings {
+		found := p.CheckDeliveryLimit(rmqplan.Facts{
+			Version:  rmqplan.Fact[string]{Value: broker.Version, Known: true},
+			Queues:   rmqplan.Fact[map[string]rmqplan.LiveQueue]{Known: true},
+			Policies: rmqplan.Fact[[]rmqtopology.Policy]{Value: rt.RoutingOf(p.VHost).withPlannedPolicies(nil), Known: true},
+		})
+		return slices.DeleteFunc(found, func(f rmqplan.Finding) bool { return !f.Refuses })
+	})
 }
 
 // noteAdoptable records in rt.Claims which queues already have the planned arguments. A replacement with adopt_existing

@@ -171,8 +171,12 @@ func (rt *Runtime) PlannedPolicies(
 	if err != nil || rt.Applying.Load() {
 		return policies, err
 	}
-	r := rt.RoutingOf(vhost)
+	return rt.RoutingOf(vhost).withPlannedPolicies(policies), nil
+}
+
+// withPlannedPolicies is [Routing.applyPlannedPolicies] for a caller without the lock.
+func (r *Routing) withPlannedPolicies(policies []rmqtopology.Policy) []rmqtopology.Policy {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.applyPlannedPolicies(policies), nil
+	return r.applyPlannedPolicies(policies)
 }

@@ -1,0 +1,157 @@
+package rmqprovider_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
+)
+
+const (
+	ordersAddress = "redeliver_rabbitmq_topic.orders"
+	shortest      = `
+resource "redeliver_rabbitmq_dead_letter_queue" "orders" { topic = "orders" }
+resource "redeliver_rabbitmq_topic" "orders" {
+  name              = "orders"
+  dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
+  # more
+}
+`
+)
+
+func (c *commandLine) ordersManifest() string {
+	return fmt.Sprint(c.State()[ordersAddress].Values["manifest"])
+}
+
+// expectVia compares the topic's dead_letter_via with want, which is "" for null, and its manifest with that.
+func (c *commandLine) expectVia(want string) {
+	c.b.t.Helper()
+	values := c.State()[ordersAddress].Values
+	got, _ := values["dead_letter_via"].(string)
+	publishes := strings.Contains(fmt.Sprint(values["manifest"]), `"final":"publish"`)
+	if got != want || publishes != (want == "publish") {
+		c.b.t.Fatalf("dead_letter_via is %q, want %q, with the manifest %s", got, want, values["manifest"])
+	}
+}
+
+// failOrders rejects n new messages as a user with this write permission. It returns the dead letters and the log.
+func (b *bundle) failOrders(manifestText, write string, n int) ([]amqp091.Delivery, string) {
+	b.t.Helper()
+	manifest, err := redeliver.ParseManifest([]byte(manifestText))
+	testkit.Must(b.t, err)
+
+	var log strings.Builder
+	user, password := rmqtest.User(b.t, b.broker, b.vhost, "^$", write, "^orders$")
+	consumer, err := rabbitmq.Open(b.t.Context(), rabbitmq.Config{
+		URL: b.broker.AMQPURLAs(b.vhost, user, password), Manifest: manifest,
+		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+			return redeliver.Reject(fmt.Errorf("card %d is declined", 7))
+		}),
+		Consumer: redeliver.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
+	})
+	testkit.Must(b.t, err)
+	done := make(chan error, 1)
+	go func() { done <- consumer.Run(b.t.Context()) }()
+
+	rmqtest.Fill(b.t, b.broker, b.vhost, "orders", make([]amqp091.Publishing, n)...)
+	rmqtest.WaitDepth(b.t, b.broker, b.vhost, "orders-dlq", n)
+	testkit.Must(b.t, consumer.Close())
+	testkit.Must(b.t, <-done)
+	return rmqtest.Drain(b.t, b.broker, b.vhost, "orders-dlq"), log.String()
+}
+
+func TestNewTopicRecordsErrors(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shortest)
+	tftest.ExpectNot(t, c.Apply(), "Warning:")
+	c.expectVia("publish")
+
+	dead, _ := b.failOrders(c.ordersManifest(), "^orders-retry$", 20)
+	for _, d := range dead {
+		tftest.Expect(t, fmt.Sprint(d.Headers), "card 7 is declined")
+	}
+
+	dead, log := b.failOrders(c.ordersManifest(), "^$", 20)
+	if len(dead) != 20 || strings.Count(log, "may not publish") != 1 || strings.Contains(log, "could not be") {
+		t.Errorf("with read permission alone, there are %d of 20 dead letters, and the log is:\n%s", len(dead), log)
+	}
+}
+
+func TestTopicKeepsDeadLetterVia(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shortest)
+	c.Apply()
+
+	// An imported topic has no value, like one from before the default.
+	c.Must("state", "rm", ordersAddress)
+	c.Must("import", ordersAddress, b.idIn("orders"))
+	c.Apply()
+	c.expectVia("")
+	manifest := c.ordersManifest()
+
+	c.Must("plan", "-replace="+ordersAddress, "-out=saved")
+	c.Must("apply", "saved")
+	if got := c.ordersManifest(); got != manifest {
+		t.Errorf("a replacement has changed the manifest from\n%s\nto\n%s", manifest, got)
+	}
+
+	c.Edit("# more", `retry = { max_retries = 2 } # more`)
+	c.Apply()
+	c.expectVia("")
+
+	c.Must("taint", ordersAddress)
+	c.Apply()
+	c.expectVia("publish")
+
+	c.Edit("# more", "\ndead_letter_via = \"reject\"")
+	c.Apply()
+	c.Edit(`dead_letter_via = "reject"`, "")
+	tftest.Expect(t, c.Plan(), "No changes")
+	c.Apply("-replace=" + ordersAddress)
+	c.expectVia("reject")
+}
+
+func TestDeadLetterViaYieldsToOtherAttributes(t *testing.T) {
+	const queue = "dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name"
+
+	t.Run("no dead-letter queue", func(t *testing.T) {
+		b := setup(t)
+		c := b.commandLine(b.provider + shortest)
+		c.Apply()
+		c.Edit(queue, "allow_message_loss = true")
+		c.Apply()
+		c.expectVia("")
+	})
+	t.Run("a strategy that always publishes", func(t *testing.T) {
+		b := setup(t)
+		c := b.commandLine(b.provider + orders(`dead_letter_via = "reject"`))
+		c.Apply()
+		c.Edit(`dead_letter_via = "reject"`, `retry = { strategy = "republish" }`)
+		c.Apply()
+		tftest.Expect(t, c.Plan(), "No changes")
+	})
+	t.Run("an unknown dead-letter queue", func(t *testing.T) {
+		b := setup(t)
+		c := b.commandLine(b.provider + strings.Replace(shortest, queue, "dead_letter_queue = terraform_data.name.output", 1) + `
+resource "terraform_data" "name" {
+  input = redeliver_rabbitmq_dead_letter_queue.orders.name
+}`)
+		c.Apply()
+		c.expectVia("publish")
+	})
+	t.Run("another convention", func(t *testing.T) {
+		b := setup(t)
+		c := b.commandLine(b.block(`convention = "shove"`) + shortest)
+		c.Apply()
+		c.expectVia("")
+	})
+}
