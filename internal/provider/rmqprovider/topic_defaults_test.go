@@ -37,7 +37,7 @@ func (c *commandLine) expectVia(want string) {
 	c.b.t.Helper()
 	values := c.State()[ordersAddress].Values
 	got, _ := values["dead_letter_via"].(string)
-	publishes := strings.Contains(fmt.Sprint(values["manifest"]), `"final":"publish"`)
+	publishes := strings.Contains(fmt.Sprint(values["manifest"]), `"final": "publish"`)
 	if got != want || publishes != (want == "publish") {
 		c.b.t.Fatalf("dead_letter_via is %q, want %q, with the manifest %s", got, want, values["manifest"])
 	}
@@ -150,7 +150,7 @@ resource "terraform_data" "name" {
 	})
 	t.Run("another convention", func(t *testing.T) {
 		b := setup(t)
-		c := b.commandLine(b.block(`convention = "shove"`) + shortest)
+		c := b.commandLine(b.provider + shovePair(""))
 		c.Apply()
 		c.expectVia("")
 	})
