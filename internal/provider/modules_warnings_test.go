@@ -138,6 +138,13 @@ func TestRabbitMQModulePassesOnEveryWarningName(t *testing.T) {
 	receivers["default_queue_type"] = []string{topicKind}
 	receivers["library_arguments"] = []string{topicKind}
 
+	// Without a queue's name, this confirms only that the work queue is unused.
+	delete(receivers, "unused_queue_name")
+	m.expect(map[string][]string{
+		"unused_queue_name":     {topicKind},
+		"unused_queue_name:old": {topicKind, deadKind, parkedKind, ladderKind},
+	}, ladder)
+
 	m.expect(nil, ladder)
 	m.expect(receivers, ladder)
 

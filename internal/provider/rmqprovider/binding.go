@@ -199,6 +199,9 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 		return
 	}
 	state.Migrating = migratingValue(isUnfinished)
+	if resp.Private != nil { // a list resource keeps no state
+		setFlag(ctx, resp.Private, guardedKey, r.Runtime.IsGuarded(state.destination()), &resp.Diagnostics)
+	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 

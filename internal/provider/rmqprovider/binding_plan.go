@@ -28,6 +28,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
 		names := []string{state.Source.ValueString(), state.Destination.ValueString()}
 		r.Runtime.WarnOfFinishedRenames(ctx, state.VHost.ValueString(), names, nil, &resp.Diagnostics)
+		setFlag(ctx, resp.Private, guardedKey, r.goesWithBusyTopic(ctx, state, req), &resp.Diagnostics)
 		return
 	}
 	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
@@ -40,6 +41,8 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &bindingResourceModel{}).VHost, &resp.Diagnostics)
 	if state != nil {
 		r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
+		movesWithTopic := len(r.Runtime.GuardedDeletes(state.destination().Key())) > 0
+		setFlag(ctx, resp.Private, guardedKey, movesWithTopic, &resp.Diagnostics)
 	}
 	plan.ID, plan.Migrating = types.StringUnknown(), types.BoolNull()
 	if argsKnown &&

@@ -117,6 +117,9 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 		(r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {
 		return
 	}
+	if err == nil && hasFlag(ctx, req.Private, guardedKey) {
+		err = r.awaitQuiet(ctx, &state)
+	}
 	var j *journal.Journal
 	if err == nil {
 		j, err = r.Runtime.Journal(ctx, vhost)

@@ -178,25 +178,48 @@ func TestHoldQueueIsKeptForAnotherLibrary(t *testing.T) {
 	b.mustBeGone("queues/%s/orders-hold-1s")
 }
 
-// TestOurConsumerLeavesNoSignOfPublishesByName uses shove, under which the consumer checks the default exchange.
-func TestOurConsumerLeavesNoSignOfPublishesByName(t *testing.T) {
-	b := setup(t)
-	c := b.commandLine(b.provider + shoveLadder("1s", ""))
-	c.Apply()
+func (c *commandLine) openOurConsumer() {
+	b := c.b
 	text, _ := c.State()["redeliver_rabbitmq_topic.orders"].Values["manifest"].(string)
 	manifest, err := redeliver.ParseManifest([]byte(text))
-	testkit.Must(t, err)
+	testkit.Must(b.t, err)
 
-	consumer, err := rabbitmq.Open(t.Context(), rabbitmq.Config{
+	consumer, err := rabbitmq.Open(b.t.Context(), rabbitmq.Config{
 		URL: b.broker.AMQPURL(b.vhost), Manifest: manifest,
 		Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
 		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
 			return redeliver.Ack()
 		}),
 	})
-	testkit.Must(t, err)
-	defer consumer.Close()
+	testkit.Must(b.t, err)
+	b.t.Cleanup(func() { consumer.Close() })
 	b.awaitConsumerDetails("orders")
+}
+
+func TestHoldQueueIsKeptWhileOurConsumerRetriesByName(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shoveLadder("1s", ""))
+	c.Apply()
+	c.openOurConsumer()
+
+	ch := rmqtest.Channel(t, b.broker, b.vhost)
+	flow := testkit.StartFlow(t, func(ctx context.Context) error {
+		return ch.PublishWithContext(ctx, "", "orders-hold-1s", false, false, amqp091.Publishing{})
+	}, func(context.Context) error { return nil })
+	defer flow.StopAndExpectAll()
+	b.awaitPublishes("queues/%s/orders-hold-1s")
+
+	c.Configure(b.provider + shoveLadder("2s", ""))
+	acknowledgement(t, c.Apply())
+	b.mustExist("queues/%s/orders-hold-1s")
+}
+
+// TestOurConsumerLeavesNoSignOfPublishesByName uses shove, under which the consumer checks the default exchange.
+func TestOurConsumerLeavesNoSignOfPublishesByName(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + shoveLadder("1s", ""))
+	c.Apply()
+	c.openOurConsumer()
 
 	c.Configure(b.provider + shoveLadder("2s", ""))
 	tftest.ExpectNot(t, c.Apply(), "pending")

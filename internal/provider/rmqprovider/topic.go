@@ -145,6 +145,9 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	}
 	vhost, isImport := state.VHost.ValueString(), state.Arguments.IsNull()
 	tfutil.NoteImported(ctx, isImport, resp)
+	if !state.DeleteNonEmpty.ValueBool() {
+		r.Runtime.NoteGuarded(queuesOf(&state))
+	}
 	if isImport {
 		err := r.importShards(ctx, admin, &state)
 		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not import the topic", err)

@@ -45,6 +45,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		return
 	}
 	if plan == nil {
+		if !state.DeleteNonEmpty.ValueBool() {
+			r.Runtime.PlanGuardedDelete(queuesOf(state))
+		}
 		r.checkQueues(ctx, nil, state, rmqchange.QueuePlan{AlsoEmpty: state.holdQueueNames(ctx)}, resp)
 		warnOfConsumers(ctx, r.Runtime, state.Name, queuesOf(state), &resp.Diagnostics)
 		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionDestroy, &resp.Diagnostics)
@@ -159,6 +162,7 @@ func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicM
 		r.Runtime.CheckExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
 	}
 	if !plan.DeleteNonEmpty.ValueBool() {
+		r.Runtime.PlanGuardedDelete(queuesOf(state))
 		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionReplace, &resp.Diagnostics)
 	}
 	warnOfConsumers(ctx, r.Runtime, state.Name, queuesOf(state), &resp.Diagnostics)

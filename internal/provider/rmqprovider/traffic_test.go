@@ -89,13 +89,8 @@ func TestTopicIsNotDeletedWhileMessagesArrive(t *testing.T) {
 	c.Apply()
 	f := b.startTrickle()
 
-	// The plan may see a message in flight, so the test saves a plan that has none.
 	c.Configure(b.provider)
-	testkit.WaitFor(t, func() (bool, string) {
-		out, err := c.Try("plan", "-no-color", "-out=plan")
-		return err == nil, out
-	})
-	tftest.Expect(t, c.MustFail("apply", "-no-color", "plan"),
+	tftest.Expect(t, c.applyFailsUnderTraffic(),
 		`Queue "orders"`, "still gets messages", "Stop its publishers", "bindings", "state rm", "delete_non_empty")
 	b.mustExist("queues/%s/orders", "queues/%s/orders-dlq", "bindings/%s/e/amq.topic/q/orders")
 
@@ -103,6 +98,86 @@ func TestTopicIsNotDeletedWhileMessagesArrive(t *testing.T) {
 	f.stopAndExpectAll()
 	c.Apply()
 	b.mustHave()
+}
+
+const ordersBinding = `
+resource "redeliver_rabbitmq_binding" "orders" {
+  source      = "amq.topic"
+  destination = redeliver_rabbitmq_topic.orders.name
+  routing_key = "order.*"
+}
+`
+
+// applyFailsUnderTraffic applies a plan that has seen no message in flight.
+func (c *commandLine) applyFailsUnderTraffic(flags ...string) string {
+	testkit.WaitFor(c.b.t, func() (bool, string) {
+		out, err := c.Try(append([]string{"plan", "-no-color", "-out=plan"}, flags...)...)
+		return err == nil, out
+	})
+	return c.MustFail("apply", "-no-color", "plan")
+}
+
+func TestBindingStaysWithItsBusyTopic(t *testing.T) {
+	for name, remove := range map[string]func(*commandLine) string{
+		"destroy": func(c *commandLine) string { return c.applyFailsUnderTraffic("-destroy") },
+		"removal": func(c *commandLine) string {
+			c.Configure(c.b.provider + failedQueue)
+			return c.applyFailsUnderTraffic()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			c := b.commandLine(b.provider + failedQueue + pair("") + ordersBinding)
+			c.Apply()
+			f := b.startTrickle()
+
+			tftest.Expect(t, remove(c), "Could not delete the binding", "still gets messages", "an apply of its own")
+			f.stopAndExpectAll()
+		})
+	}
+}
+
+func TestBindingOfABusyTopicIsRemoved(t *testing.T) {
+	t.Run("alone", func(t *testing.T) {
+		b := setup(t)
+		c := b.commandLine(b.provider + pair("") + ordersBinding)
+		c.Apply()
+		b.startTrickle()
+
+		c.Configure(b.provider + pair(""))
+		c.Apply()
+	})
+	t.Run("with delete_non_empty", func(t *testing.T) {
+		b := setup(t)
+		c := b.commandLine(b.provider + pair("delete_non_empty = true") + ordersBinding)
+		c.Apply()
+		b.startTrickle()
+
+		c.Apply("-destroy")
+		b.mustHave()
+	})
+}
+
+func TestPolicyStaysWithItsBusyTopic(t *testing.T) {
+	b := setup(t)
+	estate := b.provider + failedQueue + policyConfig("route", "^orders$", 0, routeSetting)
+	c := b.commandLine(estate)
+	c.Apply()
+	c.Configure(estate + `
+resource "redeliver_rabbitmq_topic" "orders" {
+  name     = "orders"
+  bindings = [{ exchange = "amq.topic", routing_key = "order.*" }]
+  ` + customWithDLQ + `
+}`)
+	c.Apply()
+	f := b.startTrickle()
+
+	tftest.Expect(t, c.applyFailsUnderTraffic("-destroy"), "Could not delete the policy", "still gets messages")
+	mustEqual(t, "the policies", b.policyNames(), "route")
+
+	f.stopAndExpectAll()
+	c.Apply("-destroy")
+	mustEqual(t, "the policies", b.policyNames(), "")
 }
 
 func TestBusyTopicIsDeletedAfterItsBindings(t *testing.T) {

@@ -25,7 +25,7 @@ func TestDockerRunArgs(t *testing.T) {
 		"--publish 127.0.0.1:20002:15672",
 		"--publish 127.0.0.1:20003:5671",
 		"--volume /w/redeliver-broker-7:/mnt:ro",
-		"--env RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS= -rabbit a 1 -rabbit b 2",
+		"--env RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS= -rabbit core_metrics_gc_interval 86400000 -rabbit a 1 -rabbit b 2",
 		"--volume redeliver-broker-7:/var/lib/rabbitmq",
 		"--entrypoint sh rabbitmq:4.3-management -c",
 	} {

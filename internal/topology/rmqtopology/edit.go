@@ -102,7 +102,7 @@ func (b Backlog) Effect() topology.Finding {
 		f.Title += ", and may lose messages by name"
 		f.Effect += " allow_default_exchange_loss lets apply lose messages that are sent to it by name meanwhile."
 	case b.HasUsedName:
-		f.Effect += " If consumers of another library run, the old queue stays until you confirm that they no longer use it."
+		f.Effect += " If consumers may publish to it by name, the old queue stays until you confirm that they have stopped."
 	}
 	return f
 }

@@ -44,9 +44,10 @@ func (m *run) checkUnusedName(ctx context.Context) error {
 	return refusal{&rmqplan.UsedNameError{VHost: m.VHost, Queue: m.Queue.Name, Count: published.Lately}}
 }
 
-// IsNamedByOtherLibrary reports whether running consumers of another library may publish to a hold, dead-letter or
-// parked queue. Only its name can reach it then. Our own consumers notice a missing queue.
-func IsNamedByOtherLibrary(ctx context.Context, o Options) (bool, error) {
+// IsNamedByConsumers reports whether running consumers may publish to a hold, dead-letter or parked queue that only its
+// name can reach. Our own consumers notice a missing queue, so they count only while they publish to it: RabbitMQ
+// confirms and drops a message that is on its way when the queue is deleted.
+func IsNamedByConsumers(ctx context.Context, o Options) (bool, error) {
 	m := newRun(o, o.Client.View())
 	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
 	if err != nil || len(bindings) > 0 {
@@ -57,16 +58,25 @@ func IsNamedByOtherLibrary(ctx context.Context, o Options) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	var consumers []rmqadmin.Consumer
 	for _, feeder := range feeders {
 		live, err := m.findQueue(ctx, feeder)
 		if err != nil {
 			return false, err
 		}
-		if live != nil && slices.ContainsFunc(live.ConsumerDetails, func(c rmqadmin.Consumer) bool { return !c.IsOurs }) {
-			return true, nil
+		if live != nil {
+			consumers = append(consumers, live.ConsumerDetails...)
 		}
 	}
-	return false, nil
+
+	switch {
+	case len(consumers) == 0:
+		return false, nil
+	case slices.ContainsFunc(consumers, func(c rmqadmin.Consumer) bool { return !c.IsOurs }):
+		return true, nil
+	default:
+		return m.Client.GetsMessages(ctx, m.VHost, m.oldName())
+	}
 }
 
 // watchTime returns how long to wait before the first attempt to delete the queue. The parameter inBacklog is true if

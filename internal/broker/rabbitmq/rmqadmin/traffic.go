@@ -53,6 +53,12 @@ func (c *Client) PublishedTo(ctx context.Context, vhost, queue string) (Publishe
 	return c.published(ctx, "queues", vhost, queue)
 }
 
+// GetsMessages reports whether clients may still be publishing to a queue.
+func (c *Client) GetsMessages(ctx context.Context, vhost, queue string) (bool, error) {
+	response, err := c.readCounters(ctx, tenMinutes(), "queues", vhost, queue)
+	return response.Stats.ToQueue.Samples.isFlowing(), err
+}
+
 func (c *Client) published(ctx context.Context, kind, vhost, name string) (p Published, err error) {
 	// The hour's samples lack the current minute, so both periods are needed.
 	for _, period := range []url.Values{tenMinutes(), oneHour()} {

@@ -65,8 +65,8 @@ func describeRisks(vhost string, c impact.Change, group []impact.Risk, isDelete 
 		fmt.Fprintf(&text, "%s. To accept the loss, policy %q needs %s = true. Apply that first if the plan removes it.",
 			risk.Fix, risk.OtherPolicy, overrideAttribute)
 	case isDelete:
-		fmt.Fprintf(&text, "Keep the policy, or replace its settings first. To accept the loss, apply %s = true "+
-			"before you remove it.", overrideAttribute)
+		fmt.Fprintf(&text, "Keep the policy, or replace its settings in an earlier apply. To accept the loss, apply "+
+			"%s = true before you remove it.", overrideAttribute)
 	default:
 		fmt.Fprintf(&text, "%s. To accept the loss, set %s = true.", risk.Fix, overrideAttribute)
 	}

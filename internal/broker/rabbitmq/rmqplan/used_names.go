@@ -58,7 +58,7 @@ func (s Step) KeptNameReason() string {
 	if s.Role == topology.RoleWork {
 		return "clients may still publish to it by name"
 	}
-	return "consumers of another library may still publish to it by name"
+	return "consumers may still publish to it by name"
 }
 
 // ReleaseAdvice says how to delete the old queue that a move keeps.

@@ -71,10 +71,34 @@ func (r *policyResource) Delete(ctx context.Context, req resource.DeleteRequest,
 		return
 	}
 	exempt := loadExemptions(ctx, req.Private)
+	if err := r.awaitQuiet(ctx, exempt.guarded); err != nil {
+		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", err)
+		return
+	}
+
 	r.Runtime.DestroyedQueues.Add(exempt.shared...)
 	err := r.apply(ctx, nil, &state, exempt)
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not delete the policy", err)
 	r.Runtime.FinishAll(ctx, state.VHost.ValueString(), &resp.Diagnostics)
+}
+
+// awaitQuiet refuses to take a policy from queues whose own delete will be refused.
+func (r *policyResource) awaitQuiet(ctx context.Context, queues []rmqchange.Object) error {
+	if _, err := r.Runtime.ClientForWrite(); err != nil {
+		return err
+	}
+
+	for _, queue := range queues {
+		err := r.Runtime.AwaitQuiet(ctx, queue)
+		if flow, isFlowing := errors.AsType[*rmqadmin.FlowError](err); isFlowing {
+			return fmt.Errorf("queue %q in vhost %q still gets messages, so its topic cannot be deleted, and it needs the "+
+				"policy. The policy was not changed. Stop the topic's publishers, and apply again", flow.Queue, flow.VHost)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkReset is [rmqchange.Runtime.CheckReset] for an update within a vhost.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
@@ -18,6 +19,7 @@ const (
 	renamedQueuesKey  = "renamed_queues"
 	presumedQueuesKey = "presumed_queues"
 	sharedQueuesKey   = "shared_queues"
+	guardedQueuesKey  = "guarded_queues"
 )
 
 // exemptions are the queues that may discard messages after a policy's delete. The plan passes them to the apply. Only
@@ -32,6 +34,8 @@ type exemptions struct {
 	presumed []string
 	// shared has certain queues of any policy, for [rmqchange.DestroyedQueues].
 	shared []string
+	// guarded are the certain and shared queues whose topics refuse their delete while messages arrive.
+	guarded []rmqchange.Object
 }
 
 // certainKeys returns the keys of the certain queues. The name "" stands for the policy's exchanges.
@@ -56,6 +60,9 @@ func (e *exemptions) store(ctx context.Context, private tfutil.PrivateState, dia
 		text, _ := json.Marshal(queues) // strings always encode
 		diags.Append(private.SetKey(ctx, key, text)...)
 	}
+
+	text, _ := json.Marshal(e.guarded)
+	diags.Append(private.SetKey(ctx, guardedQueuesKey, text)...)
 }
 
 func loadExemptions(ctx context.Context, private tfutil.PrivateState) (e exemptions) {
@@ -63,6 +70,9 @@ func loadExemptions(ctx context.Context, private tfutil.PrivateState) (e exempti
 		text, _ := private.GetKey(ctx, key)
 		_ = json.Unmarshal(text, queues) // without the key, no queue is exempt
 	}
+
+	text, _ := private.GetKey(ctx, guardedQueuesKey)
+	_ = json.Unmarshal(text, &e.guarded)
 	return e
 }
 

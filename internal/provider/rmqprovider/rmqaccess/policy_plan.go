@@ -99,6 +99,7 @@ func (r *policyResource) ModifyPlan(
 		r.Runtime.WarnOfFullQueues(ctx, rmqchange.PolicyWrite{VHost: step.vhost, Change: step.Change}, diags)
 		if plan == nil {
 			exempt.shared = r.Runtime.DestroyedQueues.Take()
+			exempt.guarded = r.Runtime.GuardedDeletes(append(exempt.certainKeys(step.vhost), exempt.shared...)...)
 			exempt.store(ctx, resp.Private, diags)
 		}
 		if !diags.HasError() {

@@ -48,7 +48,7 @@ func (rt *Runtime) SafeDelete(ctx context.Context, req DeleteRequest, diags *dia
 		return err
 	}
 	if req.Role == topology.RoleWork && !req.DeleteNonEmpty {
-		if err := rt.awaitQuiet(ctx, vhost, request.Queues); err != nil {
+		if err := rt.AwaitQuiet(ctx, QueueObjects(vhost, request.Queues)...); err != nil {
 			return err
 		}
 	}
@@ -76,20 +76,6 @@ func (rt *Runtime) SafeDelete(ctx context.Context, req DeleteRequest, diags *dia
 		}
 	}
 	return rt.forgetQueues(ctx, vhost, request.Queues, diags)
-}
-
-// awaitQuiet refuses to delete work queues to which messages still flow.
-func (rt *Runtime) awaitQuiet(ctx context.Context, vhost string, queues []string) error {
-	// With create_before_destroy, the new resource keeps the queue.
-	queues = slices.DeleteFunc(slices.Clone(queues), func(queue string) bool {
-		return rt.WasAdopted(QueueObject(vhost, queue).Key())
-	})
-
-	err := rt.Admin.AwaitQuiet(ctx, vhost, queues...)
-	if err != nil && rt.Admin.VHostGone(ctx, vhost) {
-		return nil
-	}
-	return err
 }
 
 // withRelatedQueues returns the queues to delete: the requested queues, and the old and new queues of their unfinished

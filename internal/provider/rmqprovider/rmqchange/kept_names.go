@@ -38,7 +38,7 @@ func (rt *Runtime) moveSteps(ctx context.Context, j *journal.Journal, c rmqplan.
 
 func (rt *Runtime) mayBeUsedByName(ctx context.Context, vhost string, s rmqplan.Step) (bool, error) {
 	if s.Role != topology.RoleWork {
-		return migration.IsNamedByOtherLibrary(ctx, migrationOf(ctx, rt.Admin, vhost, s))
+		return migration.IsNamedByConsumers(ctx, migrationOf(ctx, rt.Admin, vhost, s))
 	}
 
 	published, err := rt.Admin.PublishedByName(ctx, vhost)

@@ -23,6 +23,8 @@ type Runtime struct {
 	Deletions Deletions
 	// DestroyedQueues has the queues that may lose their dead-letter route with a policy.
 	DestroyedQueues DestroyedQueues
+	// guardedDeletes maps the key of each guarded queue that the plan deletes to its [Object].
+	guardedDeletes sync.Map
 	// VainPolicyWaits counts the removed policies that have waited for the owners of their queues without an answer.
 	VainPolicyWaits atomic.Int32
 	// reportedKeys has the keys of the findings that the run has reported.

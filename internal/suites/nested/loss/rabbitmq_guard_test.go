@@ -11,8 +11,10 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-// boundByKey binds a topic, so that a plan need not assume publishers that use the queue's name.
-const boundByKey = `{"bindings":[{"exchange":"amq.direct","routing_key":"NAME"}]}`
+// boundByKey binds a topic, so that a plan need not assume publishers that use the queue's name. Other cases publish
+// by name in the same vhost.
+const boundByKey = `{"bindings":[{"exchange":"amq.direct","routing_key":"NAME"}],
+	"acknowledge_warnings":["unused_queue_name"]}`
 
 var rabbitMQGuards = brokerGuards{
 	cases: guardCases{
