@@ -197,21 +197,38 @@ func (c *commandLine) openOurConsumer() {
 }
 
 func TestHoldQueueIsKeptWhileOurConsumerRetriesByName(t *testing.T) {
-	b := setup(t)
-	c := b.commandLine(b.provider + shoveLadder("1s", ""))
-	c.Apply()
-	c.openOurConsumer()
+	for name, isCounted := range map[string]bool{"seen by the statistics": true, "seen by the move": false} {
+		t.Run(name, func(t *testing.T) {
+			b := setup(t)
+			p := newProxy(t, b.broker, "")
+			c := b.commandLine(b.throughProxy(p) + shoveLadder("5s", ""))
+			c.Apply()
+			c.openOurConsumer()
 
-	ch := rmqtest.Channel(t, b.broker, b.vhost)
-	flow := testkit.StartFlow(t, func(ctx context.Context) error {
-		return ch.PublishWithContext(ctx, "", "orders-hold-1s", false, false, amqp091.Publishing{})
-	}, func(context.Context) error { return nil })
-	defer flow.StopAndExpectAll()
-	b.awaitPublishes("queues/%s/orders-hold-1s")
+			ch := rmqtest.Channel(t, b.broker, b.vhost)
+			flow := testkit.StartFlow(t, func(ctx context.Context) error {
+				return ch.PublishWithContext(ctx, "", "orders-hold-5s", false, false, amqp091.Publishing{})
+			}, func(context.Context) error { return nil })
+			b.awaitPublishes("queues/%s/orders-hold-5s")
+			p.answer(func(w http.ResponseWriter, r *http.Request) bool {
+				isHidden := !isCounted && r.URL.Query().Has("msg_rates_age")
+				if isHidden {
+					fmt.Fprint(w, "{}")
+				}
+				return isHidden
+			})
 
-	c.Configure(b.provider + shoveLadder("2s", ""))
-	acknowledgement(t, c.Apply())
-	b.mustExist("queues/%s/orders-hold-1s")
+			c.Configure(b.throughProxy(p) + shoveLadder("6s", ""))
+			release := acknowledgement(t, c.Apply())
+			b.mustExist("queues/%s/orders-hold-5s")
+			tftest.Expect(t, c.Plan(), "No changes", "is pending")
+
+			flow.StopAndExpectAll()
+			c.Configure(b.throughProxy(p) + shoveLadder("6s", release))
+			c.Apply()
+			b.mustBeGone("queues/%s/orders-hold-5s")
+		})
+	}
 }
 
 // TestOurConsumerLeavesNoSignOfPublishesByName uses shove, under which the consumer checks the default exchange.

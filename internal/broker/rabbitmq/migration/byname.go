@@ -44,44 +44,62 @@ func (m *run) checkUnusedName(ctx context.Context) error {
 	return refusal{&rmqplan.UsedNameError{VHost: m.VHost, Queue: m.Queue.Name, Count: published.Lately}}
 }
 
-// IsNamedByConsumers reports whether running consumers may publish to a hold, dead-letter or parked queue that only its
-// name can reach. Our own consumers notice a missing queue, so they count only while they publish to it: RabbitMQ
-// confirms and drops a message that is on its way when the queue is deleted.
-func IsNamedByConsumers(ctx context.Context, o Options) (bool, error) {
+// NameUse says whether running consumers publish to a hold, dead-letter or parked queue by its name.
+type NameUse int
+
+const (
+	// NameUnused means that the queue has bindings, or that its topic has no consumer.
+	NameUnused NameUse = iota
+	// NameIdle means that only our own consumers run, and that the statistics show no messages. These consumers notice a
+	// missing queue, but RabbitMQ confirms and drops a message that is on its way when the queue is deleted.
+	NameIdle
+	// NameUsed means that messages arrive, or that consumers of another library run.
+	NameUsed
+)
+
+// UseOfName returns the [NameUse] of a migration's old queue.
+func UseOfName(ctx context.Context, o Options) (NameUse, error) {
 	m := newRun(o, o.Client.View())
 	bindings, err := m.reader.QueueBindings(ctx, m.VHost, m.oldName())
 	if err != nil || len(bindings) > 0 {
-		return false, err
+		return NameUnused, err
 	}
 
 	feeders, err := m.feeders(ctx)
 	if err != nil {
-		return false, err
+		return NameUnused, err
 	}
 	var consumers []rmqadmin.Consumer
 	for _, feeder := range feeders {
 		live, err := m.findQueue(ctx, feeder)
 		if err != nil {
-			return false, err
+			return NameUnused, err
 		}
 		if live != nil {
 			consumers = append(consumers, live.ConsumerDetails...)
 		}
 	}
 
-	switch {
-	case len(consumers) == 0:
-		return false, nil
-	case slices.ContainsFunc(consumers, func(c rmqadmin.Consumer) bool { return !c.IsOurs }):
-		return true, nil
-	default:
-		return m.Client.GetsMessages(ctx, m.VHost, m.oldName())
+	if len(consumers) == 0 {
+		return NameUnused, nil
 	}
+	if slices.ContainsFunc(consumers, func(c rmqadmin.Consumer) bool { return !c.IsOurs }) {
+		return NameUsed, nil
+	}
+
+	getsMessages, err := m.Client.GetsMessages(ctx, m.VHost, m.oldName())
+	if getsMessages {
+		return NameUsed, nil
+	}
+	return NameIdle, err
 }
 
 // watchTime returns how long to wait before the first attempt to delete the queue. The parameter inBacklog is true if
 // the queue's backlog included messages sent by name.
 func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) time.Duration {
+	if d.WatchesName && inBacklog {
+		return shortWatchTime
+	}
 	if !d.guardsByName() || d.KeepOld {
 		return 0
 	}
@@ -104,7 +122,8 @@ func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) tim
 // checkByName refuses the delete if a message has arrived by name.
 func (d *drain) checkByName() error {
 	n := d.sentByNameCount.Load()
-	if n == 0 || !d.guardsByName() {
+	isGuarded := d.guardsByName() || d.WatchesName
+	if n == 0 || !isGuarded {
 		return nil
 	}
 	return lateByNameError(d.queue, n)

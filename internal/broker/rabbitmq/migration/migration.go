@@ -34,6 +34,9 @@ type Options struct {
 	From string
 	// KeepOld leaves From on the broker.
 	KeepOld bool
+	// WatchesName stops the redirect of a hold, dead-letter or parked queue with a [*ByNameError] if a message arrives by
+	// name, as for a work queue. The statistics show such messages only after some seconds.
+	WatchesName bool
 	// AwaitsConsumers makes a redirect with KeepOld move the messages that From's consumers requeue, such as their waiting
 	// retries. Those would otherwise return to From when the consumers leave.
 	AwaitsConsumers bool

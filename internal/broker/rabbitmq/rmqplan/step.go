@@ -67,6 +67,8 @@ type Options struct {
 	AllowDefaultExchangeLoss bool     `json:"allow_default_exchange_loss,omitempty"`
 	// KeepsName keeps the old queue of a Move, because clients may publish to its name.
 	KeepsName bool `json:"keeps_name,omitempty"`
+	// WatchesName sets KeepsName if a message arrives by name during the Move.
+	WatchesName bool `json:"watches_name,omitempty"`
 	// NeedsUnusedName is [Change.NeedsUnusedNames]. Only an Update of a work queue uses it, which is never stored.
 	NeedsUnusedName bool `json:"-"`
 	// WasBound is true if the last applied configuration binds the queue for publishers. The journal does not need it.

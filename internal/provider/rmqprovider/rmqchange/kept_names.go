@@ -28,21 +28,26 @@ func (rt *Runtime) moveSteps(ctx context.Context, j *journal.Journal, c rmqplan.
 			continue
 		}
 
-		var err error
-		if moves[i].Options.KeepsName, err = rt.mayBeUsedByName(ctx, c.VHost, s); err != nil {
+		use, err := rt.useOfName(ctx, c.VHost, s)
+		if err != nil {
 			return moves, err
 		}
+		moves[i].Options.KeepsName = use == migration.NameUsed
+		moves[i].Options.WatchesName = use == migration.NameIdle
 	}
 	return moves, nil
 }
 
-func (rt *Runtime) mayBeUsedByName(ctx context.Context, vhost string, s rmqplan.Step) (bool, error) {
+func (rt *Runtime) useOfName(ctx context.Context, vhost string, s rmqplan.Step) (migration.NameUse, error) {
 	if s.Role != topology.RoleWork {
-		return migration.IsNamedByConsumers(ctx, migrationOf(ctx, rt.Admin, vhost, s))
+		return migration.UseOfName(ctx, migrationOf(ctx, rt.Admin, vhost, s))
 	}
 
 	published, err := rt.Admin.PublishedByName(ctx, vhost)
-	return published.Total > 0, err
+	if published.Total > 0 {
+		return migration.NameUsed, nil
+	}
+	return migration.NameUnused, err
 }
 
 // keptQueues returns the old queues that a resource with these queues keeps after a rename.

@@ -73,6 +73,7 @@ func (rt *Runtime) move(
 ) error {
 	o := migrationOf(ctx, rt.Admin, vhost, s)
 	o.KeepOld = wait.KeepOld
+	o.WatchesName = s.Options.WatchesName && !wait.KeepOld
 	o.AwaitsConsumers = wait.KeepsName && s.Role == topology.RoleWork
 	for _, holdStep := range wait.HoldQueueMoves {
 		o.Returning = append(o.Returning, migrationOf(ctx, o.Client, vhost, holdStep))

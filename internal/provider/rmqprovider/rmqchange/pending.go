@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -248,6 +249,11 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 			err = f.rt.move(ctx, f.vhost, s, wait, f.diags)
 			if away, isAway := errors.AsType[*rmqadmin.MemberAwayError](err); isAway { // the node left during the move
 				err, wait.KeepOld, wait.AwayNode = nil, true, away.Node
+			}
+			if s.Options.WatchesName && errors.As(err, new(*migration.ByNameError)) {
+				s.Options.KeepsName = true
+				f.j.Add(s)
+				err, wait = nil, journal.Wait{KeepOld: true, KeepsName: true}
 			}
 		}
 		if err == nil && wait.Ready() {
