@@ -125,6 +125,8 @@ type Report struct {
 	CatchQueues []string
 	// HasLeftover is true if the temporary queue is empty and unbound, but stays because one of its members is away.
 	HasLeftover bool
+	// HasLeftoverSpill is true if the spill's queue stays too, because it is on that member's node.
+	HasLeftoverSpill bool
 	// HasAMQP10 is true if a moved message is known to come from AMQP 1.0.
 	HasAMQP10 bool
 	// Returning has a report for each of Options.Returning.
@@ -171,6 +173,8 @@ type run struct {
 	hasLock bool
 	// hasCreatedQueue is true if this run declared the new queue.
 	hasCreatedQueue bool
+	// absentNode is the member that kept the temporary queue from being deleted, or "".
+	absentNode string
 	// hadConsumers is true if the old queue had consumers when it was detached.
 	hadConsumers bool
 	// The field old is the queue that is being emptied. hasKeeper is true if the run keeps it from deleting itself.
@@ -264,6 +268,7 @@ func (m *run) finishOtherRun(ctx context.Context) error {
 	other.broker = m.broker
 	err = other.run(ctx)
 	m.report.HasLeftover = other.report.HasLeftover
+	m.report.HasLeftoverSpill = other.report.HasLeftoverSpill
 	if err != nil || m.From != "" || m.ResumeOnly {
 		return err
 	}

@@ -313,7 +313,11 @@ func (m *run) moveBack(ctx context.Context, s state) error {
 		}
 	}
 	err := m.drainAndDelete(ctx, temp, func() error { return m.unbind(ctx, m.names.Switch, temp) })
-	if m.report.HasLeftover = rmqadmin.IsMemberAway(err); err != nil && !m.report.HasLeftover {
+	away, isAway := errors.AsType[*rmqadmin.MemberAwayError](err)
+	m.report.HasLeftover = isAway
+	if isAway {
+		m.absentNode = away.Node
+	} else if err != nil {
 		return err
 	}
 	return m.restore(ctx)

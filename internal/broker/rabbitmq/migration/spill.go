@@ -90,8 +90,15 @@ func (m *run) deleteSpill(ctx context.Context) error {
 // returnSpilled moves the messages of the spill's queue, if there is one, to the migrated queue. It then deletes it.
 func (m *run) returnSpilled(ctx context.Context) error {
 	spill := m.names.Spill
-	if live, err := m.findQueue(ctx, spill); live == nil {
+	live, err := m.findQueue(ctx, spill)
+	if live == nil {
 		return err
+	}
+
+	// A classic queue is down while its node is away.
+	m.report.HasLeftoverSpill = m.absentNode != "" && live.Node == m.absentNode
+	if m.report.HasLeftoverSpill {
+		return nil
 	}
 
 	if m.broker != nil {
@@ -104,7 +111,7 @@ func (m *run) returnSpilled(ctx context.Context) error {
 		}
 	}
 
-	_, err := m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{spill}})
+	_, err = m.Client.SafeDelete(ctx, rmqadmin.SafeDelete{VHost: m.VHost, Queues: []string{spill}})
 	return err
 }
 

@@ -57,7 +57,7 @@ func (rt *Runtime) runMigration(
 	return report, errors.Join(err, rt.recordLeftover(ctx, o, options, report))
 }
 
-// recordLeftover adds the step that deletes a migration's temporary queue, if the migration had to leave that queue.
+// recordLeftover adds the steps that empty and delete the queues that a migration had to leave.
 func (rt *Runtime) recordLeftover(
 	ctx context.Context, o migration.Options, options rmqplan.Options, report migration.Report,
 ) error {
@@ -68,8 +68,12 @@ func (rt *Runtime) recordLeftover(
 	if err != nil {
 		return err
 	}
-	temp := rmqtopology.Queue{Name: cmp.Or(o.From, o.Queue.Name)}.Migrating().TempQueue
-	j.Add(rmqplan.QueueStep(temp.Name, o.Queue, options))
+
+	names := rmqtopology.Queue{Name: cmp.Or(o.From, o.Queue.Name)}.Migrating()
+	j.Add(rmqplan.QueueStep(names.TempQueue.Name, o.Queue, options))
+	if report.HasLeftoverSpill {
+		j.Add(rmqplan.QueueStep(names.Spill, o.Queue, options))
+	}
 	return saveJournal(ctx, j)
 }
 
