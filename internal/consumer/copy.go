@@ -23,7 +23,7 @@ const maxReasonLength = 1024
 // copyOf builds the copy of a task's message that an action publishes to a hold, dead-letter or parked queue.
 func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	msgCopy := Copy{Message: &t.Message, Receipt: t.Receipt, Entry: t.Entry, Set: make(map[string]any), Target: a.Target}
-	if c.policy().copiesReject(a) {
+	if c.policy().copiesReject(a) && !c.policy().PublishFinal {
 		route := topology.Route{Exchange: t.Message.Exchange, RoutingKey: t.Message.RoutingKey}
 		rmqtopology.RecordReject(msgCopy.Set, t.Message.Headers, c.queue.Name, t.Message.Expiration, route, now)
 		return msgCopy

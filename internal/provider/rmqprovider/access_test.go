@@ -220,7 +220,8 @@ func TestPermissionsOfSeveralTopics(t *testing.T) {
 	mustBeLeast := func() {
 		t.Helper()
 		live := b.access(servicePermissions)
-		mustEqual(t, "patterns", [3]string{live.Configure, live.Write, live.Read}, [3]string{`^$`, `^amq\.topic$`, `^a\.1$|^b$`})
+		want := [3]string{`^$`, `^a\.1-retry$|^amq\.topic$|^b-retry$`, `^a\.1$|^b$`}
+		mustEqual(t, "patterns", [3]string{live.Configure, live.Write, live.Read}, want)
 	}
 	tftest.Expect(t, c.Apply(), "read = (known after apply)")
 	mustBeLeast()

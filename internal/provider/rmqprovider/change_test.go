@@ -157,9 +157,11 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
   convention = "custom"
   queue_type = "quorum"
   %s
+
+  extra_arguments = { "x-delivery-limit" = 1000 }
 }
 `
-	rmqtest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum"}`)
+	rmqtest.HalfDeclare(t, b.broker, b.vhost, "failed", `{"x-queue-type": "quorum", "x-delivery-limit": 1000}`)
 	c := b.commandLine(b.provider + fmt.Sprintf(queue, "adopt_existing = true"))
 	tftest.Expect(t, c.ApplyFails(), "has no leader")
 	tftest.Expect(t, c.MustFail("import", "redeliver_rabbitmq_dead_letter_queue.failed",
@@ -180,6 +182,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
   convention         = "custom"
   queue_type         = "quorum"
   on_argument_change = "migrate"
+  extra_arguments    = { "x-delivery-limit" = 1000 }
 
   allow_default_exchange_loss = true
 }
@@ -189,7 +192,7 @@ resource "redeliver_rabbitmq_dead_letter_queue" "failed" {
 	step := `{"kind":"new_queue","from":"failed","to":"errors","declaring":true}`
 	record, arguments := rmqtopology.StepRecord("failed", step)
 	b.request("PUT", "exchanges/%s/"+record, map[string]any{"type": "fanout", "internal": true, "arguments": arguments})
-	rmqtest.HalfDeclare(t, b.broker, b.vhost, "errors", `{"x-queue-type": "quorum"}`)
+	rmqtest.HalfDeclare(t, b.broker, b.vhost, "errors", `{"x-queue-type": "quorum", "x-delivery-limit": 1000}`)
 
 	c.Edit(`name               = "failed"`, `name               = "errors"`)
 	c.Apply()

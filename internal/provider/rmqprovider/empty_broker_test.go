@@ -38,7 +38,7 @@ func emptyBrokerLine(t *testing.T) *commandLine {
 func TestEndToEndFromAnEmptyBroker(t *testing.T) {
 	c := emptyBrokerLine(t)
 	out := c.Apply()
-	tftest.Expect(t, out, `read = "^charges$"`, `write = "^$"`, "5 added")
+	tftest.Expect(t, out, `read = "^charges$"`, `write = "^charges-retry$"`, "5 added")
 	tftest.ExpectNot(t, out, "Warning", tftest.ServicePassword)
 	tftest.ExpectNot(t, c.Read("terraform.tfstate"), tftest.ServicePassword, "password_hash")
 	c.failsIntoTheDeadLetterQueue()
@@ -48,14 +48,19 @@ func TestEndToEndFromAnEmptyBroker(t *testing.T) {
 
 // TestPermissionsFollowTheStrategy changes the strategy and the permissions that it needs in one apply.
 func TestPermissionsFollowTheStrategy(t *testing.T) {
+	const (
+		rejects     = "dead_letter_via = \"reject\"\n  retry = { "
+		republishes = `retry = { strategy = "republish", `
+	)
 	c := emptyBrokerLine(t)
+	c.Edit("retry    = { ", rejects)
 	c.Apply()
 	c.Plan("-detailed-exitcode")
-	c.Edit("max_retries = 3", `strategy = "republish", max_retries = 3`)
+	c.Edit(rejects, republishes)
 	tftest.Expect(t, c.Apply(), `write = "^$" -> "^charges-retry$"`, "1 added, 2 changed, 0 destroyed")
 	c.failsIntoTheDeadLetterQueue()
 	c.Plan("-detailed-exitcode")
-	c.Edit(`strategy = "republish", `, "")
+	c.Edit(republishes, rejects)
 	tftest.Expect(t, c.Apply(), "0 added, 2 changed, 1 destroyed")
 	c.failsIntoTheDeadLetterQueue()
 	c.Apply("-destroy")
