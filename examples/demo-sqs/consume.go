@@ -92,7 +92,6 @@ func consume(ctx context.Context, settings aws.Config, manifest redeliver.Manife
 			return err
 		}
 	}
-	// SQS redrives a message only when a receive exceeds maxReceiveCount, so the consumer must keep running.
 	if err := awaitDepths(ctx, client, manifest, 3); err != nil {
 		return err
 	}

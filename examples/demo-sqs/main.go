@@ -1,6 +1,6 @@
 // Command demo-sqs runs the quickstart for Amazon SQS without an AWS account. Terraform provisions a topic and its
-// dead-letter queue, a consumer handles messages without permission to send, a plan detects an attribute that was changed
-// by hand, and an operator replays the dead letters. The demo cleans up even if it fails or is interrupted.
+// dead-letter queue, a consumer handles messages, a plan detects an attribute that was changed by hand, and an operator
+// replays the dead letters. The demo cleans up even if it fails or is interrupted.
 //
 // The service is an emulator (fauxqs) on loopback: see internal/testkit/sqstest. For "make check-aws" it is
 // the AWS account of the environment.
@@ -84,7 +84,7 @@ func run(ctx context.Context, settings aws.Config, env []string) (err error) {
 		return err
 	}
 
-	demo.Heading("3. A consumer handles messages without permission to send")
+	demo.Heading("3. A consumer handles messages, and records the error in each dead letter")
 	fmt.Printf("consumer IAM policy:\n%s\n\n", policy)
 	if err := consume(ctx, settings, manifest); err != nil {
 		return err

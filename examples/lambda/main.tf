@@ -28,7 +28,6 @@ resource "redeliver_sqs_topic" "subscriber" {
   for_each           = local.subscribers
   name               = each.key
   dead_letter_queue  = redeliver_sqs_dead_letter_queue.subscriber[each.key].name
-  dead_letter_via    = "send" # dead letters record the reason
   retry              = { max_retries = 10, delays = ["5s", "30s", "2m"] }
   visibility_timeout = "3m" # six times the function's timeout
 

@@ -1,5 +1,4 @@
-# One topic on Amazon SQS: a work queue and its dead-letter queue. SQS redrives failed messages itself, so the
-# consumer needs no permission to send.
+# One topic on Amazon SQS: a work queue and its dead-letter queue.
 terraform {
   required_providers {
     redeliver = { source = "redeliver/redeliver" }

@@ -84,7 +84,15 @@ func TestAuditSQS(t *testing.T) {
 	audit := func(prefix string) result {
 		return b.run("audit", "--sqs", "--region", b.service.Region(), "--name-prefix", prefix)
 	}
-	audit(b.spec.Topic).exits(0).says("Checked 3 queues: 0 errors, 0 warnings.")
+	audit(b.spec.Topic).exits(0).says("Checked 3 queues: 0 errors, 0 warnings.",
+		"note: SQS deletes a backlog after 4d", "note: SQS moves dead letters without their error")
+
+	// A topic with the defaults of a new one gets no note.
+	b.set(b.m.WorkQueue.URL, sqstopology.Attributes{
+		sqstopology.AttrRetention:     "1209600",
+		sqstopology.AttrRedrivePolicy: fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":50}`, b.m.DeadLetter.ARN),
+	})
+	audit(b.spec.Topic).exits(0).lacks("note:")
 
 	// The prefix leaves out the dead-letter queue.
 	source, dlq := "from-"+b.spec.Topic, "to-"+b.spec.Topic

@@ -36,7 +36,8 @@ or listed with the reason, in a comment at the end and on stderr. RabbitMQ polic
 too, except operator policies.
 
 Review the retry policies: a broker does not know how often consumers retry. On Amazon SQS, remove
-the tags that the provider's default_tags set.
+the tags that the provider's default_tags set. The plan asks you to choose between a dead-letter
+queue and allow_message_loss for each queue without a redrive policy.
 
 On NATS, each durable consumer becomes a topic, and names link it to its dead-letter and parked
 queues. The convention is redeliver, unless you pass --convention shove.

@@ -94,6 +94,7 @@ func TestImportConfigSQSOfAnEstate(t *testing.T) {
 	if n := strings.Count(r.out, `"redeliver"`); n != 3 {
 		t.Errorf("%d queues keep the redeliver convention, want 3:\n%s", n, r.out)
 	}
+	r.out = acceptLoss(r.out)
 	b.imports(total, r.out)
 	t.Run("applied", func(t *testing.T) {
 		testtier.Full(t) // it repeats TestImportConfigSQS at scale

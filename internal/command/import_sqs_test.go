@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
@@ -28,6 +30,30 @@ func (b *onSQS) imports(n int, config string) {
 	if want := fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", n); !strings.Contains(out, want) {
 		b.t.Errorf("%q is not in:\n%s\n%s", want, out, config)
 	}
+}
+
+// acceptLoss answers the plan's question for each topic that has no dead-letter queue.
+func acceptLoss(config string) string {
+	topic := regexp.MustCompile(`(?ms)^resource "redeliver_sqs_topic" .*?^}`)
+	return topic.ReplaceAllStringFunc(config, func(block string) string {
+		if strings.Contains(block, "dead_letter_queue") {
+			return block
+		}
+		return strings.Replace(block, "{", "{\n  allow_message_loss = true", 1)
+	})
+}
+
+func TestImportConfigSQSLeavesLossToTheUser(t *testing.T) {
+	b := setupSQS(t, sqstest.Local(t))
+	b.makeQueue(b.spec.Topic+"-alone", nil)
+	r := b.found().exits(0).says("the plan fails until you choose").lacks("= true")
+
+	c := tftest.NewCLI(t, fmt.Sprintf(`provider "redeliver" {
+  sqs = { endpoint = %q, region = %q, account_id = %q, access_key = "a", secret_key = "b" }
+}
+`, b.service.Endpoint(), b.service.Region(), b.service.Account())+r.out)
+	tftest.Expect(t, c.PlanFails(), "has no dead-letter queue", "set dead_letter_queue", "allow_message_loss = true")
+	b.imports(4, acceptLoss(r.out))
 }
 
 func (b *onSQS) providerBlock() string {
@@ -117,7 +143,7 @@ func TestImportConfigSQSOfAnAccount(t *testing.T) {
 	// One that takes the messages of a queue that is not the topic's after which it is named.
 	put("-lent-dlq", takes("-mails"))
 	r := b.found().exits(0).says("8 topics in region", "15 of 15 queues", "?topic=", fmt.Sprintf("source_queue = %q", b.spec.Topic+"-mails"), `"eu"`, b.spec.Topic+"_2").lacks("is skipped")
-	b.imports(15, r.out)
+	b.imports(15, acceptLoss(r.out))
 
 	// Without the custom convention, the other queues are listed.
 	r = b.found("--convention", "shove", "-o", "json").exits(0)

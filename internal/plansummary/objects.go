@@ -133,7 +133,7 @@ func (c comparison) changes() []ObjectChange {
 		case c.planned[name] == nil:
 			removed = append(removed, ObjectChange{Object: object, Action: actionRemove}.with(c.removed.on(c.r, name)))
 		case c.applied[name] == nil: // otherwise the drift says that it returns
-			created = append(created, ObjectChange{Object: object, Action: actionCreate})
+			created = append(created, ObjectChange{Object: object, Action: actionCreate}.with(c.created.on(c.r, name)))
 		}
 	}
 

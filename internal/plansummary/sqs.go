@@ -19,6 +19,7 @@ var sqsLayout = layout{
 			},
 			diff: diffSQS, isMain: true, isMirror: true,
 
+			created:   newRedrive,
 			deleted:   lostWith(sqstopology.DeletionEffect),
 			removed:   retiredQueue,
 			destroyed: destroyedQueue("SQS refuses new messages"),
@@ -30,6 +31,21 @@ var sqsLayout = layout{
 			sqstopology.SetLiveWorkQueue(m, attributes.settings())
 		}
 	},
+}
+
+// newRedrive states a new queue's maxReceiveCount, which dead_letter_via can raise far above the retries.
+func newRedrive(r *resource, _ string) topology.Finding {
+	_, count, redrives := sqstopology.Attributes(r.planned.get("attributes").settings()).RedriveTarget()
+	if !redrives {
+		return topology.Finding{}
+	}
+
+	effect := fmt.Sprintf("Its maxReceiveCount is %d.", count)
+	if r.planned.get("dead_letter_via").text == string(sqstopology.ViaSend) {
+		effect += fmt.Sprintf(" If other code than redeliver's consumer reads it, set dead_letter_via = %q.",
+			sqstopology.ViaRedrive)
+	}
+	return topology.Finding{Effect: effect}
 }
 
 func diffSQS(_ *resource, _ string, from, to settings) []topology.Difference {

@@ -118,6 +118,14 @@ func TestActions(t *testing.T) {
 			[]string{"max_messages 1000 -> 5"},
 			nil,
 		},
+		"a new queue's count": {
+			"sqs", func(p *plan) {
+				p.act(payments, "create")
+				p.set(payments, "before", "null")
+			},
+			[]string{"Its maxReceiveCount is 50.", `set dead_letter_via = "redrive"`},
+			nil,
+		},
 		"deposed": {
 			"sqs", func(p *plan) {
 				old := *p.at(payments)

@@ -101,8 +101,9 @@ type part struct {
 	// deleted and added are the effects of drift. Without an effect, that event is not drift.
 	deleted effect
 	added   string
-	// removed and recreated are the effects of an update, and destroyed is that of a delete or a replacement.
-	removed, recreated, destroyed effect
+	// created, removed and recreated are the effects of a create or an update, and destroyed is that of a delete or a
+	// replacement.
+	created, removed, recreated, destroyed effect
 }
 
 func (p part) isUnknownIn(resource value) bool {

@@ -173,6 +173,7 @@ func (p *Publisher) prepare(ctx context.Context, e *entry) (err error) {
 	e.route, err = p.broker.Route(&p.manifest, topology.Publishing{
 		ID: e.id, Generated: out.ID == "", Exchange: out.Exchange, RoutingKey: out.RoutingKey, OrderingKey: out.OrderingKey,
 		MessageGroup: out.MessageGroup, Delay: delay, Due: dueAt, Body: e.msg.Body, Headers: e.msg.Headers,
+		Type: out.Type,
 	})
 	p.carriedFields(e).Record(e.msg.Headers)
 	p.addContentHeaders(e)

@@ -23,6 +23,8 @@ type Publishing struct {
 	// ID is never empty. Generated is true if the library chose the ID, and not the application.
 	ID        string
 	Generated bool
+	// Type is the application's name for the kind of message.
+	Type string
 	// Exchange and RoutingKey select one of the topic's bindings.
 	Exchange, RoutingKey string
 	// OrderingKey is set if the topic is sequenced, and only then.

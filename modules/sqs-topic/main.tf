@@ -72,8 +72,7 @@ resource "redeliver_sqs_topic" "this" {
   throughput_limit            = var.throughput_limit
   kms_data_key_reuse          = var.kms_data_key_reuse
 
-  # With redrive, a FIFO topic may handle a failed message again after its successors.
-  dead_letter_via     = coalesce(var.dead_letter_via, var.fifo ? "send" : "redrive")
+  dead_letter_via     = var.dead_letter_via
   dead_letter_queue   = redeliver_sqs_dead_letter_queue.this.name
   dead_letter_kms_key = redeliver_sqs_dead_letter_queue.this.kms_key
   parked_queue        = one(redeliver_sqs_parked_queue.this[*].name)

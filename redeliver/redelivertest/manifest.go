@@ -69,7 +69,7 @@ type Topic struct {
 	// lease on Redis. Defaults to 30s.
 	VisibilityTimeout time.Duration
 	// Retention is how long the work queue keeps a message. Defaults to four days, and to no limit on NATS. Redis
-	// refuses it.
+	// refuses it. Terraform gives a new topic on Amazon SQS 14 days.
 	Retention time.Duration
 }
 

@@ -20,8 +20,9 @@
 //
 // A consumer needs sqs:ReceiveMessage, sqs:DeleteMessage and sqs:ChangeMessageVisibility on the work queue. If the
 // manifest says dead_letter_via = "send" or park = "publish", it also needs sqs:SendMessage on the dead-letter or
-// parked queue. [Open] checks these, and its error names the missing action. The provider function build_iam_policy
-// returns what a manifest needs.
+// parked queue. [Open] checks these, and its error names the missing action. If only sqs:SendMessage is missing, it
+// logs that error and starts, and SQS moves failed messages. The provider function build_iam_policy returns what a
+// manifest needs.
 //
 // # Retries and requests
 //

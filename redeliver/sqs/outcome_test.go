@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -242,4 +243,30 @@ func TestSendingFails(t *testing.T) {
 		}
 		l.mustStop()
 	}, sending)
+}
+
+func TestLateFailureStaysForAWeek(t *testing.T) {
+	t.Parallel()
+	for _, via := range sqstopology.DeadLetterVias() {
+		t.Run(string(via), func(t *testing.T) {
+			inFake(t, func(w *world) {
+				w.publish(ids(10)...)
+				pass(5 * topology.Day)
+
+				l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+					return redeliver.Retry(errBoom)
+				})
+				pass(time.Minute)
+				l.mustStop()
+
+				pass(7 * topology.Day)
+				if n := w.depth(w.doc.DeadLetter.ManifestQueue); n != 10 {
+					w.t.Errorf("%d of 10 dead letters are left", n)
+				}
+			}, func(s *sqstopology.Spec) {
+				s.DeadLetterVia = via
+				s.Retention = sqstopology.NewRetention(nil, false)
+			})
+		})
+	}
 }

@@ -46,8 +46,8 @@ var (
 
 // OpenPublisherTo is [OpenPublisher] for a queue's URL. cfg.Manifest may be empty. The URL's region replaces the
 // configured region, but not a configured endpoint. The caller needs only sqs:SendMessage, and access to any KMS key.
-// A FIFO queue requires OrderingKey. The ID is its deduplication id. Without an ID, the queue's content-based
-// deduplication applies, if it has that.
+// A FIFO queue requires OrderingKey. SQS drops a message that repeats the ID, keys, Type and Body of a recent one.
+// Without an ID, the queue's content-based deduplication applies, if it has that.
 func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) (redeliver.Publisher, error) {
 	parts := queueURL.FindStringSubmatch(to.Name)
 	if parts == nil {

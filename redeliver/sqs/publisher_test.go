@@ -144,6 +144,35 @@ func TestPublisherKeepsContentDeduplication(t *testing.T) {
 	}, fifo, func(s *sqstopology.Spec) { s.ContentBasedDeduplication = true })
 }
 
+func TestPublisherKeepsDifferentMessagesWithOneID(t *testing.T) {
+	play := func(w *world) {
+		var events []redeliver.Outgoing
+		for _, order := range ids(10) {
+			events = append(events,
+				redeliver.Outgoing{ID: order, OrderingKey: order, Body: []byte("created")},
+				redeliver.Outgoing{ID: order, OrderingKey: order, Body: []byte("paid")},
+				redeliver.Outgoing{ID: order, OrderingKey: order, Body: []byte("paid"), RoutingKey: "again"},
+				redeliver.Outgoing{ID: order, OrderingKey: order, Body: []byte("paid"), Type: "receipt"},
+				redeliver.Outgoing{ID: order, OrderingKey: "billing", Body: []byte("paid")})
+		}
+		p := w.publisher()
+		w.mustPublish(p, events...)
+		w.mustPublish(p, events...) // SQS drops an identical resend
+
+		if n := len(w.fake.Messages(w.doc.WorkQueue.Name)); n != len(events) {
+			w.t.Fatalf("the queue has %d of %d events", n, len(events))
+		}
+		for _, m := range w.receive(len(events)) {
+			if id, _ := m.Headers[redeliver.MessageIDHeader].(string); !slices.Contains(ids(10), id) {
+				w.t.Errorf("the handler sees the id %q", id)
+			}
+		}
+	}
+	t.Parallel()
+	t.Run("double", func(t *testing.T) { inFake(t, play, fifo) })
+	t.Run("by content", func(t *testing.T) { inFake(t, play, fifo, contentBased) })
+}
+
 func TestPublisherDelays(t *testing.T) {
 	inFake(t, func(w *world) {
 		p, start := w.publisher(), time.Now()

@@ -21,6 +21,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/idtrail"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/sqs"
@@ -122,6 +123,23 @@ func TestRetriesFollowTheLadder(t *testing.T) {
 			}, options...)
 		})
 	}
+}
+
+func TestNewTopicsRejectIsHandledOnceByManyInstances(t *testing.T) {
+	inFake(t, func(t *testing.T, w *world) {
+		w.publish("reject")
+		time.Sleep(5 * topology.Day)
+		for len(w.work()) > 0 {
+			w.open(sqslambda.Config{}, obey)
+			_, _ = w.invoke() // the queues show the result
+		}
+
+		time.Sleep(13 * topology.Day)
+		w.expect(w.dead(), "reject")
+		if reason := w.reason(w.dead()[0]); len(w.calls) != 1 || reason == "" {
+			t.Errorf("the reason is %q after the calls %v", reason, w.calls)
+		}
+	}, func(s *sqstopology.Spec) { s.Retention = sqstopology.NewRetention(nil, false) })
 }
 
 func TestRejectUnderRedriveIsHandledOnce(t *testing.T) {

@@ -8,7 +8,6 @@ resource "redeliver_sqs_topic" "ledger" {
   name                        = "ledger" # the queue is called ledger.fifo
   fifo                        = true
   dead_letter_queue           = redeliver_sqs_dead_letter_queue.ledger.name
-  dead_letter_via             = "send" # with redrive, a failed message may run again after its successors
   retry                       = { max_retries = 5, delays = ["1s", "10s"] }
   content_based_deduplication = true
   deduplication_scope         = "messageGroup"

@@ -10,11 +10,9 @@ resource "redeliver_sqs_topic" "orders" {
   name               = local.topic
   dead_letter_queue  = redeliver_sqs_dead_letter_queue.orders.name
   parked_queue       = redeliver_sqs_parked_queue.orders.name
-  dead_letter_via    = "send"
   retry              = { max_retries = 10, delays = ["5s", "30s", "2m"], give_up_after = "1d" }
   handler_timeout    = "1m"
   visibility_timeout = "90s"
-  retention          = "7d"
   tags               = { team = "shop" }
 
   # Lets one EventBridge rule send to the queue. Without the condition any rule of any account could.

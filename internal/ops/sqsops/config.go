@@ -134,9 +134,10 @@ func (w *configWriter) writeTopic(body *hclwrite.Body, s sqstopology.Spec) {
 	importconfig.SetText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
 	switch target := w.region.Queues[s.DeadLetterQueue]; {
 	case s.DeadLetterQueue == "":
-		body.SetAttributeValue("allow_message_loss", cty.True)
-		w.Note(s.Topic, "it has no dead-letter queue, so the Go consumer deletes rejected and unreadable messages: "+
-			"set dead_letter_queue before you run it")
+		// A new redrive policy would change the queue for its present consumers, so the plan asks.
+		w.Note(s.Topic, "it has no dead-letter queue, so the plan fails until you choose: set dead_letter_queue and "+
+			"lower retry.max_retries to %d or less, or set allow_message_loss to let the Go consumer delete failed "+
+			"messages", sqstopology.MaxReceives-1)
 	case target == nil:
 		w.Note(s.Topic, "it redrives to queue %q, which does not exist or cannot be read", s.DeadLetterQueue)
 	case !target.Allows(s.ARN(s.WorkQueueName())):

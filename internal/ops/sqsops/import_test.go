@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer/jsonl"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
@@ -37,5 +39,21 @@ func TestImportKeepsOrigin(t *testing.T) {
 				a.has("mail", "m")
 			})
 		})
+	}
+}
+
+func TestImportAcceptsNewSystemAttributes(t *testing.T) {
+	t.Parallel()
+	exported := recordOf(&types.Message{
+		MessageId: new("1"), Body: new("m"), Attributes: map[string]string{"SqsManagedSseEnabled": "true"},
+	})
+	if _, err := entryOf(&exported); err != nil {
+		t.Errorf("an export is refused: %v", err)
+	}
+
+	for _, properties := range []map[string]string{{"tenant": "a"}, {idProperty: "1", "messageGroupID": "a"}} {
+		if _, err := entryOf(&jsonl.Record{Broker: "sqs", Body: []byte("m"), Properties: properties}); err == nil {
+			t.Errorf("the properties %q are dropped in silence", properties)
+		}
 	}
 }

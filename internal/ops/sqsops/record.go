@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -78,7 +77,7 @@ func entryOf(r *jsonl.Record) (entry, error) {
 			e.MessageGroupId = &text
 		case system == types.MessageSystemAttributeNameAWSTraceHeader:
 			e.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{name: {DataType: new(typeString), StringValue: &text}}
-		case name != idProperty && !slices.Contains(system.Values(), system):
+		case isMistake(r, name):
 			return e, fmt.Errorf("property %.60q is not a system attribute of SQS: correct the name, or make it a header", name)
 		}
 	}
@@ -89,6 +88,17 @@ func entryOf(r *jsonl.Record) (entry, error) {
 		}
 	}
 	return e, nil
+}
+
+// isMistake reports whether a record's property is no system attribute. SQS returns attributes that the SDK does not
+// list, so an exported record, which has an id, may have any name that is not a misspelling.
+func isMistake(r *jsonl.Record, name string) bool {
+	for _, known := range append(types.MessageSystemAttributeNameAll.Values(), idProperty) {
+		if strings.EqualFold(name, string(known)) {
+			return name != string(known)
+		}
+	}
+	return r.Properties[idProperty] == ""
 }
 
 func attributeOf(name string, value any) (a types.MessageAttributeValue, err error) {

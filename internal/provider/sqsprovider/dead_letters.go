@@ -150,6 +150,14 @@ func (p *resourcePlan) recordPlannedAttributes(attributes sqstopology.Attributes
 	}
 }
 
+// plannedAttributesOf returns a queue's attributes as this run has planned them. They are nil if they are unknown.
+func (rt *runtime) plannedAttributesOf(arn string) (attributes sqstopology.Attributes, isPlanned bool) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	attributes, isPlanned = rt.plannedAttributes[arn]
+	return attributes, isPlanned
+}
+
 // liveAttributesOf returns a queue's attributes as this run has read them, or nil.
 func (rt *runtime) liveAttributesOf(arn string) sqstopology.Attributes {
 	rt.mu.Lock()
@@ -266,6 +274,9 @@ func (w queueWrite) keepsRouteTo(ctx context.Context, spec sqstopology.Spec, que
 	return queue == w.oldParkedQueue
 }
 
+// failureQueuePause is the pause between two reads of a dead-letter or parked queue that is not ready.
+const failureQueuePause = 250 * time.Millisecond
+
 // awaitFailureQueues refuses a topic whose dead-letter or parked queue is missing or unsuitable. It waits for a queue
 // that the same apply is still writing, because a literal name creates no dependency in Terraform.
 func (rt *runtime) awaitFailureQueues(ctx context.Context, w queueWrite, spec sqstopology.Spec) error {
@@ -290,7 +301,7 @@ func (rt *runtime) awaitFailureQueues(ctx context.Context, w queueWrite, spec sq
 			if err == nil {
 				break
 			}
-			if time.Now().After(deadline) || sleep.For(ctx, 250*time.Millisecond) != nil {
+			if time.Now().After(deadline) || sleep.For(ctx, failureQueuePause) != nil {
 				return err
 			}
 		}

@@ -73,6 +73,10 @@ func (r *topicResource) drift(ctx context.Context, m *topicModel, loc location, 
 	live := sqstopology.SpecOf(spec.Identity, tfutil.MapOf(ctx, m.Attributes))
 	live.Policy = policy // the state's attributes have its canonical form
 	drift, differs := r.rt.drift(ctx, &m.queueModel, applied, live.QueueSettings)
+	if differs[sqstopology.AttrRetention] && live.Retention == 0 {
+		// A null would look like a configuration that has adopted the drift by omitting the attribute.
+		drift["retention"] = types.StringValue(topology.FormatDuration(sqstopology.DefaultRetention))
+	}
 	if !differs[sqstopology.AttrRedrivePolicy] {
 		return drift
 	}

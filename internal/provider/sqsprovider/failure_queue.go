@@ -52,7 +52,10 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 	const params = "convention=...&consumer_group=...&topic=..."
 	resp.Schema = schema.Schema{
 		MarkdownDescription: description,
-		Attributes: queueAttributes(ctx, "the "+r.noun, params, sqstopology.MaxRetention, map[string]schema.Attribute{
+		Attributes: queueAttributes(ctx, "the "+r.noun, params, map[string]schema.Attribute{
+			"retention": tfutil.DurationAttribute(describeRetention() + "Defaults to `" +
+				topology.FormatDuration(sqstopology.MaxRetention) + "`, or under the `custom` convention to `" +
+				topology.FormatDuration(sqstopology.DefaultRetention) + "`."),
 			"topic": schema.StringAttribute{
 				Optional: true, MarkdownDescription: "The topic's name. Required unless the convention is `custom`. The default `name` depends on it.",
 			},

@@ -24,18 +24,20 @@ const defaultTimeout = 5 * time.Minute
 // renameNote ends the description of an attribute that the queue's name depends on.
 const renameNote = "Changing it creates a queue and retires the old one."
 
-// queueAttributes adds the attributes of [queueModel] to resourceAttributes. Three parameters go into the
-// documentation: object (a phrase such as "the work queue"), params (the query of the import id) and retention (the
-// default retention).
+// describeRetention returns the description of retention, up to its default.
+func describeRetention() string {
+	return "How long SQS keeps a message before silently deleting it, from `" +
+		topology.FormatDuration(sqstopology.MinRetention) + "` to `" + topology.FormatDuration(sqstopology.MaxRetention) +
+		"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter queue. "
+}
+
+// queueAttributes adds the attributes of [queueModel], except retention, to resourceAttributes. Two parameters go into
+// the documentation: object (a phrase such as "the work queue") and params (the query of the import id).
 func queueAttributes(
-	ctx context.Context, object, params string, retention time.Duration, resourceAttributes map[string]schema.Attribute,
+	ctx context.Context, object, params string, resourceAttributes map[string]schema.Attribute,
 ) map[string]schema.Attribute {
 	durationAttribute := func(description string, defaultValue time.Duration) schema.Attribute {
 		return tfutil.DurationAttribute(description + " Defaults to `" + topology.FormatDuration(defaultValue) + "`.")
-	}
-	retentionDefault := "`" + topology.FormatDuration(retention) + "`"
-	if retention != sqstopology.DefaultRetention {
-		retentionDefault += ", or under the `custom` convention to `" + topology.FormatDuration(sqstopology.DefaultRetention) + "`"
 	}
 	attributes := map[string]schema.Attribute{
 		"id": schema.StringAttribute{
@@ -59,10 +61,6 @@ func queueAttributes(
 			"suffix `.fifo`. Defaults to `false`, and must be the same for all queues of a topic. " + renameNote),
 		"visibility_timeout": durationAttribute("How long a received message stays invisible, "+
 			"unless its consumer sets another timeout. The Go consumer extends it while a handler runs.", sqstopology.DefaultVisibilityTimeout),
-		"retention": tfutil.DurationAttribute("How long SQS keeps a message before silently deleting it, from `" +
-			topology.FormatDuration(sqstopology.MinRetention) + "` to `" + topology.FormatDuration(sqstopology.MaxRetention) +
-			"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter queue. " +
-			"Defaults to " + retentionDefault + "."),
 		"delay": tfutil.DurationAttribute("The delivery delay for new messages, at most `" +
 			topology.FormatDuration(sqstopology.MaxQueueDelay) + "`. Defaults to none."),
 		"receive_wait": tfutil.DurationAttribute("The long polling wait time for receives that do not set their own, at " +

@@ -39,6 +39,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		oldQueue = &state.queueModel
 	}
 	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, oldQueue, topicTypeName)
+	defaults := p.planDefaults(ctx, req, config, plan, state)
 	spec, known := plan.spec(ctx, p.loc, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -89,6 +90,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 			tfutil.WarnOfRedeploy(ctx, req.Private, sqstopology.Broker, before, after, &resp.Diagnostics)
 		}
 	}
+	defaults.hideProvisional()
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
@@ -166,6 +168,7 @@ func (r *topicResource) apply(
 	if err != nil {
 		return false
 	}
+	r.rt.resolveDefaults(ctx, loc, plan)
 	spec, known := plan.spec(ctx, loc, diags)
 	if !known {
 		return false
@@ -261,6 +264,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 }
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
+	r.rt.PassOn(ctx, req, resp)
 	var state topicModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	r.delete(ctx, &state.queueModel, req, resp)

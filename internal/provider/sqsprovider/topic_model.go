@@ -37,7 +37,14 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a topic on Amazon SQS: the work queue for one message type, " +
 			"with its redrive policy. Consumers read its `manifest`.",
-		Attributes: queueAttributes(ctx, "the work queue", "convention=...&consumer_group=...", sqstopology.DefaultRetention, map[string]schema.Attribute{
+		Attributes: queueAttributes(ctx, "the work queue", "convention=...&consumer_group=...", map[string]schema.Attribute{
+			"retention": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.DurationValidators(),
+				MarkdownDescription: describeRetention() + "A new topic gets `" +
+					topology.FormatDuration(sqstopology.MaxRetention) + "`, or its dead-letter queue's retention if that is " +
+					"shorter. Null means `" + topology.FormatDuration(sqstopology.DefaultRetention) + "`, which is the " +
+					"default under `custom`, and the lowest default of a FIFO queue. " + tfutil.KeptDescription,
+			},
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
 					"a FIFO queue adds the suffix `.fifo`. " + renameNote,
@@ -64,11 +71,14 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Optional: true, MarkdownDescription: "The `kms_key` of the parked queue. It is added to the manifest, " +
 					"so that `build_iam_policy` allows its use.",
 			},
-			"dead_letter_via": tfutil.ChoiceAttribute(sqstopology.DeadLetterVias(),
-				"How a permanently failed message reaches the dead-letter queue. With `redrive` (the default), SQS moves it "+
-					"after `max_retries` + 1 receives. With `send`, redeliver's consumer sends it with the reason and deletes "+
-					"the original; this needs that consumer and `sqs:SendMessage`, and raises `maxReceiveCount` to 50 or more "+
-					"as a fallback for crashes."),
+			"dead_letter_via": schema.StringAttribute{
+				Optional: true, Computed: true, Validators: tfutil.OneOf(sqstopology.DeadLetterVias()),
+				MarkdownDescription: "Set `redrive` if other code than redeliver's consumer reads the queue, because `send` " +
+					"raises `maxReceiveCount` to 50 or more. With `redrive`, SQS moves a failed message to the dead-letter " +
+					"queue after `max_retries` + 1 receives. With `send`, the consumer sends it there with its error, which " +
+					"needs `sqs:SendMessage`. A new topic of the convention `redeliver` gets `send`, with " +
+					"[some exceptions](../guides/sqs.md#dead-lettering). Null means `redrive`. " + tfutil.KeptDescription,
+			},
 			"retry": tfutil.RetryAttribute(
 				"The retry policy. A message stays invisible in the queue while it waits for a "+
 					"retry. Every receive counts as a retry, including one after Defer, a crash or an expired visibility timeout.",

@@ -90,8 +90,7 @@ func IAMPolicy(m topology.Manifest, role topology.AccessRole) (document string, 
 	return topology.EncodePolicy(iamDocument{Version: "2012-10-17", Statement: p.statements}), p.notes, nil
 }
 
-// allowConsumerSends grants permission to send to the dead-letter and parked queues, if the consumer sends to them. By
-// default it does not.
+// allowConsumerSends grants permission to send to the dead-letter and parked queues, if the consumer sends to them.
 func (p *iamPolicy) allowConsumerSends(m topology.Manifest) {
 	if m.Final == topology.FinalPublish && m.DeadLetter != nil {
 		p.allowSend("DeadLetter", m.DeadLetter.ManifestQueue)

@@ -3,6 +3,8 @@ package sqstopology
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"regexp"
 	"strings"
@@ -39,7 +41,9 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 			return r, fmt.Errorf("%w: OrderingKey is %q and ID is %q; on a FIFO queue use at most 128 ASCII letters, digits and punctuation marks for each",
 				topology.ErrInvalidMessage, p.OrderingKey, p.ID)
 		}
-		if !p.Generated || attributes[AttrContentBasedDedup] != "true" {
+		if !p.Generated {
+			r.DeduplicationID = deduplicationID(p)
+		} else if attributes[AttrContentBasedDedup] != "true" {
 			r.DeduplicationID = p.ID
 		}
 	}
@@ -54,6 +58,15 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 	carryRefusedTexts(p.Headers)
 	p.Headers[topology.HeaderMessageID] = p.ID
 	return r, nil
+}
+
+// deduplicationID covers a message's content too, because an application may give different messages one id, such as
+// an order's number. SQS would confirm the later ones and drop them.
+func deduplicationID(p topology.Publishing) string {
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%q%q%q%q", p.ID, p.OrderingKey, p.RoutingKey, p.Type)
+	hash.Write(p.Body)
+	return hex.EncodeToString(hash.Sum(nil))
 }
 
 // carryRefusedTexts moves the headers that are empty or have control characters to [topology.HeaderFields].

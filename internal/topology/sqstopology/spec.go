@@ -68,7 +68,7 @@ const (
 	ViaSend DeadLetterVia = "send"
 )
 
-// DeadLetterVias lists every way, the default first.
+// DeadLetterVias lists every way.
 func DeadLetterVias() []DeadLetterVia { return []DeadLetterVia{ViaRedrive, ViaSend} }
 
 // The modes of server-side encryption.

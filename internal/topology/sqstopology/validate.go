@@ -232,7 +232,8 @@ func (s Spec) validateDeadLetterRetention() error {
 	if s.DeadLetterQueue != "" && s.DeadLetterRetention != 0 && expiresOnArrival(s.retention(), s.DeadLetterRetention, s.FIFO) {
 		return fmt.Errorf("dead-letter queue %q keeps messages for %s and topic %q for %s: "+
 			"on a standard queue SQS counts retention from the first send, "+
-			"so a dead letter may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (up to %s)",
+			"so a dead letter may be deleted as it arrives; raise the dead-letter queue's retention to %s or more (up to %s), "+
+			"or lower the topic's",
 			s.DeadLetterQueue, topology.FormatDuration(s.DeadLetterRetention), s.Topic, topology.FormatDuration(s.retention()), topology.FormatDuration(s.retention()), topology.FormatDuration(MaxRetention))
 	}
 	return nil

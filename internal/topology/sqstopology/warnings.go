@@ -95,8 +95,8 @@ func (s Spec) RaisedReceives(live Attributes) (warning topology.Finding, isRaise
 		Topic: s.Topic, Title: "dead_letter_via raises a queue's maxReceiveCount",
 		Effect: fmt.Sprintf("If other code than redeliver's consumer reads topic %q, %s %s.",
 			s.Topic, effect, topology.ShowDuration(s.timeToRedrive())),
-		Cause: fmt.Sprintf("dead_letter_via = %q raises maxReceiveCount from %d to %d. "+
-			"The module sqs-topic sets it by default for FIFO topics.", ViaSend, liveCount, s.MaxReceiveCount()),
+		Cause: fmt.Sprintf("dead_letter_via = %q raises maxReceiveCount from %d to %d.",
+			ViaSend, liveCount, s.MaxReceiveCount()),
 		Fix: fmt.Sprintf("For such code, set dead_letter_via = %q, which gives %s.",
 			ViaRedrive, receives(s.Retry.MaxRetries+1)),
 	}, true

@@ -110,7 +110,7 @@ run "each_queue_gets_its_settings" {
   }
 }
 
-run "defaults_redrive_to_a_dead_letter_queue" {
+run "defaults_send_to_a_dead_letter_queue" {
   variables {
     delete_non_empty = true # the cleanup need not wait for proof that the queues are empty
   }
@@ -126,7 +126,7 @@ run "defaults_redrive_to_a_dead_letter_queue" {
   }
 
   assert {
-    condition     = !strcontains(output.iam_policies.consumer, "sqs:SendMessage") && strcontains(output.iam_policies.publisher, "sqs:SendMessage")
-    error_message = "Only the publisher may send."
+    condition     = redeliver_sqs_topic.this.retention == "14d" && strcontains(output.iam_policies.consumer, "sqs:SendMessage")
+    error_message = "The topic must keep its backlog for 14 days, and its consumer must send dead letters."
   }
 }

@@ -1,6 +1,7 @@
 package sqsadmin
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 )
 
 // firstResponseTimeout is how long to retry an endpoint that has never answered. The full retries, which are meant for
@@ -23,6 +25,11 @@ type failFastRetryer struct {
 
 	mu           sync.Mutex
 	firstFailure time.Time // the time of the first unanswered request
+}
+
+// GetAttemptToken implements aws.RetryerV2.
+func (p *failFastRetryer) GetAttemptToken(ctx context.Context) (func(error) error, error) {
+	return sqsapi.AttemptToken(ctx, p.Retryer)
 }
 
 // IsErrorRetryable implements aws.Retryer.

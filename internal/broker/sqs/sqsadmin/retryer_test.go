@@ -10,9 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -131,5 +135,33 @@ func TestMissing(t *testing.T) {
 	mentions(t, err, "sqs:ListQueueTags")
 	if gone, _, err := c.Missing(t.Context(), s.orders()); err != nil || !gone {
 		t.Errorf("%v, %v", gone, err)
+	}
+}
+
+func TestAdaptiveModeSlowsDownAfterThrottling(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []aws.RetryMode{aws.RetryModeStandard, aws.RetryModeAdaptive} {
+		synctest.Test(t, func(t *testing.T) {
+			service := fake.New()
+			c, err := New(t.Context(), Config{
+				Region: fake.Region, Endpoint: "http://127.0.0.1:1", AccessKey: "a", SecretKey: "b", RetryMode: mode,
+			})
+			testkit.Must(t, err)
+			list := func() {
+				_, err := c.sqs.ListQueues(t.Context(), nil, func(o *sqs.Options) { o.HTTPClient = service })
+				testkit.Must(t, err)
+			}
+
+			service.Fail("ListQueues", 3, fake.Throttled())
+			list()
+
+			start := time.Now()
+			for range 20 {
+				list()
+			}
+			if took := time.Since(start); (took > 0) != (mode == aws.RetryModeAdaptive) {
+				t.Errorf("in the mode %s, 20 requests took %s", mode, took)
+			}
+		})
 	}
 }

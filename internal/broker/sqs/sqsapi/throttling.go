@@ -29,6 +29,19 @@ func (r throttlingRetryer) IsErrorRetryable(err error) bool {
 	return Throttled(err) || r.Retryer.IsErrorRetryable(err)
 }
 
+func (r throttlingRetryer) GetAttemptToken(ctx context.Context) (func(error) error, error) {
+	return AttemptToken(ctx, r.Retryer)
+}
+
+// AttemptToken implements GetAttemptToken for a wrapper of a retryer. The adaptive mode limits its rate in that method,
+// which [aws.Retryer] lacks.
+func AttemptToken(ctx context.Context, wrapped aws.Retryer) (release func(error) error, err error) {
+	if r, ok := wrapped.(aws.RetryerV2); ok {
+		return r.GetAttemptToken(ctx)
+	}
+	return wrapped.GetInitialToken(), nil
+}
+
 func (r throttlingRetryer) GetRetryToken(ctx context.Context, err error) (func(error) error, error) {
 	if Throttled(err) {
 		return r.GetInitialToken(), nil

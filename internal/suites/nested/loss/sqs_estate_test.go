@@ -61,7 +61,7 @@ func sqsEstate(t *testing.T) estate {
 		others:      fmt.Sprintf(sqsOthers, environment["AWS_ENDPOINT_URL"], fake.Region, fake.Account),
 		read:        func() settings { return readSQS(t, service) },
 		want: settings{
-			"orders RedrivePolicy":                        redrive("orders-dlq", 7),
+			"orders RedrivePolicy":                        redrive("orders-dlq", 50),
 			"orders VisibilityTimeout":                    "45",
 			"orders MessageRetentionPeriod":               "72000",
 			"orders DelaySeconds":                         "3",

@@ -1,0 +1,189 @@
+package sqsprovider_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
+)
+
+// shortTopic is the shortest topic TOPIC-label, with more attributes of its dead-letter queue and of its own.
+func shortTopic(label, deadLetters, topic string) string {
+	return fmt.Sprintf(`
+resource "redeliver_sqs_dead_letter_queue" %[1]q {
+  topic = "TOPIC-%[1]s"
+  %[2]s
+}
+resource "redeliver_sqs_topic" %[1]q {
+  name              = "TOPIC-%[1]s"
+  dead_letter_queue = redeliver_sqs_dead_letter_queue.%[1]s.name
+  %[3]s
+}
+`, label, deadLetters, topic)
+}
+
+// expectDefaults compares each topic's live queue and manifest with a text such as "14d, 50 receives, publish".
+func (b *sqsBundle) expectDefaults(c *tftest.CLI, want map[string]string) {
+	b.t.Helper()
+	state := c.State()
+	for label, text := range want {
+		m, err := brokers.All.Decode(fmt.Append(nil, state["redeliver_sqs_topic."+label].Values["manifest"]))
+		testkit.Must(b.t, err)
+
+		live := b.live(m.WorkQueue.Name)
+		_, count, _ := live.RedriveTarget()
+		got := fmt.Sprintf("%s, %d receives, %s", topology.FormatDuration(live.Retention()), count, m.Final)
+		if got != text || sqstopology.Attributes(m.WorkQueue.Attributes).Retention() != live.Retention() {
+			b.t.Errorf("topic %s has %s, want %s, with the manifest %s", label, got, text, m.Encode())
+		}
+	}
+}
+
+func TestSQSShortestTopicIsDurable(t *testing.T) {
+	b := setupSQS(t)
+	c := b.commandLine(b.config(shortTopic("a", "", "") + shortTopic("f", "fifo = true", "fifo = true")))
+	tftest.ExpectNot(t, c.Apply(), "Warning:", "known after apply")
+	b.expectDefaults(c, map[string]string{"a": "14d, 50 receives, publish", "f": "14d, 50 receives, publish"})
+
+	// Drift to AWS's default is repaired too.
+	b.set(b.name("-a"), map[string]string{sqstopology.AttrRetention: "345600"})
+	tftest.Expect(t, c.Apply(), `"345600" -> "1209600"`, "differs from the configuration")
+	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning:")
+}
+
+func TestSQSDefaultsYield(t *testing.T) {
+	const (
+		key     = `kms_key = "alias/failed"`
+		fifo    = "fifo = true\n"
+		custom  = "convention = \"custom\"\n"
+		shove   = `convention = "shove"`
+		week    = `retention = "7d"`
+		retries = `retry = { max_retries = %d, delays = ["1s"] }`
+	)
+	literal := func(config string) string {
+		config = strings.Replace(config, "redeliver_sqs_dead_letter_queue.", `"TOPIC-`, 1)
+		return strings.Replace(config, ".name", `-dlq"`, 1)
+	}
+
+	b := setupSQS(t)
+	c := b.commandLine(b.config(shortTopic("week", week, "") +
+		shortTopic("days", `retention = "2d"`, "") +
+		shortTopic("hour", fifo+`retention = "1h"`, fifo) +
+		shortTopic("explicit", "", "retention = \"1d\"\ndead_letter_via = \"redrive\"") +
+		shortTopic("other", fifo, fifo+`acknowledge_warnings = ["fifo_redrive"]`) +
+		shortTopic("custom", custom+`name = "TOPIC-failed"`, custom) +
+		shortTopic("shove", shove, shove) +
+		shortTopic("most", "", fmt.Sprintf(retries, 990)) +
+		shortTopic("more", "", fmt.Sprintf(retries, 991)) +
+		shortTopic("key", key, "") +
+		shortTopic("named", key, "dead_letter_"+key) +
+		shortTopic("managed", `kms_key = "alias/aws/sqs"`, "") +
+		shortTopic("parks", "", "parked_queue = redeliver_sqs_parked_queue.parks.name") +
+		shortTopic("adopts", "", "adopt_existing = true") +
+		shortTopic("unknown", "retention = terraform_data.week.output", "") +
+		literal(shortTopic("literal", week, "")) +
+		literal(shortTopic("late", week+"\ndepends_on = [terraform_data.slow]", "")) + `
+resource "terraform_data" "week" { input = "7d" }
+resource "terraform_data" "slow" {
+  provisioner "local-exec" { command = "sleep 3" }
+}
+resource "redeliver_sqs_parked_queue" "parks" {
+  topic   = "TOPIC-parks"
+  kms_key = "alias/parked"
+}
+resource "redeliver_sqs_topic" "alone" {
+  name               = "TOPIC-alone"
+  allow_message_loss = true
+}`))
+	c.Apply()
+	b.expectDefaults(c, map[string]string{
+		"week":     "7d, 50 receives, publish",
+		"days":     "2d, 50 receives, publish",
+		"hour":     "4d, 50 receives, publish",
+		"explicit": "1d, 11 receives, broker",
+		"other":    "14d, 11 receives, broker",
+		"custom":   "4d, 11 receives, broker",
+		"shove":    "14d, 11 receives, broker",
+		"most":     "14d, 1000 receives, publish",
+		"more":     "14d, 992 receives, broker",
+		"key":      "14d, 11 receives, broker",
+		"named":    "14d, 50 receives, publish",
+		"managed":  "14d, 50 receives, publish",
+		"parks":    "14d, 11 receives, broker",
+		"adopts":   "14d, 50 receives, publish",
+		"unknown":  "7d, 50 receives, publish",
+		"literal":  "7d, 50 receives, publish",
+		"late":     "7d, 50 receives, publish",
+		"alone":    "14d, 0 receives, broker",
+	})
+	c.Plan("-detailed-exitcode")
+}
+
+func TestSQSTopicKeepsItsValues(t *testing.T) {
+	const (
+		address = "redeliver_sqs_topic.a"
+		quick   = "delete_non_empty = true\n"
+	)
+	b := setupSQS(t)
+	configure := func(more string) string { return b.config(shortTopic("a", "", quick+more)) }
+	c := b.commandLine(configure("retention = \"4d\"\ndead_letter_via = \"redrive\""))
+	old := map[string]string{"a": "4d, 11 receives, broker"}
+	c.Apply()
+
+	c.Configure(configure(""))
+	c.Plan("-detailed-exitcode")
+
+	// An imported topic has no values, like one from before the defaults.
+	c.Must("state", "rm", address)
+	c.Must("import", address, b.name("-a"))
+	c.Apply()
+	b.expectDefaults(c, old)
+
+	c.Must("plan", "-replace="+address, "-out=saved")
+	c.Must("apply", "saved")
+	b.expectDefaults(c, old)
+
+	c.Must("state", "rm", address)
+	c.Configure(configure("adopt_existing = true"))
+	c.Apply()
+	b.expectDefaults(c, old)
+
+	// The plan still sees the queue that the apply deletes.
+	c.Must("taint", address)
+	c.Apply()
+	b.expectDefaults(c, map[string]string{"a": "14d, 50 receives, publish"})
+
+	c.Configure(configure("adopt_existing = true\nlifecycle { create_before_destroy = true }"))
+	c.Apply("-replace=" + address)
+	b.expectDefaults(c, map[string]string{"a": "14d, 50 receives, publish"})
+}
+
+// Each of these edits is valid without the values that the topic has kept.
+func TestSQSKeptValuesYield(t *testing.T) {
+	b := setupSQS(t)
+	c := b.commandLine(b.config(shortTopic("week", "", "") + shortTopic("more", "", "") + shortTopic("alone", "", "") +
+		shortTopic("short", "", `retention = "1h"`)))
+	c.Apply()
+
+	c.Configure(b.config(shortTopic("week", `retention = "7d"`, "") +
+		shortTopic("more", "", `retry = { max_retries = 991, delays = ["1s"] }`) +
+		shortTopic("short", "", `retry = { delays = ["1h"] }`) + `
+resource "redeliver_sqs_dead_letter_queue" "alone" { topic = "TOPIC-alone" }
+resource "redeliver_sqs_topic" "alone" {
+  name               = "TOPIC-alone"
+  allow_message_loss = true
+}`))
+	c.Apply()
+	b.expectDefaults(c, map[string]string{
+		"week":  "7d, 50 receives, publish",
+		"more":  "14d, 992 receives, broker",
+		"alone": "14d, 0 receives, broker",
+		"short": "4d, 50 receives, publish",
+	})
+	c.Plan("-detailed-exitcode")
+}
