@@ -51,7 +51,9 @@ func TestImportAcceptsNewSystemAttributes(t *testing.T) {
 		t.Errorf("an export is refused: %v", err)
 	}
 
-	for _, properties := range []map[string]string{{"tenant": "a"}, {idProperty: "1", "messageGroupID": "a"}} {
+	for _, properties := range []map[string]string{
+		{"Tenant": "a"}, {idProperty: "1", "tenant": "a"}, {idProperty: "1", "MessageGroupID": "a"},
+	} {
 		if _, err := entryOf(&jsonl.Record{Broker: "sqs", Body: []byte("m"), Properties: properties}); err == nil {
 			t.Errorf("the properties %q are dropped in silence", properties)
 		}

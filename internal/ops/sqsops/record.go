@@ -54,6 +54,7 @@ var (
 	validType      = regexp.MustCompile(`^(String|Number|Binary)(\..+)?$`)
 	validNumber    = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 	validGroup     = regexp.MustCompile(`^[!-~]{1,128}$`)
+	systemName     = regexp.MustCompile(`^[A-Z]`)
 )
 
 // entryOf is the reverse of recordOf, for the fields that a sender can set.
@@ -77,7 +78,7 @@ func entryOf(r *jsonl.Record) (entry, error) {
 			e.MessageGroupId = &text
 		case system == types.MessageSystemAttributeNameAWSTraceHeader:
 			e.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{name: {DataType: new(typeString), StringValue: &text}}
-		case isMistake(r, name):
+		case !isSystemAttribute(r, name):
 			return e, fmt.Errorf("property %.60q is not a system attribute of SQS: correct the name, or make it a header", name)
 		}
 	}
@@ -90,15 +91,17 @@ func entryOf(r *jsonl.Record) (entry, error) {
 	return e, nil
 }
 
-// isMistake reports whether a record's property is no system attribute. SQS returns attributes that the SDK does not
-// list, so an exported record, which has an id, may have any name that is not a misspelling.
-func isMistake(r *jsonl.Record, name string) bool {
+// isSystemAttribute reports whether a record's property comes from SQS. SQS returns attributes that the SDK does not
+// list. So an exported record, which has an id, may have any name in the style of SQS that is no misspelling.
+func isSystemAttribute(r *jsonl.Record, name string) bool {
 	for _, known := range append(types.MessageSystemAttributeNameAll.Values(), idProperty) {
 		if strings.EqualFold(name, string(known)) {
-			return name != string(known)
+			return name == string(known)
 		}
 	}
-	return r.Properties[idProperty] == ""
+
+	isExported := r.Properties[idProperty] != ""
+	return isExported && systemName.MatchString(name)
 }
 
 func attributeOf(name string, value any) (a types.MessageAttributeValue, err error) {

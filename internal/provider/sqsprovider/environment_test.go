@@ -68,7 +68,7 @@ resource "redeliver_sqs_topic" "orders" {
   ` + more + `
 }`)
 	}
-	c := b.commandLine(config(""))
+	c := b.commandLine(config(`dead_letter_via = "redrive"`))
 	c.Apply()
 	id := c.State()["redeliver_sqs_topic.orders"].Values["id"]
 

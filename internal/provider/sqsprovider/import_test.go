@@ -40,6 +40,7 @@ func TestSQSImport(t *testing.T) {
 	b := setupSQS(t)
 	config := b.config(sqsOrders(`
   visibility_timeout = "45s"
+  dead_letter_via    = "send"
   tags               = { a = "b" }
 `))
 	c := b.commandLine(config)

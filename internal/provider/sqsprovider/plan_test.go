@@ -12,7 +12,7 @@ func TestSQSRefusals(t *testing.T) {
 	b := setupSQS(t)
 	for _, test := range []struct{ old, with, want string }{
 		{`["5s", "30s", "2m"]`, `["5s", "12h"]`, "is too long for SQS"},
-		{`["5s", "30s", "2m"]`, `["9h"]`, "SQS would silently delete it"},
+		{`["5s", "30s", "2m"]`, `["9h"], max_retries = 40`, "SQS would silently delete it"},
 		{`["5s", "30s", "2m"]`, `["500ms"]`, "whole seconds"},
 		{`{ delays`, `{ max_retries = 1000, delays`, "at most 1000 receives"},
 		{"retry ", "handler_timeout = \"1m\"\n  retry ", "is shorter than handler_timeout"},
@@ -20,12 +20,14 @@ func TestSQSRefusals(t *testing.T) {
 		{"retry ", "convention = \"acemq\"\n  retry ", "SQS names cannot contain dots"},
 		{"retry ", "fifo = true\n  retry ", "is FIFO, so it needs FIFO dead-letter and parked queues"},
 		{`  dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name`, "", "no dead-letter queue"},
-		// The dead-letter queue's own plan says how long it keeps messages.
-		{`resource "redeliver_sqs_dead_letter_queue" "orders" {`, "resource \"redeliver_sqs_dead_letter_queue\" \"orders\" {\n  retention = \"1d\"\n", "keeps messages for 1d and topic"},
 	} {
 		out := b.commandLine(b.config(strings.Replace(sqsOrders(""), test.old, test.with, 1))).PlanFails()
 		tftest.Expect(t, out, test.want)
 	}
+
+	// The dead-letter queue's own plan says how long it keeps messages.
+	short := b.config(shortTopic("a", `retention = "1d"`, `retention = "4d"`))
+	tftest.Expect(t, b.commandLine(short).PlanFails(), "keeps messages for 1d and topic")
 }
 
 // TestSQSStandingWarnings are shown when the retries change, unless they are acknowledged.
@@ -51,7 +53,7 @@ func TestSQSShortDeadLife(t *testing.T) {
 	c := b.commandLine(config)
 	c.Apply()
 	c.Configure(strings.Replace(config, `"orders" {`, "\"orders\" {\n  retention = \"2d\"", 1))
-	tftest.Expect(t, c.Plan("-target=redeliver_sqs_dead_letter_queue.orders"), "A dead letter may be deleted as it arrives", "keeps messages for 4d", "2d")
+	tftest.Expect(t, c.Plan("-target=redeliver_sqs_dead_letter_queue.orders"), "A dead letter may be deleted as it arrives", "keeps messages for 14d", "2d")
 	c.Configure(b.config(sqsOrders(`tags = { a = "b" }`)))
 	b.set(b.name("-dlq"), map[string]string{"MessageRetentionPeriod": "86400"})
 	tftest.Expect(t, c.ApplyFails("-refresh=false"), "Could not apply the topic", "keeps messages for 1d and topic")
@@ -152,8 +154,8 @@ func TestSQSRespellingDurations(t *testing.T) {
 
 func TestSQSRedeployWarning(t *testing.T) {
 	b := setupSQS(t)
-	c := b.commandLine(b.config(sqsOrders("")))
+	c := b.commandLine(b.config(sqsOrders(`dead_letter_via = "redrive"`)))
 	tftest.ExpectNot(t, c.Apply(), "must be redeployed")
-	c.Configure(b.config(strings.Replace(sqsOrders(""), "{ delays", "{ max_retries = 20, delays", 1)))
+	c.Edit("{ delays", "{ max_retries = 20, delays")
 	tftest.Expect(t, c.Plan(), "must be redeployed", "expect 20 retries, and the queue allows 10", "Apply first")
 }

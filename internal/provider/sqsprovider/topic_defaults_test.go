@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
@@ -129,7 +131,9 @@ func TestSQSTopicKeepsItsValues(t *testing.T) {
 		address = "redeliver_sqs_topic.a"
 		quick   = "delete_non_empty = true\n"
 	)
-	b := setupSQS(t)
+	t.Parallel()
+	testtier.Require(t, testtier.Terraform)
+	b := sqsOn(t, sqstest.Faux(t)) // it lets a deleted queue's name be used again at once
 	configure := func(more string) string { return b.config(shortTopic("a", "", quick+more)) }
 	c := b.commandLine(configure("retention = \"4d\"\ndead_letter_via = \"redrive\""))
 	old := map[string]string{"a": "4d, 11 receives, broker"}

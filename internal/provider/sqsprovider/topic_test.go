@@ -36,16 +36,16 @@ func TestSQSQueues(t *testing.T) {
 		"standard": {
 			config: sqsOrders(""),
 			queues: map[string]sqstopology.Attributes{
-				"":        {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`},
+				"":        {"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`},
 				"-dlq":    {"MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN"]}`},
 				"-parked": {"MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
 			},
-			final: topology.FinalBroker,
+			final: topology.FinalPublish,
 		},
-		"send": {
-			config: sqsOrders("  dead_letter_via = \"send\"\n"),
-			queues: map[string]sqstopology.Attributes{"": {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`}},
-			final:  topology.FinalPublish,
+		"redrive": {
+			config: sqsOrders("  dead_letter_via = \"redrive\"\n"),
+			queues: map[string]sqstopology.Attributes{"": {"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`}},
+			final:  topology.FinalBroker,
 		},
 		"fifo": {
 			config: strings.ReplaceAll(sqsOrders(`
@@ -56,12 +56,12 @@ func TestSQSQueues(t *testing.T) {
 			queues: map[string]sqstopology.Attributes{
 				".fifo": {
 					"FifoQueue": "true", "ContentBasedDeduplication": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId",
-					"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq.fifo","maxReceiveCount":11}`,
+					"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq.fifo","maxReceiveCount":50}`,
 				},
 				"-dlq.fifo":    {"FifoQueue": "true", "MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN.fifo"]}`},
 				"-parked.fifo": {"FifoQueue": "true", "MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
 			},
-			final: topology.FinalBroker,
+			final: topology.FinalPublish,
 		},
 		"every setting": {
 			config: sqsOrders(`
@@ -77,9 +77,9 @@ func TestSQSQueues(t *testing.T) {
 			queues: map[string]sqstopology.Attributes{"": {
 				"VisibilityTimeout": "120", "MessageRetentionPeriod": "604800", "DelaySeconds": "10", "ReceiveMessageWaitTimeSeconds": "20", "MaximumMessageSize": "2048",
 				"KmsMasterKeyId": "alias/orders", "KmsDataKeyReusePeriodSeconds": "3600", "SqsManagedSseEnabled": "false",
-				"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`,
+				"RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`,
 			}},
-			final: topology.FinalBroker,
+			final: topology.FinalPublish,
 		},
 		"shove, without encryption": {
 			config: strings.ReplaceAll(`
@@ -96,7 +96,7 @@ resource "redeliver_sqs_topic" "orders" {
 }
 `, "SHOVE", "convention = \"shove\"\n  consumer_group = \"eu\"\n  delete_non_empty = true"),
 			queues: map[string]sqstopology.Attributes{
-				"":        {"RedrivePolicy": `{"deadLetterTargetArn":"ARN-eu-dlq","maxReceiveCount":4}`},
+				"":        {"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-eu-dlq","maxReceiveCount":4}`},
 				"-eu-dlq": {"MessageRetentionPeriod": "1209600", "SqsManagedSseEnabled": "false", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN"]}`},
 			},
 			final: topology.FinalBroker,
