@@ -1,6 +1,7 @@
 package sqstransport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,7 +89,7 @@ func (s *Sender) Send(msg *redeliver.Message, route topology.Destination, done f
 	}
 	outgoing.expiresAt = time.Now().Add(2 * sqsapi.Timeout)
 
-	id := msg.ID
+	id := cmp.Or(route.DeduplicationID, msg.ID) // SQS may refuse a whole batch for one entry without an id
 	resends := 0
 	batches := s.out.batcherFor(s.target)
 	outgoing.done = func(err error) {

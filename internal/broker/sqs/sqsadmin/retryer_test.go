@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
@@ -138,30 +137,31 @@ func TestMissing(t *testing.T) {
 	}
 }
 
+// The SDK's rate limit can spin on a virtual clock, so this test lets no request wait.
 func TestAdaptiveModeSlowsDownAfterThrottling(t *testing.T) {
 	t.Parallel()
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+
 	for _, mode := range []aws.RetryMode{aws.RetryModeStandard, aws.RetryModeAdaptive} {
-		synctest.Test(t, func(t *testing.T) {
-			service := fake.New()
-			c, err := New(t.Context(), Config{
-				Region: fake.Region, Endpoint: "http://127.0.0.1:1", AccessKey: "a", SecretKey: "b", RetryMode: mode,
-			})
-			testkit.Must(t, err)
-			list := func() {
-				_, err := c.sqs.ListQueues(t.Context(), nil, func(o *sqs.Options) { o.HTTPClient = service })
-				testkit.Must(t, err)
-			}
-
-			service.Fail("ListQueues", 3, fake.Throttled())
-			list()
-
-			start := time.Now()
-			for range 20 {
-				list()
-			}
-			if took := time.Since(start); (took > 0) != (mode == aws.RetryModeAdaptive) {
-				t.Errorf("in the mode %s, 20 requests took %s", mode, took)
-			}
+		c, err := New(t.Context(), Config{
+			Region: fake.Region, Endpoint: "http://127.0.0.1:1", AccessKey: "a", SecretKey: "b", RetryMode: mode,
 		})
+		testkit.Must(t, err)
+		retryer, ok := c.sqs.Options().Retryer.(aws.RetryerV2)
+		if !ok {
+			t.Fatal("the SDK cannot ask the retryer for an attempt token")
+		}
+
+		release, err := retryer.GetAttemptToken(t.Context())
+		testkit.Must(t, err)
+		testkit.Must(t, release(&smithy.GenericAPIError{Code: "RequestThrottled"}))
+
+		for i := 0; i < 100 && err == nil; i++ {
+			_, err = retryer.GetAttemptToken(cancelled)
+		}
+		if waits := errors.Is(err, context.Canceled); waits != (mode == aws.RetryModeAdaptive) {
+			t.Errorf("in the mode %s, the next attempts got %v", mode, err)
+		}
 	}
 }
