@@ -168,7 +168,7 @@ func TestImportConfigSQSDenied(t *testing.T) {
 	r := b.found(denying("GetQueueAttributes", "-parked")).exits(0).says("cannot read", b.m.Parked.Name, "sqs:GetQueueAttributes", "1 topic in", "2 of 3 queues").lacks("redeliver_sqs_parked_queue")
 	b.imports(2, r.out)
 	r = b.found(denying("ListQueueTags", "-dlq")).exits(0).says("cannot read", b.m.DeadLetter.Name, "sqs:ListQueueTags").lacks("redeliver_sqs_dead_letter_queue")
-	b.imports(2, r.out)
+	b.imports(2, acceptLoss(r.out))
 	b.found(denying("ListQueues", "")).exits(2).says("listing the queues of region us-east-1", "AccessDenied", "the credentials lack sqs:ListQueues").lacks("Terraform")
 }
 

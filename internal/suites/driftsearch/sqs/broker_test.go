@@ -135,9 +135,9 @@ func remove(queue string) step {
 	}
 }
 
-// configure adds a line to the topic's resource.
-func configure(line string) step {
+// configure replaces a line of the topic's resource.
+func configure(from, to string) step {
 	return func(_ *testing.T, _ *broker, tp *topic) {
-		tp.Resources = strings.Replace(tp.Resources, "retry =", line+"\nretry =", 1)
+		tp.Resources = strings.Replace(tp.Resources, from, to, 1)
 	}
 }

@@ -3,6 +3,7 @@
 package sqs_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,7 +31,7 @@ func TestDrift(t *testing.T) {
 
 	const readOnly = "it cannot be set"
 	driftsearch.Run(t, driftsearch.Driver[*broker]{
-		Name: "sqs", Open: open, Resources: withAllQueues(""), Settings: settings, Sample: 20,
+		Name: "sqs", Open: open, Resources: withAllQueues(viaRedrive), Settings: settings, Sample: 20,
 		Changes: slices.Concat(workChanges(), optionChanges(), failureQueueChanges(), policyChanges(), slowChanges()),
 		Exempt: map[string]string{
 			"All": readOnly, "QueueArn": readOnly, "CreatedTimestamp": readOnly, "LastModifiedTimestamp": readOnly,
@@ -57,9 +58,11 @@ resource "redeliver_sqs_parked_queue" "NAME" { topic = "NAME" }` + topicWith(lin
 }
 
 const (
-	viaSend   = `dead_letter_via = "send"`
-	retention = "MessageRetentionPeriod"
-	denyAll   = `{"redrivePermission":"denyAll"}`
+	viaSend    = `dead_letter_via = "send"`
+	viaRedrive = `dead_letter_via = "redrive"`
+	fourDays   = `retention = "4d"`
+	retention  = "MessageRetentionPeriod"
+	denyAll    = `{"redrivePermission":"denyAll"}`
 )
 
 // imported moves a change to a custom topic that was imported, and whose other queues are managed elsewhere.
@@ -102,7 +105,8 @@ func managed(queue, key, value, effect string, proofs ...step) change {
 func workChanges() []change {
 	longer := managed(work, retention, "432000", "5d after it was sent")
 	longer.Refusal = `set retention = "5d"`
-	longer.Follow = configure(`retention = "5d"`)
+	longer.Resources = withAllQueues(fourDays)
+	longer.Follow = configure(fourDays, `retention = "5d"`)
 
 	// Messages in flight look like consumers that keep up, but without a redrive policy they can have any age.
 	circling := longer
@@ -164,7 +168,7 @@ func optionChanges() []change {
 func failureQueueChanges() []change {
 	var changes []change
 	add := func(own change, ownVerdict, foreignVerdict driftsearch.Verdict, fix step) {
-		own.Resources = withAllQueues(viaSend)
+		own.Resources = cmp.Or(own.Resources, withAllQueues(""))
 		own.Verify = ownVerdict
 
 		foreign := imported(own, viaSend)
@@ -185,7 +189,10 @@ func failureQueueChanges() []change {
 			warns, warns, set(q, "RedrivePolicy", ""))
 		add(managed(q, "KmsMasterKeyId", "alias/other", "key alias/other"), warns, warns, set(q, "KmsMasterKeyId", ""))
 		add(managed(q, "DelaySeconds", "900", "15m", accepts(q), holds(q, filled+1)), passes, passes, nil)
-		add(managed(q, retention, "432000", "5d"), passes, passes, nil)
+
+		longEnough := managed(q, retention, "432000", "5d")
+		longEnough.Resources = withAllQueues(fourDays)
+		add(longEnough, passes, passes, nil)
 	}
 
 	add(managed(dead, retention, "3600", "delete"), fails, warns, set(dead, retention, "1209600"))
