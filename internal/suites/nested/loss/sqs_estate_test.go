@@ -17,6 +17,7 @@ resource "redeliver_sqs_dead_letter_queue" "NAME" { topic = "NAME" }
 resource "redeliver_sqs_topic" "NAME" {
   name               = "NAME"
   dead_letter_queue  = redeliver_sqs_dead_letter_queue.NAME.name
+  dead_letter_via    = "redrive"
   retry              = { max_retries = 6, delays = ["45s"] }
   visibility_timeout = "45s"
   retention          = "20h"
@@ -60,8 +61,9 @@ func sqsEstate(t *testing.T) estate {
 		topic:       sqsTopic,
 		others:      fmt.Sprintf(sqsOthers, environment["AWS_ENDPOINT_URL"], fake.Region, fake.Account),
 		read:        func() settings { return readSQS(t, service) },
+		notImported: []string{"dead_letter_via"},
 		want: settings{
-			"orders RedrivePolicy":                        redrive("orders-dlq", 50),
+			"orders RedrivePolicy":                        redrive("orders-dlq", 7),
 			"orders VisibilityTimeout":                    "45",
 			"orders MessageRetentionPeriod":               "72000",
 			"orders DelaySeconds":                         "3",

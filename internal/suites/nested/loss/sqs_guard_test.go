@@ -40,7 +40,7 @@ var sqsGuards = brokerGuards{
 		"policy-quotas":  sqsPolicyKeepsToItsQuotas,
 		"retired-status": sqsStatusFailsForARetiredQueue,
 		"retention": refusedEdit{
-			safe: `{"retention":"5d"}`, lossy: `{"retention":"1h"}`,
+			before: `{"retention":"4d"}`, safe: `{"retention":"5d"}`, lossy: `{"retention":"1h"}`,
 			reason: "would lose messages", override: deleteNonEmpty,
 		}.check,
 	},
