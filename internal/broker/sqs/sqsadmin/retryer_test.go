@@ -10,9 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest/fake"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -131,5 +134,34 @@ func TestMissing(t *testing.T) {
 	mentions(t, err, "sqs:ListQueueTags")
 	if gone, _, err := c.Missing(t.Context(), s.orders()); err != nil || !gone {
 		t.Errorf("%v, %v", gone, err)
+	}
+}
+
+// The SDK's rate limit can spin on a virtual clock, so this test lets no request wait.
+func TestAdaptiveModeSlowsDownAfterThrottling(t *testing.T) {
+	t.Parallel()
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for _, mode := range []aws.RetryMode{aws.RetryModeStandard, aws.RetryModeAdaptive} {
+		c, err := New(t.Context(), Config{
+			Region: fake.Region, Endpoint: "http://127.0.0.1:1", AccessKey: "a", SecretKey: "b", RetryMode: mode,
+		})
+		testkit.Must(t, err)
+		retryer, ok := c.sqs.Options().Retryer.(aws.RetryerV2)
+		if !ok {
+			t.Fatal("the SDK cannot ask the retryer for an attempt token")
+		}
+
+		release, err := retryer.GetAttemptToken(t.Context())
+		testkit.Must(t, err)
+		testkit.Must(t, release(&smithy.GenericAPIError{Code: "RequestThrottled"}))
+
+		for i := 0; i < 100 && err == nil; i++ {
+			_, err = retryer.GetAttemptToken(cancelled)
+		}
+		if waits := errors.Is(err, context.Canceled); waits != (mode == aws.RetryModeAdaptive) {
+			t.Errorf("in the mode %s, the next attempts got %v", mode, err)
+		}
 	}
 }
