@@ -74,11 +74,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Optional: true, Computed: true,
 				Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
 				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `publish` (the " +
-					"consumer publishes it with cause, error, attempts and time) or `reject` (the broker moves it, and the " +
-					"error is only logged). A consumer that may not write rejects, if the queue has a dead-letter route. " +
-					"A new topic of the convention `redeliver` gets `publish`, unless it sets `adopt_existing`. " +
-					tfutil.KeptDescription + " Null means `reject`, but the strategies `republish` and `dead_letter_loop` " +
-					"and the convention `queuey` always publish.",
+					"consumer publishes it with cause, error, attempts and time, or rejects it if it may not write) or " +
+					"`reject` (the broker moves it, and the error is only logged). A new topic of the convention " +
+					"`redeliver` gets `publish`, unless it sets `adopt_existing`; null means `reject`, but the strategies " +
+					"`republish` and `dead_letter_loop` and the convention `queuey` always publish. " + tfutil.KeptDescription,
 			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),

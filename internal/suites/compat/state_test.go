@@ -174,7 +174,7 @@ func serveAt(t *testing.T, address, target string) {
 func (r release) checkState(t *testing.T, name string, env []string) {
 	t.Helper()
 	now := r.newWorkspace(t, name, env)
-	r.keepSQSDefaults(t, name, now)
+	r.keepDefaults(t, name, now)
 	now.Apply()
 	manifests := manifestsOf(t, now)
 	if len(manifests) == 0 {

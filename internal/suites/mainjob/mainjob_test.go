@@ -68,7 +68,7 @@ func TestMainJob(t *testing.T) {
 	}
 
 	t.Log("change the live queue under traffic")
-	j.terraform.Edit(`dead_letter_via   = "publish"`, "delivery_limit = 77\n"+`dead_letter_via = "publish"`)
+	j.terraform.Edit("dead_letter_queue = ", "delivery_limit = 77\ndead_letter_queue = ")
 	var ids []string
 	var applyOutput string
 	applied := make(chan error, 1)
