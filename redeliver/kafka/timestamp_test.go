@@ -2,7 +2,9 @@ package kafka_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,5 +58,22 @@ func TestTimestampSurvivesCopies(t *testing.T) {
 			testkit.Must(t, err)
 			handled.are(t, "a@0", "a@1", "a@0", "a@1")
 		})
+	}
+}
+
+// slowClock makes a client stamp its records an hour early.
+type slowClock struct{}
+
+func (slowClock) OnProduceRecordBuffered(r *kgo.Record) { r.Timestamp = time.Now().Add(-time.Hour) }
+
+func TestRefusedTimestampIsExplained(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, func(s *kafkatopology.Spec) { s.ExtraConfigs = map[string]string{kafkatopology.AgeLimit: "300000"} })
+	testkit.Must(t, o.publisher().Publish(t.Context(), redeliver.Outgoing{Body: []byte("on time")}))
+
+	o.options = []kgo.Opt{kgo.WithHooks(slowClock{})}
+	err := o.publisher().Publish(t.Context(), redeliver.Outgoing{Body: []byte("late")})
+	if !errors.Is(err, redeliver.ErrRefused) || !strings.Contains(err.Error(), "check its clock") {
+		t.Errorf("the error is %v", err)
 	}
 }

@@ -69,6 +69,29 @@ func TestAudit(t *testing.T) {
 	f.run("audit --kafka --name-prefix @-dlq --ignore kafka-compacted", 0, "Checked 1 queue")
 }
 
+func TestAuditNotesAMissingAgeLimit(t *testing.T) {
+	f := setup(t)
+	f.run("audit --kafka", 0, `older than the retention of "@"`)
+
+	f.configure("@", kafkatopology.AgeLimit, "518400000")
+	if out := f.run("audit --kafka", 0); strings.Contains(out, kafkatopology.AgeLimit) {
+		t.Errorf("a topic with the limit gets a note:\n%s", out)
+	}
+}
+
+func TestAgeLimitAcceptsOldDeadLetters(t *testing.T) {
+	f := setup(t, func(s *kafkatopology.Spec) { s.ReplayTopic = new(false) })
+	f.configure("@", kafkatopology.AgeLimit, "518400000")
+	f.fill("@-dlq", 0, 3, "old", 30*topology.Day)
+
+	f.run("dlq export orders.json old.jsonl", 0)
+	f.run("dlq replay orders.json", 0, "3 replayed")
+	f.run("dlq import orders.json old.jsonl --replay", 0)
+	if n := f.end("@"); n != 6 {
+		t.Errorf("the work topic has %d of 6 records", n)
+	}
+}
+
 func TestDeadLettersOfOtherLibraries(t *testing.T) {
 	f := setup(t)
 	f.create("@.mail", "@.mail-retry", "@.mail-dlt", "@.rows", "@.failures", "@.clicks", "@.rejects")

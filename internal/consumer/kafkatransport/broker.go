@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -129,16 +128,6 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 	}
 	b.session.Store(s)
 	return s, nil
-}
-
-// keepCursor keeps the cursor of a dead-letter queue, which is its group's committed offsets, from expiring after its
-// last consumer has left.
-func (b *Broker) keepCursor(ctx context.Context) {
-	q := topology.KafkaQueue{Topic: b.sources[0].topic, Group: b.sources[0].group}
-	if err := cursor.PreventExpiry(ctx, b.cfg.Connection, q); err != nil {
-		b.log.Warn("handled dead letters wait again if the group stays idle for the broker's offsets.retention.minutes",
-			"group", q.Group, "error", err)
-	}
 }
 
 // isOptionalAndMissing reports whether an error says that a hold or replay topic is missing. A Terraform apply may

@@ -3,11 +3,13 @@ package kafkatransport
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
@@ -88,6 +90,7 @@ func (m *member) handOver(ctx context.Context, parts []*partition) {
 	m.commitLock <- struct{}{}
 	defer func() { <-m.commitLock }()
 	var finalSnapshots []snapshot
+	var released []topicPartition
 	m.s.change(func() {
 		for _, p := range parts {
 			if p.phase.Load() == phaseGone {
@@ -96,12 +99,17 @@ func (m *member) handOver(ctx context.Context, parts []*partition) {
 			if p.version > 0 {
 				finalSnapshots = append(finalSnapshots, p.snapshot(true))
 			}
+			released = append(released, topicPartition{p.topic, p.number})
 			m.drop(p)
 		}
 	})
 	if err := m.commit(ctx, finalSnapshots); err != nil {
 		m.s.b.log.Warn("the last commit of some partitions failed, so their next consumer repeats some messages",
 			"group", m.group, "error", err)
+	} else if m.instanceID() != nil && len(released) > 0 {
+		m.warnOfExpiry(cursor.KeepOwned(ctx, m.client, m.group, func(topic string, number int32) bool {
+			return slices.Contains(released, topicPartition{topic, number})
+		}))
 	}
 	var repeats int64
 	m.s.change(func() {
@@ -113,6 +121,14 @@ func (m *member) handOver(ctx context.Context, parts []*partition) {
 	if repeats > 0 {
 		m.s.b.log.Warn("acked messages will run again, because more messages wait than a commit can list; "+
 			m.s.b.backlogRemedy(), "group", m.group, "messages", repeats)
+	}
+}
+
+// warnOfExpiry logs a failure to keep the group's offsets from expiring.
+func (m *member) warnOfExpiry(err error) {
+	if err != nil {
+		m.s.b.log.Warn("handled messages run again if the group stays idle for the broker's offsets.retention.minutes",
+			"group", m.group, "error", err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -302,6 +303,10 @@ func (m *member) leave(ctx context.Context) error {
 	m.s.change(func() { all = slices.Collect(maps.Values(m.partitions)) })
 	m.handOver(ctx, all)
 	err := m.leaveGroup(ctx)
+	if err == nil && m.instanceID() == nil {
+		isSource := func(topic string, _ int32) bool { return m.sources[topic].topic != "" }
+		m.warnOfExpiry(cursor.KeepIdle(ctx, m.client, m.group, isSource))
+	}
 	m.disconnect()
 	m.client.Close()
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -71,6 +72,9 @@ func classify(err error) error {
 		return nil
 	case errors.Is(err, kerr.InvalidRecord):
 		return fmt.Errorf("%w: %w; a compacted topic needs a key", redeliver.ErrInvalidMessage, err)
+	case errors.Is(err, kerr.InvalidTimestamp):
+		return fmt.Errorf("%w: %w; the record has this machine's time: check its clock, and the topic's %s", kind, err,
+			kafkatopology.AgeLimit)
 	case isTooLarge(err):
 		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
 	case errors.Is(kind, redeliver.ErrQueueNotFound):

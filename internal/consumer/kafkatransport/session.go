@@ -432,9 +432,6 @@ func (s *session) Close(ctx context.Context) (err error) {
 		}
 		wg.Wait()
 		err = errors.Join(errs...)
-		if err == nil && !s.b.isWorkQueue {
-			s.b.keepCursor(ctx)
-		}
 	})
 	return err
 }

@@ -30,9 +30,13 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 		return false, err
 	}
 	written, err := kafkaadmin.Write(ctx, client, c.Change, report)
+	if written && c.SafeDefaults {
+		rt.keepSafeDefaults(ctx, e, diags)
+	}
 	if !written || e.Destroys {
 		return false, err
 	}
+	c.warnOfShortfalls(report, diags) // a broker may have left since the plan
 	e.Plan.shared().Retired = types.SetNull(types.StringType)
 	// The attribute retired lists the Kafka topics that the resource no longer uses and has not deleted. Put the
 	// removed topics there if they are kept, or if deleting them may have failed. The next refresh drops any that no

@@ -44,6 +44,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	role := e.Plan.Common().Role
 	c.FailureQueue = role == topology.RoleDeadLetter || role == topology.RoleParked
 	c.AcceptLoss, c.Applying, c.StartAtEnd = e.AcceptLoss, e.Applying, c.desired.startAtEnd
+	c.SafeDefaults = rt.hasSafeDefaults(ctx, e)
 	if s := c.desired.spec; s != nil {
 		c.Wait, c.Sequenced = s.Wait(), s.Sequenced
 	}
@@ -128,6 +129,7 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 	rt.ReportLosses(c.name(), report.Losses, cmp.Or(report.Remedy, remedy), c.AcceptLoss, !c.edit.Destroys, diags)
 	lifecycle.Warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()), report.Repeats, diags)
 	lifecycle.Warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()), report.Notes, diags)
+	c.warnOfShortfalls(report, diags)
 	for _, name := range slices.Sorted(maps.Keys(report.Retired)) {
 		diags.AddWarning(fmt.Sprintf("Topic %q is retired", name),
 			report.Retired[name]+" Clients with an old manifest still use it, and no record moves by itself. "+
@@ -135,4 +137,8 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 				" Then delete the Kafka topic, or apply once with delete_non_empty = true. "+
 				"To use it again, restore the old configuration.")
 	}
+}
+
+func (c change) warnOfShortfalls(report kafkaadmin.Report, diags *diag.Diagnostics) {
+	lifecycle.Warn(fmt.Sprintf("Topic %q has fewer than three replicas", c.name()), report.Shortfalls, diags)
 }

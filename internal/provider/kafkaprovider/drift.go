@@ -80,6 +80,10 @@ func (rt *runtime) Refresh(
 	maps.Copy(rt.refreshedTopics, live)
 	rt.mu.Unlock()
 
+	if tfutil.IsImporting(ctx, private) && showsSafeDefaults(desired, live) {
+		diags.Append(private.SetKey(ctx, safeDefaultsKey, []byte("true"))...)
+	}
+
 	if desired.spec != nil {
 		rt.NoteInState(readerKey(desired.spec.Topic))
 	}

@@ -32,6 +32,8 @@ type (
 type model interface {
 	lifecycle.Modeler
 	shared() *queueModel
+	// object identifies the resource in a replacement. It is the same for a configuration and for its state.
+	object() types.String
 	// applyDefaults sets the defaults of a configuration, and the outputs that depend only on names. Other outputs become
 	// unknown.
 	applyDefaults(context.Context)
@@ -102,8 +104,9 @@ func withSharedAttributes(
 				" If it is not set, an imported Kafka topic keeps its number.",
 		},
 		"replication_factor": numberAttribute(math.MaxInt16,
-			"The number of replicas of a new Kafka topic. To change it later, "+
-				"reassign the partitions first. Defaults to the broker's."),
+			"The number of replicas of a new Kafka topic. To change it later, reassign the partitions first. Defaults to "+
+				"the broker's default if that is above 1, and otherwise to the number of brokers, up to 3. "+
+				tfutil.KeptDescription),
 		// Like the numbers, it is computed so that a plan can keep drift whose repair would lose records.
 		"retention": schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: retentionDoc},
 		"max_message_bytes": numberAttribute(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
@@ -112,8 +115,9 @@ func withSharedAttributes(
 			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
 		"extra_configs": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
-			MarkdownDescription: "Further topic configs, such as `min.insync.replicas`. Removing a key restores the broker's " +
-				"default. Configs that the resource never set are left alone.",
+			MarkdownDescription: "Further topic configs, such as `min.insync.replicas`. They override " +
+				"[a new resource's defaults](../guides/kafka.md#durability). Removing a key restores its default. Configs " +
+				"that the resource never set are left alone.",
 		},
 		"topic_settings": schema.MapAttribute{
 			Computed: true, ElementType: settingsType,

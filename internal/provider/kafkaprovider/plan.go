@@ -53,6 +53,7 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	_, m.ConsumerGroup = rt.Names(m.Convention, m.ConsumerGroup, m.Convention, e.State.shared().ConsumerGroup)
 	m.ID, m.TopicSettings = types.StringUnknown(), types.MapUnknown(settingsType)
 	m.Retired = types.SetNull(types.StringType)
+	rt.planDefaults(e)
 	topic, isTopic := e.Plan.(*topicModel)
 	keepsPartitions, _ := e.Private.GetKey(ctx, keepsPartitionsKey)
 	if len(keepsPartitions) > 0 && m.Partitions.IsNull() && (!isTopic || !topic.Existing.ValueBool()) {

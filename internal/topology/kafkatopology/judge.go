@@ -154,7 +154,7 @@ var riskRules = []riskRule{
 	},
 	{
 		name: HazardRefusing, isForeignOnly: true,
-		keys: []string{timestampBefore, timestampAfter, timestampDifference}, condition: "is below 5 minutes",
+		keys: []string{AgeLimit, timestampAfter, timestampDifference}, condition: "is below 5 minutes",
 		applies: func(s Subject, value string) bool {
 			return !s.stampsRecords() && Limit(value) < minTimestampSlack.Milliseconds()
 		},
@@ -195,7 +195,7 @@ func Judge(s Subject) Judgment {
 	}
 
 	for _, key := range s.Overrides {
-		if !isRisky[key] && !s.configures(key) && !s.isUsual(key) {
+		if !isRisky[key] && !s.configures(key) && !s.isUsual(key) && !s.HasSafeDefault(key) {
 			j.Tolerated = append(j.Tolerated, s.describe(key))
 		}
 	}

@@ -8,11 +8,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The topic configs that can refuse a record, besides [MaxMessageBytes] and [MinInSync].
+// AgeLimit is the topic config that refuses records with old timestamps, since Kafka 3.6.
+const AgeLimit = "message.timestamp.before.max.ms"
+
+// The topic configs that can refuse a record, besides [MaxMessageBytes], [MinInSync] and [AgeLimit].
 const (
-	timestampType   = "message.timestamp.type"
-	timestampBefore = "message.timestamp.before.max.ms"
-	timestampAfter  = "message.timestamp.after.max.ms"
+	timestampType  = "message.timestamp.type"
+	timestampAfter = "message.timestamp.after.max.ms"
 	// timestampDifference sets both limits before Kafka 4.0.
 	timestampDifference  = "message.timestamp.difference.max.ms"
 	maxDecompressedBytes = "max.decompressed.message.bytes"
@@ -80,7 +82,7 @@ var settings = []setting{
 		effect: "Retention counts from the publisher's or the broker's timestamp.", explain: explainTimestampType,
 	},
 	{
-		keys:   []string{timestampBefore},
+		keys:   []string{AgeLimit},
 		effect: "Kafka refuses records with older timestamps.", explain: explainTimestampLimit("behind"),
 	},
 	{

@@ -42,7 +42,7 @@ const (
 // TopicOptions are the settings of a Kafka topic that a Terraform resource manages. Zero values select the defaults.
 type TopicOptions struct {
 	Partitions int32
-	// ReplicationFactor defaults to the broker's.
+	// ReplicationFactor is 0 if the provider or the broker chooses it.
 	ReplicationFactor int16
 	// Retention is [Forever] or positive.
 	Retention time.Duration

@@ -23,8 +23,18 @@ const (
 // member after a refusal.
 const joinVersion = 3
 
-// pinRequestVersions chooses those versions, or else the lowest that the broker offers.
-func pinRequestVersions(offered ...kmsg.ApiVersionsResponseApiKey) kgo.Opt {
+// offeredVersions asks a broker for the versions of its requests.
+func offeredVersions(ctx context.Context, broker kmsg.Requestor) ([]kmsg.ApiVersionsResponseApiKey, error) {
+	request := kmsg.ApiVersionsRequest{ClientSoftwareName: "redeliver", ClientSoftwareVersion: "1"}
+	response, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	return response.ApiKeys, nil
+}
+
+// pinRequestVersions chooses commitVersion and joinVersion, or else the lowest that the broker offers.
+func pinRequestVersions(offered []kmsg.ApiVersionsResponseApiKey) kgo.Opt {
 	versions := kafkaapi.MaxVersions()
 	for key, version := range map[kmsg.Key]int16{kmsg.OffsetCommit: commitVersion, kmsg.JoinGroup: joinVersion} {
 		for _, api := range offered {
@@ -47,14 +57,13 @@ type Commit struct {
 // committer stores commits that do not expire. If memberID is empty, Kafka refuses the commits while the group has
 // members.
 type committer struct {
-	client     *kgo.Client
 	queue      topology.KafkaQueue
 	memberID   string
 	generation int32
 }
 
 // commit returns the first error of any partition.
-func (c *committer) commit(ctx context.Context, commits []Commit) error {
+func (c committer) commit(ctx context.Context, to kmsg.Requestor, commits []Commit) error {
 	topic := kmsg.OffsetCommitRequestTopic{Topic: c.queue.Topic}
 	for _, commit := range commits {
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
@@ -65,7 +74,7 @@ func (c *committer) commit(ctx context.Context, commits []Commit) error {
 	request.Group, request.RetentionTimeMillis = c.queue.Group, retentionMillis
 	request.MemberID, request.Generation = c.memberID, c.generation
 	request.Topics = []kmsg.OffsetCommitRequestTopic{topic}
-	response, err := request.RequestWith(ctx, c.client)
+	response, err := request.RequestWith(ctx, to)
 	if err != nil {
 		return err
 	}
@@ -78,31 +87,6 @@ func (c *committer) commit(ctx context.Context, commits []Commit) error {
 		}
 	}
 	return nil
-}
-
-// PreventExpiry commits a group's current offsets again with a century of retention, because the commits that its
-// consumers made would expire. It does nothing while the group has members.
-func PreventExpiry(ctx context.Context, cfg kafkaapi.Config, q topology.KafkaQueue) error {
-	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
-	defer cancel()
-	client, err := kafkaapi.Dial(ctx, cfg, pinRequestVersions())
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	storedCommits, err := fetchCommits(ctx, client, q.Group)
-	if err != nil || len(storedCommits[q.Topic]) == 0 {
-		return err
-	}
-	var commits []Commit
-	for id, commit := range storedCommits[q.Topic] {
-		commits = append(commits, Commit{id, commit.At, commit.Metadata})
-	}
-	c := committer{client: client, queue: q, generation: -1}
-	if err = kafkaapi.Retry(ctx, func() error { return c.commit(ctx, commits) }); isMembershipError(err) {
-		return nil
-	}
-	return err
 }
 
 // isMembershipError reports whether Kafka refused a request because the sender is not a current member of the group, or

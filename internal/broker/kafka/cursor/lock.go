@@ -41,23 +41,23 @@ var (
 // new member only if it shares a protocol with the current members.
 type Lock struct {
 	committer
+	client         *kgo.Client
 	stopHeartbeats context.CancelFunc
 }
 
 // Acquire locks a queue's cursor. It opens a new client with the options of baseClient, which must not consume. It
 // waits long enough for the lock of a killed process to expire.
 func Acquire(ctx context.Context, baseClient *kgo.Client, q topology.KafkaQueue) (*Lock, error) {
-	request := kmsg.ApiVersionsRequest{ClientSoftwareName: "redeliver", ClientSoftwareVersion: "1"}
-	offered, err := request.RequestWith(ctx, baseClient)
+	offered, err := offeredVersions(ctx, baseClient)
 	if err != nil {
 		return nil, fmt.Errorf("joining group %q: %w", q.Group, err)
 	}
-	client, err := kafkaapi.NewClient(append(slices.Clone(baseClient.Opts()), pinRequestVersions(offered.ApiKeys...))...)
+	client, err := kafkaapi.NewClient(append(slices.Clone(baseClient.Opts()), pinRequestVersions(offered))...)
 	if err != nil {
 		return nil, err
 	}
 	heartbeatCtx, stopHeartbeats := context.WithCancel(context.WithoutCancel(ctx))
-	l := &Lock{committer{client: client, queue: q}, stopHeartbeats}
+	l := &Lock{committer{queue: q}, client, stopHeartbeats}
 	if err := l.acquire(ctx); err != nil {
 		l.Release()
 		return nil, fmt.Errorf("joining group %q: %w", q.Group, err)
@@ -169,7 +169,7 @@ func (l *Lock) Check(ctx context.Context) error {
 // Commit stores commits that do not expire. Kafka refuses them if the lock is lost.
 func (l *Lock) Commit(ctx context.Context, commits []Commit) error {
 	return translateLockError(RetryWhileUnavailable(ctx,
-		func(ctx context.Context) error { return l.commit(ctx, commits) }))
+		func(ctx context.Context) error { return l.commit(ctx, l.client, commits) }))
 }
 
 func translateLockError(err error) error {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -37,6 +36,8 @@ type Report struct {
 	RunningConsumerLosses int
 	// Repeats say which records may be handled twice, and Notes give other effects.
 	Repeats, Notes []string
+	// Shortfalls say which new Kafka topics get fewer replicas than is safe, on a cluster of several brokers.
+	Shortfalls []string
 	// ValidationDenied is the ACL error of a validate-only request that the plan's Kafka user may not send.
 	ValidationDenied error
 	// Retired describes the unread records and the consumers of each Kafka topic that the resource keeps but no longer
@@ -219,7 +220,9 @@ func (c *checker) checkTopics(ctx context.Context) error {
 		case isOwned && c.Replace:
 			c.checkReplacement(ctx, q)
 		case !found:
-			c.writes = append(c.writes, createRequest(q))
+			if err := c.planCreate(ctx, q); err != nil {
+				return err
+			}
 		case !isOwned && !c.isFromInterruptedUpdate(q, live):
 			c.ExistingTopics = append(c.ExistingTopics, q.Topic)
 		case live.Configs == nil:
@@ -294,9 +297,7 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 			alterations = append(alterations, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 		}
 	}
-	if len(alterations) > 0 {
-		c.writes = append(c.writes, alterRequest(q.Topic, alterations))
-	}
+	c.planAlter(q, live, alterations)
 	if endsTieredStorage(live, alterations) {
 		if err := c.checkTieredRecords(ctx, live); err != nil {
 			return err
@@ -398,10 +399,10 @@ func (c *checker) validate(ctx context.Context) error {
 	}
 	for _, w := range c.requests() {
 		err := w.run(ctx, kadm.NewClient(c.client), true)
-		switch refusal, ok := errors.AsType[*kerr.Error](err); {
+		switch {
 		case kafkaapi.IsDenied(err) && !c.Applying:
 			c.ValidationDenied = err
-		case ok && !refusal.Retriable && !kafkaapi.IsDenied(err), errors.Is(err, errNotOffered):
+		case isRefusal(err), errors.Is(err, errNotOffered):
 			c.refuse(err)
 		case err != nil:
 			return err

@@ -114,7 +114,7 @@ func (c *checker) planHandover(t kafkatopology.Topic, oldGroup, newGroup kafkato
 		skipCount, repeatCount = skipCount+max(0, distance), repeatCount+max(0, -distance)
 	}
 	if len(offsets) > 0 {
-		c.commits = append(c.commits, commitRequest(newGroup.Name, offsets))
+		c.commits = append(c.commits, commitRequest(c.client, newGroup.Name, offsets))
 	}
 	if skipCount > 0 && !slices.Contains(c.FormerGroups, newGroup.Name) {
 		advice := "Choose an unused group."
@@ -159,6 +159,6 @@ func (c *checker) planStartOffsets(ctx context.Context, topic, group string) err
 	for partition := range t.Partitions {
 		offsets.Add(startOffset(topic, partition, startOffsets[partition]))
 	}
-	c.commits = append(c.commits, commitRequest(group, offsets))
+	c.commits = append(c.commits, commitRequest(c.client, group, offsets))
 	return nil
 }

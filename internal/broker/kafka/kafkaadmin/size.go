@@ -20,9 +20,7 @@ func sizeLimit(configs map[string]string) int64 {
 }
 
 func withMinSizeLimit(q topology.KafkaQueue, limit int64) topology.KafkaQueue {
-	q.Configs = maps.Clone(q.Configs)
-	q.Configs[kafkatopology.MaxMessageBytes] = strconv.FormatInt(max(sizeLimit(q.Configs), limit), 10)
-	return q
+	return withConfig(q, kafkatopology.MaxMessageBytes, strconv.FormatInt(max(sizeLimit(q.Configs), limit), 10))
 }
 
 // followsWorkLimit reports whether a Kafka topic's size limit is only a minimum, which is raised to fit the records of

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
@@ -22,7 +23,7 @@ func startOffset(topic string, partition int32, at int64) kadm.Offset {
 //
 // A failure is ignored. Managing a topic needs no permission to commit, and a group with members refuses the commit
 // but soon makes its own.
-func commitFirstOffsets(ctx context.Context, adm *kadm.Client, c Change, r Report) {
+func commitFirstOffsets(ctx context.Context, client *kgo.Client, c Change, r Report) {
 	byGroup := map[string]kadm.Offsets{}
 	for _, s := range c.To.Sources {
 		live, offsets := r.Live[s.Topic], byGroup[s.Group]
@@ -40,6 +41,6 @@ func commitFirstOffsets(ctx context.Context, adm *kadm.Client, c Change, r Repor
 	ctx, cancel := context.WithTimeout(ctx, kafkaapi.RequestTimeout)
 	defer cancel()
 	for group, offsets := range byGroup {
-		_ = commitRequest(group, offsets).run(ctx, adm, false)
+		_ = commitRequest(client, group, offsets).run(ctx, kadm.NewClient(client), false)
 	}
 }

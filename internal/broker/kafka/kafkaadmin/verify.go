@@ -117,7 +117,7 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 	}
 
 	if len(q.Configs) > 0 {
-		for _, key := range kafkatopology.Unmanaged(q.KafkaQueue, live) {
+		for _, key := range slices.DeleteFunc(kafkatopology.Unmanaged(q.KafkaQueue, live), live.HasSafeDefault) {
 			d := live.Difference(key, "", live.Configs[key])
 			d.Meaning = topology.NotStated
 			diffs = append(diffs, d)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -112,6 +113,10 @@ func alterRequest(topic string, configs []kadm.AlterConfig) writeRequest {
 	return writeRequest{
 		topic: topic,
 		send: func(ctx context.Context, adm *kadm.Client, dryRun bool) error {
+			if len(configs) == 0 {
+				return nil
+			}
+
 			send := adm.AlterTopicConfigs
 			if dryRun {
 				send = adm.ValidateAlterTopicConfigs
@@ -132,7 +137,8 @@ func alterRequest(topic string, configs []kadm.AlterConfig) writeRequest {
 	}
 }
 
-func commitRequest(group string, offsets kadm.Offsets) writeRequest {
+// commitRequest commits offsets that do not expire before the group's consumers start, if Kafka allows that.
+func commitRequest(client *kgo.Client, group string, offsets kadm.Offsets) writeRequest {
 	return writeRequest{send: func(ctx context.Context, adm *kadm.Client, dryRun bool) error {
 		toCommit := offsets
 		// A commit has no dry run, so commit to a partition that does not exist. Kafka checks the permissions, and then
@@ -145,6 +151,11 @@ func commitRequest(group string, offsets kadm.Offsets) writeRequest {
 		}
 		if err := adm.CommitAllOffsets(ctx, group, toCommit); err != nil && (!dryRun || kafkaapi.IsDenied(err)) {
 			return requestError("committing the start position of", "group", []string{group}, "Read on the topic and", err)
+		}
+
+		if !dryRun {
+			isCommitted := func(topic string, partition int32) bool { return offsets[topic][partition].Topic != "" }
+			_ = cursor.KeepIdle(ctx, client, group, isCommitted) // the ordinary commit stays
 		}
 		return nil
 	}}
@@ -176,7 +187,7 @@ func Write(ctx context.Context, client *kgo.Client, c Change, r Report) (isWritt
 	for _, w := range r.writes {
 		awaitApplied(ctx, client, w.topic, w.isApplied)
 	}
-	commitFirstOffsets(ctx, adm, c, r)
+	commitFirstOffsets(ctx, client, c, r)
 	if c.Deletes() {
 		// A topic that the check did not find was not counted. It may exist, if a stale broker answered.
 		isUncounted := func(name string) bool { return r.Live[name].Name == "" }

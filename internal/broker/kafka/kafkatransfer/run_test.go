@@ -251,11 +251,12 @@ func TestCursorOutlivesTheRetentionOfOffsets(t *testing.T) {
 	f := newFixture(t, c) // with the commit of a member, as after HandleDead
 	f.store(f.letters(0, -2, 1)...)
 	f.store(f.letters(0, 2, 3)...)
+	everyPartition := func(string, int32) bool { return true }
 	member := f.join(f.dlq.Group, []string{f.dlq.Topic})
 	f.must(member.CommitRecords(t.Context(), &kgo.Record{Topic: f.dlq.Topic, Offset: 1}))
-	f.must(cursor.PreventExpiry(t.Context(), c.Config(), f.dlq))
+	f.must(cursor.KeepIdle(t.Context(), f.operator, f.dlq.Group, everyPartition))
 	member.Close()
-	f.must(cursor.PreventExpiry(t.Context(), c.Config(), f.dlq))
+	f.must(cursor.KeepIdle(t.Context(), f.operator, f.dlq.Group, everyPartition))
 	fixtures = append(fixtures, f)
 	f.must(f.adm.CommitAllOffsets(t.Context(), "ordinary", kadm.Offsets{f.dlq.Topic: {0: {At: 1, LeaderEpoch: -1}}}))
 	t.Logf("%d gaps fit in 300 characters", fillCursor(newFixture(t, c), 400))

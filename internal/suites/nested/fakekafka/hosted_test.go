@@ -4,6 +4,7 @@ package fakekafka_test
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,11 +28,11 @@ type workspace struct {
 }
 
 // hosted starts a parallel test of the provider.
-func hosted(t *testing.T) (workspace, *kfake.Cluster) {
+func hosted(t *testing.T, opts ...kfake.Opt) (workspace, *kfake.Cluster) {
 	t.Helper()
 	t.Parallel()
 	w := tftest.New(t)
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
+	cluster, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(1)}, opts...)...)
 	w.Must(err)
 	t.Cleanup(cluster.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
@@ -138,4 +139,81 @@ func TestFailedCreateLeavesNothing(t *testing.T) {
 	w.hasTopics(t)
 	w.Apply()
 	w.hasTopics(t, "orders-hold-5s", "orders-hold-60s")
+}
+
+// Kafka before 3.6 does not know the limit on old timestamps, and some services allow only a list of configs.
+func TestRefusedAgeLimitIsLeftOut(t *testing.T) {
+	w, cluster := hosted(t)
+	const ageLimit = "message.timestamp.before.max.ms"
+	var refusals atomic.Int32
+
+	cluster.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		topic := r.(*kmsg.CreateTopicsRequest).Topics[0]
+		if !slices.ContainsFunc(topic.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == ageLimit }) {
+			return nil, nil, false
+		}
+
+		refusals.Add(1)
+		response := r.ResponseKind().(*kmsg.CreateTopicsResponse)
+		response.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: topic.Topic, ErrorCode: kerr.InvalidConfig.Code}}
+		return response, nil, true
+	})
+	cluster.ControlKey(int16(kmsg.IncrementalAlterConfigs), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		resource := r.(*kmsg.IncrementalAlterConfigsRequest).Resources[0]
+		if resource.Configs[len(resource.Configs)-1].Name != ageLimit {
+			return nil, nil, false
+		}
+
+		response := r.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
+		response.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{
+			ResourceType: resource.ResourceType, ResourceName: resource.ResourceName, ErrorCode: kerr.PolicyViolation.Code,
+		}}
+		return response, nil, true
+	})
+
+	w.Configure(lone()).Apply().Omits("Warning")
+	w.Configure(lone(`retention = "1d"`)).Apply().Omits("Warning")
+	w.PlanIsEmpty()
+	if refusals.Load() == 0 {
+		t.Error("the provider never asked for the limit")
+	}
+}
+
+// The stand-in gives no replica to a broker that is away, like Kafka with ZooKeeper.
+func TestReplicasFollowTheCluster(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		brokers, byDefault, want int
+		warning                  string
+	}{
+		"one broker":          {1, 1, 1, ""},
+		"two brokers":         {2, 1, 2, "gets 2 replicas"},
+		"five brokers":        {5, 1, 3, ""},
+		"a service's default": {3, 2, 2, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, cluster := hosted(t, kfake.NumBrokers(c.brokers))
+			cluster.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				cluster.KeepControl()
+				if topic := &r.(*kmsg.CreateTopicsRequest).Topics[0]; topic.ReplicationFactor < 0 {
+					topic.ReplicationFactor = int16(c.byDefault)
+				}
+				return nil, nil, false
+			})
+
+			if output := w.Configure(lone()).Apply(); c.warning == "" {
+				output.Omits("Warning")
+			} else {
+				output.Says(c.warning)
+			}
+
+			topics, err := w.admin.ListTopics(kadm.WithAuthorizedOps(t.Context()))
+			w.Must(err)
+			if got := len(topics["orders"].Partitions[0].Replicas); got != c.want {
+				t.Errorf("the topic has %d replicas, want %d", got, c.want)
+			}
+		})
+	}
 }
