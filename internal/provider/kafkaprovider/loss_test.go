@@ -132,6 +132,7 @@ func TestRepairNeverDeletesUnreadRecords(t *testing.T) {
 	w := setup(t)
 	w.with(lone(`retention = "1d"`)).Apply()
 	w.alter("@", "retention.ms=-1") // an operator saves a backlog
+	w.alter("@", ageLimit)          // the test cannot wait for its record to age
 	w.publish("@", 1, 48*time.Hour)
 	w.Apply().Says("0 changed", "too old for a retention of 1d")
 	w.hasConfigs("@", "retention.ms=-1")

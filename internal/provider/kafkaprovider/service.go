@@ -78,7 +78,7 @@ func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any,
 		settings:        kafkaadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
 		configsByTopic:  map[string]map[string]string{},
 		refreshedTopics: map[string]kafkatopology.Topic{},
-		createsSafely: map[objectKey]bool{},
+		createsSafely:   map[objectKey]bool{},
 	}
 	return lifecycle.Runtime[model, *kgo.Client]{Run: rt.Run, Driver: rt}, nil
 }

@@ -1,6 +1,23 @@
 package kafkatopology
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
+func TestSafeDefaultGetsNoNote(t *testing.T) {
+	t.Parallel()
+	s := subjectWith(Use{Role: topology.RoleWork}, "min.insync.replicas=2")
+	if j := Judge(s); len(j.Risks)+len(j.Tolerated) > 0 {
+		t.Errorf("three replicas: %+v", j)
+	}
+
+	s.ReplicationFactor = 2
+	if j := Judge(s); len(j.Tolerated) != 1 {
+		t.Errorf("two replicas: %+v", j)
+	}
+}
 
 func TestDefaultAgeLimit(t *testing.T) {
 	t.Parallel()

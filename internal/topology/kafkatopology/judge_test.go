@@ -49,7 +49,6 @@ func TestJudge(t *testing.T) {
 		{hold, "message.timestamp.before.max.ms=0", HazardRefusing, "behind the broker's clock"},
 		{work, "message.timestamp.after.max.ms=3600000", "", "1h ahead"},
 		{work, "min.insync.replicas=1", "kafka-min-insync-replicas", "only one broker has"},
-		{work, "min.insync.replicas=2", "", "fewer than 2"},
 		{work, "min.insync.replicas=3", "kafka-min-insync-replicas", "one of its replicas is away"},
 		{work, "unclean.leader.election.enable=true", HazardLossy, "then lost"},
 		{work, "vendor.option=1", "", "not known"},

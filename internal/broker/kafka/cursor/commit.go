@@ -25,7 +25,10 @@ const joinVersion = 3
 
 // offeredVersions asks a broker for the versions of its requests.
 func offeredVersions(ctx context.Context, broker kmsg.Requestor) ([]kmsg.ApiVersionsResponseApiKey, error) {
-	request := kmsg.ApiVersionsRequest{ClientSoftwareName: "redeliver", ClientSoftwareVersion: "1"}
+	request := kmsg.NewPtrApiVersionsRequest() // Kafka 4.4 refuses the zero value's NodeID
+	request.ClientSoftwareName = "redeliver"
+	request.ClientSoftwareVersion = "1"
+
 	response, err := request.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err

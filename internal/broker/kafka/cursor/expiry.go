@@ -1,10 +1,8 @@
 package cursor
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -118,14 +116,17 @@ func (c committer) commitAll(ctx context.Context, client *kgo.Client, commits ma
 // requireRetention fails with [kerr.UnsupportedVersion] if no commit that a broker offers has a retention.
 func requireRetention(ctx context.Context, broker *kgo.Broker) error {
 	offered, err := offeredVersions(ctx, broker)
-	hasRetention := slices.ContainsFunc(offered, func(api kmsg.ApiVersionsResponseApiKey) bool {
-		isInRange := api.MinVersion <= commitVersion && api.MaxVersion >= firstRetentionVersion
-		return api.ApiKey == kmsg.OffsetCommit.Int16() && isInRange
-	})
-	if hasRetention {
-		return nil
+	if err != nil {
+		return err
 	}
-	return cmp.Or(err, error(kerr.UnsupportedVersion))
+
+	for _, api := range offered {
+		hasRetention := api.MinVersion <= commitVersion && api.MaxVersion >= firstRetentionVersion
+		if api.ApiKey == kmsg.OffsetCommit.Int16() && !hasRetention {
+			return kerr.UnsupportedVersion
+		}
+	}
+	return nil
 }
 
 // pinnedBroker sends commits of [commitVersion] over a client that allows later versions. A second client would cost
