@@ -19,7 +19,7 @@ func TestBackfillWithOldEventTimes(t *testing.T) {
 	t.Parallel()
 	s := &service{Workspace: tftest.New(t), t: t, broker: "kafka", name: rand.Text(), ledger: map[string]entry{}}
 	s.library = onKafka(s)
-	s.topic = `extra_configs = { "message.timestamp.before.max.ms" = "9223372036854775807" }`
+	s.topic += "\n" + `extra_configs = { "message.timestamp.before.max.ms" = "9223372036854775807" }`
 	s.apply(retry("1s", 2))
 	s.deliver()
 	client, adm := kafkatest.Shared(t).Admin(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
