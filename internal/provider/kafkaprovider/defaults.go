@@ -55,8 +55,8 @@ func (rt *runtime) hasSafeDefaults(ctx context.Context, e edit) bool {
 	return rt.createsSafely[keyOf(e.Plan)]
 }
 
-// hasVanished reports whether the last refresh missed the work topic, or all Kafka topics of a queue or a ladder. Such a
-// resource stays in the state, but is new.
+// hasVanished reports whether the last refresh missed the work topic, or all Kafka topics of a queue or a ladder. Such
+// a resource stays in the state, but is new.
 func hasVanished(ctx context.Context, state model) bool {
 	applied := state.desiredState(ctx, &diag.Diagnostics{})
 	live := liveSettings(ctx, state)

@@ -98,7 +98,8 @@ func TestNewTopicsSurviveTheLossOfABroker(t *testing.T) {
 	_, err := older.adm.CreateTopic(t.Context(), 6, 3, nil, older.prefix)
 	older.Must(err)
 	cluster.Sync(t)
-	older.with(lone("replication_factor = 3", `extra_configs = { "min.insync.replicas" = 2 }`), importing("topic", "@")).Apply()
+	byHand := lone("replication_factor = 3", `extra_configs = { "min.insync.replicas" = 2 }`)
+	older.with(byHand, importing("topic", "@")).Apply()
 	older.with(lone()).Apply()
 	older.hasReplicas(3, "2", "@")
 

@@ -20,8 +20,8 @@ const (
 // maxAgeMargin is how long consumers have to read the oldest record that a topic accepts, if its retention is long.
 const maxAgeMargin = topology.Day
 
-// DefaultAgeLimit returns the [AgeLimit] of a work topic with these configs. Without that limit, Kafka confirms a record
-// that is older than the retention, and deletes it at once. The result is "" if the topic deletes no record by age.
+// DefaultAgeLimit returns the [AgeLimit] of a work topic with these configs. Without that limit, Kafka confirms a
+// record that is older than the retention, and deletes it at once. The result is "" if no record is deleted by age.
 func DefaultAgeLimit(configs map[string]string) string {
 	retention := RetentionOf(configs)
 	if retention == 0 || Compacts(configs) {

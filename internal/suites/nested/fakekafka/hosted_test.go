@@ -150,7 +150,8 @@ func TestRefusedAgeLimitIsLeftOut(t *testing.T) {
 	cluster.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		topic := r.(*kmsg.CreateTopicsRequest).Topics[0]
-		if !slices.ContainsFunc(topic.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == ageLimit }) {
+		isAgeLimit := func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == ageLimit }
+		if !slices.ContainsFunc(topic.Configs, isAgeLimit) {
 			return nil, nil, false
 		}
 
