@@ -167,7 +167,7 @@ type KafkaQueue struct {
 	Draining []KafkaSource `json:"draining,omitempty"`
 	// Partitions is the number of partitions; absent unless this is the topic's own work queue.
 	Partitions int32 `json:"partitions,omitempty"`
-	// ReplicationFactor is the number of replicas; absent for the broker's default.
+	// ReplicationFactor is the number of replicas; absent if the configuration leaves it to the default.
 	ReplicationFactor int16 `json:"replication_factor,omitempty"`
 	// Configs are the topic configs that are managed; absent unless this is the topic's own work queue.
 	Configs map[string]string `json:"configs,omitempty"`

@@ -22,8 +22,8 @@
 // "^orders-retry$", read "^orders$". Otherwise it logs one warning, and rejects messages without their error.
 //
 // [Open] checks that the consumer may write if it cannot do without. This applies to park = "publish", to the
-// strategies republish, hybrid and dead_letter_loop, and to dead_letter_via = "publish" under the conventions queuey and
-// custom. The provider function build_permissions returns what a manifest needs.
+// strategies republish, hybrid and dead_letter_loop, and to dead_letter_via = "publish" under the conventions queuey
+// and custom. The provider function build_permissions returns what a manifest needs.
 //
 // A queue without at-least-once dead-lettering, such as a classic queue, drops a rejected message if its dead-letter
 // route is broken. With the role confirming_consumer, the consumer publishes a confirmed copy instead.

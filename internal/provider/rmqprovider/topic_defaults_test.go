@@ -141,7 +141,8 @@ func TestDeadLetterViaYieldsToOtherAttributes(t *testing.T) {
 	})
 	t.Run("an unknown dead-letter queue", func(t *testing.T) {
 		b := setup(t)
-		c := b.commandLine(b.provider + strings.Replace(shortest, queue, "dead_letter_queue = terraform_data.name.output", 1) + `
+		topic := strings.Replace(shortest, queue, "dead_letter_queue = terraform_data.name.output", 1)
+		c := b.commandLine(b.provider + topic + `
 resource "terraform_data" "name" {
   input = redeliver_rabbitmq_dead_letter_queue.orders.name
 }`)

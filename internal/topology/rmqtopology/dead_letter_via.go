@@ -23,8 +23,8 @@ func (id Identity) NewDeadLetterVia() DeadLetterVia {
 	return ""
 }
 
-// rejectsUnpublished reports whether consumers publish dead letters by a route that a reject takes too. They then reject
-// a message that they cannot publish.
+// rejectsUnpublished reports whether consumers publish dead letters by a route that a reject takes too. They then
+// reject a message that they cannot publish.
 func rejectsUnpublished(m topology.Manifest) bool {
 	_, hasRoute := m.WorkQueue.Arguments[ArgDeadLetterExchange]
 	return m.Broker == Name && m.Final == topology.FinalPublish && hasRoute && m.Convention != topology.Custom

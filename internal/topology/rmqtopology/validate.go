@@ -19,8 +19,8 @@ func (s Spec) Validate() error {
 	if err := s.Identity.Validate(); err != nil {
 		return err
 	}
-	return errors.Join(s.validateQueueType(), s.validateFailureQueues(), s.ValidateDeadLetterVia(), s.ValidateLadder(), s.validateSequence(), s.validateRetry(), s.validateLimits(),
-		s.validateBindings(), s.validateExtra())
+	return errors.Join(s.validateQueueType(), s.validateFailureQueues(), s.ValidateDeadLetterVia(), s.ValidateLadder(),
+		s.validateSequence(), s.validateRetry(), s.validateLimits(), s.validateBindings(), s.validateExtra())
 }
 
 func (s Spec) validateQueueType() error {
