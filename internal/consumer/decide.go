@@ -259,7 +259,8 @@ const maxCopyTries = 50
 //     dead-letters at least once. Otherwise it waits in place, because a reject without a route is dropped.
 //   - If the copy replaces a reject, and its route is missing or refuses it, the message waits until a copy is
 //     confirmed. After any other error it is rejected.
-//   - A dead letter that can never be published is rejected, if the queue has a dead-letter exchange.
+//   - A dead letter that can never be published is rejected, if the queue has a dead-letter exchange. So is one that
+//     the consumer may not publish, or that an alarm blocks.
 //   - Any other dead or parked message is rejected once if the strategy republishes and the queue has a dead-letter
 //     exchange. This does not apply if the dead-letter route seems broken, so that the broker could drop the message.
 //   - In the remaining cases a reject would lose the message, so it waits its tier's delay and is published again. A
@@ -273,6 +274,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	// refused a copy, assume that it is broken until a copy is confirmed.
 	wouldDrop := p.DropsDeadLetters &&
 		(a.PublishFailures > 0 || errors.Is(publishErr, ErrNoQueue) || errors.Is(publishErr, redeliver.ErrRefused))
+	// A copy that records the error is worth waiting for, unless it is forbidden or blocked.
+	isCopyOptional := p.copiesReject(a) && (!p.PublishFinal || errors.Is(publishErr, ErrNoRejectCopy))
 	switch {
 	case p.RejectTarget != nil && a.Target == p.RejectTarget && a.Fate == FateRetried &&
 		(isUnpublishable || errors.Is(publishErr, ErrNoRejectCopy)):
@@ -282,7 +285,7 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 		}
 		return a
 	case p.NativeDeadLetter && !a.Fate.waits() &&
-		(isUnpublishable || !wouldDrop && (p.republishes() || p.copiesReject(a))):
+		(isUnpublishable || !wouldDrop && (p.republishes() || isCopyOptional)):
 		return p.reject(a.Cause, a.Reason)
 	case p.NativeDeadLetter && a.Fate == FateParked && p.republishes():
 		return p.finalAction(a.Cause, a.Reason)
