@@ -85,7 +85,8 @@ resource "redeliver_sqs_topic" "on%s" {
 	for _, d := range cases {
 		tftest.Expect(t, out, "redeliver_sqs_topic.on"+d.topic+" will be updated in-place", fmt.Sprintf("%q", d.attribute))
 	}
-	tftest.Expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)), "differs from the configuration", "SQS silently deletes a message 10m after it was sent instead of 14d")
+	tftest.Expect(t, out, fmt.Sprintf("0 to add, %d to change, 0 to destroy", len(cases)),
+		"differs from the configuration", "SQS silently deletes a message 10m after it was sent instead of 14d")
 	tftest.Expect(t, c.Apply(), fmt.Sprintf("0 added, %d changed, 0 destroyed", len(cases)))
 	for _, d := range cases {
 		if differences := sqstopology.DiffAttributes(want[d.topic], b.live(queue(d))); len(differences) > 0 {
@@ -120,7 +121,8 @@ func TestSQSRemovingUnsets(t *testing.T) {
 	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	want := sqstopology.Attributes{
 		"MessageRetentionPeriod": "604800",
-		"RedrivePolicy":          fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":50}`, b.service.QueueARN(b.name("-dlq"))),
+		"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":50}`,
+			b.service.QueueARN(b.name("-dlq"))),
 	}
 	if differences := sqstopology.DiffAttributes(want, b.live(b.topic)); len(differences) > 0 {
 		t.Errorf("%v", differences)

@@ -36,7 +36,10 @@ func TestSQSQueues(t *testing.T) {
 		"standard": {
 			config: sqsOrders(""),
 			queues: map[string]sqstopology.Attributes{
-				"":        {"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`},
+				"": {
+					"MessageRetentionPeriod": "1209600",
+					"RedrivePolicy":          `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":50}`,
+				},
 				"-dlq":    {"MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN"]}`},
 				"-parked": {"MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
 			},
@@ -44,8 +47,11 @@ func TestSQSQueues(t *testing.T) {
 		},
 		"redrive": {
 			config: sqsOrders("  dead_letter_via = \"redrive\"\n"),
-			queues: map[string]sqstopology.Attributes{"": {"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`}},
-			final:  topology.FinalBroker,
+			queues: map[string]sqstopology.Attributes{"": {
+				"MessageRetentionPeriod": "1209600",
+				"RedrivePolicy":          `{"deadLetterTargetArn":"ARN-dlq","maxReceiveCount":11}`,
+			}},
+			final: topology.FinalBroker,
 		},
 		"fifo": {
 			config: strings.ReplaceAll(sqsOrders(`
@@ -56,7 +62,8 @@ func TestSQSQueues(t *testing.T) {
 			queues: map[string]sqstopology.Attributes{
 				".fifo": {
 					"FifoQueue": "true", "ContentBasedDeduplication": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId",
-					"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-dlq.fifo","maxReceiveCount":50}`,
+					"MessageRetentionPeriod": "1209600",
+					"RedrivePolicy":          `{"deadLetterTargetArn":"ARN-dlq.fifo","maxReceiveCount":50}`,
 				},
 				"-dlq.fifo":    {"FifoQueue": "true", "MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN.fifo"]}`},
 				"-parked.fifo": {"FifoQueue": "true", "MessageRetentionPeriod": "1209600", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
@@ -96,7 +103,10 @@ resource "redeliver_sqs_topic" "orders" {
 }
 `, "SHOVE", "convention = \"shove\"\n  consumer_group = \"eu\"\n  delete_non_empty = true"),
 			queues: map[string]sqstopology.Attributes{
-				"":        {"MessageRetentionPeriod": "1209600", "RedrivePolicy": `{"deadLetterTargetArn":"ARN-eu-dlq","maxReceiveCount":4}`},
+				"": {
+					"MessageRetentionPeriod": "1209600",
+					"RedrivePolicy":          `{"deadLetterTargetArn":"ARN-eu-dlq","maxReceiveCount":4}`,
+				},
 				"-eu-dlq": {"MessageRetentionPeriod": "1209600", "SqsManagedSseEnabled": "false", "RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["ARN"]}`},
 			},
 			final: topology.FinalBroker,
