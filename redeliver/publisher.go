@@ -81,7 +81,8 @@ type Outgoing struct {
 	Headers map[string]any
 
 	// ID identifies the message. Amazon SQS assigns its own [Message].ID, so there it arrives in [MessageIDHeader]. A FIFO
-	// queue drops a message whose ID it has seen in the last five minutes, and a NATS stream one within its duplicate window.
+	// queue drops a message whose ID it has seen in the last five minutes.
+	// A NATS stream drops a message whose ID, subject and body it has seen within its duplicate window.
 	//
 	// Defaults to a random id.
 	ID string
@@ -121,7 +122,8 @@ type Outgoing struct {
 const (
 	// OrderingKeyHeader has [Outgoing].OrderingKey on RabbitMQ. It is the default [Sequence].Key.
 	OrderingKeyHeader = topology.HeaderOrderingKey
-	// MessageIDHeader has [Outgoing].ID on Amazon SQS, Redis and Kafka, and under the shove convention.
+	// MessageIDHeader has [Outgoing].ID on Amazon SQS, Redis and Kafka, and under the shove convention. On NATS it has
+	// an ID that you set.
 	MessageIDHeader = topology.HeaderMessageID
 )
 

@@ -16,9 +16,9 @@ import (
 // OpenPublisher returns a publisher for the manifest's topic. It checks that the stream exists, and returns a
 // *redeliver.BindError if not. The context bounds opening only.
 //
-// A message's ID is its deduplication id. Within the stream's duplicate window, a second message with that ID is
-// confirmed and not stored. RoutingKey is the subject; it may be empty if the topic has one subject without wildcards.
-// Delay, OrderingKey and Exchange are refused.
+// Within the stream's duplicate window, a second message with the same ID, subject and body is confirmed and not
+// stored. A header Nats-Msg-Id replaces that comparison. RoutingKey is the subject; it may be empty if the topic has
+// one subject without wildcards. Delay, OrderingKey and Exchange are refused.
 //
 // It does not use cfg.Handler, and only the Logger and WaitForBroker of cfg.Consumer.
 // The user needs the permissions of the role publisher.

@@ -42,7 +42,7 @@ func TestPublisher(t *testing.T) {
 	o.wires.cut()
 	testkit.Must(t, p.Publish(t.Context(), out)) // a duplicate
 	got := o.stored("orders")
-	if len(got) != 1 || fmt.Sprintf("%s %s %s %v", got[0].ID, got[0].RoutingKey, got[0].Body, got[0].Headers) != "a orders.eu body map[n:7]" {
+	if len(got) != 1 || fmt.Sprintf("%s %s %s %v", got[0].ID, got[0].RoutingKey, got[0].Body, got[0].Headers) != "a orders.eu body map[n:7 x-message-id:a]" {
 		t.Errorf("stored %+v", got)
 	}
 	many := make([]redeliver.Outgoing, 1500)
@@ -52,6 +52,35 @@ func TestPublisher(t *testing.T) {
 	testkit.Must(t, p.Publish(t.Context(), many...))
 	if n := o.left(); n != len(many)+1 {
 		t.Errorf("%d messages are stored", n)
+	}
+}
+
+func TestOnlyAnIdenticalMessageIsADuplicate(t *testing.T) {
+	t.Parallel()
+	spec := orders()
+	spec.Subjects = []string{"orders.*"}
+	o := newTopic(t, spec)
+	p := o.publisher(time.Minute)
+	explicit := map[string]any{"Nats-Msg-Id": "chosen"}
+
+	for _, out := range slices.Repeat([]redeliver.Outgoing{
+		{ID: "1", RoutingKey: "orders.created", Body: []byte("a")},
+		{ID: "1", RoutingKey: "orders.paid", Body: []byte("a")},
+		{ID: "1", RoutingKey: "orders.paid", Body: []byte("b")},
+		{ID: "2", RoutingKey: "orders.paid", Body: []byte("b")},
+		{ID: "3", RoutingKey: "orders.paid", Body: []byte("c"), Headers: explicit},
+		{ID: "4", RoutingKey: "orders.created", Body: []byte("d"), Headers: explicit},
+	}, 2) {
+		testkit.Must(t, p.Publish(t.Context(), out))
+	}
+
+	var got []string
+	for _, m := range o.stored("orders") {
+		got = append(got, fmt.Sprintf("%s %s %s", m.ID, m.RoutingKey, m.Body))
+	}
+	want := []string{"1 orders.created a", "1 orders.paid a", "1 orders.paid b", "2 orders.paid b", "3 orders.paid c"}
+	if !slices.Equal(got, want) {
+		t.Errorf("stored %q, want %q", got, want)
 	}
 }
 

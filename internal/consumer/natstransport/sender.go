@@ -40,7 +40,12 @@ const maxControlLine = 4096 - 64
 
 // encode converts a new message.
 func (l *link) encode(msg *redeliver.Message, route topology.Destination) (*nats.Msg, error) {
-	header, err := natstopology.EncodeHeaders(route.DeduplicationID, msg.Headers)
+	id := route.DeduplicationID
+	if id != "" && msg.Headers[topology.HeaderMessageID] == nil && msg.Headers[natstopology.HeaderMessageID] == nil {
+		id = msg.ID // the header did not fit into a named destination, and handlers must still get the id
+	}
+
+	header, err := natstopology.EncodeHeaders(id, msg.Headers)
 	if limit := maxControlLine - len(l.cfg.Connection.Inbox); len(route.RoutingKey) > limit {
 		err = fmt.Errorf("its subject has %d bytes; shorten RoutingKey to %d", len(route.RoutingKey), limit)
 	}

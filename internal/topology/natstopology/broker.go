@@ -1,6 +1,8 @@
 package natstopology
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,7 +52,7 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 // route picks the subject of a new message, which is its routing key.
 func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, error) {
 	subjects := m.WorkQueue.JetStream.Subjects
-	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: p.RoutingKey, DeduplicationID: p.ID}
+	to := topology.Destination{Queue: m.WorkQueue.Name, RoutingKey: p.RoutingKey}
 	switch {
 	case p.Delay > 0:
 		return to, fmt.Errorf("%w of %s: a topic on NATS cannot delay a new message; publish it at once, and let the handler return DeferFor",
@@ -65,8 +67,32 @@ func route(m *topology.Manifest, p topology.Publishing) (topology.Destination, e
 	case ValidateSubject(p.RoutingKey) != nil || !IsLiteral(p.RoutingKey) || len(subjects) > 0 && !OverlapsAny(subjects, p.RoutingKey):
 		return to, fmt.Errorf("%w: RoutingKey is %q; set it to a subject without wildcards that matches %s", topology.ErrUnroutable, p.RoutingKey, subjectsText(m.WorkQueue.JetStream))
 	}
+	if p.ID != oneLine(p.ID) {
+		return to, fmt.Errorf("%w: %w", topology.ErrInvalidMessage, changedIDError(p.ID))
+	}
+
 	carryChangedTexts(p.Headers)
+	to.DeduplicationID = deduplicationID(p, to.RoutingKey)
+	if !p.Generated {
+		p.Headers[topology.HeaderMessageID] = p.ID
+	}
 	return to, nil
+}
+
+// deduplicationID returns the Nats-Msg-Id of a new message. An application may give one id to several messages, such as
+// all events of an order, so the stream must drop only a message that has the same subject and body too.
+func deduplicationID(p topology.Publishing, subject string) string {
+	if explicit := topology.HeaderText(p.Headers[HeaderMessageID]); explicit != "" {
+		return explicit
+	}
+	if p.Generated {
+		return p.ID
+	}
+
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%d:%s%d:%s", len(p.ID), p.ID, len(subject), subject)
+	hash.Write(p.Body)
+	return hex.EncodeToString(hash.Sum(nil)[:sha256.Size/2])
 }
 
 // carryChangedTexts repeats in [topology.HeaderFields] the headers that lose line breaks or spaces on NATS.

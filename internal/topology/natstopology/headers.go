@@ -113,12 +113,16 @@ func EncodeHeaders(id string, headers map[string]any) (map[string][]string, erro
 		}
 	}
 	if id != oneLine(id) {
-		return nil, fmt.Errorf("id %q: NATS would change it; remove line breaks and surrounding spaces", id)
+		return nil, changedIDError(id)
 	}
 	if id != "" {
 		wire[HeaderMessageID] = []string{id}
 	}
 	return wire, nil
+}
+
+func changedIDError(id string) error {
+	return fmt.Errorf("id %q: NATS would change it; remove line breaks and surrounding spaces", id)
 }
 
 // CopyHeaders returns the headers of a dead letter: the original headers, minus the names in unset, plus the
