@@ -57,3 +57,21 @@ func TestExporterFollowsTheMajority(t *testing.T) {
 		})
 	}
 }
+
+func TestAuditNotesUnreplicatedStreams(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		f := &fixture{server: natstest.New(t, natstest.Options{Nodes: nodes})}
+		f.Shell = commandtest.New(t, f.server.Password())
+		f.as(f.server.URL())
+		replicated := spec("mails", "mails-dlq")
+		replicated.Replicas = nodes
+		f.provision(replicated)
+		f.provision(spec("orders", "orders-dlq"))
+
+		output := f.Run("audit --nats", 0)
+		if isNoted := strings.Contains(output, `"orders-dlq"`); isNoted != (nodes > 1) || strings.Contains(output, "mails") {
+			t.Errorf("with %d servers: %s", nodes, output)
+		}
+	}
+}

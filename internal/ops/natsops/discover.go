@@ -71,7 +71,9 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 }
 
 func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (natsdiscover.Stream, error) {
-	s := natsdiscover.Stream{Name: live.Name(), Settings: live.Settings(), AllConsumers: live.State.Consumers}
+	s := natsdiscover.Stream{
+		Name: live.Name(), Settings: live.Settings(), AllConsumers: live.State.Consumers, IsInCluster: live.IsInCluster(),
+	}
 	if s.AllConsumers == 0 {
 		return s, nil
 	}
@@ -103,5 +105,5 @@ func (b *Broker) Discover(ctx context.Context, _ string) (ops.Discovered, error)
 // AuditScope audits the streams that discovery covers.
 func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	a, err := b.Read(ctx)
-	return ops.NewAudit(len(a.Account), a.Audit(), nil, ops.UnreadableNotes(a.Unreadable)), err
+	return ops.NewAudit(len(a.Account), a.Audit(), a.Notes(), ops.UnreadableNotes(a.Unreadable)), err
 }

@@ -29,7 +29,12 @@ func ownerToken(ctx context.Context, private tfutil.PrivateState) (owner string)
 
 // Write implements [lifecycle.Driver]. It returns true after a partial create, so that the state is saved.
 func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags *diag.Diagnostics) (bool, error) {
+	m := e.Plan.shared()
+	m.choosesReplicas = m.Replicas.IsUnknown()
+
 	c := rt.changeOf(ctx, e)
+	// The replacement of a stream keeps both its replicas and its manifest.
+	c.HasDefaultReplicas = c.HasDefaultReplicas || !e.Exists && hasDefaultReplicas(e.Plan.manifest())
 	if !e.Destroys {
 		if owner := ownerToken(ctx, e.Private); e.Exists {
 			c.Owner = owner
@@ -66,10 +71,19 @@ func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags 
 	}
 	// An interrupted write may have left a stream closed to publishers, or without its consumer.
 	var result natsadmin.Result
+	var replication natsadmin.Replication
 	err = rt.withFailover(ctx, conn, func(conn *natsapi.Conn) (err error) {
-		result, err = natsadmin.Write(ctx, conn, c.Change)
+		if m.choosesReplicas {
+			replication, result, err = natsadmin.CreateReplicated(ctx, conn, *c.To, c.failureQueues())
+			m.saveReplicas(replication)
+		} else {
+			result, err = natsadmin.Write(ctx, conn, c.Change)
+		}
 		return err
 	})
+	if err == nil {
+		warnOfFewerReplicas(c.stream(), replication, diags)
+	}
 	if len(result.Warnings) > 0 && err == nil {
 		diags.AddWarning(fmt.Sprintf("Queue %q has lower settings than the defaults", c.model.Name.ValueString()),
 			strings.Join(result.Warnings, "\n"))

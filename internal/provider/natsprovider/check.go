@@ -41,6 +41,7 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	}
 	c.AcceptLoss = e.AcceptLoss
 	c.RemovesMirror = c.desired.removesMirror
+	c.HasDefaultReplicas = c.model.choosesReplicas
 	if e.Destroys {
 		c.desired = desiredState{topic: c.desired.topic}
 	} else if c.desired.isKnown {

@@ -41,6 +41,9 @@ func (rt *runtime) claimSubjects(c change, diags *diag.Diagnostics) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	rt.plannedSettings[c.To.Stream] = c.To.StreamSettings
+	if c.model.choosesReplicas {
+		rt.plannedSettings[c.To.Stream] = natstopology.WithReplicas(c.To.StreamSettings, natstopology.DefaultReplicas)
+	}
 	if c.isUnchanged {
 		// This stream already exists, so the other resource's check against the server reports any overlap.
 		return

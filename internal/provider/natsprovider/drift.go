@@ -29,7 +29,9 @@ func (rt *runtime) Refresh(
 	err := rt.withFailover(ctx, conn, func(conn *natsapi.Conn) error {
 		return rt.refresh(ctx, conn, state, private, diags)
 	})
-	return driftOf(ctx, state), err
+	drift := driftOf(ctx, state)
+	setFlag(ctx, private, replicaDriftKey, drift["replicas"] != nil, diags)
+	return drift, err
 }
 
 func (rt *runtime) refresh(
@@ -57,7 +59,7 @@ func (rt *runtime) refresh(
 		return stream.CheckLeader()
 	case !q.Existing:
 		m.Stream, m.StreamSettings = types.StringValue(stream.Name()), tfutil.StringMap(stream.Settings())
-		noteRemovableMirror(ctx, private, stream.Config.HasRemovableMirror(), diags)
+		setFlag(ctx, private, removableMirrorKey, stream.Config.HasRemovableMirror(), diags)
 	}
 	rt.seen.streams.Add(stream.Name(), stream)
 
@@ -80,14 +82,14 @@ func (rt *runtime) refresh(
 // must reach the plan's decision, and does not refresh.
 const removableMirrorKey = "removable_mirror"
 
-func noteRemovableMirror(ctx context.Context, private tfutil.PrivateState, isRemovable bool, diags *diag.Diagnostics) {
-	if isRemovable != hasRemovableMirror(ctx, private) {
-		diags.Append(private.SetKey(ctx, removableMirrorKey, strconv.AppendBool(nil, isRemovable))...)
+func setFlag(ctx context.Context, private tfutil.PrivateState, key string, isSet bool, diags *diag.Diagnostics) {
+	if isSet != hasFlag(ctx, private, key) {
+		diags.Append(private.SetKey(ctx, key, strconv.AppendBool(nil, isSet))...)
 	}
 }
 
-func hasRemovableMirror(ctx context.Context, private tfutil.PrivateState) bool {
-	value, _ := private.GetKey(ctx, removableMirrorKey)
+func hasFlag(ctx context.Context, private tfutil.PrivateState, key string) bool {
+	value, _ := private.GetKey(ctx, key)
 	return string(value) == "true"
 }
 
@@ -154,7 +156,7 @@ func plannedState(ctx context.Context, e edit, diags *diag.Diagnostics) desiredS
 
 	m := e.Plan.shared()
 	acknowledged := tfutil.StringsOf(ctx, m.AcknowledgeWarnings)
-	isRemovable := live.StreamSettings[natstopology.Mirror] != "" && hasRemovableMirror(ctx, e.Private)
+	isRemovable := live.StreamSettings[natstopology.Mirror] != "" && hasFlag(ctx, e.Private, removableMirrorKey)
 	if isRemovable && !natstopology.KeepsMirror(acknowledged) {
 		want.removesMirror = true
 		live.StreamSettings = natstopology.Promoted(live.StreamSettings)

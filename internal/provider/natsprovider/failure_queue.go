@@ -19,6 +19,7 @@ func failureKind(role topology.Role, name string) kind {
 	return kind{
 		ResourceType: resourceIdentity(name, role, failureIdentity), Noun: role.Text(), Role: role,
 		NewModel: func() model { return &failureModel{} },
+		Kept:     []string{"replicas"}, Object: model.streamName,
 		Description: fmt.Sprintf("Manages a topic's %s on NATS JetStream: a work-queue stream with a durable consumer. "+
 			"The topic's consumers publish the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {
@@ -51,10 +52,17 @@ func defaultName(role topology.Role, topic string) string {
 
 func (*failureModel) manifest() types.String { return types.StringNull() }
 
-func (m *failureModel) applyDefaults() {
+func (*failureModel) existingStream() types.String { return types.StringNull() }
+
+func (m *failureModel) streamName() types.String {
 	if m.Name.IsNull() {
-		m.Name = deriveName(m.Topic, func(topic string) string { return defaultName(m.Role, topic) })
+		return deriveName(m.Topic, func(topic string) string { return defaultName(m.Role, topic) })
 	}
+	return m.Name
+}
+
+func (m *failureModel) applyDefaults() {
+	m.Name = m.streamName()
 	m.Stream, m.Consumer = m.Name, deriveName(m.Name, natstopology.ConsumerName)
 }
 

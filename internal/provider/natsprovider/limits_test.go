@@ -76,6 +76,6 @@ func TestServerStorageFailsThePlan(t *testing.T) {
 func TestFailureQueueWithFewerReplicas(t *testing.T) {
 	t.Parallel()
 	w := newWorkspace(t, natstest.Options{Nodes: 3})
-	w.Configure(dlq(), orders("replicas = 3")).Apply().Says("nats-fewer-replicas")
+	w.Configure(dlq("replicas = 1"), orders("replicas = 3")).Apply().Says("nats-fewer-replicas")
 	w.Configure(dlq("replicas = 3"), orders("replicas = 3")).Run(true, "plan").Omits("nats-fewer-replicas")
 }

@@ -39,6 +39,10 @@ type model interface {
 	// importFrom sets the attributes from an import id, the stream that it names, and the server.
 	importFrom(ctx context.Context, conn *natsapi.Conn, id tfutil.ImportID, stream natsapi.Stream) error
 	manifest() types.String
+	// streamName is the name of the stream that a configuration or state manages, unless it has an existingStream.
+	streamName() types.String
+	// existingStream is null if the resource manages its stream.
+	existingStream() types.String
 }
 
 // desiredState is the stream and consumer that a resource's attributes describe.
@@ -72,6 +76,9 @@ type queueModel struct {
 
 	// domain is the provider's JetStream domain. It is set only in a plan and an import, which compute the manifest.
 	domain types.String
+	// choosesReplicas is true if Replicas is unknown until the stream is created. publishesDefaultReplicas is true if the
+	// manifest has the default instead of Replicas.
+	choosesReplicas, publishesDefaultReplicas bool
 }
 
 // withSharedAttributes returns resourceAttributes plus the attributes that all three resources share.
@@ -85,8 +92,10 @@ func withSharedAttributes(
 	}
 	attributes := map[string]schema.Attribute{
 		"replicas": schema.Int64Attribute{
-			Optional: true, Validators: []validator.Int64{int64validator.Between(1, 5)},
-			MarkdownDescription: "How many servers of a cluster store the stream, from 1 to 5. Defaults to `1`.",
+			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.Between(1, 5)},
+			MarkdownDescription: "How many servers of a cluster store the stream, from 1 to 5. A new stream gets three, " +
+				"or as many as the cluster and its limits allow. A topic gets no more than its dead-letter and parked " +
+				"queues have. " + tfutil.KeptDescription,
 		},
 		"storage": tfutil.ChoiceAttribute([]string{natstopology.StorageFile, natstopology.StorageMemory},
 			"`file` (the default), or `memory`, which loses messages in a restart. It can change only together with the "+
@@ -133,7 +142,10 @@ func (m *queueModel) options(diags *diag.Diagnostics) natstopology.StreamOptions
 
 // queueKnown reports whether the shared attributes that define the queue, and all values in more, are known.
 func (m *queueModel) queueKnown(more ...attr.Value) bool {
-	return tfutil.AllKnown(append(more, m.Stream, m.Consumer, m.Replicas, m.Storage, m.MaxAge, m.MaxMessages, m.MaxBytes, m.MaxMessageSize, m.DuplicateWindow))
+	if !m.choosesReplicas {
+		more = append(more, m.Replicas)
+	}
+	return tfutil.AllKnown(append(more, m.Stream, m.Consumer, m.Storage, m.MaxAge, m.MaxMessages, m.MaxBytes, m.MaxMessageSize, m.DuplicateWindow))
 }
 
 // refreshedQueue is the queue as the last refresh found it.

@@ -67,12 +67,16 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	}
 	m.domain = rt.jetStreamDomain(e.State.manifest())
 	e.Plan.applyDefaults()
+	planReplicas(ctx, e)
 	known = known && !m.Convention.IsUnknown() && (!m.domain.IsUnknown() || m.Role != topology.RoleWork)
 	e.Plan.validateAndSetOutputs(ctx, known, diags)
 	w := plannedState(ctx, e, diags)
 	m.StreamSettings, m.ConsumerSettings = types.MapUnknown(types.StringType), types.MapUnknown(types.StringType)
 	if w.isKnown {
 		m.StreamSettings, m.ConsumerSettings = tfutil.StringMap(w.StreamSettings), tfutil.StringMap(w.ConsumerSettings)
+		if m.choosesReplicas {
+			m.setReplicasSetting(types.StringUnknown())
+		}
 		// Validate the names here too, because validateAndSetOutputs checks nothing while any attribute is unknown.
 		if !diags.HasError() {
 			tfutil.AddError(diags, "Invalid "+noun,

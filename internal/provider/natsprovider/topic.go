@@ -24,6 +24,7 @@ var topicKind = kind{
 	ResourceType: resourceIdentity("topic", topology.RoleWork, topicIdentity), Noun: "topic", Role: topology.RoleWork,
 	Attributes: topicAttributes,
 	NewModel:   func() model { return &topicModel{} },
+	Kept:       []string{"replicas", "manifest"}, Object: model.streamName,
 	Description: "Manages a topic on NATS JetStream: a work-queue stream and its durable pull consumer, " +
 		"or only a consumer of an existing stream. Applications read its `manifest`.",
 }
@@ -92,6 +93,10 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
 
+func (m *topicModel) streamName() types.String { return m.Name }
+
+func (m *topicModel) existingStream() types.String { return m.ExistingStream }
+
 func (m *topicModel) applyDefaults() {
 	m.Resolve(&m.Model)
 	if m.Consumer.IsNull() {
@@ -128,8 +133,14 @@ func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) 
 }
 
 func (m *topicModel) validateAndSetOutputs(ctx context.Context, known bool, diags *diag.Diagnostics) {
-	if known {
-		m.ID = m.id()
-		m.SetOutputs(natstopology.Broker, m.spec(ctx, diags).Manifest, diags)
+	if !known {
+		return
 	}
+
+	spec := m.spec(ctx, diags)
+	if m.publishesDefaultReplicas {
+		spec.Replicas = natstopology.DefaultReplicas
+	}
+	m.ID = m.id()
+	m.SetOutputs(natstopology.Broker, spec.Manifest, diags)
 }

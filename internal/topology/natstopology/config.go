@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -30,6 +31,8 @@ const (
 	// FormerNames permanently lists the names that a stream has had, with spaces between them. Dead letters from before
 	// a rename still have those names.
 	FormerNames = "former_names"
+	// LoweredReplicas is on a stream that got fewer than [DefaultReplicas] by default. Its value is their number.
+	LoweredReplicas = "lowered_replicas"
 )
 
 // Stranded is a pseudo-setting of a consumer: the number of messages that it will never deliver again.
@@ -67,6 +70,11 @@ func (c Config) AddFormerName(name string) {
 	if names := c.FormerNames(); !slices.Contains(names, name) {
 		c.SetNote(FormerNames, strings.Join(append(names, name), " "))
 	}
+}
+
+// HasLoweredReplicas reports whether a stream still has the replicas that it got instead of [DefaultReplicas].
+func (c Config) HasLoweredReplicas() bool {
+	return c.Note(LoweredReplicas) == strconv.FormatInt(c.Number(Replicas), 10)
 }
 
 // Cap is a default that was lowered to a limit of the server, the account or the stream.

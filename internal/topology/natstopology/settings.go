@@ -221,6 +221,9 @@ func (o Object) Write(base Config, settings topology.JetStreamSettings) Config {
 		}
 		out.SetNote(capNotePrefix+name, "")
 	}
+	if !out.HasLoweredReplicas() {
+		out.SetNote(LoweredReplicas, "")
+	}
 	// The server accepts this flag only together with max_msgs_per_subject, which no spec sets.
 	delete(out, "discard_new_per_subject")
 	if _, hasFilters := o[FilterSubjects]; hasFilters {

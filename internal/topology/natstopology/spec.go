@@ -2,6 +2,7 @@ package natstopology
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -22,6 +23,8 @@ const (
 	DefaultDuplicateWindow = 2 * time.Minute
 	// DefaultMaxAckPending is far above the server's 1,000, because every waiting retry counts as pending.
 	DefaultMaxAckPending = 100_000
+	// DefaultReplicas is what the provider gives a new stream, if NATS allows as many.
+	DefaultReplicas = 3
 	// MaxDelay is the longest delay of a retry, and how long a consumer may keep a message unacked.
 	MaxDelay = 30 * topology.Day
 )
@@ -181,6 +184,13 @@ func (o StreamOptions) settings(subjects []string) topology.JetStreamSettings {
 		Replicas: strconv.Itoa(max(1, o.Replicas)), MaxAge: durationText(o.MaxAge), MaxMessages: limitText(o.MaxMessages),
 		MaxBytes: limitText(o.MaxBytes), MaxMessageSize: limitText(o.MaxMessageSize), DuplicateWindow: durationText(cmp.Or(o.DuplicateWindow, window)),
 	})
+}
+
+// WithReplicas returns a copy of a stream's settings with another number of replicas.
+func WithReplicas(settings topology.JetStreamSettings, replicas int) topology.JetStreamSettings {
+	settings = maps.Clone(settings)
+	settings[Replicas] = strconv.Itoa(replicas)
+	return settings
 }
 
 func consumerSettings(

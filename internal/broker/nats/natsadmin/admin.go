@@ -25,6 +25,9 @@ type Change struct {
 	AcceptLoss bool
 	// RemovesMirror says that From is a mirror, and that the server can remove that setting in an update.
 	RemovesMirror bool
+	// HasDefaultReplicas says that the user has not chosen the replicas of a new stream. [Check] then accepts an account
+	// that allows only replicated streams, and Write notes a number below the default on the stream.
+	HasDefaultReplicas bool
 	// FormerWait is how long the retries of a message can take with the retry policy from before the change.
 	FormerWait time.Duration
 	// Owner identifies the caller's resource. It is stored in the metadata of the streams and consumers that an update
@@ -58,7 +61,7 @@ func Write(ctx context.Context, conn *natsapi.Conn, c Change) (Result, error) {
 	var err error
 	switch ctx := context.WithoutCancel(ctx); {
 	case c.From == nil:
-		err = w.create(ctx, *c.To)
+		err = w.create(ctx, *c.To, c.HasDefaultReplicas)
 	case c.To == nil:
 		err = w.delete(ctx, *c.From, c.AcceptLoss)
 	default:
@@ -75,9 +78,13 @@ func Apply(ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue) e
 
 // create creates a queue's stream and consumer, and changes no existing object. If the consumer cannot be created, it
 // deletes the new stream.
-func (w *writer) create(ctx context.Context, q topology.JetStreamQueue) error {
+func (w *writer) create(ctx context.Context, q topology.JetStreamQueue, hasDefaultReplicas bool) error {
 	if !q.Existing {
-		if err := w.writeStream(ctx, create, q.Stream, natstopology.Stream.Write(nil, q.StreamSettings)); err != nil {
+		config := natstopology.Stream.Write(nil, q.StreamSettings)
+		if hasDefaultReplicas && config.Number(natstopology.Replicas) < natstopology.DefaultReplicas {
+			config.SetNote(natstopology.LoweredReplicas, q.StreamSettings[natstopology.Replicas])
+		}
+		if err := w.writeStream(ctx, create, q.Stream, config); err != nil {
 			return err
 		}
 	}

@@ -52,6 +52,9 @@ func (c *checker) checkQuotas(ctx context.Context, live liveQueue) error {
 
 func (c *checker) checkAccount(a *account, oldSettings topology.JetStreamSettings) {
 	to, want := *c.To, c.To.StreamSettings
+	if _, _, hasTier := a.tierOf(want); !hasTier && c.HasDefaultReplicas {
+		want = natstopology.WithReplicas(want, natstopology.DefaultReplicas)
+	}
 	tierName, t, ok := a.tierOf(want)
 	if !ok {
 		appendIf(&c.Conflicts, true, "The account allows no stream with %s replicas. Change replicas of stream %q.",

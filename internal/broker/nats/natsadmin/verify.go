@@ -78,7 +78,7 @@ func (r *report) addQueue(ctx context.Context, conn *natsapi.Conn, m topology.Ma
 	if err == nil {
 		total := int64(stream.State.Msgs) //nolint:gosec // no stream has 2^63 messages
 		o.Messages = &verify.Depth{Queue: q.Stream, Total: total, Exists: true, Known: true}
-		o.Differences = r.judge(m, NewLiveQueue(role, *q, stream, consumer))
+		o.Differences = r.judge(m, NewLiveQueue(role, expectedOf(*q, stream), stream, consumer))
 		if IsSingleServer(conn) {
 			r.AcceptOneReplica(&o, natstopology.Replicas)
 		}
@@ -101,6 +101,15 @@ func (r *report) addQueue(ctx context.Context, conn *natsapi.Conn, m topology.Ma
 		o.Differences = natstopology.Consumer.Diff(q.ConsumerSettings, live)
 	}
 	return r.add(o, consumerErr)
+}
+
+// expectedOf returns a manifest's queue with the replicas that its stream got instead of the default.
+func expectedOf(q topology.JetStreamQueue, stream natsapi.Stream) topology.JetStreamQueue {
+	isDefault := natstopology.LimitOf(q.StreamSettings, natstopology.Replicas) == natstopology.DefaultReplicas
+	if isDefault && stream.Config.HasLoweredReplicas() {
+		q.StreamSettings = natstopology.WithReplicas(q.StreamSettings, int(stream.Config.Number(natstopology.Replicas)))
+	}
+	return q
 }
 
 func (r *report) add(o verify.Object, err error) error {

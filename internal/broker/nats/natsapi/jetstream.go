@@ -42,6 +42,12 @@ func (s Stream) CheckLeader() error {
 	return nil
 }
 
+// IsInCluster reports whether the stream's server is one of a cluster. A single leaf node has its own name as that of
+// its cluster.
+func (s Stream) IsInCluster() bool {
+	return s.Cluster != nil && s.Cluster.Name != "" && s.Cluster.Name != s.Cluster.Leader
+}
+
 type leaderlessError string
 
 func (e leaderlessError) Error() string { return string(e) }

@@ -23,6 +23,8 @@ type Stream struct {
 	// AllConsumers counts durable and ephemeral consumers. Ephemeral lists the names of the ephemeral consumers.
 	AllConsumers int
 	Ephemeral    []string
+	// IsInCluster is true if the stream could have several replicas.
+	IsInCluster bool
 }
 
 // Consumer is a live durable consumer.
@@ -176,4 +178,20 @@ func (a Account) Audit() []topology.Finding {
 		}
 	}
 	return findings
+}
+
+// Notes names the streams that lack the replicas of a new stream.
+func (a Account) Notes() []string {
+	var unreplicated []string
+	for _, s := range a {
+		if s.IsInCluster && natstopology.LimitOf(s.Settings, natstopology.Replicas) == 1 {
+			unreplicated = append(unreplicated, s.Name)
+		}
+	}
+	if len(unreplicated) == 0 {
+		return nil
+	}
+
+	return []string{"A stream with one replica loses its messages with its server's disk. New streams get up to three. " +
+		"Set replicas on " + topology.QuotedList(unreplicated) + "."}
 }
