@@ -149,6 +149,19 @@ func (b *Broker) reportDeleted(ids ...string) {
 		b.deletedCount.Add(uint64(len(ids))), b.queue.Redis.Stream, advice)
 }
 
+// reportMissed reports entries that another client has deleted before the group read them.
+func (b *Broker) reportMissed(count int64) {
+	if count <= 0 {
+		return
+	}
+	const advice = "do not use XDEL, XTRIM or MAXLEN on entries that a group still needs; " +
+		"ignore this once after an upgrade from Redis before 7.4"
+	b.log.Error("messages are lost: another client deleted their entries before they were read; "+advice, "count", count)
+	b.degrade("missed", warningDuration,
+		"at least %d messages are lost, because another client deleted them from stream %q before they were read; %s",
+		count, b.queue.Redis.Stream, advice)
+}
+
 // checkExpiry degrades health while a stream has an expiry.
 func (b *Broker) checkExpiry(ctx context.Context) error {
 	for _, stream := range b.streams {

@@ -45,20 +45,30 @@ func (s *session) capacity() int {
 }
 
 // sendRead asks for new entries. The client's own XReadGroup would drop fields whose names repeat.
-func (s *session) sendRead(ctx context.Context, pipe redis.Pipeliner, want int) *redis.Cmd {
-	const keyIndex = 7
+func (s *session) sendRead(ctx context.Context, pipe redis.Pipeliner, t turn) *redis.Cmd {
 	q := s.b.queue.Redis
-	read := redis.NewCmd(ctx, "xreadgroup", "group", q.Group, s.owner, "count", want, "streams", q.Stream, ">")
+	if t.countsMissed {
+		// A new group on an existing stream never needed the earlier entries.
+		return readScript.Eval(ctx, pipe, s.b.keys(), q.Group, s.owner, t.fetchLimit, !q.Existing)
+	}
+
+	const keyIndex = 7
+	read := redis.NewCmd(ctx, "xreadgroup", "group", q.Group, s.owner, "count", t.fetchLimit, "streams", q.Stream, ">")
 	read.SetFirstKeyPos(keyIndex)
 	_ = pipe.Process(ctx, read) // it only queues the command
 	return read
 }
 
-func (s *session) finishRead(read *redis.Cmd, want int) ([]entry, error) {
+func (s *session) finishRead(read *redis.Cmd, t turn) ([]entry, error) {
 	var list []any
 	switch reply := read.Val().(type) {
 	case []any:
-		list = elementAt[[]any](elementAt[[]any](reply, 0), 1)
+		if t.countsMissed {
+			list = elementAt[[]any](reply, 0)
+			s.b.reportMissed(elementAt[int64](reply, 1))
+		} else {
+			list = elementAt[[]any](elementAt[[]any](reply, 0), 1)
+		}
 	case map[any]any: // RESP3
 		list, _ = reply[s.b.queue.Redis.Stream].([]any)
 	default:
@@ -66,8 +76,8 @@ func (s *session) finishRead(read *redis.Cmd, want int) ([]entry, error) {
 			return nil, fmt.Errorf("reading new entries: %w", err)
 		}
 	}
-	s.hasBacklog.Store(len(list) == want)
-	if len(list) < want {
+	s.hasBacklog.Store(len(list) == t.fetchLimit)
+	if len(list) < t.fetchLimit {
 		s.leases.Lock()
 		defer s.leases.Unlock()
 		s.mayHaveUnread = false

@@ -27,6 +27,8 @@ var (
 	claimLua string
 	//go:embed lua/trim.lua
 	trimLua string
+	//go:embed lua/read.lua
+	readLua string
 	//go:embed lua/move.lua
 	moveLua string
 	//go:embed lua/add.lua
@@ -34,6 +36,7 @@ var (
 
 	settleScript, releaseScript = withCommon(settleLua), withCommon(releaseLua)
 	claimScript, trimScript     = withCommon(claimLua), withCommon(trimLua)
+	readScript                  = withCommon(readLua)
 	addScript                   = redis.NewScript(addLua)
 )
 

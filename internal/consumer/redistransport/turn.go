@@ -25,7 +25,7 @@ const (
 
 // schedule says when a session has something to do.
 type schedule struct {
-	flushAt, claimAt, sweepAt time.Time
+	flushAt, claimAt, sweepAt, countAt time.Time
 	// restUntil is when a resting session, which has no entries, sweeps again. clockAhead is the server's clock minus
 	// this machine's.
 	restUntil  time.Time
@@ -54,6 +54,9 @@ type turn struct {
 	// These select the work. A claim fetches due retries and entries with expired leases, and a read fetches new
 	// entries. A peek is one XPENDING, which replaces the sweep while the session rests.
 	claim, read, sweep, peek bool
+	// countsMissed is true if the read also counts the entries that were deleted before it. A session's first read
+	// does, and then one in each [sweepInterval].
+	countsMissed bool
 	// overlaps is true if the turn may run concurrently with another turn.
 	overlaps bool
 	// failure is the error of an earlier, concurrent turn. The loop handles it instead of running this turn.
@@ -156,6 +159,10 @@ func (s *session) plan(now time.Time) (t turn, pause time.Duration) {
 		}
 		return t, pause
 	}
+	if t.read && s.b.isWorkQueue && !now.Before(s.countAt) {
+		t.countsMissed = true
+		s.countAt = now.Add(sweepInterval)
+	}
 	t.settlements, s.queue = s.queue[:n:n], s.queue[n:]
 	s.inTransit += t.fetchCount()
 	if t.fetchCount() > 0 {
@@ -213,7 +220,7 @@ func (s *session) runTurn(ctx context.Context, t turn) error {
 	}
 	finishCopies := s.sendCopies(ctx, pipe, t.settlements)
 	if t.read {
-		read = s.sendRead(ctx, pipe, t.fetchLimit)
+		read = s.sendRead(ctx, pipe, t)
 	}
 	redisapi.Exec(ctx, pipe)
 	err := finishCopies()
@@ -221,7 +228,7 @@ func (s *session) runTurn(ctx context.Context, t turn) error {
 		err = cmp.Or(s.finishSettle(ctx, nonCopies, settleCmd), err)
 	}
 	if err == nil && t.read {
-		entries, err = s.finishRead(read, t.fetchLimit)
+		entries, err = s.finishRead(read, t)
 	}
 	if err == nil && t.sweep {
 		err = s.sweep(ctx)

@@ -148,8 +148,9 @@ func TestStatusProblems(t *testing.T) {
 }
 
 // TestStatusAfterRestart: Redis 7.0 forgets the reads since its last snapshot, and reports them as lag.
-func TestStatusAfterRestart(t *testing.T) {
-	t.Parallel()
+// newOrdersWithSnapshot has 2 unread entries. The server's snapshot lacks the group's last 5001 reads.
+func newOrdersWithSnapshot(t *testing.T) *orders {
+	t.Helper()
 	o := newOrders(t, redistest.Options{})
 	o.add(1, unlimited)
 	o.read(1, ack)
@@ -159,6 +160,30 @@ func TestStatusAfterRestart(t *testing.T) {
 	}
 	o.add(5003, unlimited)
 	o.read(5001, ack)
+	return o
+}
+
+func TestNoLossAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	redistest.ForEachBuild(t, func(t *testing.T, opts redistest.Options) {
+		t.Helper()
+		o := newOrdersWithSnapshot(t)
+		o.lua("call('XTRIM', 'MAXLEN', 2)")
+		o.must(o.server.Upgrade(t.Context(), opts.Build))
+		o.conn = o.server.Connect(t)
+
+		for _, backlog := range []int{0, 100} {
+			o.add(backlog, unlimited)
+			if problems := o.status().Queues[0].Problems; strings.Contains(fmt.Sprint(problems), "missed") || o.rules() != "" {
+				t.Errorf("problems: %q, findings: %q", problems, o.rules())
+			}
+		}
+	})
+}
+
+func TestStatusAfterRestart(t *testing.T) {
+	t.Parallel()
+	o := newOrdersWithSnapshot(t)
 	o.server.Stop()
 	o.must(o.server.Restart(t.Context()))
 	o.conn = o.server.Connect(t)

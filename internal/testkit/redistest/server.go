@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/redis/go-redis/v9"
 
@@ -149,6 +150,17 @@ func (s *Server) Restart(ctx context.Context) error {
 	return p.AwaitLog(ctx, s.readyLine, 1)
 }
 
+// Upgrade restarts the server as another build, with its data, users and port.
+func (s *Server) Upgrade(ctx context.Context, build string) error {
+	program, err := installServer(ctx, build)
+	if err != nil {
+		return err
+	}
+	s.Stop()
+	s.program = program
+	return s.Restart(ctx)
+}
+
 func (s *Server) formCluster(ctx context.Context) error {
 	client := s.Client()
 	defer client.Close()
@@ -193,6 +205,12 @@ func (s *Server) SetUser(ctx context.Context, name, rules string) (string, error
 
 // Kill ends the server like a crash.
 func (s *Server) Kill() { s.currentProcess().Stop(os.Kill) }
+
+// Freeze suspends the server. Its connections stay open.
+func (s *Server) Freeze() error { return s.currentProcess().Signal(syscall.SIGSTOP) }
+
+// Thaw ends [Server.Freeze].
+func (s *Server) Thaw() error { return s.currentProcess().Signal(syscall.SIGCONT) }
 
 // Stop shuts the server down cleanly.
 func (s *Server) Stop() { s.currentProcess().Stop(os.Interrupt) }

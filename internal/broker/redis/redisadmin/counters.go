@@ -13,12 +13,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/redistopology"
 )
 
-// countersScript returns 1 if the server's counts of read entries are exact. Before 7.4, Redis saves them only in
-// snapshots, so they stay too low after it has loaded a snapshot.
-const countersScript = `
-if redis.REDIS_VERSION_NUM >= 0x070400 or (redis.VALKEY_VERSION_NUM or 0) >= 0x080000 then return 1 end
+// noSnapshotScript returns 1 if the server has loaded no snapshot. Before 7.4, Redis saves its counts of read entries
+// only in snapshots, so they are too low after it has loaded one. A newer server keeps them low after an upgrade.
+const noSnapshotScript = `
 local info = redis.pcall('INFO', 'persistence')
 return type(info) == 'string' and info:find('rdb_last_load_keys_loaded:0\r') and 1 or 0`
+
+// countersScript is noSnapshotScript, but trusts a newer server.
+const countersScript = `
+if redis.REDIS_VERSION_NUM >= 0x070400 or (redis.VALKEY_VERSION_NUM or 0) >= 0x080000 then return 1 end` +
+	noSnapshotScript
 
 // CountersAreExact reports whether the lag of groups can be trusted. It is false if the Redis user lacks the
 // permissions for this check.
@@ -61,7 +65,10 @@ func countMissed(
 		return err
 	}
 	anyRead = slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool { return g.LastDeliveredID != "0-0" })
-	isExact := !anyRead || CountersAreExact(ctx, conn)
+	isExact := !anyRead
+	if anyRead {
+		isExact, _ = conn.Eval(ctx, noSnapshotScript, []string{s.Name}).Bool() // an error leaves no evidence
+	}
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		live, found := redisapi.Key{Groups: groups}.Group(g.Name)

@@ -1,4 +1,4 @@
--- Starts the scripts settle, release, claim and trim. KEYS[1] is the stream.
+-- Starts the scripts settle, release, read, claim and trim. KEYS[1] is the stream.
 -- scripts.go defines horizon, active, waiting and ours.
 local key, group, owner = KEYS[1], ARGV[1], ARGV[2]
 
