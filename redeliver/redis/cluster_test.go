@@ -52,8 +52,8 @@ func (o replicatedTopic) entries(first int) (addresses []string) {
 	return addresses
 }
 
-// through returns the settings of a role whose URL lists addresses. Its publisher waits for a replica, because a
-// failover can lose confirmed messages otherwise.
+// through returns the settings of a role whose URL lists addresses. In a cluster, its publisher waits for a replica,
+// because a failover can lose confirmed messages otherwise.
 func (o replicatedTopic) through(role topology.AccessRole, addresses ...string) redis.Config {
 	cfg := o.config(role)
 	u, err := url.Parse(cfg.URL)
@@ -61,7 +61,10 @@ func (o replicatedTopic) through(role topology.AccessRole, addresses ...string) 
 	if u.Host = strings.Join(addresses, ","); !o.isCluster {
 		u.Scheme, u.Path = "redis+sentinel", "/"+redistest.MasterName
 	}
-	cfg.URL, cfg.WaitForReplicas = u.String(), 1
+	cfg.URL = u.String()
+	if o.isCluster {
+		cfg.WaitForReplicas = 1
+	}
 	return cfg
 }
 
@@ -173,8 +176,8 @@ func (o replicatedTopic) start(other redeliver.Publisher, entries func() []strin
 	}
 }
 
-// With default settings, a master that is cut off confirms messages until the others have replaced it. The publisher
-// must leave it then. In a cluster, the consumer has a client of the application, which stays open.
+// With default settings, a cluster's master that is cut off confirms messages until the others have replaced it. The
+// publisher must leave it then. In a cluster, the consumer has a client of the application, which stays open.
 func TestDefaultPublisherLeavesACutOffMaster(t *testing.T) {
 	t.Parallel()
 	eachDeployment(t, func(t *testing.T, isCluster bool) {
@@ -209,6 +212,9 @@ func TestDefaultPublisherLeavesACutOffMaster(t *testing.T) {
 			time.Since(leftAt).Seconds(), confirmed-kept)
 		if kept == 0 {
 			t.Fatal("the publisher stays with the old master")
+		}
+		if !isCluster && kept < confirmed {
+			t.Error("confirmed messages are lost")
 		}
 		operating := o.through(topology.AccessOperator, o.entries(1)[0])
 		majority, err := redisapi.Dial(t.Context(), redisapi.Config{URL: operating.URL})

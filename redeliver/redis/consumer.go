@@ -54,7 +54,8 @@ type Config struct {
 	// confirmed messages unless this counts every replica that may be promoted. Publishing fails while fewer are
 	// connected. The user also needs the ACL rule +wait. Consumers do not use it.
 	//
-	// Defaults to 0: the master alone confirms.
+	// Defaults to 0. If URL lists sentinels, the publisher then waits for the replicas that they may promote, and goes
+	// on without a replica that has failed. Otherwise, or without +wait, the master alone confirms.
 	WaitForReplicas int
 
 	// Credentials replace the user and the password in URL, and log in to sentinels.

@@ -25,8 +25,9 @@
 // # Connections
 //
 // Consumers and publishers share up to 16 connections if they have the same URL and Credentials, and the very same TLS
-// value. Topics in a cluster, and publishers with WaitForReplicas, share none. An idle consumer sends about one command
-// a second, and may take 50 seconds to notice an expiry or to trim what another group has acked.
+// value. Topics in a cluster, and publishers with WaitForReplicas, share none. With sentinels, publishers share only
+// with each other. An idle consumer sends about one command a second, and may take 50 seconds to notice an expiry or to
+// trim what another group has acked.
 //
 // # Retries
 //

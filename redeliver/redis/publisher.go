@@ -16,8 +16,9 @@ import (
 // a permission is missing. The context bounds opening only.
 //
 // The publisher never creates the stream. It adds nothing to a stream that has lost the topic's group, and fails with
-// redeliver.ErrUnroutable instead. A confirmation means that the master has the entry, and so have cfg.WaitForReplicas
-// replicas. Redis drops no duplicates. Delay and OrderingKey are refused; Exchange and RoutingKey route nothing.
+// redeliver.ErrUnroutable instead. A confirmation means that the master has the entry, and so have the replicas that
+// [Config].WaitForReplicas describes. Redis drops no duplicates. Delay and OrderingKey are refused; Exchange
+// and RoutingKey route nothing.
 //
 // It does not use cfg.Handler, and only the Logger and WaitForBroker of cfg.Consumer.
 // The user needs the permissions of the role publisher.
@@ -42,5 +43,6 @@ func (cfg Config) openSender(ctx context.Context, m topology.Manifest) (publishe
 	if err != nil {
 		return nil, err
 	}
-	return redistransport.OpenSender(ctx, transportCfg, cfg.WaitForReplicas)
+	log := publisher.Settings(cfg.Publisher, cfg.Consumer).Logger
+	return redistransport.OpenSender(ctx, transportCfg, cfg.WaitForReplicas, log)
 }

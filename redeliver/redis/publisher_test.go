@@ -165,7 +165,7 @@ func TestWaitForReplicas(t *testing.T) {
 // SENTINEL FAILOVER promotes a replica while the old master still takes writes.
 func TestSentinelFailoverLosesNothingThatEveryReplicaHas(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ replicas, awaited int }{{1, 0}, {1, 1}, {2, 1}, {2, 2}} {
+	for _, c := range []struct{ replicas, awaited int }{{1, 0}, {2, 0}, {1, 1}, {2, 1}, {2, 2}} {
 		t.Run(fmt.Sprintf("%d of %d", c.awaited, c.replicas), func(t *testing.T) {
 			t.Parallel()
 			o := newTopic(t, redistest.Options{}, orders())
@@ -205,7 +205,7 @@ func TestSentinelFailoverLosesNothingThatEveryReplicaHas(t *testing.T) {
 				delete(confirmed, m.ID)
 			}
 			t.Logf("%d of %d confirmed messages are lost; %d entries are stored", len(confirmed), total, len(stored))
-			if c.awaited == c.replicas && len(confirmed) > 0 {
+			if (c.awaited == 0 || c.awaited == c.replicas) && len(confirmed) > 0 {
 				t.Fail()
 			}
 		})

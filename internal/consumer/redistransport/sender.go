@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -19,13 +19,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-const (
-	// sendBytes bounds a batch of several messages. Every server accepts a request of this size. A larger message is
-	// sent alone, so its refusal fails no other message.
-	sendBytes = 1 << 20
-	// replicaTimeout is how long a batch waits for the replicas. It is below the client's default read timeout.
-	replicaTimeout = time.Second
-)
+// sendBytes bounds a batch of several messages. Every server accepts a request of this size. A larger message is sent
+// alone, so its refusal fails no other message.
+const sendBytes = 1 << 20
 
 // Sender adds new messages to a topic's stream. Messages that arrive during a request form the next batch.
 type Sender struct {
@@ -33,6 +29,9 @@ type Sender struct {
 	// replicas is how many replicas must have a message. isLagging is true if fewer confirmed the last batch.
 	replicas  int
 	isLagging bool
+	// asksSentinels is true if the sentinels decide how many replicas that is.
+	asksSentinels bool
+	log           *slog.Logger
 
 	mu        sync.Mutex
 	queue     []queuedMessage
@@ -50,14 +49,19 @@ var _ publisher.Transport = (*Sender)(nil)
 var errNoStream = checkError{redeliver.ErrQueueNotFound, "the stream does not exist"}
 
 // OpenSender connects, and checks the stream, its group and the permissions. replicas is how many replicas must have a
-// message before it is confirmed.
-func OpenSender(ctx context.Context, cfg Config, replicas int) (*Sender, error) {
-	s, queue := &Sender{link: link{cfg: cfg}, replicas: replicas}, cfg.Manifest.WorkQueue
-	// Share the client with other topics only if no WAIT is needed, because WAIT would block a connection that they
-	// need.
+// message before it is confirmed. If it is 0, a URL with sentinels waits for the replicas that those may promote.
+func OpenSender(ctx context.Context, cfg Config, replicas int, log *slog.Logger) (*Sender, error) {
+	s, queue := &Sender{link: link{cfg: cfg}, replicas: replicas, log: log}, cfg.Manifest.WorkQueue
+	s.asksSentinels = replicas == 0 && cfg.Client == nil && cfg.Connection.HasSentinels()
+
+	// WAIT blocks a connection, so share the client only with topics that wait for the same replicas.
 	if replicas == 0 {
 		s.key = cfg.key()
 	}
+	if s.asksSentinels {
+		s.key.Settings = append(s.key.Settings, "wait")
+	}
+
 	err := s.connect(ctx)
 	if err == nil && cfg.Manifest.IsDestination {
 		if s.conn.Type(ctx, queue.Redis.Stream).Val() == redisapi.TypeNone { // the user may not be allowed to ask
@@ -164,6 +168,9 @@ func (s *Sender) add(ctx context.Context, batch []queuedMessage, args []any) (re
 	if s.closed.Load() {
 		return nil, redis.ErrClosed
 	}
+	if s.asksSentinels {
+		return s.addDurably(ctx, batch, args)
+	}
 	keys := []string{s.cfg.Manifest.WorkQueue.Redis.Stream}
 	if s.replicas == 0 && s.cfg.Manifest.IsDestination {
 		pipe := s.conn.Pipeline()
@@ -177,7 +184,7 @@ func (s *Sender) add(ctx context.Context, batch []queuedMessage, args []any) (re
 	if err != nil {
 		return nil, err
 	}
-	wait := []any{"wait", s.replicas, replicaTimeout.Milliseconds()}
+	wait := []any{"wait", s.replicas, redisapi.ReplicaTimeout.Milliseconds()}
 	if s.isLagging {
 		// Check that the replicas have caught up before adding anything. Otherwise every resend would add a duplicate.
 		if n, err := master.Do(ctx, wait...).Int(); err == nil && n < s.replicas {
@@ -204,6 +211,25 @@ func (s *Sender) add(ctx context.Context, batch []queuedMessage, args []any) (re
 		err = fmt.Errorf("%w: %w", redeliver.ErrUnconfirmed, cmp.Or(err, s.replicaError(n)))
 	}
 	return results, err
+}
+
+// addDurably adds a batch, and confirms it if it survives a failover by the sentinels.
+func (s *Sender) addDurably(ctx context.Context, batch []queuedMessage, args []any) ([]any, error) {
+	if s.isLagging {
+		// Check first that a write can be confirmed. Otherwise every resend would add a duplicate.
+		if err := s.conn.ExecDurably(ctx, s.conn.Pipeline()); errors.Is(err, redisapi.ErrUnreplicated) {
+			return nil, err
+		}
+	}
+
+	pipe := s.conn.Pipeline()
+	readResults := s.queueAdd(ctx, pipe, batch, args)
+	s.isLagging = errors.Is(s.conn.ExecDurably(ctx, pipe), redisapi.ErrUnreplicated)
+
+	if warning := s.conn.TakeFailoverWarning(); warning != "" {
+		s.log.Warn(warning, "topic", s.cfg.Manifest.Topic)
+	}
+	return readResults()
 }
 
 // queueAdd queues add.lua with its args, and returns a function that reads the results. A named destination gets one
@@ -235,7 +261,7 @@ func (s *Sender) queueAdd(
 
 func (s *Sender) replicaError(n int) error {
 	return checkError{redeliver.ErrRefused, fmt.Sprintf("%d of %d replicas answered within %s; check the replicas of %s, "+
-		"or lower WaitForReplicas", n, s.replicas, replicaTimeout, s.conn.Address)}
+		"or lower WaitForReplicas", n, s.replicas, redisapi.ReplicaTimeout, s.conn.Address)}
 }
 
 // isOversized reports whether a request failed because of its size. The server does not announce its limits, and closes

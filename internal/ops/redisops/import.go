@@ -24,6 +24,7 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	// There is no overflow to guard against: a stream has no length limit, and Add checks the target on every call.
 	return ops.Destination[*redistransfer.Entry]{
 		Name: route.Stream, Publish: route.Add,
+		Losses: func(context.Context, int) (int, []string) { return 0, redistransfer.FailoverWarnings(t.conn) },
 		Convert: func(r *jsonl.Record) (*redistransfer.Entry, string, error) {
 			e, err := entryOf(r, queue.Redis.BodyField)
 			if err == nil {

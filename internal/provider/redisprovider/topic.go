@@ -3,6 +3,8 @@ package redisprovider
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -21,6 +23,8 @@ func topicKind() kind {
 		ResourceType: resourceIdentity("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
 		Attributes: topicAttributes,
 		NewModel:   func() model { return &topicModel{} },
+		Kept:       []string{"permissions"},
+		Object:     func(m model) types.String { return m.shared().Name },
 		Description: "Manages a topic on Redis Streams: a stream and its consumer group, or only a group of an existing stream. " +
 			"Applications read its `manifest`.",
 	}
@@ -41,7 +45,8 @@ const startAtFirst, startAtEnd = "first", "end"
 func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 	delaysDoc := fmt.Sprintf("Each can be at most `%s`, including jitter.",
 		topology.FormatDuration(redistopology.MaxDelay))
-	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`."
+	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`. On a new topic, `publisher` and `operator` " +
+		"have `+wait`, which they need with Sentinel. An existing or imported topic does not gain that rule."
 	attributes := lifecycle.TopicAttributes(redistopology.Name, delaysDoc, permissionsDoc, map[string]schema.Attribute{
 		"existing_stream": schema.StringAttribute{
 			Optional: true, Validators: lifecycle.NotEmpty(),
@@ -76,6 +81,26 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 }
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
+
+// planWaitRule lets the roles that write wait for the replicas, if the topic is new or has allowed that before.
+func (m *topicModel) planWaitRule(ctx context.Context, e edit) {
+	if m.Permissions.IsNull() || m.Permissions.IsUnknown() {
+		return
+	}
+
+	if predecessor, isTopic := e.Predecessor.(*topicModel); isTopic && !e.IsNew {
+		rules := tfutil.MapOf(ctx, predecessor.Permissions)[string(topology.AccessPublisher)]
+		if !slices.Contains(strings.Fields(rules), redistopology.WaitRule) {
+			return
+		}
+	}
+
+	permissions := tfutil.MapOf(ctx, m.Permissions)
+	for _, role := range []topology.AccessRole{topology.AccessPublisher, topology.AccessOperator} {
+		permissions[string(role)] = redistopology.WithWait(permissions[string(role)])
+	}
+	m.Permissions = tfutil.StringMap(permissions)
+}
 
 func (m *topicModel) identity() redistopology.Identity {
 	return redistopology.Identity{Names: m.Names(m.Name), ExistingStream: m.ExistingStream.ValueString()}

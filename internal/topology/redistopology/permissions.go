@@ -19,6 +19,18 @@ const (
 // allows reading and acking live messages.
 func RetryRule(stream string) string { return "(~" + stream + " +xrange +xclaim +xack)" }
 
+// WaitRule lets publishers and operators wait for the replicas. The roles lack it, because the rules of a manifest must
+// not change. The provider adds it to the permissions of a new topic.
+const WaitRule = "+wait"
+
+// WithWait adds [WaitRule] to a role's rules, before their selectors.
+func WithWait(rules string) string {
+	if root, selectors, found := strings.Cut(rules, " ("); found {
+		return root + " " + WaitRule + " (" + selectors
+	}
+	return rules + " " + WaitRule
+}
+
 // grant computes the rules for ACL SETUSER. Each selector in parentheses allows further commands on some keys only.
 func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 	var (
@@ -59,6 +71,9 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 			fmt.Sprintf("To read, run and dead-letter waiting retries, also allow %q.", RetryRule(m.WorkQueue.Redis.Stream)))
 	default:
 		return g, fmt.Errorf("role %q does not exist on Redis, where topic %q cannot delay a new message; use %q", role, m.Topic, topology.AccessPublisher)
+	}
+	if role == topology.AccessPublisher || role == topology.AccessOperator {
+		g.Notes = append(g.Notes, "With Sentinel, also allow "+WaitRule+". Without it, a failover can lose confirmed writes.")
 	}
 	g.Rules = strings.TrimSpace(strings.Join(rules, " "))
 	g.Command = "redis-cli ACL SETUSER"

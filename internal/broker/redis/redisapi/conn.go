@@ -55,6 +55,8 @@ type Conn struct {
 	isBorrowed bool
 	// stopLookups, if set, ends the background lookups of the masters.
 	stopLookups func()
+	// failover is nil without sentinels.
+	failover *failover
 }
 
 // Options reads the configuration. Its error quotes nothing of the URL, because any part may be a password.
@@ -97,6 +99,12 @@ func (cfg Config) Addresses() ([]string, error) {
 		return hosts.addresses, err
 	}
 	return []string{o.Addr}, nil
+}
+
+// HasSentinels reports whether the URL lists sentinels.
+func (cfg Config) HasSentinels() bool {
+	_, hosts := splitHosts(cfg.URL)
+	return hosts.master != ""
 }
 
 // balancedDials is how often a silent address is dialed. It may be a load balancer's.

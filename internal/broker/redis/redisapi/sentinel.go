@@ -38,6 +38,9 @@ type failover struct {
 	// options are those of a sentinel's client, without the address.
 	options redis.Options
 	current atomic.Pointer[opinion]
+	// latest is the last lookup that a sentinel answered.
+	latest      atomic.Pointer[poll]
+	replication replication
 	// clients has the listed sentinels, and the others that those know. Only one goroutine at a time uses it.
 	clients map[string]*redis.Client
 }
@@ -49,6 +52,7 @@ type opinion struct {
 	epoch int64
 	peers []string
 	at    time.Time
+	watch
 }
 
 // dialMaster connects to the master of some sentinels, and follows its failovers. o are the master's options.
@@ -72,7 +76,9 @@ func (cfg Config) dialMaster(ctx context.Context, s hostList, o redis.Options) (
 		return nil, connectError(o.Addr, err)
 	}
 	o.Dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return f.dial(ctx, network, f.current.Load().master)
+		conn, err := f.dial(ctx, network, f.current.Load().master)
+		f.dropDeposed() // a lookup may have ended during the dial
+		return conn, err
 	}
 	lifetime, stop := context.WithCancel(context.Background())
 	go func() {
@@ -89,6 +95,7 @@ func (cfg Config) dialMaster(ctx context.Context, s hostList, o redis.Options) (
 		return nil, err
 	}
 	c.stopLookups = stop
+	c.failover = f
 	return c, nil
 }
 
@@ -111,13 +118,16 @@ func (f *failover) use(addresses []string) {
 
 // lookUp asks the sentinels, and closes the connections to any other server than their master.
 func (f *failover) lookUp(ctx context.Context) error {
+	askedAt := time.Now()
 	opinions, err := askAll(ctx, f.clients, f.ask)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNoMaster, err)
 	}
-	current := elect(f.current.Load(), slices.Collect(maps.Values(opinions)))
+	all := slices.Collect(maps.Values(opinions))
+	current := elect(f.current.Load(), all)
 	f.current.Store(current)
-	f.drop(func(address string) bool { return address != current.master })
+	f.dropDeposed()
+	f.latest.Store(newPoll(f.latest.Load(), current.master, all, askedAt))
 	// Take peers only from the listed sentinels. An old peer's address may now belong to another deployment.
 	var peers []string
 	for _, address := range f.addresses {
@@ -127,6 +137,10 @@ func (f *failover) lookUp(ctx context.Context) error {
 		f.use(append(peers, f.addresses...))
 	}
 	return nil
+}
+
+func (f *failover) dropDeposed() {
+	f.drop(func(address string) bool { return address != f.current.Load().master })
 }
 
 // elect returns the master with the most votes, and then the highest epoch. A tie keeps the current master. It does
@@ -156,14 +170,17 @@ func (f *failover) ask(ctx context.Context, sentinel *redis.Client) (opinion, er
 	// During a failover, this names the new master before the state does.
 	master := redis.NewStringSliceCmd(ctx, "sentinel", "get-master-addr-by-name", f.master)
 	peers := redis.NewMapStringStringSliceCmd(ctx, "sentinel", "sentinels", f.master)
+	replicas := redis.NewMapStringStringSliceCmd(ctx, "sentinel", "replicas", f.master)
+	askedAt := time.Now()
 	pipe := sentinel.Pipeline()
-	_ = pipe.BatchProcess(ctx, state, master, peers) // it only queues the commands
+	_ = pipe.BatchProcess(ctx, state, master, peers, replicas) // it only queues the commands
 	Exec(ctx, pipe)
 	if len(master.Val()) != 2 {
 		return opinion{}, cmp.Or(master.Err(), error(redis.Nil))
 	}
 	o := opinion{master: net.JoinHostPort(master.Val()[0], master.Val()[1]), at: time.Now()}
 	o.epoch, _ = strconv.ParseInt(state.Val()["config-epoch"], 10, 64)
+	o.watch = newWatch(askedAt, state.Val(), peers.Val(), replicas.Val())
 	for _, peer := range peers.Val() {
 		o.peers = append(o.peers, net.JoinHostPort(peer["ip"], peer["port"]))
 	}

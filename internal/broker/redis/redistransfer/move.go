@@ -63,8 +63,19 @@ func Move(ctx context.Context, o Options) (transfer.Report, error) {
 			"another client removed %d of the messages from stream %q first; they count as skipped.",
 			r.alreadyRemoved, o.Source))
 	}
+	if !o.DryRun {
+		r.Warnings = append(r.Warnings, FailoverWarnings(o.Conn)...)
+	}
 	o.ReportProgress(r.Report)
 	return r.Report, err
+}
+
+// FailoverWarnings has [redisapi.Conn.TakeFailoverWarning], if there is one.
+func FailoverWarnings(conn *redisapi.Conn) []string {
+	if warning := conn.TakeFailoverWarning(); warning != "" {
+		return []string{warning + "."}
+	}
+	return nil
 }
 
 func (r *run) open(ctx context.Context) error {

@@ -105,7 +105,11 @@ func (s *source) remove(ctx context.Context, entries ...*Entry) (int, error) {
 	for _, e := range entries {
 		args = append(args, e.ID)
 	}
-	n, err := s.conn.Eval(ctx, removeScript, []string{s.stream}, args...).Int()
+	pipe := s.conn.Pipeline()
+	removal := pipe.Eval(ctx, removeScript, []string{s.stream}, args...)
+	_ = s.conn.ExecDurably(ctx, pipe) // the command has the error
+
+	n, err := removal.Int()
 	if err != nil {
 		err = fmt.Errorf("deleting from stream %q: %w", s.stream, explainError(err))
 	}

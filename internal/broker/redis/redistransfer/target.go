@@ -156,7 +156,7 @@ func (r *Route) add(ctx context.Context, entries []*Entry, deleteFrom string) []
 			}
 		}
 	}
-	redisapi.Exec(ctx, pipe)
+	_ = r.conn.ExecDurably(ctx, pipe) // each command has the error
 	for i, command := range commands {
 		if command != nil {
 			errs[i] = r.commandError(command)

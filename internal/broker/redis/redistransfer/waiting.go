@@ -88,6 +88,9 @@ func (q waitingQueue) Run(ctx context.Context, to transfer.Target, s Selection) 
 	if r.Found = r.Scanned(); s.Limit > 0 && r.Moved >= s.Limit {
 		r.Found = max(r.Found, countWaiting(pending))
 	}
+	if !s.DryRun {
+		r.Warnings = append(r.Warnings, FailoverWarnings(q.conn)...)
+	}
 	return r.Report, err
 }
 
@@ -146,7 +149,7 @@ func (r *waitingRun) endWait(ctx context.Context, entries []*Entry) (fatalErr er
 		}
 		replies[i] = pipe.Eval(ctx, endWaitScript, keys, args...)
 	}
-	redisapi.Exec(ctx, pipe)
+	_ = r.conn.ExecDurably(ctx, pipe) // each command has the error
 	for i, e := range entries {
 		text, err := replies[i].Text()
 		switch {
