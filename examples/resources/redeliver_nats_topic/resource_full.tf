@@ -7,7 +7,6 @@ resource "redeliver_nats_topic" "shipments" {
   dead_letter_queue = redeliver_nats_dead_letter_queue.shipments.name
   parked_queue      = redeliver_nats_parked_queue.shipments.name
 
-  replicas         = 1 # 3 in a cluster
   max_bytes        = 100 * 1024 * 1024
   duplicate_window = "10m"
   ack_wait         = "1m"

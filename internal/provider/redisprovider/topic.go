@@ -45,8 +45,8 @@ const startAtFirst, startAtEnd = "first", "end"
 func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 	delaysDoc := fmt.Sprintf("Each can be at most `%s`, including jitter.",
 		topology.FormatDuration(redistopology.MaxDelay))
-	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`. On a new topic, `publisher` and `operator` " +
-		"have `+wait`, which they need with Sentinel. An existing or imported topic does not gain that rule."
+	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`. Only a new topic gives `publisher` and " +
+		"`operator` the rule `+wait`, which they need with Sentinel."
 	attributes := lifecycle.TopicAttributes(redistopology.Name, delaysDoc, permissionsDoc, map[string]schema.Attribute{
 		"existing_stream": schema.StringAttribute{
 			Optional: true, Validators: lifecycle.NotEmpty(),

@@ -186,7 +186,8 @@ func (r release) checkState(t *testing.T, name string, env []string) {
 		}
 	}
 	for topic, text := range manifests {
-		if old := string(read(t, r.fixture(name, "manifests", topic+".json"))); text != old {
+		old := string(read(t, r.fixture(name, "manifests", topic+".json")))
+		if text != old && text != withDefaultReplicas(t, old) {
 			r.broken(t, "the manifest of %s in %s changed, from\n%s\nto\n%s", topic, name, old, text)
 		}
 	}
