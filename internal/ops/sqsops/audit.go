@@ -48,9 +48,9 @@ func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error)
 		return ops.Audit{}, err
 	}
 	var findings []topology.Finding
-	var missing sqstopology.MissingDefaults
+	var missing missingDefaults
 	for name, url := range urls {
-		missing.Add(name, r.queues[url], r.queues[targets[name]])
+		missing.add(name, r.queues[url], r.queues[targets[name]])
 		queueFindings := sqstopology.AuditSenders(name, r.queues[url])
 		if r.deniedErrors[targets[name]] == "" {
 			queueFindings = append(queueFindings, sqstopology.Audit(name, r.queues[url], r.queues[targets[name]])...)
@@ -60,7 +60,7 @@ func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error)
 			findings = append(findings, f)
 		}
 	}
-	return ops.NewAudit(checkedCount, findings, missing.Notes(), slices.Sorted(maps.Values(r.deniedErrors))), nil
+	return ops.NewAudit(checkedCount, findings, missing.notes(), slices.Sorted(maps.Values(r.deniedErrors))), nil
 }
 
 // auditReader collects queues by URL. A queue that does not exist is in neither map.

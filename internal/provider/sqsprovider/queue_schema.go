@@ -26,9 +26,9 @@ const renameNote = "Changing it creates a queue and retires the old one."
 
 // describeRetention returns the description of retention, up to its default.
 func describeRetention() string {
-	return "How long SQS keeps a message before silently deleting it, from `" +
+	return "How long after its first send SQS silently deletes a message, from `" +
 		topology.FormatDuration(sqstopology.MinRetention) + "` to `" + topology.FormatDuration(sqstopology.MaxRetention) +
-		"`. The time counts from the first send, even after a standard queue moves the message to its dead-letter queue. "
+		"`, even if a standard queue has moved it to its dead-letter queue. "
 }
 
 // queueAttributes adds the attributes of [queueModel], except retention, to resourceAttributes. Two parameters go into

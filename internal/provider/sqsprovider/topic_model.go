@@ -41,9 +41,9 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"retention": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.DurationValidators(),
 				MarkdownDescription: describeRetention() + "A new topic gets `" +
-					topology.FormatDuration(sqstopology.MaxRetention) + "`, or its dead-letter queue's retention if that is " +
-					"shorter. Null means `" + topology.FormatDuration(sqstopology.DefaultRetention) + "`, which is the " +
-					"default under `custom`, and the lowest default of a FIFO queue. " + tfutil.KeptDescription,
+					topology.FormatDuration(sqstopology.MaxRetention) + "` or its dead-letter queue's shorter retention; " +
+					"null means `" + topology.FormatDuration(sqstopology.DefaultRetention) + "`, which is the " +
+					"default under `custom` and the lowest default of a FIFO queue. " + tfutil.KeptDescription,
 			},
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
@@ -74,10 +74,9 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"dead_letter_via": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf(sqstopology.DeadLetterVias()),
 				MarkdownDescription: "Set `redrive` if other code than redeliver's consumer reads the queue, because `send` " +
-					"raises `maxReceiveCount` to 50 or more. With `redrive`, SQS moves a failed message to the dead-letter " +
-					"queue after `max_retries` + 1 receives. With `send`, the consumer sends it there with its error, which " +
-					"needs `sqs:SendMessage`. A new topic of the convention `redeliver` gets `send`, with " +
-					"[some exceptions](../guides/sqs.md#dead-lettering). Null means `redrive`. " + tfutil.KeptDescription,
+					"raises `maxReceiveCount` to 50 or more. With `redrive` or null, SQS moves a failed message after " +
+					"`max_retries` + 1 receives; with `send`, which [most new topics](../guides/sqs.md#dead-lettering) get, " +
+					"the consumer sends it with its error and needs `sqs:SendMessage`. " + tfutil.KeptDescription,
 			},
 			"retry": tfutil.RetryAttribute(
 				"The retry policy. A message stays invisible in the queue while it waits for a "+

@@ -1,12 +1,10 @@
 package sqstopology
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // The defaults in this file apply only to a new topic. A zero value in a [Spec] still means AWS's behaviour.
@@ -57,50 +55,4 @@ func (s Spec) HasCountOfSend(live Attributes) bool {
 	s.DeadLetterVia = ViaSend
 	target, count, _ := live.RedriveTarget()
 	return target == s.ARN(s.DeadLetterQueue) && count == s.MaxReceiveCount()
-}
-
-// MissingDefaults collects the work queues that lack a default of new topics, for the notes of an audit.
-type MissingDefaults struct{ retention, send []string }
-
-// Add checks a queue. The parameter target has the attributes of its dead-letter queue, or is nil. Only a queue whose
-// dead-letter queue has the name of the redeliver convention counts as a topic.
-func (d *MissingDefaults) Add(name string, queue, target Attributes) {
-	topic, _, fifo, _ := TopicOf(topology.Redeliver, "", name)
-	arn, count, _ := queue.RedriveTarget()
-	if target == nil || nameOf(arn) != (Identity{Topic: topic, FIFO: fifo}).DeadLetterQueueName() {
-		return
-	}
-
-	if queue.Retention() == DefaultRetention && NewRetention(target, fifo) > DefaultRetention {
-		d.retention = append(d.retention, name)
-	}
-	if maySend := count == topology.DefaultDeliveryLimit(count-topology.DeliveryHeadroom); !maySend {
-		d.send = append(d.send, name)
-	}
-}
-
-// Notes returns one note for each default that a queue lacks.
-func (d *MissingDefaults) Notes() (notes []string) {
-	if len(d.retention) > 0 {
-		notes = append(notes, fmt.Sprintf("SQS deletes a backlog after %s in %s. A new topic gets the retention of its "+
-			"dead-letter queue. To keep a backlog as long, set the topic's retention.",
-			topology.FormatDuration(DefaultRetention), someQueues(d.retention)))
-	}
-	if len(d.send) > 0 {
-		notes = append(notes, fmt.Sprintf("SQS moves dead letters without their error from %s. If only redeliver's "+
-			"consumer reads a queue, set dead_letter_via = %q, as a new topic does.", someQueues(d.send), ViaSend))
-	}
-	return notes
-}
-
-// someQueues names the first few queues, and counts the others.
-func someQueues(names []string) string {
-	const maxListed = 5
-	listed := slices.Sorted(slices.Values(names))[:min(len(names), maxListed)]
-
-	text := plural.Of(len(names), "queue ", "queues ") + topology.QuotedList(listed)
-	if unlisted := len(names) - len(listed); unlisted > 0 {
-		text += fmt.Sprintf(" and %d more", unlisted)
-	}
-	return text
 }
