@@ -42,7 +42,8 @@ func TestPublisher(t *testing.T) {
 	o.wires.cut()
 	testkit.Must(t, p.Publish(t.Context(), out)) // a duplicate
 	got := o.stored("orders")
-	if len(got) != 1 || fmt.Sprintf("%s %s %s %v", got[0].ID, got[0].RoutingKey, got[0].Body, got[0].Headers) != "a orders.eu body map[n:7 x-message-id:a]" {
+	const want = "a orders.eu body map[n:7 x-message-id:a]"
+	if len(got) != 1 || fmt.Sprintf("%s %s %s %v", got[0].ID, got[0].RoutingKey, got[0].Body, got[0].Headers) != want {
 		t.Errorf("stored %+v", got)
 	}
 	many := make([]redeliver.Outgoing, 1500)

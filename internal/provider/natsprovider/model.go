@@ -145,7 +145,8 @@ func (m *queueModel) queueKnown(more ...attr.Value) bool {
 	if !m.choosesReplicas {
 		more = append(more, m.Replicas)
 	}
-	return tfutil.AllKnown(append(more, m.Stream, m.Consumer, m.Storage, m.MaxAge, m.MaxMessages, m.MaxBytes, m.MaxMessageSize, m.DuplicateWindow))
+	return tfutil.AllKnown(append(more, m.Stream, m.Consumer, m.Storage, m.MaxAge, m.MaxMessages, m.MaxBytes,
+		m.MaxMessageSize, m.DuplicateWindow))
 }
 
 // refreshedQueue is the queue as the last refresh found it.

@@ -50,7 +50,8 @@ func hasDefaultReplicas(manifest types.String) bool {
 	if err != nil {
 		return false
 	}
-	return natstopology.LimitOf(m.WorkQueue.JetStream.StreamSettings, natstopology.Replicas) == natstopology.DefaultReplicas
+	settings := m.WorkQueue.JetStream.StreamSettings
+	return natstopology.LimitOf(settings, natstopology.Replicas) == natstopology.DefaultReplicas
 }
 
 // setReplicasSetting changes the number of replicas in stream_settings.

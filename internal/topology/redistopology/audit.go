@@ -60,7 +60,8 @@ func StaleCountersNote(s Stream, g Group) string {
 		return ""
 	}
 	return fmt.Sprintf("Group %q of stream %q may have missed %d trimmed messages, but a restart of Redis before 7.4 "+
-		"leaves the same counters, also after an upgrade. Check that no client uses MAXLEN or XTRIM.", g.Name, s.Name, g.MaybeMissed)
+		"leaves the same counters, also after an upgrade. Check that no client uses MAXLEN or XTRIM.",
+		g.Name, s.Name, g.MaybeMissed)
 }
 
 // GroupObject is a group's name in findings and reports.

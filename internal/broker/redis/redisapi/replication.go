@@ -168,7 +168,7 @@ func (r *replication) noteRefusal() {
 	r.refusedUntil = time.Now().Add(refusalLifetime)
 }
 
-// TakeFailoverWarning says why [Conn.ExecDurably] has not waited for the replicas. It says so once, and is otherwise "".
+// TakeFailoverWarning says why [Conn.ExecDurably] has not waited for the replicas. Later calls return "".
 func (c *Conn) TakeFailoverWarning() string {
 	if c.failover == nil {
 		return ""
