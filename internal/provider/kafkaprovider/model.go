@@ -104,7 +104,7 @@ func withSharedAttributes(
 				" If it is not set, an imported Kafka topic keeps its number.",
 		},
 		"replication_factor": numberAttribute(math.MaxInt16,
-			"The number of replicas of a new Kafka topic. To change it later, reassign the partitions first. Defaults to "+
+			"The number of replicas of a new Kafka topic; to change it later, reassign the partitions first. Defaults to "+
 				"the broker's default if that is above 1, and otherwise to the number of brokers, up to 3. "+
 				tfutil.KeptDescription),
 		// Like the numbers, it is computed so that a plan can keep drift whose repair would lose records.
@@ -115,7 +115,7 @@ func withSharedAttributes(
 			kafkatopology.HeaderBytes, kafkatopology.DefaultMaxMessageBytes)),
 		"extra_configs": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
-			MarkdownDescription: "Further topic configs, such as `min.insync.replicas`. They override " +
+			MarkdownDescription: "Further topic configs, such as `min.insync.replicas`, which override " +
 				"[a new resource's defaults](../guides/kafka.md#durability). Removing a key restores its default. Configs " +
 				"that the resource never set are left alone.",
 		},
