@@ -21,6 +21,12 @@ func (r *resource) compare(p part, isEdited bool) comparison {
 		isUnknown: r.isUnplanned || p.isUnknownIn(r.planned),
 	}
 
+	isNamed := !slices.ContainsFunc(p.from, func(name string) bool { return r.planned.get(name).isUnknown })
+	if r.action == actionCreate && p.choosesSettings && isNamed && !r.isUnplanned {
+		c.planned = p.read(r.planned)
+		c.isUnknown = false
+	}
+
 	// An update without an edit repairs drift, also if an earlier refresh has already saved that drift in the state.
 	isRepair := r.action == actionUpdate && !isEdited && !r.isImported && !r.get("manifest").isEdited()
 	isSaved := maps.EqualFunc(c.applied, c.live, maps.Equal)

@@ -98,6 +98,9 @@ type part struct {
 	// needsRecreate reports whether an update has to recreate an object with these differences.
 	needsRecreate func(*resource, []topology.Difference) bool
 
+	// choosesSettings says that a create leaves some settings to the apply. The object's name is known all the same.
+	choosesSettings bool
+
 	// deleted and added are the effects of drift. Without an effect, that event is not drift.
 	deleted effect
 	added   string

@@ -338,9 +338,15 @@ func (p *resourcePlan) warnOfRetention(ctx context.Context, source string, reten
 	if err != nil || target != p.plan.ARN.ValueString() || live.Attributes.Retention() <= retention {
 		return
 	}
+
+	follows := ""
+	if retention >= sqstopology.DefaultRetention {
+		follows = " If this plan lowers the topic's retention too, as it does for a topic that omits the attribute, " +
+			"no dead letter is at risk."
+	}
 	p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), "A dead letter may be deleted as it arrives",
 		fmt.Sprintf("Queue %q redrives here and keeps messages for %s, but this queue would keep them for %s. "+
 			"SQS counts retention from the first send, so it silently deletes older messages on arrival. "+
-			"Raise retention to %[2]s or more, or lower the topic's retention first.",
-			source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention)))
+			"Raise retention to %[2]s or more, or lower the topic's retention first.%[4]s",
+			source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention), follows))
 }

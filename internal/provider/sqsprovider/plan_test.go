@@ -55,6 +55,8 @@ func TestSQSShortDeadLife(t *testing.T) {
 	c.Configure(strings.Replace(config, `"orders" {`, "\"orders\" {\n  retention = \"2d\"", 1))
 	tftest.Expect(t, c.Plan("-target=redeliver_sqs_dead_letter_queue.orders"),
 		"A dead letter may be deleted as it arrives", "keeps messages for 14d", "2d")
+	c.Edit(`retention = "2d"`, `retention = "7d"`)
+	tftest.Expect(t, c.Plan(), `"14d" -> "7d"`, "2 to change", "no dead letter is at risk")
 	c.Configure(b.config(sqsOrders(`tags = { a = "b" }`)))
 	b.set(b.name("-dlq"), map[string]string{"MessageRetentionPeriod": "86400"})
 	tftest.Expect(t, c.ApplyFails("-refresh=false"), "Could not apply the topic", "keeps messages for 1d and topic")

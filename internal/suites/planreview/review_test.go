@@ -109,6 +109,7 @@ func TestRealPlans(t *testing.T) {
 	created := e.summarize()
 	e.Must("apply", "tfplan")
 	e.checkEveryType(created, e.summarize("-destroy"))
+	e.expect(created.Text(), "creates stream orders-parked") // although its replicas are unknown
 
 	e.checkOneDelay()
 	e.checkEdits()
