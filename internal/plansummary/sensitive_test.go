@@ -34,6 +34,39 @@ func TestASensitiveNameIsHiddenInAllResources(t *testing.T) {
 	}
 }
 
+func TestAVHostThatDerivesFromASecret(t *testing.T) {
+	t.Parallel()
+	const vhost = "compat-95c36910"
+	for secret, isSource := range map[string]bool{
+		"COMPAT-95C36910": true,
+		`{"vhost": "compat-95c36910", "password": "x"}`: true,
+		`{"brokers": [{"tenant": "95c36910"}]}`:         true,
+		"a long password":                               false,
+		`{"password": "comp", "port": 5, "tls": true}`:  false,
+	} {
+		p := newPlan(t, "rabbitmq")
+		p.edit(payments, limit("70")...)
+		p.setSensitiveVariable(secret)
+		p.setProviderReference("var.secret")
+
+		if text := p.summary().Text(); strings.Contains(text, vhost) == isSource || !strings.Contains(text, "payments") {
+			t.Errorf("with the secret %s:\n%s", secret, text)
+		}
+	}
+}
+
+func TestAShortSecretAsAPartOfAVHost(t *testing.T) {
+	t.Parallel()
+	p := newPlan(t, "rabbitmq")
+	p.edit(payments, "compat-95c36910", "prod-acme")
+	p.setSensitiveVariable("acme")
+	p.setProviderReference("var.secret")
+
+	if text := p.encode(p.summary()); strings.Contains(text, "acme") || !strings.Contains(text, "(sensitive)") {
+		t.Error(text)
+	}
+}
+
 func TestSensitiveValues(t *testing.T) {
 	t.Parallel()
 	addToken := func(p *plan, marks string) {

@@ -1,27 +1,33 @@
 package plansummary
 
 import (
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // A sensitive variable reaches a resource without its mark through the provider block, such as in the default vhost.
 // The functions of this file find those values. They compare variables with no other values, because masking a public
 // value that happens to equal a secret would reveal the secret.
 
-// providerSecrets returns the texts of the sensitive variables that the provider block may use.
-func (p planFile) providerSecrets() (texts []string) {
+// providerSecrets returns the texts of the sensitive variables that the provider block may use. A text that is JSON
+// also gives its fields, as jsondecode does.
+func (p planFile) providerSecrets() secrets {
 	references, isComplete := p.providerReferences()
 
+	found := secrets{}
 	for name, variable := range p.Configuration.Root.Variables {
 		if variable.Sensitive && (!isComplete || slices.Contains(references, "var."+name)) {
-			texts = append(texts, each.Map(p.Variables[name].Value.leaves(), value.name)...)
+			for _, leaf := range p.Variables[name].Value.leaves() {
+				found.add(leaf.text)
+				if json.Valid([]byte(leaf.text)) {
+					found.addAll(decodeValue([]byte(leaf.text)))
+				}
+			}
 		}
 	}
-	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+	return found
 }
 
 // providerReferences returns the references in our provider blocks. isComplete is false if one of them can hide a root
@@ -46,16 +52,12 @@ func (p planFile) providerReferences() (references []string, isComplete bool) {
 }
 
 // addSupplied adds the values of the provider block that contain a secret.
-func (m masks) addSupplied(variables []string, resources []*resource) {
+func (m masks) addSupplied(variables secrets, resources []*resource) {
 	if len(variables) == 0 {
 		return
 	}
 
-	isSecret := func(text string) bool {
-		return slices.ContainsFunc(variables, func(secret string) bool {
-			return text == secret || len(secret) >= distinctLength && strings.Contains(text, secret)
-		})
-	}
+	isSecret := func(text string) bool { return slices.Contains(variables.cover(text), true) }
 
 	for _, r := range resources {
 		for _, v := range r.all() {
