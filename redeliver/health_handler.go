@@ -18,8 +18,8 @@ import (
 //     message only if [Config].ActionToken is set, and the request has that token. It masks common forms of
 //     credentials in errors. With [Config].ListNeedsToken, listing needs the token too.
 //
-// The answers name queues, addresses, users, message ids and routing keys, and quote errors of handlers. They have no
-// bodies. Do not serve them to the public. To answer probes before the parts are open, use [HealthProbes].
+// The answers name queues, addresses and users. /retries also has message ids, routing keys and errors of handlers, but
+// no bodies. Do not serve them to the public. To answer probes before the parts are open, use [HealthProbes].
 func HealthHandler(parts ...HealthReporter) http.Handler {
 	parts = slices.Clone(parts)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

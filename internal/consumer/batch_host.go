@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -45,7 +46,7 @@ func (c *Consumer) callBatch(ctx context.Context, call func(context.Context) err
 		if value := recover(); value != nil {
 			panicErr := &redeliver.PanicError{Value: value, Stack: debug.Stack()}
 			c.counters.panicked.Add(1)
-			c.log.Error("the batch handler panicked", "error", panicErr, "stack", string(panicErr.Stack))
+			c.log.Error("the batch handler panicked", "error", connerr.RedactError(panicErr), "stack", string(panicErr.Stack))
 			err = panicErr
 		}
 	}()

@@ -13,6 +13,7 @@ import (
 // degraded. initialStuckAfter applies instead until the first handler call has returned.
 const stuckAfter, initialStuckAfter = time.Minute, 3 * time.Minute
 
+// reportProblems quotes no error and no message id, because probes show health without a token.
 func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, reportDegraded func(string, ...any)) {
 	if in.paused {
 		reportDegraded("the consumer is paused: no message is handled until Resume is called")
@@ -24,11 +25,11 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 	switch u := &in.outage; {
 	case full != "" && u.isOnlyFull():
 	case u.active && (u.isFailing(now) || in.postponed.len()+in.held.len() > 0 || now.Sub(u.lastFailedAt) < degradedFor):
-		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies (%v)",
-			u.failingSince.Format(time.RFC3339), u.lastError)
+		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies",
+			u.failingSince.Format(time.RFC3339))
 	case u.isFailing(now):
-		reportDegraded("every message has failed since %s (%d calls); check the handler and its dependencies (%v)",
-			u.failingSince.Format(time.RFC3339), u.failedCalls, u.lastError)
+		reportDegraded("every message has failed since %s (%d calls); check the handler and its dependencies",
+			u.failingSince.Format(time.RFC3339), u.failedCalls)
 	}
 	stuckLimit := initialStuckAfter
 	if in.hasMeasured {
@@ -45,8 +46,8 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
 	}
 	if t := in.suspects.running; in.suspects.isolates(t) && !in.policy.countsHandovers() {
-		reportDegraded("message %q may have crashed a consumer, so it has been isolated since %s; check why consumers ended",
-			t.Message.ID, t.startedAt.Format(time.RFC3339))
+		reportDegraded("a message may have crashed a consumer, so it has been isolated since %s; the log has its id",
+			t.startedAt.Format(time.RFC3339))
 	}
 	if !in.isAdaptive && in.lanes != nil {
 		if n := in.blockedInLanes(now.Add(-stuckLimit)); n > in.prefetch/2 {

@@ -83,7 +83,7 @@ func TestOutage(t *testing.T) {
 				if retries := r.Stats().Handled - messages; retries < tt.least || retries > tt.most {
 					t.Errorf("%d retries in ten minutes, want %d to %d", retries, tt.least, tt.most)
 				}
-				if h := r.Health(); tt.least < messages && !strings.Contains(fmt.Sprint(h.Reasons), errBoom.Error()) {
+				if h := r.Health(); tt.least < messages && !strings.Contains(fmt.Sprint(h.Reasons), "slowed down") {
 					t.Errorf("in the outage: %+v", h)
 				}
 				up.Store(true)

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -226,30 +227,31 @@ func withError(o redeliver.Outcome, err error) redeliver.Outcome {
 	}
 }
 
-// callHandler calls the handler. A panic becomes a Retry.
+// callHandler calls the handler. A panic becomes a Retry. The outcome's error has no credentials in its text.
 func (c *Consumer) callHandler(ctx context.Context, msg *redeliver.Message) (outcome redeliver.Outcome, panicked bool) {
 	defer func() {
 		value := recover()
 		if value == nil {
 			return
 		}
-		err := &redeliver.PanicError{Value: value, Stack: debug.Stack()}
+		stack := debug.Stack()
+		err := connerr.RedactError(&redeliver.PanicError{Value: value, Stack: stack})
 		c.counters.panicked.Add(1)
 		c.log.Error("the handler panicked; the message will be retried",
-			"message_id", msg.ID, "retry_count", msg.RetryCount, "error", err, "stack", string(err.Stack))
+			"message_id", msg.ID, "retry_count", msg.RetryCount, "error", err, "stack", string(stack))
 		outcome, panicked = redeliver.Retry(err), true
 	}()
 	outcome = c.handler.Handle(ctx, msg)
-	callErrorMethods(outcome.Err())
+	if err := outcome.Err(); err != nil {
+		callErrorMethods(err)
+		outcome = withError(outcome, connerr.RedactError(err))
+	}
 	return outcome, false
 }
 
 // callErrorMethods calls the methods of a handler's error that the engine calls later. A typed nil pointer panics in
 // some of them, and here that counts as the handler's panic.
 func callErrorMethods(err error) {
-	if err == nil {
-		return
-	}
 	var undecodable *redeliver.DecodeError
 	_ = err.Error()
 	_ = errors.Is(err, redeliver.ErrPermanent)

@@ -43,6 +43,9 @@ type csvWriter struct {
 }
 
 func (w *csvWriter) write(msg *Message) error {
+	key := msg.Key()
+	msg = msg.redacted()
+
 	var failedAt, attempts string
 	if at := timeOrNil(msg.FailedAt); at != nil {
 		failedAt = at.Format(time.RFC3339)
@@ -66,7 +69,7 @@ func (w *csvWriter) write(msg *Message) error {
 	}
 	body, note := csvBody(msg)
 	return w.writeRow(firstID, failedAt, msg.LastError, cmp.Or(msg.Cause, msg.Reason), attempts, msg.OriginalQueue,
-		msg.OriginalRoutingKey, msg.Group, msg.Type, msg.correlationID(), body, note, string(headersJSON), msg.Key())
+		msg.OriginalRoutingKey, msg.Group, msg.Type, msg.correlationID(), body, note, string(headersJSON), key)
 }
 
 // close ends an incomplete export with a row that says so.

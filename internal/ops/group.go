@@ -149,6 +149,7 @@ func isHex(text string, length int) bool {
 
 // groupOf returns the group that a message belongs to, with only that message.
 func (by grouping) groupOf(msg *Message) Group {
+	msg = msg.redacted()
 	at := cmp.Or(timeOrNil(msg.FailedAt), timeOrNil(msg.Timestamp))
 	g := Group{Count: 1, First: at, Last: at}
 	if m := msg.failedIn; m != nil {

@@ -1,10 +1,6 @@
 package ops
 
-import (
-	"cmp"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
-)
+import "cmp"
 
 // NoteGroupErrors returns a filter that selects the same messages. For each of these group ids that has a selected
 // message, it adds the group's error to errorsByID, or its cause if it has no error.
@@ -32,7 +28,7 @@ func NoteGroupErrors(filter Filter, ids []string, errorsByID map[string]string) 
 			if g.ID == id {
 				delete(pending, id)
 				if text := cmp.Or(g.Error, g.Cause); text != "" {
-					errorsByID[id] = connerr.Redact(text)
+					errorsByID[id] = text
 				}
 			}
 		}

@@ -127,8 +127,12 @@ func timeOrNil(t time.Time) *time.Time {
 
 // NewMessageView returns the JSON form of a message. It truncates the body unless full is set.
 func NewMessageView(msg *Message, full bool) MessageView {
+	key := msg.Key()
+	msg = msg.redacted()
+
 	v := MessageView{
-		ID: msg.ID, Key: msg.Key(), Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount, OriginalQueue: msg.OriginalQueue,
+		ID: msg.ID, Key: key, Reason: msg.Reason, Cause: msg.Cause, Attempts: msg.Attempts, Deaths: msg.DeathCount,
+		OriginalQueue:    msg.OriginalQueue,
 		OriginalExchange: msg.OriginalExchange, OriginalRoutingKey: msg.OriginalRoutingKey, Group: msg.Group,
 		FailedAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,

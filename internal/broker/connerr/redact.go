@@ -2,6 +2,7 @@ package connerr
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -21,8 +22,16 @@ const secretNames = `password|passwd|pwd|token|secret|(?:api|access|account|secr
 // ordinaryWords matches text such as "Basic authentication", which looks like an authorization.
 var ordinaryWords = regexp.MustCompile(`^\w+ [A-Z]?[a-z]+(tion|ials)\.?$`)
 
+// secretHints has a part of each form of secretPattern, in lower case. They spare most errors the slow search.
+var secretHints = []string{"@", "=", "basic ", "bearer ", `":`, "':", "-token:", "-key:"}
+
 // Redact removes credentials from the text of an error.
 func Redact(text string) string {
+	lower := strings.ToLower(text)
+	if !slices.ContainsFunc(secretHints, func(hint string) bool { return strings.Contains(lower, hint) }) {
+		return text
+	}
+
 	return secretPattern.ReplaceAllStringFunc(text, func(match string) string {
 		if ordinaryWords.MatchString(match) {
 			return match
@@ -30,3 +39,25 @@ func Redact(text string) string {
 		return secretPattern.ReplaceAllString(match, "$1$3$5$6$7[redacted]$2$4")
 	})
 }
+
+// RedactError returns an error whose text has no credentials, and that wraps err. It returns err itself if its text has
+// none, or if it is nil.
+func RedactError(err error) error {
+	if err == nil {
+		return nil
+	}
+
+	text := err.Error()
+	if redacted := Redact(text); redacted != text {
+		return &redactedError{text: redacted, err: err}
+	}
+	return err
+}
+
+type redactedError struct {
+	text string
+	err  error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.err }
