@@ -70,8 +70,18 @@ func (b *bundle) failOrders(manifestText, write string, n int) ([]amqp091.Delive
 }
 
 func TestNewTopicRecordsErrors(t *testing.T) {
+	checkRecordsErrors(t, "")
+}
+
+func TestNewTopicRecordsErrorsWithARouteInAPolicy(t *testing.T) {
+	checkRecordsErrors(t, `settings_via = "policy"`)
+}
+
+// checkRecordsErrors fails messages of a new topic with this attribute, with and without write permission.
+func checkRecordsErrors(t *testing.T, attribute string) {
+	t.Helper()
 	b := setup(t)
-	c := b.commandLine(b.provider + shortest)
+	c := b.commandLine(b.provider + strings.Replace(shortest, "# more", attribute, 1))
 	tftest.ExpectNot(t, c.Apply(), "Warning:")
 	c.expectVia("publish")
 

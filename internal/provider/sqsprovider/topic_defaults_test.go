@@ -191,3 +191,15 @@ resource "redeliver_sqs_topic" "alone" {
 	})
 	c.Plan("-detailed-exitcode")
 }
+
+func TestSQSBacklogKeepsItsDefaultRetention(t *testing.T) {
+	b := setupSQS(t)
+	c := b.commandLine(b.config(shortTopic("a", "", "")))
+	c.Apply()
+	b.send(b.name("-a"))
+
+	// The topic would follow its dead-letter queue, and SQS would delete the older part of the backlog.
+	c.Configure(b.config(shortTopic("a", `retention = "7d"`, "")))
+	tftest.Expect(t, c.ApplyFails(), "would lose messages", "from 14d to 7d")
+	b.expectDefaults(c, map[string]string{"a": "14d, 50 receives, publish"})
+}
