@@ -74,7 +74,7 @@ func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags 
 	var replication natsadmin.Replication
 	err = rt.withFailover(ctx, conn, func(conn *natsapi.Conn) (err error) {
 		if m.choosesReplicas {
-			replication, result, err = natsadmin.CreateReplicated(ctx, conn, *c.To, c.failureQueues())
+			replication, result, err = natsadmin.CreateReplicated(ctx, conn, *c.To)
 			m.saveReplicas(replication)
 		} else {
 			result, err = natsadmin.Write(ctx, conn, c.Change)

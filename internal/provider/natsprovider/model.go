@@ -94,8 +94,7 @@ func withSharedAttributes(
 		"replicas": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.Between(1, 5)},
 			MarkdownDescription: "How many servers of a cluster store the stream, from 1 to 5. A new stream gets three, " +
-				"or as many as the cluster, its limits and the topic's dead-letter and parked queues allow. " +
-				tfutil.KeptDescription,
+				"or as many as the cluster and its limits allow. " + tfutil.KeptDescription,
 		},
 		"storage": tfutil.ChoiceAttribute([]string{natstopology.StorageFile, natstopology.StorageMemory},
 			"`file` (the default), or `memory`, which loses messages in a restart. It can change only together with the "+

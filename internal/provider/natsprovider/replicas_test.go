@@ -62,15 +62,17 @@ func TestStreamsKeepTheirReplicas(t *testing.T) {
 	w.hasReplicas(1, "orders", "orders-dlq")
 	w.hasReplicas(2, "mails")
 
-	// A tainted topic is new, but gets no more replicas than its dead-letter queue has.
+	// A tainted topic is new, and gets its replicas even if its dead-letter queue has fewer.
 	for _, name := range []string{"orders", "mails"} {
 		_, err := w.Try("taint", "redeliver_nats_topic."+name)
 		w.Must(err)
 	}
-	w.Apply().Says(`Stream "orders" `+fewerReplicas, `"orders-dlq" has 1`)
+	w.Apply()
+	w.hasReplicas(3, "orders", "mails")
+	w.PlanIsEmpty().Says(`Set replicas = 3 on "orders-dlq"`)
+
+	w.Configure(dlq("max_messages = 5", "replicas = 3"), orders("max_messages = 5"), topic("mails")).Apply()
 	w.PlanIsEmpty().Omits("Warning")
-	w.hasReplicas(1, "orders")
-	w.hasReplicas(3, "mails")
 }
 
 func TestDriftOfDefaultReplicas(t *testing.T) {

@@ -27,13 +27,13 @@ type Replication struct {
 }
 
 // CreateReplicated is [Write] for a new stream without a configured number of replicas. The stream gets
-// [natstopology.DefaultReplicas], or as many as NATS accepts. It gets no more than any of its failureQueues has.
+// [natstopology.DefaultReplicas], or as many as NATS accepts.
 //
 // Only a create shows how many replicas are possible: a client cannot see absent servers, or the servers' limits.
 func CreateReplicated(
-	ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue, failureQueues []string,
+	ctx context.Context, conn *natsapi.Conn, q topology.JetStreamQueue,
 ) (Replication, Result, error) {
-	r, err := mostReplicas(ctx, conn, q.StreamSettings, failureQueues)
+	r, err := mostReplicas(ctx, conn, q.StreamSettings)
 	if err != nil {
 		return r, Result{}, err
 	}
@@ -62,9 +62,7 @@ func isClusterTooSmall(refusal *jetstream.APIError) bool {
 }
 
 // mostReplicas returns the number of replicas to try first.
-func mostReplicas(
-	ctx context.Context, conn *natsapi.Conn, settings topology.JetStreamSettings, failureQueues []string,
-) (Replication, error) {
+func mostReplicas(ctx context.Context, conn *natsapi.Conn, settings topology.JetStreamSettings) (Replication, error) {
 	if IsSingleServer(conn) {
 		return Replication{Replicas: 1}, nil
 	}
@@ -76,27 +74,7 @@ func mostReplicas(
 	if shortfall := a.storageShortfall(settings); shortfall != "" {
 		return Replication{Replicas: 1, Shortfall: shortfall}, nil
 	}
-
-	// Every later plan would warn about a topic that has more replicas than its dead letters.
-	r := Replication{Replicas: natstopology.DefaultReplicas}
-	for _, name := range failureQueues {
-		stream, err := conn.Stream(ctx, name)
-		if err != nil {
-			return r, err
-		}
-
-		replicas := int(stream.Config.Number(natstopology.Replicas))
-		if replicas >= r.Replicas {
-			continue
-		}
-		r = Replication{Replicas: replicas}
-
-		fillsSmallCluster := replicas > 1 && stream.Config.HasLoweredReplicas()
-		if stream.IsInCluster() && !fillsSmallCluster {
-			r.Shortfall = fmt.Sprintf("Its failed messages go to a stream with no more: %q has %d.", name, replicas)
-		}
-	}
-	return r, nil
+	return Replication{Replicas: natstopology.DefaultReplicas}, nil
 }
 
 // storageShortfall says why an account cannot spare the storage that further replicas reserve, or returns "". They may
