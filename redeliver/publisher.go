@@ -81,7 +81,7 @@ type Outgoing struct {
 	Headers map[string]any
 
 	// ID identifies the message. Amazon SQS assigns its own [Message].ID, so there it arrives in [MessageIDHeader]. A FIFO
-	// queue drops a message whose ID it has seen in the last five minutes.
+	// queue drops a message whose ID, keys, Type and body it has seen in the last five minutes.
 	// A NATS stream drops a message whose ID, subject and body it has seen within its duplicate window.
 	//
 	// Defaults to a random id.
