@@ -15,8 +15,10 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
@@ -331,7 +333,7 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 	p.answerNoMore()
 	b.mustExist(migratingQueue, migratingSwitch, "queues/%s/orders")
 	tftest.Expect(t, c.ApplyFails("-destroy"), `Error: Queue "orders" holds messages`, "holds 99 messages")
-	drained := rmqtest.Drain(t, b.broker, b.vhost, "orders")
+	drained := b.drainQuietly("orders")
 	tftest.Expect(t, c.ApplyFails("-destroy"), "Could not delete the topic", "An interrupted migration must be finished before the queue is deleted", "holds 1 message", "timeouts attribute")
 	for _, d := range drained {
 		rmqtest.Publish(t, b.broker, b.vhost, "", "orders", amqp091.Publishing{MessageId: d.MessageId, Body: d.Body})
@@ -344,6 +346,29 @@ func TestTimeoutsBoundAMigration(t *testing.T) {
 	b.limited(200)
 	b.mustHave(before...)
 	b.holdsEach("orders", 100)
+}
+
+// drainQuietly empties a queue, and waits until its statistics show no flow. A delete would otherwise spend its timeout
+// on that wait. It takes the messages without acks, which count as a flow too.
+func (b *bundle) drainQuietly(queue string) (drained []amqp091.Delivery) {
+	b.t.Helper()
+	ch := rmqtest.Channel(b.t, b.broker, b.vhost)
+	for {
+		d, ok, err := ch.Get(queue, true)
+		testkit.Must(b.t, err)
+		if !ok {
+			break
+		}
+		drained = append(drained, d)
+	}
+
+	admin, err := rmqadmin.New(rmqadmin.Config{
+		Endpoints: []string{b.broker.ManagementURL()}, Username: b.broker.Username(), Password: b.broker.Password(),
+	})
+	testkit.Must(b.t, err)
+	defer admin.Close()
+	testkit.Must(b.t, admin.AwaitQuiet(b.t.Context(), b.vhost, queue))
+	return drained
 }
 
 // TestProgressIsLogged: each step is, and how far it came, however short it was.

@@ -72,6 +72,8 @@ func (m *run) drainAndDelete(ctx context.Context, queue string, detach func() er
 		err = fmt.Errorf("%s, and RabbitMQ routes those only every three minutes: %w", d.backlogText, ctx.Err())
 	} else if ctx.Err() != nil && d.backlogText != "" {
 		err = fmt.Errorf("%s, and its consumers must settle their unacknowledged messages: %w", d.backlogText, ctx.Err())
+	} else if ctx.Err() != nil {
+		err = fmt.Errorf("waiting until queue %q is empty: %w", queue, err)
 	}
 	return err
 }

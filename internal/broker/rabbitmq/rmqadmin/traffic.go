@@ -130,7 +130,7 @@ func (c *Client) AwaitQuiet(ctx context.Context, vhost string, queues ...string)
 			return nil
 		}
 		if err := sleep.For(ctx, time.Second); err != nil {
-			return err
+			return fmt.Errorf("checking that queue %q gets no more messages: %w", queues[0], err)
 		}
 	}
 }
