@@ -22,6 +22,8 @@ const (
 	// maxWaitingPerChannel is how many messages may wait unacked on a channel, as for a retry delay, before the next
 	// AMQP consumer gets a new channel.
 	maxWaitingPerChannel = 64
+	// minSlack is how many further messages may begin to wait before the consumer is replaced again.
+	minSlack = 8
 	// maxPrefetch is the largest prefetch count that AMQP can encode.
 	maxPrefetch = 65535
 )
@@ -76,7 +78,9 @@ func (s *session) wantedPrefetch() int {
 	case waiting == 0:
 		return w.Capacity
 	default:
-		return min(w.Capacity+w.Slack, maxPrefetch)
+		// Leave room for about as many failures as wait now. A few failures then add only a little to the prefetch.
+		slack := min(w.Slack, max(waiting, minSlack))
+		return min(w.Capacity+slack, maxPrefetch)
 	}
 }
 
