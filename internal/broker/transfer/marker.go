@@ -89,12 +89,12 @@ func (m *Marker) Suspects(headers map[string]any, storedAt time.Time) []string {
 	return suspects
 }
 
-// failureTime returns the latest time at which a dead letter can have failed. storedAt is exact unless the dead letter
-// was moved. The header survives a move, but has only whole seconds.
+// failureTime returns the earliest time at which a dead letter can have failed. The header has only whole seconds, but
+// storedAt may be the time of a move or an import.
 func failureTime(headers map[string]any, storedAt time.Time) time.Time {
 	second, err := time.Parse(time.RFC3339, topology.HeaderText(headers[topology.HeaderFailedAt]))
-	if latest := second.Add(time.Second); err == nil && latest.Before(storedAt) {
-		return latest
+	if err == nil && second.Before(storedAt) {
+		return second
 	}
 	return storedAt
 }

@@ -167,6 +167,8 @@ func startBillingAndMailing(t *testing.T, broker string) (r *run, w fanOut, bill
 	mailing = start("mailing") // it runs before the other group exists
 	billing = start("billing")
 	billing.isDown.Store(true)
+
+	awaitNextSecond()
 	return r, w, billing, mailing
 }
 

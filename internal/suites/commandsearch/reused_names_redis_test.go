@@ -24,6 +24,7 @@ func TestARetryThatAnOperatorDeadLettersNamesItsGroupOnRedis(t *testing.T) {
 
 	failing := startRenamed(t, w, billing)
 	failing.isDown.Store(true)
+	awaitNextSecond()
 	w.publishEvent()
 	conformance.WaitForStats(t, failing, func(got redeliver.Stats) bool { return got.Retried == 1 })
 	testkit.Must(t, failing.Close())

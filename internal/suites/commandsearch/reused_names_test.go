@@ -68,6 +68,7 @@ func (o *outage) fail(m topology.Manifest) {
 	failing := startRenamed(o.T, o, m)
 	failing.isDown.Store(true)
 
+	awaitNextSecond()
 	o.publishEvent()
 	failing.await(0, 1, 0)
 
