@@ -28,7 +28,7 @@ func ParseDead(m redeliver.Message, h topology.Headers) redeliver.DeadMessage {
 }
 
 // ParseDeadOf is [ParseDead] for a topic's queue. If the headers name only a stream and a consumer group as the
-// message's origin, it uses the manifest to find the queue's name.
+// message's origin, or only a shared wait queue, it uses the manifest to find the queue's name.
 func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.DeadMessage {
 	m.ID, m.Headers = idOf(&m), topology.WithCarriedHeaders(m.Headers)
 	h := manifest.Headers.OfDeadLetter()
@@ -39,7 +39,7 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 	for _, death := range d.Deaths {
 		d.DeathCount += min(death.Count, math.MaxInt64-d.DeathCount)
 	}
-	f := rmqtopology.LatestFailure(m.Headers, m.Body, h)
+	f := rmqtopology.LatestFailure(m.Headers, m.Body, h).In(manifest)
 	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok {
 		// Dead letters that this library publishes never have this header, so the latest failure was a move by the
 		// broker's redrive policy.

@@ -21,7 +21,7 @@ func (t discoveredTopic) replay(ctx context.Context, role topology.Role, o MoveO
 	r := &originReplay{
 		o: o, queue: queue, open: t.open, origins: newOriginIndex(t.m.Discovery.Topics, queue.Name), total: NotMoved(),
 		plan: newReplayPlan(), movedByTopic: map[*topology.Manifest]int{}, expiredByTopic: map[*topology.Manifest]int{},
-		noteIndexes: map[*topology.Manifest]int{},
+		noteIndexes: map[*topology.Manifest]int{}, checkReuse: newReuseCheck(ctx, t.open, queue.Name),
 	}
 	r.total.Observer = o.Observer
 	if t.m.Discovery.InUse {
@@ -65,6 +65,8 @@ type originReplay struct {
 	queue   topology.ManifestQueue
 	open    Opener
 	origins originIndex
+	// checkReuse finds the messages that must not return to their origin's name.
+	checkReuse reuseCheck
 	// plan has the messages that the first scan has left for later.
 	plan                         *replayPlan
 	movedByTopic, expiredByTopic map[*topology.Manifest]int
@@ -89,6 +91,10 @@ func (r *originReplay) firstScanFilter(topic *topology.Manifest) Filter {
 		case origin == nil:
 			r.recordUnknownOrigin(msg)
 		default:
+			if err := r.checkReuse(origin, msg); err != nil {
+				r.total.Fail(msg.ID, err, false, transfer.SameText)
+				return false
+			}
 			if mayBeTimer(origin, msg) {
 				r.expiredByTopic[origin]++
 			}

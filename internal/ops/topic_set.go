@@ -135,8 +135,12 @@ type attribution func(*Message) (topic *topology.Manifest, isOther bool)
 func (s *TopicSet) attributionOf(ctx context.Context, q *setQueue) attribution {
 	switch {
 	case q.isSelected != nil:
+		checkReuse := newReuseCheck(ctx, s.open, q.Name)
 		return func(msg *Message) (*topology.Manifest, bool) {
 			topic := q.origins.topicOf(msg.OriginalQueue)
+			if topic != nil && checkReuse(topic, msg) != nil {
+				return nil, false
+			}
 			return topic, topic != nil && !q.isSelected(*topic)
 		}
 	case len(q.topics) == 1:

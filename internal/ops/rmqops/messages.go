@@ -17,7 +17,7 @@ import (
 
 // messageOf converts a delivery, and parses how it failed.
 func messageOf(m topology.Manifest, d *amqp091.Delivery) ops.Message {
-	msg := ops.NewMessage(m, consumer.ParseDead(rmqtransport.MessageOf(d), m.Headers))
+	msg := ops.NewMessage(m, consumer.ParseDeadOf(m, rmqtransport.MessageOf(d)))
 	msg.Record = func() jsonl.Record { return recordOf(d) }
 	return msg
 }

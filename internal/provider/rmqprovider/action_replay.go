@@ -132,7 +132,8 @@ func (a *replayAction) Invoke(ctx context.Context, req action.InvokeRequest, res
 	report, err := queue.Run(ctx, target, rmqtransfer.Selection{
 		Limit: int(m.Limit.ValueInt64()), Rate: m.Rate.ValueFloat64(), DryRun: m.DryRun.ValueBool(),
 		Own: func(d *amqp091.Delivery) bool {
-			return manifest.Owns(rmqtopology.OriginOf(amqp.PlainHeaders(d.Headers), d.Body, manifest.Headers).Queue)
+			failure := rmqtopology.LatestFailure(amqp.PlainHeaders(d.Headers), d.Body, manifest.Headers)
+			return manifest.Owns(failure.In(manifest).Queue)
 		},
 		Progress: func(r transfer.Report) { sendProgress("queue %q: %s", source.Name, r) },
 	})

@@ -59,6 +59,25 @@ func LatestFailure(headers map[string]any, body []byte, h topology.Headers) Fail
 	return f
 }
 
+// In corrects the origin of a message in a topic's own dead-letter or parked queue, if the message records only an
+// expiry elsewhere, and its key leads to the topic. It has then waited for a retry in a queue that topics share, and a
+// client has republished it after its last failure.
+func (f Failure) In(m topology.Manifest) Failure {
+	hasOwnQueues := m.Convention == topology.Custom && m.Owns("")
+	hasExpiredElsewhere := f.Reason == DeathExpired && !m.Owns(f.Queue)
+	if !hasOwnQueues || !hasExpiredElsewhere || !f.KeyKnown {
+		return f
+	}
+
+	receivesKey := func(b topology.ManifestBinding) bool {
+		return matchesTopicPattern(SplitWords(b.RoutingKey), SplitWords(f.RoutingKey))
+	}
+	if f.RoutingKey == m.WorkQueue.Name || slices.ContainsFunc(m.Bindings, receivesKey) {
+		f.Queue = m.WorkQueue.Name
+	}
+	return f
+}
+
 func conventionFailure(headers map[string]any, h topology.Headers) topology.Failure {
 	text := func(name string) string { return topology.LastHeaderText(headers[name]) }
 	f := topology.Failure{Cause: text(topology.HeaderCause), Error: text(h.Error)}
