@@ -191,18 +191,13 @@ type Config struct {
 	// Defaults to 0: no limit.
 	MaxReconnectAttempts int
 
-	// ActionToken lets operators retry or dead-letter a waiting message at once, through [HealthHandler]. It returns the
-	// token that their requests must have, and is called concurrently for each request, so the token may change: see
-	// File in package redeliver/secrets. An empty token permits nothing. Its errors are logged, so they must contain no
-	// secret.
+	// ActionToken lets operators list waiting messages with their errors, and retry or dead-letter them at once, through
+	// [HealthHandler]. It returns the token that their requests must have, and is called concurrently for each request,
+	// so the token may change: see File in package redeliver/secrets. An empty token permits nothing. Its errors are
+	// logged, so they must contain no secret.
 	//
-	// Defaults to none: operators can only list the messages.
+	// Defaults to none: operators see only counts.
 	ActionToken func() (string, error)
-
-	// ListNeedsToken makes [HealthHandler] list the waiting messages only for a request that has the ActionToken.
-	//
-	// Defaults to false: any client that reaches the probes can read message ids and errors.
-	ListNeedsToken bool
 
 	// Logger receives operational events, such as lost and restored connections and failed messages. Bodies and
 	// credentials are never logged.

@@ -28,6 +28,8 @@ type Health struct {
 	Topic string `json:"topic,omitempty"`
 	// Reasons explain to an operator why the status is not ok. It is empty if the status is ok.
 	Reasons []string `json:"reasons,omitempty"`
+	// Errors are the failures behind Reasons, such as a broker's answer. JSON omits them, because probes need no token.
+	Errors []error `json:"-"`
 	// Since is when the current subscription began, or the last one ended. It is zero before the first. For a
 	// publisher, it is when its attempts began to fail, and zero while they succeed.
 	Since time.Time `json:"since,omitzero"`
@@ -56,6 +58,9 @@ func (h Health) Err() error {
 	if len(h.Reasons) > 0 {
 		text += ": " + strings.Join(h.Reasons, "; ")
 	}
+	for _, err := range h.Errors {
+		text += ": " + err.Error()
+	}
 	if h.Topic != "" {
 		text = fmt.Sprintf("topic %q: %s", h.Topic, text)
 	}
@@ -75,7 +80,7 @@ func (s HealthStatus) Level() int {
 }
 
 // JoinHealth combines the health of several parts. The result has their worst status, their reasons prefixed with their
-// topics, and their latest Since. With no parts, the status is ok.
+// topics, their errors, and their latest Since. With no parts, the status is ok.
 func JoinHealth(topic string, parts ...Health) Health {
 	combined := Health{Status: HealthOK, Topic: topic, Parts: parts}
 	for _, part := range parts {
@@ -88,6 +93,7 @@ func JoinHealth(topic string, parts ...Health) Health {
 			}
 			combined.Reasons = append(combined.Reasons, reason)
 		}
+		combined.Errors = append(combined.Errors, part.Errors...)
 		if part.Since.After(combined.Since) {
 			combined.Since = part.Since
 		}

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 )
 
@@ -14,12 +15,11 @@ import (
 //
 //   - /readyz returns 503 if any part is down, and otherwise 200. The body is the combined [Health] as JSON.
 //   - /livez always returns 200, because a restart would not bring the broker back.
-//   - /retries lists the messages that have failed and have retries left, for "redeliver retries". It changes a
-//     message only if [Config].ActionToken is set, and the request has that token. It masks common forms of
-//     credentials in errors. With [Config].ListNeedsToken, listing needs the token too.
+//   - /retries counts the messages that have failed and have retries left, for "redeliver retries".
 //
-// The answers name queues, addresses and users. /retries also has message ids, routing keys and errors of handlers, but
-// no bodies. Do not serve them to the public. To answer probes before the parts are open, use [HealthProbes].
+// The answers name queues, but have no error and no message id. A request with [Config].ActionToken as its bearer token
+// gets more: /readyz adds the errors of [Health], and /retries lists the messages, or retries or dead-letters them. To
+// answer probes before the parts are open, use [HealthProbes].
 func HealthHandler(parts ...HealthReporter) http.Handler {
 	parts = slices.Clone(parts)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -33,13 +33,32 @@ func HealthHandler(parts ...HealthReporter) http.Handler {
 			if health.Err() != nil {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
-			_ = json.NewEncoder(w).Encode(health) // it fails only if the client has gone
+			_ = json.NewEncoder(w).Encode(readinessFor(r, health, parts)) // it fails only if the client has gone
 		case retrying.Path:
 			retrying.Serve(w, r, retrying.SourcesOf(parts...))
 		default:
 			http.Error(w, "no such probe; use /readyz or /livez", http.StatusNotFound)
 		}
 	})
+}
+
+// readiness is the body of /readyz.
+type readiness struct {
+	Health
+	Errors []string `json:"errors,omitempty"`
+}
+
+// readinessFor adds the errors only for a request that has the token.
+func readinessFor(r *http.Request, health Health, parts []HealthReporter) readiness {
+	body := readiness{Health: health}
+	if len(health.Errors) == 0 || !retrying.HasToken(r, retrying.SourcesOf(parts...)) {
+		return body
+	}
+
+	for _, err := range health.Errors {
+		body.Errors = append(body.Errors, connerr.Redact(err.Error()))
+	}
+	return body
 }
 
 // healthOf returns the health of a single part, or the combined health of several.

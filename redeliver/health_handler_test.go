@@ -1,9 +1,12 @@
 package redeliver_test
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -41,4 +44,33 @@ func TestHealthHandler(t *testing.T) {
 	}
 	expect("/health/readyz", http.StatusServiceUnavailable, redeliver.HealthDown)
 	expect("/livez", http.StatusOK, "")
+}
+
+type unreachable struct{}
+
+func (unreachable) Health() redeliver.Health {
+	return redeliver.Health{
+		Status: redeliver.HealthDown, Reasons: []string{"reconnecting"}, Errors: []error{errors.New("user ada is refused")},
+	}
+}
+
+func TestReadinessQuotesNoErrorWithoutTheToken(t *testing.T) {
+	t.Parallel()
+	b := redelivertest.New(t, redelivertest.Manifest(t, redelivertest.Topic{}))
+	cfg := redeliver.Config{ActionToken: func() (string, error) { return "s3cret", nil }}
+	c := b.Consume(cfg, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+		return redeliver.Ack()
+	}))
+
+	for token, showsErrors := range map[string]bool{"": false, "typo": false, "s3cret": true} {
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/readyz", nil)
+		request.Header.Set("Authorization", "Bearer "+token)
+		answer := httptest.NewRecorder()
+		redeliver.HealthHandler(c, unreachable{}).ServeHTTP(answer, request)
+
+		body := answer.Body.String()
+		if !strings.Contains(body, "reconnecting") || strings.Contains(body, "ada") != showsErrors {
+			t.Errorf("token %q: %s", token, body)
+		}
+	}
 }

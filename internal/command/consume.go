@@ -78,9 +78,6 @@ func (a *app) consumeCommand() *cobra.Command {
 			if cfg.Consumer.ActionToken, err = actionToken(cmd); err != nil {
 				return err
 			}
-			if cfg.Consumer.ListNeedsToken && cfg.Consumer.ActionToken == nil {
-				return usagef("--list-needs-token needs a token: add --action-token-file")
-			}
 			return a.consume(cmd.Context(), args, cfg, listen, follow)
 		},
 	}
@@ -121,9 +118,8 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
 	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
 	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries and /metrics, such as :9090")
-	f.BoolVar(&c.ListNeedsToken, "list-needs-token", false, "list waiting retries only for a client with the token")
 	f.String("action-token-file", "",
-		"`file` with the token that lets operators retry or dead-letter now (or set REDELIVER_ACTION_TOKEN)")
+		"`file` with the token that lets operators list and end waiting retries (or set REDELIVER_ACTION_TOKEN)")
 	_ = cmd.MarkFlagRequired("url") // the flag is defined above
 	return a.addConnectionFlags(cmd)
 }

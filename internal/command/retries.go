@@ -18,8 +18,9 @@ var retriesKind = failedQueueKind{
 
 const retriesHelp = `Retries are read from RabbitMQ's hold queues, from Kafka's hold topics and from Redis. Only the
 consumers know the others, without bodies or headers. Pass the address of each consumer's probes, or
-of each sidecar's --listen, with --replica. A name covers all of its addresses. The exit code is 1
-if an instance does not answer, or if the broker has messages that no instance accounts for.`
+of each sidecar's --listen, with --replica. A name covers all of its addresses. Without the action
+token, consumers only count their retries. The exit code is then 1. It is also 1 if an instance
+does not answer, or if the broker has messages that no instance accounts for.`
 
 const retryActionHelp = `This works on retries in a consumer, in RabbitMQ's hold queues and on Redis.
 NATS and Amazon SQS allow only run. Kafka hold topics and the broker_delayed strategy allow neither.

@@ -77,6 +77,7 @@ func startIncident(b *bundle) *incident {
 	for _, id := range []string{"db-1", "card-1", "db-2", "card-2", "db-3"} {
 		b.run("publish", "orders.json", "--id", id, "--body", id).exits(0)
 	}
+	in.env = append(in.env, ops.EnvActionToken+"=s3cret")
 	in.await(5, 1)
 	return in
 }
@@ -121,7 +122,6 @@ func (in *incident) checkGroups() string {
 func (in *incident) resolve() {
 	in.t.Helper()
 	group := in.checkGroups()
-	in.env = append(in.env, ops.EnvActionToken+"=s3cret")
 	in.retries("run", "--group", group, "--dry-run").exits(0).says("5 found, 3 would be retried, 2 skipped")
 	in.retries("dead-letter").exits(2).says("would dead-letter 5 messages", "--yes")
 	in.retries("run", "--id", "card-1").exits(0).says("1 retried")
@@ -150,17 +150,38 @@ func (in *incident) resolve() {
 	}
 }
 
+// checkCountsWithoutToken: a client without the token gets the count and advice, but no error and no message id.
+func (in *incident) checkCountsWithoutToken() {
+	in.t.Helper()
+	in.env = append(in.env, ops.EnvActionToken+"=")
+	for _, verb := range []string{"summary", "inspect", "run"} {
+		in.retries(verb).exits(1).says("count 5 messages", "--action-token-file").lacks("declined", "card-1")
+	}
+	in.env = append(in.env, ops.EnvActionToken+"=s3cret")
+}
+
+// checkOtherPolicy: status notes an instance that was not redeployed after an edit of the retries.
+func (in *incident) checkOtherPolicy(m topology.Manifest) {
+	in.t.Helper()
+	in.run("status", "orders.json", "--replica", in.replica).lacks("another retry policy")
+
+	m.Retry.MaxRetries--
+	in.write("edited.json", m.Encode())
+	in.run("status", "edited.json", "--replica", in.replica).exits(0).
+		says("1 instance runs another retry policy", in.replica+": in_place, max_retries 5", "has: in_place, max_retries 4")
+}
+
 func TestRetriesInAConsumer(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec(func(s *rmqtopology.Spec) { s.HoldDelays, s.Retry = nil, longWaits }))
 	b.run("retries", "summary", "orders.json").exits(2).says("only the consumers", "--replica")
 	in := startIncident(b)
-	in.retries("run").exits(1).says("5 failed", "--action-token-file")
+	in.checkCountsWithoutToken()
 	in.retries("summary", "--search", "db-1").exits(0).says("1 message (100%)", "ids and errors").lacks("undecided")
 	in.retries("summary", "--where", `attempts > 1 && body == "x"`).exits(0).says("0 groups")
 	in.retries("summary", "--where", `body == "x" or error contains "card"`).exits(1).says("undecided: 3 messages")
 	b.write("wrong", []byte("typo"))
-	in.retries("run", "--dry-run", "--action-token-file", "wrong").exits(1).says("5 failed", "missing or wrong")
+	in.retries("run", "--dry-run", "--action-token-file", "wrong").exits(1).says("5 messages", "missing or wrong")
 	in.retries("summary", "--replica", in.replica).exits(0).says("5 messages, 5 scanned").lacks("hunter2")
 
 	broken := httptest.NewServer(http.NotFoundHandler())
@@ -305,7 +326,6 @@ func TestRetriesOnRedis(t *testing.T) {
 func (in *incident) runThroughReplica() {
 	in.t.Helper()
 	in.run("status", "orders.json", "--replica", in.replica).exits(0).says("retrying or delayed: 5\n")
-	in.env = append(in.env, ops.EnvActionToken+"=s3cret")
 	in.retries("dead-letter", "--yes").exits(1).says("0 dead-lettered, 5 failed", "can be retried now")
 	in.retries("run", "--reason", "card").exits(0).says("5 found, 2 retried")
 	groups := in.await(5, 2).Groups
@@ -319,10 +339,13 @@ func TestRetriesOnNATS(t *testing.T) {
 	server := natstest.New(t, natstest.Options{})
 	spec := natstopology.Spec{DeadLetterQueue: "orders-dlq", Retry: longWaits}
 	spec.Topic = "orders"
-	b.write("orders.json", server.Provision(t, spec).Encode())
+	m := server.Provision(t, spec)
+	b.write("orders.json", m.Encode())
 	b.env = append(b.env, natsadmin.EnvName("url")+"="+server.URL())
 	in := startIncident(b)
 	in.checkGroups()
+	in.checkCountsWithoutToken()
+	in.checkOtherPolicy(m)
 	in.run("status", "orders.json").exits(0).says("retrying or delayed: 0 to 5",
 		"PULL REQUESTS").lacks("no problems found")
 	in.retries("summary").lacks("dead-letter a group")

@@ -35,7 +35,8 @@ With --all-vhosts, it covers every RabbitMQ vhost that the user can see.
 
 Work that does not flow is a problem: a backlog without consumers, a paused consumer, messages
 without an ack for a minute, or many failures and no success. A pause in the manifest is no problem.
-Retries alone are no problem either. If the broker cannot count them, pass --replica.
+Retries alone are no problem either. If the broker cannot count them, pass --replica. A note then
+also names the instances that run another retry policy than the manifest's.
 
 ` + namesHelp + `
 

@@ -30,7 +30,7 @@ arguments, it covers the vhost or region. Drift and the exact retry schedule nee
 The name of a dead-letter or parked queue shows all messages of that queue, whatever their topic.
 
 A topic's tab "Retrying" shows its waiting retries, as redeliver retries does. Pass --replica for
-each consumer that it should ask, and --action-token-file to let it retry or dead-letter there.
+each consumer that it should ask, and --action-token-file to list, retry or dead-letter there.
 
 The page is read-only unless you pass --allow-writes. It reads messages only when you click, with
 the same guards as dlq inspect. It polls the broker only while a tab is visible, once for all tabs.

@@ -55,6 +55,9 @@ func (o Options) policy() Policy {
 		p = DeadPolicy(m, brokers.All.Capabilities(m, topology.RoleDeadLetter))
 	}
 	p.digest, p.queueRetries = m.PolicyDigest(), m.Retry.MaxRetries
+
+	m.Retry.MaxRetries = p.MaxRetries
+	p.description = m.Retry.Describe()
 	return p
 }
 

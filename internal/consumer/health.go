@@ -166,6 +166,11 @@ func (c *Consumer) Health() redeliver.Health {
 		}
 		h.Reasons = append(h.Reasons, fmt.Sprintf(format, args...))
 	}
+	addError := func(err error) {
+		if err != nil {
+			h.Errors = append(h.Errors, err)
+		}
+	}
 	v := c.health
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -174,8 +179,9 @@ func (c *Consumer) Health() redeliver.Health {
 		reportDown("%s", v.phase)
 	}
 	if !v.connected && v.phase != phaseClosed && v.phase != phaseNew {
-		reportDown("the consumer is not subscribed to queue %q and is reconnecting (failed attempts: %d): %v",
-			c.queue.Name, v.attempts, v.lastErr)
+		reportDown("the consumer is not subscribed to queue %q and is reconnecting (failed attempts: %d)",
+			c.queue.Name, v.attempts)
+		addError(v.lastErr)
 	}
 	for queue, recheckAt := range v.missingQueues {
 		if now.Sub(recheckAt) > degradedFor { // no message has needed the queue recently
@@ -186,11 +192,13 @@ func (c *Consumer) Health() redeliver.Health {
 	}
 	for target, failures := range v.failedCopies {
 		if now.Sub(failures.lastAt) < degradedFor {
-			reportDegraded("messages could not be published to queue %q (%d so far): %v", target, failures.count, failures.err)
+			reportDegraded("messages could not be published to queue %q (%d so far)", target, failures.count)
+			addError(failures.err)
 		}
 	}
 	if failure := v.dependency.Failure(); failure != nil && time.Since(failure.At) < degradedFor {
-		reportDegraded("%v", failure.Err)
+		reportDegraded("the duplicate guard's store fails, so messages wait; check the store")
+		addError(failure.Err)
 	}
 	if c.isUnbatched.Load() {
 		reportDegraded(unbatchedWarning)
@@ -198,9 +206,10 @@ func (c *Consumer) Health() redeliver.Health {
 	switch resumeError := c.poller.ResumeError(); {
 	case !c.paused:
 		c.poller.Degrade(&h)
-	case resumeError != "":
+	case resumeError != nil:
 		h.Paused = false
-		reportDown("the pause has ended, but the consumer cannot subscribe: %s", resumeError)
+		reportDown("the pause has ended, but the consumer cannot subscribe")
+		addError(resumeError)
 	case c.poller.Manifest().PollInterval() == 0:
 		reportDegraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
 	default:
@@ -224,6 +233,7 @@ func (c *Consumer) Health() redeliver.Health {
 	for _, reason := range m.Degraded {
 		reportDegraded("%s", reason)
 	}
+	h.Errors = append(h.Errors, m.Errors...)
 	if c.publisher != nil {
 		if reason, blocked := c.publisher.Blocked(); blocked {
 			reportDegraded("the broker blocks publishing (%s): messages that must be republished wait", reason)

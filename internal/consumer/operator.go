@@ -63,6 +63,7 @@ func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
 		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
 		Total: total, Unlisted: total - len(messages), AcceptsActions: c.cfg.ActionToken != nil,
 		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full, Group: c.queue.Reader(),
+		Policy: c.policy().description,
 	}, messages
 }
 
@@ -79,9 +80,6 @@ func redact(messages []retrying.Message) {
 
 // Instance implements [retrying.Source].
 func (c *Consumer) Instance() string { return c.failures.prefix }
-
-// ListNeedsToken implements [retrying.Source].
-func (c *Consumer) ListNeedsToken() bool { return c.cfg.ListNeedsToken }
 
 // failingInProcess describes the failing tasks of the scheduler.
 func (c *Consumer) failingInProcess() (messages []retrying.Message) {

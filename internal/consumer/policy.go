@@ -63,8 +63,8 @@ type Policy struct {
 	// Headers names the headers that record a message's history, as the topic's naming convention defines them. They
 	// are read and written if messages are republished.
 	Headers topology.Headers
-	// digest identifies the manifest.
-	digest string
+	// digest identifies the manifest, and description is the retry policy in words.
+	digest, description string
 	// queueRetries is the number of retries that the queue allows.
 	queueRetries int
 	// failsToCount and failsToDelay are true once the queue has contradicted the manifest: see [staleCheck]. declared

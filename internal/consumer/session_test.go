@@ -85,7 +85,7 @@ func TestLostSessionKeepsItsCause(t *testing.T) {
 		b.session.end(&LostError{Reason: LostConnection, Err: io.EOF})
 		b.mu.Unlock()
 		synctest.Wait()
-		if reasons := fmt.Sprint(r.Health().Reasons); !strings.Contains(reasons, "connection lost: EOF") {
+		if reasons := fmt.Sprint(r.Health().Errors); !strings.Contains(reasons, "connection lost: EOF") {
 			t.Errorf("health says %s", reasons)
 		}
 		if err := r.wait(); err != nil {

@@ -172,8 +172,9 @@ type MonitorReport struct {
 	InFlight int
 	// LeasesLost, Throttled and RequestsFailed are those of redeliver.Stats.
 	LeasesLost, Throttled, RequestsFailed uint64
-	// Down and Degraded are sentences for redeliver.Health.
+	// Down and Degraded are sentences for redeliver.Health. They quote no error: Errors has those.
 	Down, Degraded []string
+	Errors         []error
 }
 
 // Publisher publishes copies of consumed messages to hold, dead-letter and parked queues. A transport has no Publisher

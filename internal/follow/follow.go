@@ -16,9 +16,9 @@ import (
 // Poller holds the manifest in use, and the error of the last poll.
 type Poller struct {
 	current   atomic.Pointer[redeliver.Manifest]
-	pollError atomic.Pointer[string]
+	pollError atomic.Pointer[error]
 	// resumeError is why the version that ends a pause could not be applied.
-	resumeError atomic.Pointer[string]
+	resumeError atomic.Pointer[error]
 }
 
 // Start returns a poller that uses the newest valid version of a manifest.
@@ -55,7 +55,7 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 			err = apply(ctx, next)
 		}
 		if isNew && err != nil && topology.ManifestOf(old).Paused && !topology.ManifestOf(next).Paused {
-			p.resumeError.Store(new(err.Error()))
+			p.resumeError.Store(&err)
 		} else if isNew || err == nil {
 			p.resumeError.Store(nil)
 		}
@@ -63,7 +63,7 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			if p.pollError.Swap(new(err.Error())) == nil {
+			if p.pollError.Swap(&err) == nil {
 				log.Warn(staleManifestMessage, "topic", old.Topic(), "policy", old.Policy(), "error", err)
 			}
 			continue
@@ -75,12 +75,12 @@ func (p *Poller) Run(ctx context.Context, log *slog.Logger, apply func(context.C
 	}
 }
 
-// ResumeError returns why a pause could not be ended, or "". It returns "" if p is nil.
-func (p *Poller) ResumeError() string {
+// ResumeError returns why a pause could not be ended, or nil. It returns nil if p is nil.
+func (p *Poller) ResumeError() error {
 	if p == nil {
-		return ""
+		return nil
 	}
-	return *cmp.Or(p.resumeError.Load(), new(""))
+	return *cmp.Or(p.resumeError.Load(), new(error))
 }
 
 const staleManifestMessage = "the followed manifest cannot be used, so the previous one stays in use"
@@ -92,7 +92,8 @@ func (p *Poller) Degrade(h *redeliver.Health) {
 		return
 	}
 	if pollError := p.pollError.Load(); pollError != nil {
-		h.Reasons = append(h.Reasons, staleManifestMessage+": "+*pollError)
+		h.Reasons = append(h.Reasons, staleManifestMessage)
+		h.Errors = append(h.Errors, *pollError)
 		if h.Status == redeliver.HealthOK {
 			h.Status = redeliver.HealthDegraded
 		}

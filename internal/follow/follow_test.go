@@ -117,7 +117,7 @@ func (s *service) wantCalls(id string, n int) []time.Time {
 func (s *service) wantHealth(status redeliver.HealthStatus, m topology.Manifest, reason string) {
 	s.t.Helper()
 	h := s.Health()
-	hasReason := strings.Contains(strings.Join(h.Reasons, "\n"), reason)
+	hasReason := strings.Contains(fmt.Sprint(h.Reasons, h.Errors), reason)
 	if h.Status != status || h.Policy != m.PolicyDigest() || h.Paused != m.Paused || !hasReason {
 		s.t.Errorf("health is %+v, want %s with %s and %q", h, status, m.PolicyDigest(), reason)
 	}
@@ -224,7 +224,7 @@ func TestAResumeThatCannotSubscribeIsDown(t *testing.T) {
 			s.write(text)
 			time.Sleep(takesEffect)
 			h := s.Health()
-			if reasons := strings.Join(h.Reasons, "\n"); h.Status != redeliver.HealthDown || h.Paused ||
+			if reasons := fmt.Sprint(h.Reasons, h.Errors); h.Status != redeliver.HealthDown || h.Paused ||
 				!strings.Contains(reasons, "absent") || strings.Contains(reasons, "remove paused") {
 				t.Errorf("health is %+v", h)
 			}

@@ -22,7 +22,7 @@ const actionWindow = 256
 type Replicas struct {
 	// Addresses are the URLs of their probes.
 	Addresses []string
-	// Token, if set, returns the token that a replica needs before it changes a message.
+	// Token, if set, returns the token that a replica needs before it lists or changes a message.
 	Token func() (string, error)
 }
 
@@ -46,6 +46,10 @@ type replicaReports struct {
 	byID    map[string][]*report
 	// consumers counts the replicas that consume the topic, and unlisted the messages that their answers leave out.
 	consumers, unlisted int
+	// withheld counts the messages outside hold queues that the replicas list only for a token. tokenErr says which
+	// token to set, or is nil if the replicas have omitted no message for that reason.
+	withheld int
+	tokenErr error
 	// waiting and unsettled are the sums of each [answer].
 	waiting, unsettled int
 	unknown            Unknown
@@ -63,7 +67,15 @@ func (r *replicaReports) add(m topology.Manifest, client *retrying.Client, answe
 		if !isWorkQueue(m, q.VHost, q.Queue, q.Group) {
 			continue
 		}
-		r.consumers, r.unlisted = r.consumers+1, r.unlisted+q.Unlisted
+
+		r.consumers++
+		if q.NeedsToken {
+			r.withheld += q.Withheld
+			r.tokenErr = cmp.Or(r.tokenErr, r.missingToken(q))
+			continue
+		}
+
+		r.unlisted += q.Unlisted
 		// A process can have several consumers of one queue. Take their messages only once.
 		answer.Messages = slices.DeleteFunc(answer.Messages, func(msg retrying.Message) bool {
 			if msg.VHost != q.VHost || msg.Queue != q.Queue || msg.Group != q.Group {
@@ -75,6 +87,29 @@ func (r *replicaReports) add(m topology.Manifest, client *retrying.Client, answe
 			}
 			return true
 		})
+	}
+}
+
+// missingToken says why a replica has only counted a queue's messages, and what to do.
+func (r Replicas) missingToken(q retrying.Queue) error {
+	switch {
+	case !q.AcceptsActions:
+		return fmt.Errorf("%w; then %s", retrying.ErrActionsOff, transfer.PassToken)
+	case r.Token == nil:
+		return errNoToken
+	}
+	return retrying.ErrWrongToken
+}
+
+// noteMissingToken reports the messages that the replicas have only counted.
+func (r *replicaReports) noteMissingToken() {
+	switch {
+	case r.withheld > 0:
+		cause := fmt.Errorf("the instances count %s, but list none: %w", MessageCount(r.withheld), r.tokenErr)
+		r.unknown.causes = append(r.unknown.causes, cause)
+	case r.tokenErr != nil:
+		// The hold queues have all the messages.
+		r.notes = append(r.notes, fmt.Sprintf("the instances add no errors or due times: %v.", r.tokenErr))
 	}
 }
 

@@ -116,6 +116,7 @@ func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (
 	if s.replicaReports, err = replicas.survey(ctx, m, count, f.Retries.CountLag); err != nil {
 		return nil, err
 	}
+	s.noteMissingToken()
 	for _, rep := range s.reports {
 		if f.KeyIsGroup {
 			rep.group = rep.RoutingKey
@@ -150,13 +151,13 @@ func (s *retryScan[M]) omitted() int {
 	if !s.needsReplicas {
 		return 0
 	}
-	return s.unlisted
+	return s.unlisted + s.withheld
 }
 
 // allNotes returns the notes of a finished scan, starting with the reasons why it may lack retries.
 func (s *retryScan[M]) allNotes(r transfer.Report) []string {
 	notes := s.unknown.notes()
-	if n := s.omitted(); n > 0 {
+	if n := s.unlisted; n > 0 && s.needsReplicas {
 		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the instances' lists.", MessageCount(n)))
 	}
 	if s.unknown.isSearchPartial {

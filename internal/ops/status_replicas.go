@@ -10,8 +10,8 @@ import (
 )
 
 // CountRetries adds what the replicas know to the statuses with unacked messages: how many wait, and which replicas are
-// full. The messages of a replica that does not answer stay in [Status.MaybeRetrying]. The error is about an invalid
-// address.
+// full. The messages of a replica that does not answer stay in [Status.MaybeRetrying]. It also notes the replicas that
+// run another retry policy than the manifest's. The error is about an invalid address.
 func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifest, statuses []Status) error {
 	if len(r.Addresses) == 0 {
 		return nil
@@ -21,6 +21,11 @@ func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifes
 	defer cancel()
 
 	var group errgroup.Group
+	var policies []runningPolicy
+	group.Go(func() (err error) {
+		policies, err = r.runningPolicies(ctx)
+		return err
+	})
 	for i := range statuses {
 		s := &statuses[i]
 		if s.RetriesHint != "" {
@@ -39,7 +44,12 @@ func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifes
 			return err
 		})
 	}
-	return group.Wait()
+	err := group.Wait()
+
+	for i := range statuses {
+		statuses[i].Notes = append(statuses[i].Notes, policyNotes(manifests[i], policies)...)
+	}
+	return err
 }
 
 func hasUnacked(q Queue) bool { return q.Unacked != nil && *q.Unacked > 0 }

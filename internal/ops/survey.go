@@ -49,6 +49,8 @@ type answer struct {
 type survey struct {
 	replicaReports
 	manifest topology.Manifest
+	// isWanted selects the queues by which replicas are told apart.
+	isWanted func(retrying.Queue) bool
 	seeds    []*retrying.Client
 	answers  []*answer
 }
@@ -58,15 +60,10 @@ type survey struct {
 func (r Replicas) survey(
 	ctx context.Context, m topology.Manifest, count func(context.Context) (HiddenCount, error), lag time.Duration,
 ) (*replicaReports, error) {
-	s := &survey{manifest: m, replicaReports: replicaReports{Replicas: r, byID: map[string][]*report{}}}
-	for _, address := range r.Addresses {
-		client, err := retrying.NewClient(address)
-		if err != nil {
-			return nil, &InvalidError{err}
-		}
-		s.seeds = append(s.seeds, client)
+	s, err := r.findAll(ctx, m, func(q retrying.Queue) bool { return isWorkQueue(m, q.VHost, q.Queue, q.Group) })
+	if err != nil {
+		return nil, err
 	}
-	s.askUntilQuiet(ctx)
 	if count != nil && slices.ContainsFunc(s.answers, func(a *answer) bool { return a.instance != "" }) {
 		if !slices.ContainsFunc(s.answers, func(a *answer) bool { return a.delivered > uint64(a.unsettled) }) {
 			lag = min(lag, idleCountLag)
@@ -83,6 +80,22 @@ func (r Replicas) survey(
 		s.waiting, s.unsettled = s.waiting+a.waiting, s.unsettled+a.unsettled
 	}
 	return &s.replicaReports, nil
+}
+
+// findAll asks every replica. Its error is about an invalid address.
+func (r Replicas) findAll(ctx context.Context, m topology.Manifest, isWanted func(retrying.Queue) bool) (*survey, error) {
+	s := &survey{manifest: m, isWanted: isWanted}
+	s.replicaReports = replicaReports{Replicas: r, byID: map[string][]*report{}}
+	for _, address := range r.Addresses {
+		client, err := retrying.NewClient(address)
+		if err != nil {
+			return nil, &InvalidError{err}
+		}
+		s.seeds = append(s.seeds, client)
+	}
+
+	s.askUntilQuiet(ctx)
+	return s, nil
 }
 
 func (s *survey) askUntilQuiet(ctx context.Context) {
@@ -185,9 +198,10 @@ func (s *survey) ask(ctx context.Context) {
 // keep adds an answer, in place of the same replica's earlier answer.
 func (s *survey) keep(a *answer) {
 	for _, q := range a.Queues {
-		if isWorkQueue(s.manifest, q.VHost, q.Queue, q.Group) {
+		if s.isWanted(q) {
 			a.instance += q.Instance
 			a.unsettled, a.delivered = a.unsettled+q.Unsettled, a.delivered+q.Delivered
+			a.waiting += q.Withheld
 			a.consumers++
 		}
 	}

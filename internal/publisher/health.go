@@ -2,7 +2,6 @@ package publisher
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -52,7 +51,8 @@ func (p *Publisher) Health() redeliver.Health {
 	case f != nil:
 		h.Status, h.Since = redeliver.HealthDegraded, f.firstAt
 		lastAt := f.lastAt.Format(time.RFC3339)
-		h.Reasons = []string{fmt.Sprintf("the last attempt to publish failed at %s: %v", lastAt, f.err)}
+		h.Reasons = []string{"the last attempt to publish failed at " + lastAt}
+		h.Errors = []error{f.err}
 		if isOutage(f.err) && p.now().Sub(f.lastAt) < downDuration {
 			h.Status = redeliver.HealthDown
 		}

@@ -14,6 +14,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,7 +28,7 @@ const (
 
 // Client asks one replica: a consumer's health handler, or a sidecar's listener.
 type Client struct {
-	// Token, if set, returns the token for a replica that refuses to list without it.
+	// Token, if set, returns the token. It is sent only to an address that has asked for it.
 	Token func() (string, error)
 
 	url *url.URL
@@ -36,6 +37,9 @@ type Client struct {
 	http    *http.Client
 	// listed are the queues of the last list.
 	listed []Queue
+	// wantsToken is shared by the clients of one address. Each list then takes one request: with two, a load balancer
+	// that takes turns would always let the same replica answer.
+	wantsToken *atomic.Bool
 }
 
 // NewClient returns a client for host:port, or for the URL below which the probes are served. It connects to nothing.
@@ -50,10 +54,10 @@ func NewClient(address string) (*Client, error) {
 	if slices.Contains([]string{Path, "readyz", "livez"}, path.Base(u.Path)) {
 		u = u.JoinPath("..")
 	}
-	return newClient(u.JoinPath(Path), u.Host), nil
+	return newClient(u.JoinPath(Path), u.Host, new(atomic.Bool)), nil
 }
 
-func newClient(u *url.URL, address string) *Client {
+func newClient(u *url.URL, address string, wantsToken *atomic.Bool) *Client {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: requestTimeout}
 	if address != u.Host {
 		transport.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -63,7 +67,7 @@ func newClient(u *url.URL, address string) *Client {
 	// A redirect would turn an action into a GET, or send the token elsewhere.
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	client := &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: noRedirect}
-	return &Client{url: u, address: address, http: client}
+	return &Client{url: u, address: address, http: client, wantsToken: wantsToken}
 }
 
 // Resolve returns a new client for each address that the host's name has now, as a headless Service has one for each
@@ -79,10 +83,11 @@ func (c *Client) Resolve(
 		ips = v4
 	}
 	if len(ips) < 2 {
-		return []*Client{newClient(c.url, c.address)}
+		return []*Client{newClient(c.url, c.address, c.wantsToken)}
 	}
 	for _, ip := range ips {
-		clients = append(clients, newClient(c.url, net.JoinHostPort(ip.String(), cmp.Or(c.url.Port(), c.url.Scheme))))
+		address := net.JoinHostPort(ip.String(), cmp.Or(c.url.Port(), c.url.Scheme))
+		clients = append(clients, newClient(c.url, address, c.wantsToken))
 	}
 	return clients
 }
@@ -95,22 +100,36 @@ func (c *Client) String() string { return c.address }
 
 // List returns the replica's failing messages. It changes nothing.
 func (c *Client) List(ctx context.Context) (Report, error) {
-	var report Report
-	answer, err := c.send(ctx, http.MethodGet, "", nil)
-	if errors.Is(err, ErrWrongToken) && c.Token != nil {
-		var token string
-		if token, err = c.Token(); err == nil {
-			answer, err = c.send(ctx, http.MethodGet, token, nil)
-		}
-	}
-	if err == nil && (json.Unmarshal(answer, &report) != nil || report.Time.IsZero()) {
-		err = errNoConsumer
+	sendsToken := c.Token != nil && c.wantsToken.Load()
+	report, err := c.list(ctx, sendsToken)
+
+	asksForToken := func(q Queue) bool { return q.NeedsToken && q.AcceptsActions }
+	needsToken := errors.Is(err, ErrWrongToken) || slices.ContainsFunc(report.Queues, asksForToken)
+	if needsToken && !sendsToken && c.Token != nil {
+		c.wantsToken.Store(true)
+		report, err = c.list(ctx, true)
 	}
 	if err != nil {
 		return Report{}, fmt.Errorf("instance %s: %w", c, err)
 	}
+
 	c.listed = report.Queues
 	return report, nil
+}
+
+func (c *Client) list(ctx context.Context, sendsToken bool) (report Report, err error) {
+	var token string
+	if sendsToken {
+		if token, err = c.Token(); err != nil {
+			return report, err
+		}
+	}
+
+	answer, err := c.send(ctx, http.MethodGet, token, nil)
+	if err == nil && (json.Unmarshal(answer, &report) != nil || report.Time.IsZero()) {
+		err = errNoConsumer
+	}
+	return report, err
 }
 
 // Act performs an action on up to [MaxMessages] messages that the same replica has listed. It returns one result for

@@ -1,8 +1,9 @@
 // Package retrying is the HTTP protocol by which a consumer lists its failing messages, and retries or dead-letters
 // them on request. It has the format, the client and the server. It knows no broker and no engine.
 //
-// GET /retries answers with a [Report]. POST /retries takes a [Request] and a bearer token, and answers with a
-// [Response]. Neither contains a body or a header of a message.
+// GET /retries answers with a [Report], which has only counts unless the request has the bearer token.
+// POST /retries takes a [Request] and that token, and answers with a [Response]. Neither contains a body or a header
+// of a message.
 package retrying
 
 import (
@@ -34,9 +35,16 @@ type Queue struct {
 	Queue  string `json:"queue"`
 	// Group is the Kafka group, Redis group or NATS consumer that reads the queue.
 	Group string `json:"consumer_group,omitempty"`
-	// Total counts the failing messages. Unlisted of them are missing from the report, because its size is limited.
+	// Policy describes the retry policy in use.
+	Policy string `json:"retry_policy,omitempty"`
+	// Total counts the failing messages. Unlisted of them are missing from the report, because its size is limited or
+	// because of NeedsToken.
 	Total    int `json:"total"`
 	Unlisted int `json:"unlisted,omitempty"`
+	// NeedsToken says that the report omits all messages, because the request lacks the token. Withheld counts those of
+	// them that are not in a hold queue.
+	NeedsToken bool `json:"needs_token,omitempty"`
+	Withheld   int  `json:"withheld,omitempty"`
 	// AcceptsActions is true if the application has set a token.
 	AcceptsActions bool `json:"accepts_actions"`
 	// Instance tells the consumers behind a load balancer apart.

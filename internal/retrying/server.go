@@ -17,12 +17,10 @@ import (
 type Source interface {
 	// Failing returns the queue, and at most [MaxMessages] of its failing messages.
 	Failing() (Queue, []Message)
-	// ActionToken returns the token that permits actions, or "" if they are off.
+	// ActionToken returns the token that permits listing and actions, or "" if they are off.
 	ActionToken() (string, error)
 	// Instance returns the value of [Queue].Instance.
 	Instance() string
-	// ListNeedsToken reports whether listing needs the action token too.
-	ListNeedsToken() bool
 	// Act performs an action, and returns a result for each of the handles that it knows. The parameter client is for
 	// the log.
 	Act(ctx context.Context, action Action, handles map[string]bool, client string) []Result
@@ -69,8 +67,8 @@ type refusal struct {
 }
 
 var (
-	// ErrActionsOff refuses an action because the application has set no token.
-	ErrActionsOff = errors.New("the consumer accepts no actions: set its Config.ActionToken, or start the sidecar " +
+	// ErrActionsOff refuses a request because the application has set no token.
+	ErrActionsOff = errors.New("the consumer has no action token: set its Config.ActionToken, or start the sidecar " +
 		"with --action-token-file")
 	// ErrWrongToken refuses a request that lacks the token.
 	ErrWrongToken = errors.New("the token is missing or wrong; use the consumer's action token")
@@ -83,25 +81,49 @@ func Serve(w http.ResponseWriter, r *http.Request, sources []Source) {
 	w.Header().Set("Content-Type", "application/json")
 	switch r.Method {
 	case http.MethodGet, http.MethodHead:
-		report := Report{Time: time.Now(), Queues: []Queue{}, Messages: []Message{}}
-		for _, s := range sources {
-			if s.ListNeedsToken() {
-				if err := authorize(r, s); err != nil {
-					refuse(w, http.StatusForbidden, err)
-					return
-				}
-			}
-			queue, messages := s.Failing()
-			queue.Instance = s.Instance()
-			report.Queues, report.Messages = append(report.Queues, queue), append(report.Messages, messages...)
-		}
-		_ = json.NewEncoder(w).Encode(report) // it fails only if the client has gone
+		_ = json.NewEncoder(w).Encode(reportFor(r, sources)) // it fails only if the client has gone
 	case http.MethodPost:
 		serveAction(w, r, sources)
 	default:
 		w.Header().Set("Allow", "GET, HEAD, POST")
 		refuse(w, http.StatusMethodNotAllowed, errors.New("use GET or POST"))
 	}
+}
+
+// reportFor lists the messages of those sources whose token the request has, and counts the others.
+func reportFor(r *http.Request, sources []Source) Report {
+	report := Report{Time: time.Now(), Queues: []Queue{}, Messages: []Message{}}
+	for _, s := range sources {
+		queue, messages := s.Failing()
+		queue.Instance = s.Instance()
+
+		if len(messages) == 0 || authorize(r, s) == nil {
+			report.Messages = append(report.Messages, messages...)
+		} else {
+			queue.withhold(messages)
+		}
+		report.Queues = append(report.Queues, queue)
+	}
+	return report
+}
+
+// withhold counts messages that the report omits.
+func (q *Queue) withhold(messages []Message) {
+	q.NeedsToken = true
+	q.Unlisted = q.Total
+
+	q.Withheld = q.Total
+	for _, m := range messages {
+		if m.Place == InHoldQueue {
+			q.Withheld--
+		}
+	}
+}
+
+// HasToken reports whether a request has the token of every source. It is false if there is no source.
+func HasToken(r *http.Request, sources []Source) bool {
+	refuses := func(s Source) bool { return authorize(r, s) != nil }
+	return len(sources) > 0 && !slices.ContainsFunc(sources, refuses)
 }
 
 func refuse(w http.ResponseWriter, status int, err error) {

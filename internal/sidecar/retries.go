@@ -50,8 +50,6 @@ var closedInstance = rand.Text()
 
 func (closedQueue) Instance() string { return closedInstance }
 
-func (q closedQueue) ListNeedsToken() bool { return q.sidecar.cfg.Consumer.ListNeedsToken }
-
 func (closedQueue) Act(context.Context, retrying.Action, map[string]bool, string) []retrying.Result {
 	return nil
 }

@@ -395,7 +395,8 @@ func (s *Sidecar) Health() redeliver.Health {
 	h := redeliver.Health{Status: redeliver.HealthDown, Topic: s.manifest.Topic}
 	switch {
 	case s.downErr != nil:
-		h.Reasons = []string{"the application is not ready: " + s.downErr.Error()}
+		h.Reasons = []string{"the application is not ready"}
+		h.Errors = []error{s.downErr}
 	case s.consumer == nil:
 		h.Reasons = []string{"the consumer is not connected to the broker"}
 	default:

@@ -177,6 +177,24 @@ type ManifestRetry struct {
 	ConsumerTimeout Duration `json:"consumer_timeout"`
 }
 
+// Describe returns the strategy, the retries and their delays in words.
+func (r ManifestRetry) Describe() string {
+	if r.MaxRetries == 0 {
+		return "no retries"
+	}
+
+	text := fmt.Sprintf("%s, max_retries %d", r.Strategy, r.MaxRetries)
+	if len(r.Delays) > 0 {
+		text += fmt.Sprintf(", delays %v", r.Delays)
+	} else {
+		text += fmt.Sprintf(", delays from %s to %s", r.DelayMin, r.DelayMax)
+	}
+	if r.GiveUpAfter > 0 {
+		text += fmt.Sprintf(", give_up_after %s", r.GiveUpAfter)
+	}
+	return text
+}
+
 // ManifestBinding is where some of the topic's messages come from.
 type ManifestBinding struct {
 	// Exchange is the exchange that the work queue is bound to, or the exchange of a sequence.

@@ -2,8 +2,8 @@ package dedupe_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -127,7 +127,7 @@ func TestHealthNamesAStoreThatIsDown(t *testing.T) {
 		c := b.Consume(cfg, newGuard(t, store, "billing")(redeliver.HandlerFunc(
 			func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() })))
 		b.Publish(order)
-		if h := c.Health(); h.Status != redeliver.HealthDegraded || !strings.Contains(h.Reasons[0], errDown.Error()) {
+		if h := c.Health(); h.Status != redeliver.HealthDegraded || !errors.Is(errors.Join(h.Errors...), errDown) {
 			t.Errorf("while the store is down, health is %+v", h)
 		}
 		store.down.Store(false)

@@ -178,9 +178,6 @@ func (c *call) warn(ctx context.Context, text string, err error) {
 
 // report passes the result of a request to the consumer's health.
 func report(ctx context.Context, err error) {
-	if err != nil {
-		err = fmt.Errorf("the duplicate guard's store fails, so messages wait; check the store: %w", err)
-	}
 	if !errors.Is(err, context.Canceled) {
 		dependency.Report(ctx, err)
 	}

@@ -148,7 +148,7 @@ func (tr *trial) awaitHealth(status redeliver.HealthStatus, words ...string) {
 		h := tr.live.Health()
 		ok := h.Status == status
 		for _, word := range words {
-			ok = ok && strings.Contains(strings.Join(h.Reasons, "\n"), word)
+			ok = ok && strings.Contains(fmt.Sprint(h.Reasons, h.Errors), word)
 		}
 		return ok, fmt.Sprintf("health %+v, want %s with %q", h, status, words)
 	})

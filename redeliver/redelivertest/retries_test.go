@@ -61,6 +61,7 @@ func clientOf(t *testing.T, parts ...redeliver.HealthReporter) *retrying.Client 
 	t.Cleanup(server.Close)
 	client, err := retrying.NewClient(server.URL + "/probes/readyz")
 	testkit.Must(t, err)
+	client.Token = func() (string, error) { return actionToken, nil }
 	return client
 }
 
@@ -350,15 +351,19 @@ func TestActionsNeedTheToken(t *testing.T) {
 	answer := httptest.NewRecorder()
 	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/retries", nil)
 	redeliver.HealthHandler(group).ServeHTTP(answer, request)
-	if text := answer.Body.String(); !strings.Contains(text, "closed") || strings.Contains(text, "private") {
-		t.Errorf("the report is %s", text)
+	if text := answer.Body.String(); !strings.Contains(text, `"withheld":1`) || !strings.Contains(text, `"messages":[]`) {
+		t.Errorf("without the token, the report is %s", text)
 	}
 	client := clientOf(t, group, off)
 	report, err := client.List(t.Context())
-	if err != nil || len(report.Messages) != 2 || !report.Queues[0].AcceptsActions || report.Queues[1].AcceptsActions {
+	if err != nil || len(report.Messages) != 1 || !report.Queues[0].AcceptsActions || report.Queues[1].AcceptsActions {
 		t.Fatalf("%+v, %v", report, err)
 	}
-	handles := []string{report.Messages[0].Handle, report.Messages[1].Handle, report.Messages[0].Handle}
+	if q := report.Queues[1]; report.Queues[0].NeedsToken || !q.NeedsToken || q.Total != 1 {
+		t.Errorf("one consumer's token must not list the messages of another: %+v", report)
+	}
+	_, private := retrying.SourcesOf(off)[0].Failing()
+	handles := []string{report.Messages[0].Handle, private[0].Handle, report.Messages[0].Handle}
 	for _, token := range []string{"", actionToken + "x"} {
 		_, err := client.Act(t.Context(), token, retrying.DeadLetter, handles)
 		if !strings.Contains(fmt.Sprint(err), "wrong") {

@@ -28,6 +28,7 @@ func TestSidecarServesItsRetries(t *testing.T) {
 		f.start("--action-token-file", v.write("token", oldToken))
 		client, err := retrying.NewClient(f.monitor)
 		testkit.Must(t, err)
+		client.Token = func() (string, error) { return oldToken, nil }
 		var listed []retrying.Message
 		f.until("both messages wait", func() bool {
 			report, _ := client.List(t.Context()) // it fails until the sidecar listens

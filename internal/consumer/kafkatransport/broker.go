@@ -210,18 +210,23 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	for _, m := range s.members {
 		switch {
 		case m.joinFailure.err != nil:
-			report.Down = append(report.Down, fmt.Sprintf("the consumer is rejoining group %q: %v", m.group, m.joinFailure.err))
+			report.Down = append(report.Down, fmt.Sprintf("the consumer is rejoining group %q", m.group))
+			report.Errors = append(report.Errors, m.joinFailure.err)
 		case m.joinFailure.hasLasted(joinTolerance):
 			reportDegraded("the consumer has not joined group %q yet; check the group's other members", m.group)
 		case m.majorityFailure.hasLasted(failureTolerance):
-			reportDegraded("group %q may miss new messages: %v", m.group, m.majorityFailure.err)
+			reportDegraded("group %q may miss new messages", m.group)
+			report.Errors = append(report.Errors, m.majorityFailure.err)
 		case m.commitFailure.hasLasted(failureTolerance):
-			reportDegraded("commits to group %q fail, so a restart would repeat messages: %v", m.group, m.commitFailure.err)
+			reportDegraded("commits to group %q fail, so a restart would repeat messages", m.group)
+			report.Errors = append(report.Errors, m.commitFailure.err)
 		}
 		if kafkaapi.IsMissing(m.watchFailure.err) {
-			reportDegraded("group %q cannot read all its partitions: %v; %s", m.group, m.watchFailure.err, manifestAdvice)
+			reportDegraded("group %q cannot read all its partitions; %s", m.group, manifestAdvice)
+			report.Errors = append(report.Errors, m.watchFailure.err)
 		} else if m.watchFailure.err != nil {
-			reportDegraded("group %q cannot read all its partitions: %v", m.group, m.watchFailure.err)
+			reportDegraded("group %q cannot read all its partitions", m.group)
+			report.Errors = append(report.Errors, m.watchFailure.err)
 		}
 		for _, p := range m.partitions {
 			running += int(p.running.Load())

@@ -177,7 +177,8 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	}
 	if s := b.session.Load(); s != nil && s.lifetime.Err() == nil {
 		if reason := s.outage.Load(); reason != nil {
-			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to NATS: %v", b.queue.Name, *reason)}
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to NATS", b.queue.Name)}
+			m.Errors = []error{*reason}
 		}
 	}
 	if reason := b.pullRefusal.Load(); reason != nil {

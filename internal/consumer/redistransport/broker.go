@@ -114,7 +114,8 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 		switch reason, silence := s.outage.Load(), time.Since(*s.answeredAt.Load()); {
 		case s.lifetime.Err() != nil:
 		case reason != nil:
-			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis: %v", b.queue.Name, *reason)}
+			m.Down = []string{fmt.Sprintf("the consumer of queue %q is reconnecting to Redis", b.queue.Name)}
+			m.Errors = []error{*reason}
 		case silence > redisapi.RequestTimeout: // a cluster's client repeats a request before it reports a timeout
 			m.Down = []string{fmt.Sprintf("Redis has not answered the consumer of queue %q for %s",
 				b.queue.Name, silence.Round(time.Second))}

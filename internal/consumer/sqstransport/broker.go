@@ -151,15 +151,20 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	isRecent := func(p failureStreak) bool { return !p.since.IsZero() && now.Sub(p.last) < reportFailuresFor }
 	switch p := b.pollFailures; {
 	case isRecent(p) && now.Sub(p.since) >= downAfter:
-		m.Down = append(m.Down, fmt.Sprintf("no receive from queue %q has succeeded for %s: %v", b.cfg.Queue.Name, now.Sub(p.since).Round(time.Second), p.err))
+		m.Down = append(m.Down, fmt.Sprintf("no receive from queue %q has succeeded for %s",
+			b.cfg.Queue.Name, now.Sub(p.since).Round(time.Second)))
+		m.Errors = append(m.Errors, p.err)
 	case isRecent(p) && p.count > 1:
-		m.Degraded = append(m.Degraded, fmt.Sprintf("receives from queue %q fail (%d in a row): %v", b.cfg.Queue.Name, p.count, p.err))
+		m.Degraded = append(m.Degraded, fmt.Sprintf("receives from queue %q fail (%d in a row)", b.cfg.Queue.Name, p.count))
+		m.Errors = append(m.Errors, p.err)
 	}
 	if now.Before(b.redriveWarningUntil) {
 		m.Degraded = append(m.Degraded, b.redriveWarning)
 	}
 	if p := b.settleFailures; isRecent(p) {
-		m.Degraded = append(m.Degraded, fmt.Sprintf("messages of queue %q could not be deleted or released at once (%d requests): %v", b.cfg.Queue.Name, p.count, p.err))
+		m.Degraded = append(m.Degraded, fmt.Sprintf(
+			"messages of queue %q could not be deleted or released at once (%d requests)", b.cfg.Queue.Name, p.count))
+		m.Errors = append(m.Errors, p.err)
 	}
 	if p := b.throttleFailures; isRecent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("SQS is throttling requests for queue %q (%d in the last %s); "+
@@ -175,7 +180,8 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	if p := b.limitFailures; isRecent(p) {
 		m.Degraded = append(m.Degraded, fmt.Sprintf("queue %q reached its limit of messages in flight (%d) and "+
 			"delivers no more; this consumer has %d in flight, %d of them waiting for a retry; shorten the delays, "+
-			"or Reject messages that keep failing: %v", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting, p.err))
+			"or Reject messages that keep failing", b.cfg.Queue.Name, sqstopology.MaxInFlight, m.InFlight, waiting))
+		m.Errors = append(m.Errors, p.err)
 	}
 	return m
 }

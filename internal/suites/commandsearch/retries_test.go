@@ -140,7 +140,7 @@ func openBoth[C any, R redeliver.Runner](
 
 func (f *fleet) open(m redeliver.Manifest) (c redeliver.Runner, p redeliver.Publisher) {
 	settings := quiet
-	settings.ActionToken, settings.ListNeedsToken = func() (string, error) { return "token", nil }, f.in.Busy
+	settings.ActionToken = func() (string, error) { return "token", nil }
 	switch w := f.world.(type) {
 	case *rabbitMQ:
 		cfg := rabbitmq.Config{URL: w.broker.AMQPURL(w.vhost), Manifest: m, Consumer: settings, Handler: f}

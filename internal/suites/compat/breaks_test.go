@@ -21,6 +21,8 @@ var deliberateBreaks = []deliberateBreak{
 	{"api", "redeliver: Manifest.Contract: removed", "`Manifest.Contract`"},
 	{"api", "redeliver: DelayError: removed", "`DelayError`"},
 	{"api", "redeliver: Stats.DelayTooLong: removed", "`Stats.DelayTooLong`"},
+	{"api", "redeliver: Config.ListNeedsToken: removed", "`Config.ListNeedsToken`"},
+	{"flags.txt", "no redeliver consume --list-needs-token", "`--list-needs-token`"},
 	{"instruments.txt", "no counter redeliver.delay_too_long in {message}", "`redeliver.delay_too_long`"},
 	{"sidecar.txt", "no /metrics: redeliver_delay_too_long_total", "`redeliver.delay_too_long`"},
 }

@@ -68,9 +68,7 @@ func askAsRelease(t *testing.T, replica http.Handler) {
 	t.Helper()
 	ask := func(method, body string) response {
 		request := httptest.NewRequestWithContext(t.Context(), method, "/retries", strings.NewReader(body))
-		if method == http.MethodPost {
-			request.Header.Set("Authorization", "Bearer "+actionToken)
-		}
+		request.Header.Set("Authorization", "Bearer "+actionToken)
 		answer := httptest.NewRecorder()
 		replica.ServeHTTP(answer, request)
 		return response{answer.Code, answer.Header().Get("Content-Type"), answer.Body.Bytes()}

@@ -24,12 +24,12 @@ func WaitForStats(t *testing.T, c Observable, condition func(redeliver.Stats) bo
 	})
 }
 
-// WaitForHealth waits until a consumer has a status, with a reason that contains the given text.
+// WaitForHealth waits until a consumer has a status, with a reason or an error that contains the given text.
 func WaitForHealth(t *testing.T, c Observable, status redeliver.HealthStatus, reason string) {
 	t.Helper()
 	testkit.WaitFor(t, func() (bool, string) {
 		h := c.Health()
-		ok := h.Status == status && strings.Contains(strings.Join(h.Reasons, "; "), reason)
+		ok := h.Status == status && strings.Contains(fmt.Sprint(h.Reasons, h.Errors), reason)
 		return ok, fmt.Sprintf("health is %+v, want %s: %s", h, status, reason)
 	})
 }

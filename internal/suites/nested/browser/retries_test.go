@@ -130,7 +130,7 @@ func TestUIRetriesOfThreeReplicas(t *testing.T) {
 	var replicas []string
 	for _, port := range must(testproc.Ports(3))(t) {
 		address := fmt.Sprint("127.0.0.1:", port)
-		cmd := b.Command("consume shop.json --action-token-file token --list-needs-token --url " + app.URL +
+		cmd := b.Command("consume shop.json --action-token-file token --url " + app.URL +
 			" --listen " + address)
 		testkit.Must(t, cmd.Start())
 		t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
@@ -147,11 +147,11 @@ func TestUIRetriesOfThreeReplicas(t *testing.T) {
 		b.send("shop", amqp091.Publishing{MessageId: fmt.Sprint("order-", i), Body: []byte(body)})
 	}
 	summary := "retries summary shop.json --replica " + balancer.Address()
-	b.Run(summary, 2, "--action-token-file")
 	testkit.WaitFor(t, func() (bool, string) {
 		out, _ := b.Command(summary + " --action-token-file token").CombinedOutput()
 		return strings.Contains(string(out), "12 scanned, 2 groups"), string(out)
 	})
+	b.Run(summary, 1, "count 12 messages", "--action-token-file")
 	scan := func(address string) {
 		page.do(chromedp.Navigate(b.ui(t, "shop.json", "--allow-writes", "--action-token-file", "token",
 			"--replica", address)))
