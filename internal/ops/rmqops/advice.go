@@ -35,6 +35,8 @@ func withAdvice(m topology.Manifest, queue topology.ManifestQueue, err error) er
 			config.EnvName("endpoints"), transfer.AcceptTheLoss)
 	case errors.As(err, new(rmqtransfer.SpringRouteError)):
 		advice = "the flags are --to-exchange and --accept-loss"
+	case errors.As(err, new(rmqtransfer.RepublishRouteError)):
+		advice = "the flags are --to-exchange with --routing-key, and --accept-loss"
 	case errors.Is(err, rmqtopology.ErrMayLose):
 		advice = "or " + string(transfer.AcceptTheLoss)
 	case errors.Is(err, amqp.ErrForbidden):

@@ -108,7 +108,7 @@ func (i *importer) inspectTarget(ctx context.Context, t *topic, source rmqtransf
 		}
 	}
 	if !i.to.AcceptLoss {
-		source.WithSpringCheck(ctx, &i.move)
+		source.WithKeyChecks(ctx, &i.move)
 		for _, q := range targets {
 			i.risks = append(i.risks, source.RouteRisks(ctx, i.conn, q.Name, i.move.Exchange == "")...)
 		}
@@ -153,8 +153,9 @@ func (i *importer) Convert(r *jsonl.Record) (out importedCopy, note string, err 
 	if i.move.Check != nil {
 		err = i.move.Check(d)
 	}
-	if _, isSpringError := errors.AsType[rmqtransfer.SpringRouteError](err); isSpringError ||
-		errors.Is(err, topology.ErrSymfonyStamp) {
+	_, isSpringError := errors.AsType[rmqtransfer.SpringRouteError](err)
+	_, isRepublishError := errors.AsType[rmqtransfer.RepublishRouteError](err)
+	if isSpringError || isRepublishError || errors.Is(err, topology.ErrSymfonyStamp) {
 		return out, "", err
 	} else if err != nil {
 		return out, "", errors.New("the headers do not record the routing key, which selects the shard: " +

@@ -1,10 +1,8 @@
 package rmqtransfer
 
 import (
-	"context"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/rabbitmq/amqp091-go"
 
@@ -12,26 +10,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// WithSpringCheck adds a check to o that refuses a message if Spring AMQP could lose it after a move to a work queue
+// addSpringCheck adds a check to o that refuses a message if Spring AMQP could lose it after a move to a work queue
 // through the default exchange. Spring's RepublishMessageRecoverer republishes a failed message. If it has no fixed
 // routing key, it uses the message's key with a prefix, "error." by default. The move changes the message's key to the
 // queue's name, so the republished copy may have no route. Spring acks the message even then.
-func (q Queue) WithSpringCheck(ctx context.Context, o *Options) {
-	q.addSpringCheck(o, func() (*routes.Map, error) { return q.vhostInfo(ctx, nil, true).routes(ctx) })
-}
-
-func (q Queue) addSpringCheck(o *Options, loadRoutes func() (*routes.Map, error)) {
+func (q Queue) addSpringCheck(o *Options, load func() visibleRoutes) {
 	queue, check := o.RoutingKey, o.Check
 	if _, topic := q.targetQueue(queue); o.Exchange != "" || topic.WorkQueue.Name != queue {
 		return
 	}
-	loadRoutes = sync.OnceValues(loadRoutes)
 	o.Check = func(d *amqp091.Delivery) error {
 		key, _ := d.Headers[topology.HeaderSpringRoutingKey].(string)
 		if prefix, hasOriginalKey := strings.CutSuffix(d.RoutingKey, key); hasOriginalKey && key != "" && prefix != "" &&
 			key != queue {
 			republishedMsg := routes.Message{Key: prefix + queue, AnyHeaders: true}
-			if routing, _ := loadRoutes(); routing == nil || len(routing.Publish(d.Exchange, republishedMsg).Certain) == 0 {
+			if routing := load().routing; routing == nil || len(routing.Publish(d.Exchange, republishedMsg).Certain) == 0 {
 				return SpringRouteError{queue, d.Exchange, republishedMsg.Key}
 			}
 		}

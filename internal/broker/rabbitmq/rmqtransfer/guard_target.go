@@ -22,7 +22,7 @@ func (g *guard) checkTarget(ctx context.Context, f vhostInfo, m *mover) (risks [
 	case m.opts.Exchange == "":
 		queue, _ := g.targetQueue(m.opts.RoutingKey)
 		if !g.acceptLoss {
-			g.addSpringCheck(&m.opts, func() (*routes.Map, error) { return f.routes(ctx) })
+			g.addKeyChecks(ctx, &m.opts, func() vhostInfo { return f })
 		}
 		return append(g.routeRisks(ctx, f, queue.Name), g.checkReceiver(ctx, f, m, queue, true))
 	case sequence != nil && m.opts.Exchange == sequence.Exchange:
