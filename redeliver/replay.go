@@ -61,8 +61,7 @@ type ReplayOptions struct {
 
 	// NoTestRead leaves a RabbitMQ queue that seems empty unread. Set it if a policy may give the queue a low delivery
 	// limit, at which a read can drop a message. The replay then logs a warning, because a queue without a leader also
-	// seems empty. A queue that has messages is still scanned, so only a higher limit protects those that stay. Other
-	// brokers need no such read.
+	// seems empty. A queue that has messages is still scanned. Other brokers need no such read.
 	NoTestRead bool
 
 	// KeepCount preserves each message's retry count and age on RabbitMQ. The other brokers reset both on every move, so

@@ -130,6 +130,10 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 // with a delivery count above the limit. Raise the limit with a policy and then set Config.AcceptLoss, since AMQP does
 // not show policies.
 //
+// A policy can also lower the limit. If a message's delivery count suggests that, HandleDead copies the message to the
+// back of the queue, and handles the copy. That needs write permission on "amq.default". Without it, HandleDead logs a
+// warning, and the message is lost if it is over such a limit and still unhandled at shutdown.
+//
 // It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs read
 // permission on the dead-letter queue (the role operator of build_permissions includes it). Run and close the consumer
 // like one from [Open].
@@ -191,6 +195,7 @@ func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (
 			Settings: append([]string{cfg.URL, m.VHost, cfg.ConnectionName}, cfg.Addresses...),
 			Objects:  []shared.Identity{shared.Pointer(cfg.TLS), shared.Func(cfg.Credentials)},
 		},
+		Dead:  deadQueue(m, queue),
 		Check: cfg.deliveryLimitCheck(m, queue), LoopQueue: loopQueue, RejectQueue: rejectQueue, Log: log,
 		RejectKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
 		URL:            cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
@@ -205,6 +210,14 @@ func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (
 			}
 		},
 	})
+}
+
+// deadQueue describes the topic's dead-letter queue. It returns nil for other queues.
+func deadQueue(m topology.Manifest, queue topology.ManifestQueue) *rmqtransport.DeadQueue {
+	if m.DeadLetter == nil || queue.Name != m.DeadLetter.Name {
+		return nil
+	}
+	return &rmqtransport.DeadQueue{Settings: rmqtopology.DeliveriesOf(queue), MaxRetries: m.Retry.MaxRetries}
 }
 
 // deliveryLimitCheck returns a check that refuses a dead-letter queue whose delivery limit may drop requeued messages.

@@ -25,11 +25,14 @@ import (
 // copies the message to the back of the queue instead. It refuses to start if it may lose messages: see
 // [redeliver.ReplayOptions.AcceptLoss].
 //
-// AMQP shows neither policies nor bindings, so Replay cannot see a length limit that a policy sets on the target. If
-// the target queue does not dead-letter, Replay therefore sends one message at a time. It stops if a queue without
-// consumers does not grow. If the queue has consumers, it waits for them instead of building a backlog, and stops if
-// they leave or take nothing for three minutes. It cannot see a policy's TTL, or the queues behind another exchange;
-// the command redeliver can.
+// AMQP shows neither policies nor bindings. Replay therefore also copies a message whose delivery count suggests that a
+// policy's limit is near. If it may not write to "amq.default", it stops at a message that may be over such a limit,
+// and reports whether the broker dropped it.
+//
+// Nor can Replay see a length limit that a policy sets on the target. If the target queue does not dead-letter, Replay
+// therefore sends one message at a time. It stops if a queue without consumers does not grow. If the queue has
+// consumers, it waits for them instead of building a backlog, and stops if they leave or take nothing for three
+// minutes. It cannot see a policy's TTL, or the queues behind another exchange; the command redeliver can.
 //
 // It returns an error if it stopped early: ctx was done, a connection was lost, the target accepts nothing or is full,
 // or another consumer took messages. Failures of single messages are in the report and are not an error.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,6 +49,8 @@ type Config struct {
 	SingleActive bool
 	// AckEach sends every acknowledgement by itself.
 	AckEach bool
+	// Dead is set if the queue is a dead-letter queue.
+	Dead *DeadQueue
 	// Check, if set, gets the broker's version. An error from it fails the subscription.
 	Check func(version string) error
 	// OnBlocked, if set, is called when the broker blocks publishers, with its reason, and when it unblocks them. It
@@ -65,6 +68,8 @@ type Broker struct {
 	needsOwnConn atomic.Bool
 	// nodeLostAt is when a single active consumer lost its node, in nanoseconds since 1970. A delivery clears it.
 	nodeLostAt atomic.Int64
+	// warnOfWornOut warns that a dead letter could not be renewed.
+	warnOfWornOut sync.Once
 }
 
 // NewBroker reads the configuration. It does not connect.

@@ -92,6 +92,9 @@ type session struct {
 	watchesMigration  bool
 	migrationDetector rmqtopology.PulseDetector
 
+	// renewer is nil unless the queue is a dead-letter queue.
+	renewer *renewer
+
 	backlog backlog
 	// roundTrip is the duration of the latest basic.qos, in nanoseconds.
 	roundTrip atomic.Int64
@@ -109,9 +112,22 @@ func runUntilDone(ctx context.Context, do func() error) error {
 	}
 }
 
-// Receive implements consumer.Session. If the broker cancels the consumer, Receive discards the buffered deliveries,
-// because the broker has requeued them. The client library reports the cancel before it ends the deliveries.
+// Receive implements consumer.Session.
 func (s *session) Receive(d *consumer.Delivery) error {
+	for {
+		delivery, err := s.receive(d)
+		if err != nil || s.renewer == nil || !s.renewer.renew(s.lifetime, delivery, d.Message.Headers) {
+			return err
+		}
+
+		_ = s.Settle(d, consumer.VerbAck, 0) // the next delivery reports a lost session
+		*d = consumer.Delivery{}
+	}
+}
+
+// receive takes the next delivery. If the broker cancels the consumer, it discards the buffered deliveries, because the
+// broker has requeued them. The client library reports the cancel before it ends the deliveries.
+func (s *session) receive(d *consumer.Delivery) (*amqp091.Delivery, error) {
 	delivery := s.deliveries.Next()
 	for delivery == nil && s.awaitSuccessor() {
 		delivery = s.deliveries.Next()
@@ -122,7 +138,10 @@ func (s *session) Receive(d *consumer.Delivery) error {
 		if _, isLost := errors.AsType[*consumer.LostError](err); isLost {
 			s.end()
 		}
-		return err
+		return nil, err
+	}
+	if s.renewer != nil {
+		amqp.RestoreOriginal(delivery)
 	}
 	fillDelivery(d, delivery, time.Now(), s.quorum43)
 	d.Tag += c.tagOffset
@@ -132,7 +151,7 @@ func (s *session) Receive(d *consumer.Delivery) error {
 	}
 	c.acks.deliver(d)
 	s.unlockAndResize(false)
-	return nil
+	return delivery, nil
 }
 
 // lastDelivery returns the time of the last delivery.
@@ -285,6 +304,11 @@ func (s *session) Stop(ctx context.Context) error {
 	s.stopped.Store(true)
 	startedAt := time.Now()
 	return runUntilDone(ctx, func() error {
+		if s.renewer != nil {
+			defer s.pauseDeliveries(ctx)()
+			startedAt = time.Now()
+		}
+
 		s.consumerMu.Lock()
 		defer s.consumerMu.Unlock()
 		err := s.cancel()
@@ -309,6 +333,9 @@ func (s *session) Close(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, amqp.CloseTimeout)
 	defer cancel()
+	if s.renewer != nil {
+		_ = s.renewer.out.Close(ctx) // closed either way
+	}
 	return runUntilDone(ctx, func() error {
 		if s.release() {
 			return s.sharedConn.close(ctx)

@@ -74,6 +74,9 @@ func (b *Broker) newSession(ctx context.Context, key *shared.Key) (*session, err
 		drained: make(chan struct{}), next: make(chan *amqp.Subscription), acksEach: b.cfg.AckEach,
 	}
 	s.lifetime, s.endLifetime = context.WithCancelCause(context.Background())
+	if b.cfg.Dead != nil {
+		s.renewer = newRenewer(b)
+	}
 	if b.cfg.Check != nil {
 		if err := b.cfg.Check(s.version()); err != nil {
 			s.abandon()

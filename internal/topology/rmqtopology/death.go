@@ -20,6 +20,9 @@ const (
 // DeathExpired is the broker's reason for a message whose TTL has expired. Every message leaves a hold queue this way.
 const DeathExpired = "expired"
 
+// deathDeliveryLimit is the broker's reason for a message that was delivered too often.
+const deathDeliveryLimit = "delivery_limit"
+
 // History returns a message's raw x-death entries. Without that header, it returns the entries that were saved in
 // [topology.HeaderMovedDeath] when the message was moved to another queue.
 func History(headers map[string]any) []any {

@@ -2,26 +2,28 @@
 // library, the command and the Terraform action, and runs the loss guards: checks that refuse a run (one move, scan or
 // purge) if it could lose messages. A migration calls [Move] directly.
 //
-//	queue.go         Open, and a run of a dead-letter or parked queue
-//	replay.go        the target of such a run, and the headers of its copies
-//	hold.go          how a run of a hold queue differs
-//	facts.go         what the management API, AMQP and the manifest say about a queue
-//	guard.go         the risks for which a run is refused
-//	guard_target.go  the risks of its target
-//	guard_spring.go  the risk that Spring AMQP republishes a message without a route
-//	effects.go       losses and side effects, for the report
-//	options.go       what is moved where
-//	move.go          one run, and its checks before the first message
-//	receive.go       its loop over deliveries, and their prefetch
-//	settle.go        copying a message, and acking its original
-//	late.go          messages that arrive during a run and are delivered in place of older ones
-//	finish.go        the end of a run: last confirms, acks and requeues
-//	keep.go          leaving a message in a queue that has a low delivery limit
-//	capacity.go      stopping at a full target
-//	growth.go        watching a target whose policies are unknown, or whose TTL is short
-//	leader.go        finding a node through which the queue answers
-//	reading.go       reading an auto-delete queue or a stream
-//	source.go        the queue that messages are taken from
+//	queue.go            Open, and a run of a dead-letter or parked queue
+//	replay.go           the target of such a run, and the headers of its copies
+//	hold.go             how a run of a hold queue differs
+//	facts.go            what the management API, AMQP and the manifest say about a queue
+//	guard.go            the risks for which a run is refused
+//	guard_target.go     the risks of its target
+//	guard_spring.go     the risk that Spring AMQP republishes a message without a route
+//	guard_republish.go  the same for a consumer that republishes with the message's routing key
+//	effects.go          losses and side effects, for the report
+//	options.go          what is moved where
+//	move.go             one run, and its checks before the first message
+//	receive.go          its loop over deliveries, and their prefetch
+//	settle.go           copying a message, and acking its original
+//	late.go             messages that arrive during a run and are delivered in place of older ones
+//	finish.go           the end of a run: last confirms, acks and requeues
+//	keep.go             leaving a message in a queue that has a low delivery limit
+//	unseen.go           the same if a policy may have set that limit, and the run cannot read policies
+//	capacity.go         stopping at a full target
+//	growth.go           watching a target whose policies are unknown, or whose TTL is short
+//	leader.go           finding a node through which the queue answers
+//	reading.go          reading an auto-delete queue or a stream
+//	source.go           the queue that messages are taken from
 //
 // # What it promises
 //
@@ -40,7 +42,8 @@
 // 4.3). AMQP cannot peek at a message without a delivery, which has these costs:
 //
 //   - Before 4.3 every requeue counts as one delivery on a quorum queue. On a queue with a low delivery limit, a
-//     [Queue] therefore copies a message to the back before it reaches that limit.
+//     [Queue] therefore copies a message to the back before it reaches that limit. Without the management API, it
+//     also does so if the delivery's count points to a policy's limit.
 //   - While the run lasts, no other consumer sees these messages.
 //   - A run that holds messages must be over before the broker's consumer timeout (30 minutes unless configured). After
 //     that the broker requeues them and the run ends with an error. Nothing is lost.

@@ -67,6 +67,10 @@ func (g *guard) reportDrops(m *mover) {
 		g.acceptLoss && (m.limitTracker == nil || !m.limitTracker.canCopy):
 		// An unknown policy may have changed the delivery limit, so infer the drops from the queue's depth.
 		droppedCount = m.source.expectedReady - r.Left
+	case !g.isHold && m.limitTracker != nil && m.limitTracker.hasRequeuedUsed && m.source.expectedReady > r.Left:
+		m.warn("%s missing from queue %q after the requeue. The cause is another reader, a TTL, or a policy's delivery "+
+			"limit, which redeliver audit shows.",
+			formatMessageCount(m.source.expectedReady-r.Left, "is", "are"), g.source.Name)
 	}
 	switch {
 	case droppedCount <= 0:

@@ -80,6 +80,7 @@ func (g *guard) check(ctx context.Context, m *mover) error {
 	// Check the source's delivery limit, unless the run deletes every message anyway.
 	if !m.opts.Discard || m.opts.Own != nil || m.opts.Filter != nil {
 		risks = append(risks, g.checkSource(ctx, m, migration != ""))
+		g.expectUnseenLimit(ctx, m, migration != "")
 	}
 	if g.foundEarlier > 0 {
 		r.Found = min(r.Found, g.foundEarlier)
@@ -127,25 +128,39 @@ func (g *guard) checkSource(ctx context.Context, m *mover, isMigrating bool) err
 	return nil
 }
 
+const (
+	obstacleRoute      = "the queue dead-letters by each message's routing key, which a copy loses"
+	obstaclePermission = `the user lacks write permission on exchange "amq.default"`
+)
+
 // copyObstacle says why a message cannot be copied to the back of the source, or returns "".
 func (g *guard) copyObstacle(ctx context.Context, m *mover, isMigrating bool) string {
+	if obstacle := g.queueObstacle(m, isMigrating); obstacle != "" {
+		return obstacle
+	}
+	if err := m.probeExchange(ctx, ""); errors.Is(err, amqp.ErrForbidden) {
+		return obstaclePermission
+	} else if err != nil {
+		return "a test message failed: " + err.Error()
+	}
+	return ""
+}
+
+// queueObstacle is the part of [guard.copyObstacle] that follows from the source's settings.
+func (g *guard) queueObstacle(m *mover, isMigrating bool) string {
 	switch c := g.sourceSettings.Queue.Capacity(g.sourceSettings.Policies); {
 	case isMigrating:
 		return "the queue is being migrated"
-	case g.sourceSettings.DeadLetters() && g.sourceSettings.Setting(rmqtopology.ArgDeadLetterKey) == nil:
-		return "the queue dead-letters by each message's routing key, which a copy loses"
+	case g.sourceSettings.CopyLosesRoute():
+		return obstacleRoute
 	case c.Bytes != rmqtopology.Unlimited:
 		return "a copy could exceed its " + rmqtopology.ArgMaxLengthBytes
 	// A queue that was full rejects publishes until its depth is 20% below the limit.
 	case c.RejectsWhenFull && int64(m.report.Found) >= c.Messages-c.Messages/5:
 		return "the queue is nearly full, and could reject a copy"
+	default:
+		return ""
 	}
-	if err := m.probeExchange(ctx, ""); errors.Is(err, amqp.ErrForbidden) {
-		return `the user lacks write permission on exchange "amq.default"`
-	} else if err != nil {
-		return "a test message failed: " + err.Error()
-	}
-	return ""
 }
 
 // JoinRisks makes one error of all risks that are not nil.

@@ -3,39 +3,37 @@ package rmqtransfer
 import (
 	"errors"
 	"fmt"
-	"maps"
+	"math"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-)
-
-// These are the keys of [topology.HeaderOriginal], a header of the copies that a run (one move, scan or purge)
-// republishes to the back of its source queue. It stores the original message's route and properties.
-const (
-	keyRun          = "run"
-	keyExchange     = "exchange"
-	keyRoutingKey   = "routing-key"
-	keyUserID       = "user-id"
-	keyDeliveryMode = "delivery-mode"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // lowLimitPrefetch is the largest prefetch on a queue with a low delivery limit.
 const lowLimitPrefetch = 64
 
-// deliveryLimitTracker is the state of a run whose source drops a message after a few requeues. A message that has used
-// half of the limit is not requeued: it is copied to the back of the queue, and acked when the copy is confirmed. Every
-// requeued message therefore survives, also if the process is killed.
+// noLimit is the delivery limit of a source that is not known to have a low one.
+const noLimit = math.MaxInt64
+
+// deliveryLimitTracker is the state of a run whose source may drop a message after a few requeues. A message that has
+// used half of the limit is not requeued: it is copied to the back of the queue, and acked when the copy is confirmed.
+// Every requeued message therefore survives, also if the process is killed.
 type deliveryLimitTracker struct {
 	limit int64
+	// unseen is set if a policy may have lowered the limit.
+	unseen *unseenLimit
 	// nackIsDelivery says that a nack counts as a delivery, as it does before RabbitMQ 4.3.
 	nackIsDelivery bool
-	// canCopy is false if copying is impossible, and the user has accepted the loss.
+	// canCopy is false with noLimit, or if copying is impossible and the user has accepted the loss.
 	canCopy bool
 	// hasKeptHalfUsed says that a message is requeued although it has used half of the limit.
 	hasKeptHalfUsed bool
+	// hasRequeuedUsed says that a message is requeued that has used any part of the limit.
+	hasRequeuedUsed bool
 	// deliveriesBelowLimit counts the deliveries since the last one that was at the limit.
 	deliveriesBelowLimit int
 	// copiedCount counts the messages copied to the back of the queue, and droppedCount the messages that a requeue drops.
@@ -47,8 +45,11 @@ func deliveryCount(d *amqp091.Delivery) int64 {
 	return max(0, n)
 }
 
-// dropsOnRequeue reports whether the queue drops a message when it is requeued.
+// dropsOnRequeue reports whether the queue drops a message when it is requeued, or may well do so.
 func (l *deliveryLimitTracker) dropsOnRequeue(d *amqp091.Delivery) bool {
+	if l.unseen.wearOf(d) == rmqtopology.WornOut {
+		return true
+	}
 	return deliveryCount(d) > l.limit || l.nackIsDelivery && deliveryCount(d) == l.limit
 }
 
@@ -60,10 +61,14 @@ func (m *mover) prefetch() int {
 	if m.watch != nil {
 		limit = min(limit, watchPrefetch)
 	}
-	if m.limitTracker != nil && m.limitTracker.canCopy {
-		limit = min(limit, lowLimitPrefetch, 1+m.limitTracker.deliveriesBelowLimit)
+	if l := m.limitTracker; l != nil && l.limitsPrefetch() {
+		limit = min(limit, lowLimitPrefetch, 1+l.deliveriesBelowLimit)
 	}
 	return limit
+}
+
+func (l *deliveryLimitTracker) limitsPrefetch() bool {
+	return l.canCopy || l.unseen != nil && l.unseen.hasMetWornOut
 }
 
 // recordDelivery counts a delivery, and restores the original's route and properties if the delivery is a copy. If this
@@ -71,12 +76,16 @@ func (m *mover) prefetch() int {
 // its own copy if the copy has a high priority, or if another consumer takes the messages ahead of it.
 func (m *mover) recordDelivery(d *amqp091.Delivery) bool {
 	m.source.countDelivery(d)
-	runID := restoreOriginal(d)
+	runID := amqp.RestoreOriginal(d)
 	if m.limitTracker == nil {
 		return true
 	}
 	m.limitTracker.deliveriesBelowLimit++
 	if deliveryCount(d) >= m.limitTracker.limit {
+		m.limitTracker.deliveriesBelowLimit = 0
+	}
+	if u := m.limitTracker.unseen; u.wearOf(d) == rmqtopology.WornOut {
+		u.hasMetWornOut = true
 		m.limitTracker.deliveriesBelowLimit = 0
 	}
 	if runID != m.source.runID {
@@ -89,7 +98,13 @@ func (m *mover) recordDelivery(d *amqp091.Delivery) bool {
 
 // needsCopy reports whether a message is too close to the delivery limit to be requeued.
 func (m *mover) needsCopy(d *amqp091.Delivery) bool {
-	return m.limitTracker != nil && m.limitTracker.canCopy && deliveryCount(d) >= m.limitTracker.limit/2
+	l := m.limitTracker
+	if l == nil {
+		return false
+	}
+
+	isHalfUsed := l.canCopy && deliveryCount(d) >= l.limit/2
+	return isHalfUsed || l.unseen.needsCopy(d)
 }
 
 // keepInSource leaves a message in the source.
@@ -98,7 +113,7 @@ func (m *mover) keepInSource(d *amqp091.Delivery) {
 		m.holdForRequeue(d)
 		return
 	}
-	msg := copyForSource(d, m.source.runID)
+	msg := amqp.CopyToBack(d, m.source.runID)
 	if m.source.conn.CheckSendable("", m.opts.Source, &msg) != nil {
 		if !m.limitTracker.dropsOnRequeue(d) {
 			m.holdForRequeue(d)
@@ -112,13 +127,27 @@ func (m *mover) keepInSource(d *amqp091.Delivery) {
 
 // holdForRequeue keeps a message unacked until the end of the run, which requeues it.
 func (m *mover) holdForRequeue(d *amqp091.Delivery) {
-	if l := m.limitTracker; l != nil && l.nackIsDelivery && deliveryCount(d) >= l.limit/2 {
-		l.hasKeptHalfUsed = true
-	}
-	if m.limitTracker != nil && m.limitTracker.dropsOnRequeue(d) {
-		m.limitTracker.droppedCount++
+	if m.limitTracker != nil {
+		m.limitTracker.countRequeue(d)
 	}
 	m.source.hold(d.DeliveryTag)
+}
+
+func (l *deliveryLimitTracker) countRequeue(d *amqp091.Delivery) {
+	if deliveryCount(d) > 0 {
+		l.hasRequeuedUsed = true
+	}
+	if l.nackIsDelivery && deliveryCount(d) >= l.limit/2 {
+		l.hasKeptHalfUsed = true
+	}
+	if !l.dropsOnRequeue(d) {
+		return
+	}
+
+	l.droppedCount++
+	if l.unseen.wearOf(d) == rmqtopology.WornOut {
+		l.unseen.hasKeptWornOut = true
+	}
 }
 
 func (m *mover) publishToSource(d *amqp091.Delivery, msg amqp091.Publishing) {
@@ -156,52 +185,4 @@ func (m *mover) trimHeaders(msg *amqp091.Publishing) {
 		delete(msg.Headers, largest)
 		m.warn("header %q was removed from message %q, whose copy would not fit in a frame.", largest, msg.MessageId)
 	}
-}
-
-// copyForSource returns a copy from which [restoreOriginal] recovers the delivery, except for its delivery counts.
-func copyForSource(d *amqp091.Delivery, runID string) amqp091.Publishing {
-	original := amqp091.Table{
-		keyRun: runID, keyExchange: d.Exchange, keyRoutingKey: d.RoutingKey, keyUserID: d.UserId,
-		keyDeliveryMode: int32(d.DeliveryMode),
-	}
-	msg := amqp.Copy(d, nil, nil)
-	msg.Expiration, msg.Headers = d.Expiration, amqp091.Table{topology.HeaderOriginal: original}
-	maps.Copy(msg.Headers, amqp.Table(d.Headers))
-	delete(msg.Headers, topology.HeaderDeliveryCount)
-	delete(msg.Headers, topology.HeaderAcquiredCount)
-	for _, name := range routingHeaders {
-		if value, ok := msg.Headers[name]; ok {
-			original[name] = value
-			delete(msg.Headers, name)
-		}
-	}
-	return msg
-}
-
-// routingHeaders are moved into [topology.HeaderOriginal], because they would route a copy to other queues too.
-var routingHeaders = []string{topology.HeaderCC, topology.HeaderBCC}
-
-// restoreOriginal undoes [copyForSource], and returns the id of the run that made the copy. It returns "" for other
-// deliveries.
-func restoreOriginal(d *amqp091.Delivery) (runID string) {
-	value, isCopy := d.Headers[topology.HeaderOriginal]
-	if !isCopy {
-		return ""
-	}
-	delete(d.Headers, topology.HeaderOriginal)
-	original, ok := value.(amqp091.Table)
-	if !ok {
-		return ""
-	}
-	text := func(key string) string { return topology.HeaderText(original[key]) }
-	d.Exchange, d.RoutingKey, d.UserId = text(keyExchange), text(keyRoutingKey), text(keyUserID)
-	if mode, ok := original[keyDeliveryMode].(int32); ok && mode >= 0 && mode < int32(amqp091.Persistent) {
-		d.DeliveryMode = uint8(mode)
-	}
-	for _, name := range routingHeaders {
-		if value, ok := original[name]; ok {
-			d.Headers[name] = value
-		}
-	}
-	return text(keyRun)
 }

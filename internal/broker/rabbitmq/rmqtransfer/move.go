@@ -35,7 +35,7 @@ const (
 type mover struct {
 	opts         Options
 	guard        *guard                // nil outside a [Queue]
-	limitTracker *deliveryLimitTracker // nil unless the source has a low delivery limit
+	limitTracker *deliveryLimitTracker // nil unless the source may have a low delivery limit
 	report       transfer.Report
 	scanLimit    int // how many messages may be scanned
 	source       *source
@@ -110,7 +110,7 @@ func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) 
 // outlastsAlarms reports whether copies in flight wait for the end of an alarm. In a hold queue they do not, because
 // unacked retries cannot expire.
 func (m *mover) outlastsAlarms() bool {
-	return m.opts.OnAlarm != nil || m.guard != nil && !m.guard.isHold && !m.opts.DryRun && m.opts.hasTarget()
+	return m.opts.OnAlarm != nil || m.guard != nil && !m.guard.isHold
 }
 
 func interruptedError(ctx context.Context) error {

@@ -145,7 +145,7 @@ func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool
 		err = m.handleSelected(ctx, d)
 	}
 	m.keepCurrentDelivery()
-	return cmp.Or(err, m.checkHoldLimit())
+	return cmp.Or(err, m.checkHoldLimit(), m.checkUnseenLimit())
 }
 
 // exemptFromLimit records that a message does not count towards Options.Limit, so the run may read another instead.
