@@ -17,6 +17,7 @@ func TestReplayKeepsTheRouteOfARepublishingConsumer(t *testing.T) {
 		}
 		return amqp091.Table{topology.HeaderDeath: []any{entry}}
 	}
+	ours := amqp091.Table{topology.HeaderCause: "rejected"}
 	for name, c := range map[string]struct {
 		// The message reaches the dead-letter queue through exchange with key. bindings lead there too.
 		exchange, key string
@@ -24,8 +25,10 @@ func TestReplayKeepsTheRouteOfARepublishingConsumer(t *testing.T) {
 		headers       amqp091.Table
 		refusedFor    string
 	}{
-		"no route":           {exchange: "amq.topic", key: "placed", refusedFor: "amq.topic"},
-		"no route to retry":  {exchange: "amq.fanout", key: "placed", headers: death("wait", "expired", "amq.topic"), refusedFor: "amq.topic"},
+		"no route": {exchange: "amq.topic", key: "placed", refusedFor: "amq.topic"},
+		"no route to retry": {
+			exchange: "amq.fanout", key: "placed", headers: death("wait", "expired", "amq.topic"), refusedFor: "amq.topic",
+		},
 		"wildcard":           {exchange: "amq.topic", key: "placed", bindings: []string{"#"}},
 		"name is bound":      {exchange: "amq.topic", key: "placed", bindings: []string{"sales"}},
 		"fanout":             {exchange: "amq.fanout", key: "placed"},
@@ -33,7 +36,7 @@ func TestReplayKeepsTheRouteOfARepublishingConsumer(t *testing.T) {
 		"default exchange":   {key: "sales.dlq"},
 		"rejected":           {exchange: "amq.topic", key: "placed", headers: death("sales", "rejected", "amq.direct")},
 		"expired":            {exchange: "amq.topic", key: "placed", headers: death("brief", "expired", "amq.direct")},
-		"our own consumer":   {exchange: "amq.topic", key: "placed", headers: amqp091.Table{topology.HeaderCause: "rejected"}},
+		"our own consumer":   {exchange: "amq.topic", key: "placed", headers: ours},
 		"a copy of the work": {exchange: "amq.direct", key: "placed"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +64,8 @@ func TestReplayKeepsTheRouteOfARepublishingConsumer(t *testing.T) {
 				sameIDs(t, "sales", b.drained("sales"), "a")
 				return
 			}
-			b.change("replay", dlq, "--to", "sales").exits(1).says(c.refusedFor, `"amq.direct"`, "--routing-key", "--accept-loss")
+			b.change("replay", dlq, "--to", "sales").exits(1).
+				says(c.refusedFor, `"amq.direct"`, "--routing-key", "--accept-loss")
 			b.run("dlq", "export", dlq, "all.jsonl", "--vhost", b.vhost).exits(0)
 			b.change("import", dlq, "all.jsonl", "--to", "sales").exits(2).says(c.refusedFor)
 			b.waitDepth(dlq, 1)

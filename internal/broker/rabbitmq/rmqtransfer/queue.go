@@ -37,7 +37,7 @@ type Config struct {
 	Dial Dial
 	// Management connects to the management API, once for each run (one move, scan or purge). If it is nil, the checks
 	// for message loss use the manifest's settings and each delivery's count. If it fails, they do so too, but refuse
-	// these runs with [ErrUnchecked]: a dry run, a run with a filter, and a move to an exchange other than the topic's own.
+	// these runs with [ErrUnchecked]: a dry run, a run with a filter, and a move to any exchange but the topic's own.
 	Management func(context.Context) (Management, error)
 	// NeedsManagement also refuses a move if the management API cannot show the target's limits.
 	NeedsManagement bool

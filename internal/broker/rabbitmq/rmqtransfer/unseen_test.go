@@ -115,6 +115,7 @@ func (y *yard) readOnly() {
 
 func TestAnUnseenLimitLosesNothing(t *testing.T) {
 	t.Parallel()
+	isNone := func(*amqp091.Delivery) bool { return false }
 	isFirst := func(d *amqp091.Delivery) bool { return d.MessageId == "m00000" }
 	for name, c := range map[string]struct {
 		limit    int
@@ -126,7 +127,7 @@ func TestAnUnseenLimitLosesNothing(t *testing.T) {
 		"scan":                    {3, highLimit, transfer.Target{AcceptLoss: true}, dryRun},
 		"filter":                  {3, highLimit, toWork, Selection{Filter: isFirst}},
 		"other topics":            {3, highLimit, toWork, Selection{Own: isFirst}},
-		"filtered purge":          {3, highLimit, transfer.Target{}, Selection{Discard: true, Own: func(*amqp091.Delivery) bool { return false }}},
+		"filtered purge":          {3, highLimit, transfer.Target{}, Selection{Discard: true, Own: isNone}},
 		"below the manifest's":    {3, topology.Arguments{rmqtopology.ArgDeliveryLimit: int64(50)}, toWork, dryRun},
 		"classic in the manifest": {3, nil, toWork, dryRun},
 	} {
@@ -268,13 +269,14 @@ func TestAnUnseenLimitOfAHoldQueueLosesNothing(t *testing.T) {
 	q.isHold = true
 
 	for range 3 {
-		if r, err := q.Run(t.Context(), transfer.Target{}, dryRun); err != nil || strings.Contains(fmt.Sprint(r.Warnings), "copied") {
+		r, err := q.Run(t.Context(), transfer.Target{}, dryRun)
+		if err != nil || strings.Contains(fmt.Sprint(r.Warnings), "copied") {
 			t.Fatalf("%+v, %v", r, err)
 		}
 	}
 
 	waiting := y.drain("hold")
-	got := append(waiting, y.ids("to", len(ids)-len(waiting))...)
+	got := slices.Concat(waiting, y.ids("to", len(ids)-len(waiting)))
 	slices.Sort(got)
 	same(t, "messages", got, ids)
 }
