@@ -84,7 +84,11 @@ func TestInspect(t *testing.T) {
 		if err := json.Unmarshal([]byte(r.out), &got); err != nil {
 			t.Fatal(err, r.err)
 		}
-		if code := min(got.Failed, 1); r.code != code || (got.Failed > 0) != contains(r.out, `"where_error"`) {
+		undecided := strings.Count(r.out, `"undecided":`) // only one message records an error
+		if (undecided > 0) != (filter == "--reason declined") {
+			t.Errorf("%s: %s", filter, r.out)
+		}
+		if code := min(got.Failed+undecided, 1); r.code != code || (got.Failed > 0) != contains(r.out, `"where_error"`) {
 			t.Errorf("%s: exit code %d, and it could not be evaluated on %d messages", filter, r.code, got.Failed)
 		}
 		var ids []string

@@ -30,15 +30,15 @@ ignore an empty --reason, --where, --older-than or --newer-than.
     --reason TEXT        matches all or part of the reason why it was dead-lettered or parked:
                          rejected, delivery_limit, expired, maxlen, max_receives (Amazon SQS),
                          or the error that a consumer recorded.
-    --older-than AGE,    compare the time since it was dead-lettered or parked, or since it was
-    --newer-than AGE     sent if SQS moved it.
+    --older-than AGE,    compare the time since it was dead-lettered or parked. If SQS moved it to
+    --newer-than AGE     a standard queue, it is only known to have failed after it was sent.
                          AGE can also be a Unix time, or a time with its zone, as a log or date
                          prints it: '2026-03-01 14:00 +0100'. The zone can also be UTC, a name
                          such as Europe/Berlin, or local.
     --where EXPRESSION   evaluates an expression (https://expr-lang.org).
 
-A message is undecided if it lacks what a filter needs, such as its time of failure. It is then left
-out and the exit code is 1. To see such messages, run inspect with --include-undecided.
+A message is undecided if it lacks what a filter needs, such as its time of failure or its error. It
+is then left out and the exit code is 1. To see such messages, run inspect with --include-undecided.
 
 An expression can use these variables:
 

@@ -17,14 +17,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
-// purgeCountText formats the message count of a purge, with "about" if the broker's count is approximate.
-func purgeCountText(p ops.PurgeResult) string {
-	if p.Approximate {
-		return "about " + ops.MessageCount(p.Messages)
-	}
-	return ops.MessageCount(p.Messages)
-}
-
 // unackedClause returns a clause about the unacked messages that a purge cannot reach, or "".
 func unackedClause(p ops.PurgeResult) string {
 	if p.Kept == 0 {
@@ -51,9 +43,9 @@ func (a *app) purgeCommand(kind failedQueueKind) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "purge NAME|MANIFEST", Short: "Delete messages in the " + kind.noun,
 		Long: "Purge permanently deletes the topic's ready messages from the " + kind.noun + `.
-It scans the queue, shows the count and asks for confirmation, unless you pass --yes. It then
-deletes only the messages that it counted: later arrivals stay. So do unacked messages, and messages
-from other topics that share the queue.
+It scans the queue, shows the count and asks for confirmation, unless you pass --yes. It deletes
+only the messages that were there at the start: later arrivals stay. So do unacked messages, and
+messages from other topics that share the queue.
 
 With a filter, it deletes only the matching messages. Scans have the same safety check as inspect.
 The prompt needs an extra scan to count the messages. If that scan is refused as unsafe, pass --yes.
@@ -62,13 +54,13 @@ The exit code is 1 if the broker did not deliver some messages, or dropped some.
 With --exported, it deletes only the messages that are in that file, as export wrote it. Use it to
 delete what you have backed up, and nothing that has arrived since.
 
-With --yes, it keeps the messages that it cannot tell from later arrivals, and exits with 2. That
-can happen on Amazon SQS, and on RabbitMQ with priorities or another consumer. --accept-loss
-deletes them.
+Messages that arrive during the scan can be hard to tell from older ones. On RabbitMQ with
+priorities, purge keeps those that may be new, and exits with 1. It deletes nothing and exits with 2
+if the queue changes beside another consumer on RabbitMQ, or if SQS has redriven the messages and
+its count differs from the scan's. Use --exported then, or delete them all with --accept-loss.
 
-With --yes, --other-topics and no filter, it purges the whole queue in one operation. On Amazon SQS,
-that also deletes in-flight messages, and is allowed once every 60 seconds. With --action-log, it
-deletes the messages one by one instead, to record their ids.
+On RabbitMQ, --yes with --other-topics and no filter purges the whole queue in one operation, unless
+--action-log must record the ids.
 
 On NATS and Redis, purge also deletes unacked messages.
 
@@ -103,6 +95,7 @@ about 1,500 separate ranges in a partition.
 			if broker, err := brokers.All.Find(m.Broker); err == nil && broker.MarksDone {
 				words = markDoneWording
 			}
+			o.Counted = len(filters.Keys) > 0 // a key names a message that an earlier scan has shown
 			if matches := o.Filter; exportedMessages != nil {
 				o.Filter = func(msg *ops.Message) bool { return (matches == nil || matches(msg)) && exportedMessages.Take(msg) }
 				// The export has already fixed the set of messages, so no later arrival needs to be told apart.
@@ -135,10 +128,10 @@ about 1,500 separate ranges in a partition.
 				a.warnLoss(result.Lost)
 				needsNoScan := errors.Is(err, rmqtransfer.ErrUnchecked) || o.OtherTopics && errors.Is(err, rmqtopology.ErrMayLose)
 				if needsNoScan && o.Filter == nil && !skipsPrompt {
-					return fmt.Errorf("%w; or pass --yes to delete the messages without counting them first", err)
+					return fmt.Errorf("%w; or pass --yes to delete the messages without a prompt", err)
 				}
 				if result.Messages > 0 {
-					return fmt.Errorf("%w; %s %s; run the command again to resume", err, purgeCountText(result), words.done)
+					return fmt.Errorf("%w; %s %s; run the command again to resume", err, ops.MessageCount(result.Messages), words.done)
 				}
 				return err
 			}
@@ -155,7 +148,7 @@ about 1,500 separate ranges in a partition.
 				})
 			} else {
 				a.printf("queue %s: %s %s%s\n%s",
-					sanitize(q.Name), purgeCountText(result), words.done, unackedClause(result), a.notes(notes))
+					sanitize(q.Name), ops.MessageCount(result.Messages), words.done, unackedClause(result), a.notes(notes))
 			}
 			return cmp.Or(a.checkUnmatched(&filters, err),
 				findingsIf(result.Missed+result.Lost+evalErrors.Failed > 0 || result.IsIncomplete()))
@@ -180,7 +173,7 @@ func (a *app) warnLoss(lost int) {
 func (a *app) confirmPurge(
 	ctx context.Context, words purgeWording, p ops.PurgeResult, isFiltered bool, queue, location string,
 ) error {
-	amount := purgeCountText(p)
+	amount := ops.MessageCount(p.Messages)
 	if isFiltered {
 		amount = ops.FormatCount(p.Messages) + " matching " + plural.Of(p.Messages, "message", "messages")
 	}

@@ -40,7 +40,8 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 		d.DeathCount += min(death.Count, math.MaxInt64-d.DeathCount)
 	}
 	f := rmqtopology.LatestFailure(m.Headers, m.Body, h)
-	if source, ok := m.Headers[HeaderDeadLetterSource].(string); ok {
+	source, isRedriven := m.Headers[HeaderDeadLetterSource].(string)
+	if isRedriven {
 		// Dead letters that this library publishes never have this header, so the latest failure was a move by the
 		// broker's redrive policy.
 		headerError := topology.HeaderText(m.Headers[h.Error])
@@ -54,7 +55,9 @@ func ParseDeadOf(manifest topology.Manifest, m redeliver.Message) redeliver.Dead
 	d.Message.OriginalExchange, d.Message.OriginalRoutingKey = f.Exchange, f.RoutingKey
 	d.Message = *restored(&d.Message)
 	d.FirstSeen = firstSeen(&d.Message, h.FirstSeen)
-	if d.FailedAt.IsZero() && !d.Timestamp.Equal(m.Timestamp) {
+	// A redriven message keeps its time in a standard queue, however long it has waited.
+	hidesWait := isRedriven && !strings.HasSuffix(source, ".fifo")
+	if d.FailedAt.IsZero() && !d.Timestamp.Equal(m.Timestamp) && !hidesWait {
 		d.FailedAt = publishedAt(&m) // the message has failed since this copy was made
 	}
 	d.OriginalExchange, d.OriginalRoutingKey = d.Message.OriginalExchange, d.Message.OriginalRoutingKey

@@ -104,7 +104,7 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	selection := transfer.Selection[M]{
 		// A peek is a dry run of a transfer, and a purge is a transfer that discards.
 		Own: q.topicFilter(o.OtherTopics), Limit: o.Limit, Progress: o.Progress, DryRun: !discard, Discard: discard,
-		Counted: o.isCounted, Observer: o.observer,
+		Counted: o.isCounted, Records: o.records, IsUnfiltered: o.isUnfiltered, Observer: o.observer,
 	}
 	if !discard || o.Filter != nil {
 		selection.Filter = func(stored M) bool {
@@ -122,6 +122,7 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	r, err := q.Run(ctx, transfer.Target{OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss}, selection)
 	out.Found, out.Scanned, out.Others, out.Missed, out.Lost = r.Found, r.Scanned(), r.Others, r.Missed, r.Lost
 	out.Unacked, out.Consumers, out.Notes = r.Unacked, r.Consumers, append(out.notes(), r.Warnings...)
+	out.mayBeLate = r.MayBeLate
 	// The scan cannot read the messages that other consumers have unacked. Count them as missed, unless the scan
 	// stopped at its limit anyway.
 	if r.Unacked != nil && (o.Limit == 0 || out.Matched < o.Limit) {
@@ -181,7 +182,7 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 	return out, err
 }
 
-// Purge implements [Topic]. If o.Confirm is set, it deletes only the messages that it found before the confirmation.
+// Purge implements [Topic]. It deletes only the messages that the queue had when it began.
 func (f FailedMessages[M]) Purge(ctx context.Context, role topology.Role, o PurgeOptions) (PurgeResult, error) {
 	q, err := f.open(ctx, role)
 	if err != nil {
@@ -190,11 +191,13 @@ func (f FailedMessages[M]) Purge(ctx context.Context, role topology.Role, o Purg
 	needsNoScan := o.Confirm == nil && o.Filter == nil && o.Observer == nil && q.topicFilter(o.OtherTopics) == nil
 	if purger, canPurge := q.Queue.(transfer.Purger); canPurge && needsNoScan {
 		r, err := purger.Purge(ctx)
-		out := PurgeResult{Messages: r.Moved, Approximate: r.Approximate, Unacked: r.Unacked, Notes: r.Warnings}
+		out := PurgeResult{Messages: r.Moved, Unacked: r.Unacked, Notes: r.Warnings}
 		if r.Unacked != nil {
 			out.Kept = *r.Unacked
 		}
 		return out, err
 	}
+
+	o.needsTwoScans = q.Abilities().PurgesInTwoRuns && !o.Counted
 	return o.PurgeMatching(func(o PeekOptions, discard bool) (PeekResult, error) { return q.scan(ctx, o, discard) })
 }

@@ -108,10 +108,7 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 		})
 	}
 	if f.Reason != "" {
-		filters = append(filters, func(msg *Message) verdict {
-			isFound := strings.Contains(msg.Reason, f.Reason) || strings.Contains(msg.LastError, f.Reason)
-			return verdictOf(isFound, msg.lacksError())
-		})
+		filters = append(filters, reasonCondition(f.Reason))
 	}
 	if f.CorrelationID != "" {
 		filters = append(filters, func(msg *Message) verdict {
@@ -141,10 +138,7 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 		if err != nil {
 			return nil, Invalidf("%s: %w", limit.flag, err)
 		}
-		filters = append(filters, func(msg *Message) verdict {
-			at := msg.FailedAt
-			return verdictOf(!at.IsZero() && at.Before(cutoff) == limit.wantsOlder, at.IsZero())
-		})
+		filters = append(filters, timeCondition(cutoff, now, limit.wantsOlder))
 	}
 	if f.Where != "" {
 		where, err := whereCondition(f.Where, func(text string) (Filter, error) {
@@ -168,6 +162,32 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 		msg.isUndecided = result == undecided && !f.IncludeUndecided
 		return !msg.isUndecided
 	}, nil
+}
+
+// brokerReasons are the reasons for which a broker dead-letters a message.
+var brokerReasons = []string{"rejected", "delivery_limit", "expired", "maxlen", "max_receives"}
+
+// reasonCondition looks for a text in a message's reason and error. If no error is recorded, only a text that is a
+// broker's reason can be ruled out.
+func reasonCondition(text string) condition {
+	isBrokerReason := slices.Contains(brokerReasons, text)
+	return func(msg *Message) verdict {
+		isFound := strings.Contains(msg.Reason, text) || strings.Contains(msg.LastError, text)
+		hasOtherReason := isBrokerReason && msg.Reason != ""
+		return verdictOf(isFound, msg.LastError == "" && !hasOtherReason)
+	}
+}
+
+// timeCondition compares a message's time of failure with a cutoff.
+func timeCondition(cutoff, now time.Time, wantsOlder bool) condition {
+	return func(msg *Message) verdict {
+		isOlder := msg.FailedAt.Before(cutoff)
+		mayBeNewer := msg.MayHaveFailedLater && cutoff.Before(now)
+		if msg.FailedAt.IsZero() || (isOlder && mayBeNewer) {
+			return undecided
+		}
+		return verdictOf(isOlder == wantsOlder, false)
+	}
 }
 
 // idFilters returns the filters for IDs, Groups and Keys.
@@ -261,16 +281,22 @@ func whereCondition(text string, compile func(string) (Filter, error)) (conditio
 		left, _ = whereCondition(node.Left.String(), compile) // without both sides, the message is undecided
 		right, _ = whereCondition(node.Right.String(), compile)
 	}
+	ageUses := countUses(tree.Node, "age")
 	return func(msg *Message) verdict {
 		isUnknown := func(node ast.Node) bool {
 			variable, ok := node.(*ast.IdentifierNode)
 			return ok && msg.lacks(variable.Value)
 		}
-		if msg.Wait == nil || ast.Find(tree.Node, isUnknown) == nil {
+		isAgeBounded := msg.MayHaveFailedLater && ageUses > 0
+		switch {
+		case isAgeBounded && ageUses == 1:
+			return atBothAges(filter, msg)
+		case !isAgeBounded && (msg.Wait == nil || ast.Find(tree.Node, isUnknown) == nil):
 			return verdictOf(filter(msg), false)
-		} else if left == nil || right == nil {
+		case left == nil || right == nil:
 			return undecided
 		}
+
 		switch result, isAnd := left(msg), node.Operator == "and" || node.Operator == "&&"; {
 		case isAnd && result != mismatch:
 			return min(result, right(msg))
@@ -280,6 +306,29 @@ func whereCondition(text string, compile func(string) (Filter, error)) (conditio
 			return result
 		}
 	}, nil
+}
+
+// countUses counts how often an expression names a variable.
+func countUses(root ast.Node, name string) (uses int) {
+	ast.Find(root, func(node ast.Node) bool {
+		if variable, ok := node.(*ast.IdentifierNode); ok && variable.Value == name {
+			uses++
+		}
+		return false
+	})
+	return uses
+}
+
+// atBothAges evaluates one comparison of the age, for a message that failed between FailedAt and now.
+func atBothAges(filter Filter, msg *Message) verdict {
+	justFailed := *msg
+	justFailed.FailedAt = time.Time{} // its age is 0
+
+	isMatch := filter(msg)
+	if isMatch != filter(&justFailed) {
+		return undecided
+	}
+	return verdictOf(isMatch, false)
 }
 
 // compileWhere compiles text into a filter. If evaluation fails on a message, for example on a field of a body that is

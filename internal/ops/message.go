@@ -30,6 +30,8 @@ type Message struct {
 	PossibleQueues []string
 	// BodyField names the field of a Redis stream entry that is shown as the body, if that choice is a guess.
 	BodyField string
+	// MayHaveFailedLater says that FailedAt is only a lower bound.
+	MayHaveFailedLater bool
 	// Record returns the message as it is exported.
 	Record func() jsonl.Record
 	// Wait is set only for a waiting retry.

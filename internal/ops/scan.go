@@ -31,28 +31,32 @@ func (p *PeekResult) Coverage() string {
 }
 
 // PurgeMatching deletes the messages that match Filter, or all messages if Filter is nil. The function scan reads the
-// queue, and deletes the matches if discard is true. If Confirm is set, a first scan counts the matches for the user to
-// confirm, and a second scan deletes only the confirmed messages.
+// queue, and deletes the matches if discard is true. If Confirm is set or the broker needs it, a first scan records the
+// matches, and a second scan deletes only those.
 func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (PeekResult, error)) (PurgeResult, error) {
 	options := PeekOptions{
 		Filter: o.Filter, AcceptLoss: o.AcceptLoss, OtherTopics: o.OtherTopics, Progress: o.Progress,
-		Each: func(*Message) error { return nil }, isCounted: o.Counted || o.Confirm != nil,
+		Each: func(*Message) error { return nil }, isCounted: o.Counted, isUnfiltered: o.Filter == nil && o.Confirm == nil,
 	}
+
 	var preview PurgeResult
-	if o.Confirm != nil {
-		confirmedKeys := KeyCounts{}
-		options.Filter = func(msg *Message) bool { return (o.Filter == nil || o.Filter(msg)) && confirmedKeys.Add(msg) }
-		peek, err := scan(options, false)
-		preview = o.purgeResult(peek)
-		if err == nil && preview.Messages > 0 {
+	if o.Confirm != nil || o.needsTwoScans {
+		var err error
+		preview, err = o.record(options, scan)
+		if err == nil && preview.Messages > 0 && o.Confirm != nil {
 			err = o.Confirm(preview)
 		}
 		if err != nil || preview.Messages == 0 {
 			preview.Messages = 0
+			preview.Keys = nil
 			return preview, err
 		}
-		options.Filter, options.Limit = confirmedKeys.Take, preview.Messages
+
+		options.Filter = preview.Keys.Take
+		options.Limit = preview.Messages
+		options.isCounted = true
 	}
+
 	options.observer = o.Observer
 	peek, err := scan(options, true)
 	result := o.purgeResult(peek)
@@ -64,7 +68,41 @@ func (o PurgeOptions) PurgeMatching(scan func(o PeekOptions, discard bool) (Peek
 	if preview.Lost+preview.Undecided > 0 {
 		result.Notes = slices.Compact(slices.Concat(preview.Notes, result.Notes))
 	}
+
+	// Without a prompt, nothing else shows the user that fewer messages were deleted than found.
+	if n := preview.Messages - result.Messages - peek.Lost; err == nil && o.Confirm == nil && n > result.Missed {
+		result.Missed = n
+		result.Notes = append(result.Notes, "the broker did not deliver "+MessageCount(n)+" again: try again.")
+	}
 	return result, err
+}
+
+// record scans the queue for the messages to delete. It leaves out those that may have arrived during the scan.
+func (o PurgeOptions) record(
+	options PeekOptions, scan func(o PeekOptions, discard bool) (PeekResult, error),
+) (PurgeResult, error) {
+	var selected []string
+	options.records = !o.Counted
+	options.Filter = func(msg *Message) bool {
+		if o.Filter != nil && !o.Filter(msg) {
+			return false
+		}
+		selected = append(selected, msg.Key())
+		return true
+	}
+	peek, err := scan(options, false)
+
+	preview := o.purgeResult(peek)
+	preview.Keys = make(KeyCounts, len(selected))
+	for _, key := range selected {
+		preview.Keys[key]++
+	}
+
+	for _, position := range peek.mayBeLate {
+		preview.Keys[selected[position]]--
+		preview.Messages--
+	}
+	return preview, err
 }
 
 // purgeResult converts a scan's result. A purge without a filter covers only ready messages, so unacked messages do not

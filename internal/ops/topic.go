@@ -67,8 +67,9 @@ type PeekOptions struct {
 	// Replicas are asked only for [RoleWaiting].
 	Replicas Replicas
 
-	isCounted bool              // see [PurgeOptions].Counted
-	observer  transfer.Observer // set only for a scan that deletes
+	// These are set only by a purge. See [transfer.Selection].
+	isCounted, records, isUnfiltered bool
+	observer                         transfer.Observer
 }
 
 // PeekResult is the result of a peek.
@@ -90,6 +91,8 @@ type PeekResult struct {
 	Unknown
 	// Notes are caveats about the result on this broker, a sentence each.
 	Notes []string
+
+	mayBeLate []int // see [transfer.Report]
 }
 
 // MoveOptions select the messages and the target of a move.
@@ -151,26 +154,29 @@ type PurgeOptions struct {
 	// requeuing may lose a message.
 	Filter     Filter
 	AcceptLoss bool
-	// Counted says that Filter selects only messages that an earlier scan counted and the user confirmed.
+	// Counted says that Filter selects only messages that an earlier scan has shown to the user, or exported.
 	Counted bool
-	// Progress, if set, is called a few times a second. With Filter and Confirm there are two scans.
+	// Progress, if set, is called a few times a second. There may be two scans.
 	Progress func(transfer.Report)
 	// Observer is passed on as [transfer.Selection.Observer].
 	Observer transfer.Observer
+
+	needsTwoScans bool // see [transfer.Abilities].PurgesInTwoRuns
 }
 
 // PurgeResult is the result of a purge.
 type PurgeResult struct {
-	// Messages is how many messages were discarded. Approximate says that the broker does not count exactly.
-	Messages    int
-	Approximate bool
+	// Messages is how many messages were discarded.
+	Messages int
+	// Keys has the messages to discard. It is set only for [PurgeOptions].Confirm.
+	Keys KeyCounts
 	// Unacked is how many messages other consumers held when the purge began, or nil if that is unknown. Kept is how
 	// many of them stay in the queue.
 	Unacked *int64
 	Kept    int64
 	// Others is how many messages stay because they belong to another topic.
 	Others int
-	// Missed and Notes are copied from the scan's result, if there was a filter.
+	// Missed and Notes are copied from the scan's result.
 	Missed int
 	Notes  []string
 	// Lost is how many unselected messages the broker dropped.

@@ -122,7 +122,9 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 			dryRun.DryRun = true
 			r, err = move(ctx, topic, t.role, o, dryRun)
 		case req.Action == actionPurge:
-			r, err = previewPurge(ctx, topic, t.role, o)
+			r, err = previewPurge(ctx, topic, t.role, o, len(req.Keys) > 0)
+			selectedKeys = r.selectedKeys // without the messages that may have arrived during the scan
+			r.selectedKeys = nil
 		default:
 			o.Each = func(*ops.Message) error { return nil }
 			var report ops.PeekResult
@@ -141,12 +143,14 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 var errPreview = errors.New("only a preview")
 
 // previewPurge starts a purge and declines its confirmation. A purge that would be refused thus fails here too, before
-// the scan.
-func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions) (result, error) {
+// the scan. isByKey says that the user has picked single messages, so that no late arrival can be selected.
+func previewPurge(
+	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, isByKey bool,
+) (result, error) {
 	var dryRun ops.PurgeResult
 	scanCount := 0
 	report, err := topic.Purge(ctx, role, ops.PurgeOptions{
-		AcceptLoss: o.AcceptLoss, Progress: o.Progress,
+		AcceptLoss: o.AcceptLoss, Progress: o.Progress, Counted: isByKey,
 		Filter:  func(msg *ops.Message) bool { scanCount++; return o.Filter(msg) },
 		Confirm: func(p ops.PurgeResult) error { dryRun = p; return errPreview },
 	})
@@ -154,6 +158,7 @@ func previewPurge(ctx context.Context, topic ops.Topic, role topology.Role, o op
 		report, err = dryRun, nil
 	}
 	r := purgeResult(report)
+	r.selectedKeys = report.Keys
 	r.Found, r.Scanned = scanCount+report.Others+report.Missed, scanCount+report.Others
 	return r, err
 }

@@ -9,6 +9,7 @@ import (
 // spelling words advice for the page, which has form fields instead of the command's flags.
 func (t target) spelling() transfer.Spelling {
 	s := transfer.Spelling{
+		transfer.PurgeExported:  "export the messages as JSON Lines, and then purge those",
 		transfer.AcceptTheLoss:  "restart redeliver ui with --accept-loss",
 		transfer.ChooseTarget:   `fill in "Target queue"`,
 		transfer.ChooseRoute:    `fill in "Target queue"`,

@@ -17,7 +17,7 @@ type Queue[M any] interface {
 	Run(context.Context, Target, Selection[M]) (Report, error)
 }
 
-// Purger is a [Queue] that can delete all its messages in one request.
+// Purger is a [Queue] that can delete all its messages, and no later ones, in one request.
 type Purger interface {
 	// Purge reports the deleted messages as Moved.
 	Purge(context.Context) (Report, error)
@@ -54,6 +54,9 @@ type Abilities struct {
 	Exchanges, RoutingKeys, KeepCount bool
 	// MarksReplays says that other groups skip a replayed message, and allows Target.AllGroups.
 	MarksReplays bool
+	// PurgesInTwoRuns says that a run with [Selection.Discard] could delete a late arrival. It must therefore select
+	// only what a run with [Selection.Records] has found.
+	PurgesInTwoRuns bool
 }
 
 // Check returns an error if the target uses an option that the broker lacks.
@@ -84,6 +87,7 @@ const (
 	OmitRoutingKey Remedy = "remove --routing-key, and name a queue with --to"
 	OmitKeepCount  Remedy = "remove --keep-count"
 	OmitAllGroups  Remedy = "remove --all-groups"
+	PurgeExported  Remedy = "export the messages, and purge with --exported"
 	SeeOtherTopics Remedy = "run inspect with --other-topics"
 	SeeUndecided   Remedy = "run inspect with the same filters and --include-undecided"
 	PassReplicas   Remedy = "pass --replica"

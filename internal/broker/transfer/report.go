@@ -37,8 +37,9 @@ type Report struct {
 	// those clients, if the broker reports them.
 	Unacked   *int64
 	Consumers int
-	// Approximate says that the broker does not count Found and Left exactly.
-	Approximate bool
+	// MayBeLate has the positions, among the selected messages, of those that may have arrived after the run began. They
+	// count as Moved. Only a run with [Selection.Records] sets it.
+	MayBeLate []int
 	// Exchange and RoutingKey are the resolved target. Without an exchange, RoutingKey is a queue's name.
 	Exchange, RoutingKey string
 	// Warnings are sentences about side effects, such as other consumers that receive the copies.

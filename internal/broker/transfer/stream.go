@@ -23,6 +23,11 @@ type Selection[M any] struct {
 	// Counted says that Filter selects only messages that an earlier scan counted, so none of them arrived after that
 	// scan.
 	Counted bool
+	// Records marks the dry run that finds the messages for a purge. It ends with an error, or sets
+	// [Report.MayBeLate], if it may have selected a message that arrived after it began.
+	Records bool
+	// IsUnfiltered says that the run belongs to a purge of all the topic's messages, whatever Filter is.
+	IsUnfiltered bool
 	// Progress, if set, is called a few times a second.
 	Progress func(Report)
 	// Patch, if set, returns the message to send to the target in place of a selected message. It must not change its

@@ -28,7 +28,7 @@ type topic struct {
 func newTopic(r *Region, m topology.Manifest) *topic {
 	return &topic{Region: r, m: m, FailedMessages: ops.FailedMessages[*types.Message]{
 		Manifest: m, ForDisplay: forDisplay, KeyIsGroup: true,
-		Message:  func(_ topology.ManifestQueue, stored *types.Message) ops.Message { return messageOf(m, stored) },
+		Message:  func(q topology.ManifestQueue, stored *types.Message) ops.Message { return deadLetterOf(m, q, stored) },
 		WithBody: withBody,
 		Retries: ops.StoredRetries[*types.Message]{CountHidden: func(ctx context.Context) (ops.HiddenCount, error) {
 			live, err := r.Attributes(ctx, m.WorkQueue)
@@ -57,6 +57,16 @@ func messageOf(m topology.Manifest, stored *types.Message) ops.Message {
 	return msg
 }
 
+// deadLetterOf is [messageOf] for a message of the source queue. SQS records no time of failure if it redrives a message.
+func deadLetterOf(m topology.Manifest, source topology.ManifestQueue, stored *types.Message) ops.Message {
+	msg := messageOf(m, stored)
+	if sqstransfer.MayBeRedriven(m, source, stored) {
+		msg.FailedAt = sqstransfer.SentAt(stored)
+		msg.MayHaveFailedLater = !sqstransfer.IsFIFO(source)
+	}
+	return msg
+}
+
 // forDisplay removes the fields that only repeat a message's group or the time when it was sent.
 func forDisplay(msg ops.Message) ops.Message {
 	if msg.Group == msg.OriginalRoutingKey {
@@ -71,33 +81,20 @@ func forDisplay(msg ops.Message) ops.Message {
 	// if a framework sent the message to this queue itself, because it did so when the message failed.
 	sentAt := msg.Record().Properties[string(types.MessageSystemAttributeNameSentTimestamp)]
 	if strconv.FormatInt(msg.FailedAt.UnixMilli(), 10) == sentAt && !sentWithError {
-		msg.FailedAt, msg.FirstSeen = time.Time{}, time.Time{}
+		if msg.FirstSeen.Equal(msg.FailedAt) {
+			msg.FirstSeen = time.Time{}
+		}
+		msg.FailedAt = time.Time{}
 	}
 	return msg
 }
 
-// Purge implements [ops.Topic]. SQS's PurgeQueue request also deletes in-flight messages and messages that arrive
-// during the purge. Purge therefore uses that request only with o.OtherTopics, which allows deleting the messages of
-// all topics that share the queue.
+// Purge implements [ops.Topic]. It never uses the request PurgeQueue, which also deletes the messages of the next minute.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)
 	}
-	if o.Filter != nil || o.Observer != nil {
-		return t.FailedMessages.Purge(ctx, role, o)
-	}
-	if o.OtherTopics {
-		out, err := t.FailedMessages.Purge(ctx, role, o)
-		out.Kept = 0
-		return out, err
-	}
-	withoutPurgeQueue := t.FailedMessages
-	withoutPurgeQueue.Open = func(ctx context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
-		queue, err := t.Open(ctx, q)
-		// The wrapper hides the queue's Purge method, so that the messages are received and deleted instead.
-		return struct{ transfer.Queue[*types.Message] }{queue}, err
-	}
-	return withoutPurgeQueue.Purge(ctx, role, o)
+	return t.FailedMessages.Purge(ctx, role, o)
 }
 
 // purgeConfirmed purges in two scans: the first counts messages for the user to confirm, and the second deletes them.

@@ -40,6 +40,8 @@ type account struct {
 	region *sqsdiscover.Region
 	// counts, if set, are the ready and in-flight counts that every queue reports.
 	counts *[2]int
+	// countsUntil, if set, is when the true counts return.
+	countsUntil time.Time
 }
 
 // inAccount runs a test on a virtual clock. suffix is ".fifo" or "".
@@ -62,7 +64,8 @@ func inAccount(t *testing.T, suffix string, test func(*testing.T, *account)) {
 }
 
 func (a *account) Do(r *http.Request) (*http.Response, error) {
-	if a.counts == nil || !strings.HasSuffix(r.Header.Get("X-Amz-Target"), ".GetQueueAttributes") {
+	hasCaughtUp := !a.countsUntil.IsZero() && time.Now().After(a.countsUntil)
+	if a.counts == nil || hasCaughtUp || !strings.HasSuffix(r.Header.Get("X-Amz-Target"), ".GetQueueAttributes") {
 		return a.Service.Do(r)
 	}
 	body := fmt.Sprintf(`{"Attributes":{"ApproximateNumberOfMessages":"%d","ApproximateNumberOfMessagesNotVisible":"%d"}}`,
@@ -482,7 +485,7 @@ func TestDisplayHidesTheTimeOfAReplay(t *testing.T) {
 			topology.HeaderTimestamp: {DataType: new("String"), StringValue: new(topology.TimestampText(first))},
 		},
 	}
-	msg := forDisplay(messageOf(topology.Manifest{}, stored))
+	msg := forDisplay(deadLetterOf(topology.Manifest{}, topology.ManifestQueue{}, stored))
 	if !msg.FailedAt.IsZero() || !msg.Timestamp.Equal(first) {
 		t.Errorf("failed at %v, timestamp %v", msg.FailedAt, msg.Timestamp)
 	}

@@ -64,12 +64,14 @@ func TestPurgeWithoutCount(t *testing.T) {
 	inAccount(t, "", func(t *testing.T, a *account) {
 		all := a.fail("orders", "o", 3, nil)
 		a.Fail("GetQueueAttributes", -1, fake.AccessDenied("sqs:GetQueueAttributes", "dlq"))
-		_, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{})
-		if !strings.Contains(fmt.Sprint(err), "grant sqs:GetQueueAttributes") {
-			t.Error(err)
+		for _, confirm := range confirmations {
+			_, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{Confirm: confirm})
+			if !strings.Contains(fmt.Sprint(err), "grant sqs:GetQueueAttributes") {
+				t.Error(err)
+			}
 		}
 		a.has("dlq", all...)
-		r, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{Confirm: yes})
+		r, err := a.named("orders").Purge(t.Context(), dead, ops.PurgeOptions{AcceptLoss: true})
 		if err != nil || r.Messages != 3 {
 			t.Errorf("%+v, %v", r, err)
 		}

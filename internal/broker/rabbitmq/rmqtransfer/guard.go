@@ -45,7 +45,7 @@ type guard struct {
 // check prepares a run, or refuses it with an error that lists every risk. A risk is an error that describes how
 // messages could be lost.
 func (g *guard) check(ctx context.Context, m *mover) error {
-	r, isScan := &m.report, m.opts.DryRun || m.opts.Filter != nil
+	r, isScan := &m.report, (m.opts.DryRun || m.opts.Filter != nil) && !m.opts.IsUnfiltered
 	f := g.vhostInfo(ctx, m.source, isScan && !g.acceptLoss && r.Found > 0)
 	r.Unacked = f.countUnacked(ctx, g.source, r.Consumers)
 	migration := f.describeMigration(ctx, g.source.Name)

@@ -62,17 +62,21 @@ func TestRunObjectsOnlyToOvertaking(t *testing.T) {
 				for range count {
 					y.publishRanked("dlq", "old", tc.old)
 				}
-				s := Selection{Discard: discard, Own: onFirst(func() { y.publishRanked("dlq", "late", tc.late) })}
-				target := transfer.Target{Queue: "to"}
-				if discard {
-					target = transfer.Target{}
-				}
+				s := Selection{Own: onFirst(func() { y.publishRanked("dlq", "late", tc.late) })}
 				q := Open(Config{Dial: y.options("dlq", "").Dial}, topology.Manifest{}, queue)
-				r, err := q.Run(t.Context(), target, s)
+				keepsOrder := tc.old == tc.late || len(args) == 1
+				if discard {
+					ids, r, err := record(y, q, s)
+					if err != nil || slices.Contains(ids, "late") || len(ids)+r.Missed != count || keepsOrder && r.Missed > 0 {
+						t.Errorf("recorded %q: %+v, %v", ids, r, err)
+					}
+					return
+				}
+
+				r, err := q.Run(t.Context(), transfer.Target{Queue: "to"}, s)
 				left := y.rest()
 				isComplete, objects := len(left) == 1 && left[0] == "late", err != nil || r.Missed > 0
-				keepsOrder := tc.old == tc.late && tc.old <= 0 || len(args) == 1
-				if isComplete == objects || keepsOrder && objects || discard && !slices.Contains(left, "late") {
+				if isComplete == objects || keepsOrder && objects {
 					t.Errorf("left %q: %+v, %v", left, r, err)
 				}
 			})

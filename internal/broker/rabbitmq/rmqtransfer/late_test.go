@@ -42,6 +42,29 @@ func (y *yard) rest() (ids []string) {
 	return ids
 }
 
+// record runs the scan of a purge. It returns the ids of the selected messages that are known not to be late.
+func record(y *yard, q Queue, s Selection) (ids []string, r transfer.Report, err error) {
+	s.DryRun = true
+	s.Records = true
+	matches := s.Filter
+	var selected []string
+	s.Filter = func(d *amqp091.Delivery) bool {
+		if matches != nil && !matches(d) {
+			return false
+		}
+		selected = append(selected, d.MessageId)
+		return true
+	}
+	r, err = q.Run(y.t.Context(), transfer.Target{}, s)
+
+	for i, id := range selected {
+		if !slices.Contains(r.MayBeLate, i) {
+			ids = append(ids, id)
+		}
+	}
+	return ids, r, err
+}
+
 func TestPurgeSparesLateArrival(t *testing.T) {
 	t.Parallel()
 	for kind, args := range priorityKinds {
@@ -51,13 +74,11 @@ func TestPurgeSparesLateArrival(t *testing.T) {
 				y := newYard(t, rmqtest.Shared(t))
 				y.declare("dlq", args)
 				y.fill("dlq", 10)
-				s := Selection{Discard: true, Own: onFirst(func() { y.arrive("late", priority) })}
-				r, err := y.openUnknown().Run(t.Context(), transfer.Target{}, s)
-				left := y.rest()
-				if !slices.Contains(left, "late") || len(left) != 11-r.Moved || (err == nil) != (r.Moved == 10) ||
-					priority == 0 && err != nil {
-					t.Errorf("left %q: %+v, %v", left, r, err)
+				ids, r, err := record(y, y.openUnknown(), Selection{Own: onFirst(func() { y.arrive("late", priority) })})
+				if err != nil || slices.Contains(ids, "late") || len(ids)+r.Missed != 10 || priority == 0 && r.Missed > 0 {
+					t.Errorf("recorded %q: %+v, %v", ids, r, err)
 				}
+				y.ids("dlq", 11)
 			})
 		}
 	}
@@ -74,12 +95,10 @@ func TestPurgeDeletesPrioritiesIfNothingArrives(t *testing.T) {
 			msgs[2].MessageId = "stays"
 			rmqtest.Publish(t, y.b, y.vhost, "", "dlq", msgs...)
 			rmqtest.WaitDepth(t, y.b, y.vhost, "dlq", 600)
-			s := Selection{Discard: true, Own: func(d *amqp091.Delivery) bool { return d.MessageId == "" }}
-			r, err := y.openUnknown().Run(t.Context(), transfer.Target{}, s)
-			if err != nil || r.Moved != 599 || r.Skipped != 1 || r.Missed != 0 {
+			ids, r, err := record(y, y.openUnknown(), Selection{Own: func(d *amqp091.Delivery) bool { return d.MessageId == "" }})
+			if err != nil || len(ids) != 599 || r.Skipped != 1 || r.Missed != 0 {
 				t.Errorf("%+v, %v", r, err)
 			}
-			same(t, "left", y.ids("dlq", 1), []string{"stays"})
 		})
 	}
 }
@@ -98,16 +117,15 @@ func TestPurgeBesideAnotherConsumer(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := <-deliveries
-	s := Selection{Discard: true, Own: onFirst(func() {
+	_, r, err := record(y, y.openUnknown(), Selection{Own: onFirst(func() {
 		if err := first.Ack(false); err != nil {
 			t.Error(err)
 		}
 		<-deliveries
 		y.arrive("late", 0)
 		y.arrive("later", 0)
-	})}
-	r, err := y.openUnknown().Run(t.Context(), transfer.Target{}, s)
-	if left := y.rest(); len(left) != 10 || r.Moved != 0 || !strings.Contains(fmt.Sprint(err), "arrived") {
+	})})
+	if left := y.rest(); len(left) != 10 || !strings.Contains(fmt.Sprint(err), "arrived") {
 		t.Errorf("left %q: %+v, %v", left, r, err)
 	}
 }
@@ -132,10 +150,10 @@ func TestPurgeKeepsSuspectsAtTheLimit(t *testing.T) {
 	y, ids := lowLimitYard(t)
 	source := topology.ManifestQueue{Name: "from", Arguments: limitOf4} // without a type, it may have priorities
 	q := Open(Config{Dial: y.options("from", "").Dial}, topology.Manifest{}, source)
-	s := Selection{Discard: true, Filter: func(d *amqp091.Delivery) bool { return d.Priority > 0 }}
+	s := Selection{Filter: func(d *amqp091.Delivery) bool { return d.Priority > 0 }}
 	s.Own = onFirst(func() { rmqtest.Publish(t, y.b, y.vhost, "", "from", amqp091.Publishing{MessageId: "z"}) })
-	r, err := q.Run(t.Context(), transfer.Target{}, s)
-	if r.Moved != 0 || r.Lost != 0 || !strings.Contains(fmt.Sprint(err), "arrived") {
+	_, r, err := record(y, q, s)
+	if err != nil || r.Lost != 0 {
 		t.Errorf("%+v, %v", r, err)
 	}
 	y.has(append(ids, "z"), 0)

@@ -124,7 +124,6 @@ func (m *mover) prepareAndRun(ctx context.Context) (err error) {
 			err = fmt.Errorf("a callback in the options panicked: %v", value)
 			m.keepCurrentDelivery()
 		}
-		m.keepPendingDeletes(ctx)
 	}()
 	if err := m.prepare(ctx); err != nil {
 		return err

@@ -68,7 +68,9 @@ func Open(cfg Config, m topology.Manifest, source topology.ManifestQueue) Queue 
 
 // Abilities implements [transfer.Queue].
 func (Queue) Abilities() transfer.Abilities {
-	return transfer.Abilities{Broker: "RabbitMQ", Exchanges: true, RoutingKeys: true, KeepCount: true}
+	return transfer.Abilities{
+		Broker: "RabbitMQ", Exchanges: true, RoutingKeys: true, KeepCount: true, PurgesInTwoRuns: true,
+	}
 }
 
 // Run implements [transfer.Queue]. A refusal wraps [rmqtopology.ErrMayLose], and has touched no message.

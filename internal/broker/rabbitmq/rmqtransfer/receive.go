@@ -126,7 +126,7 @@ func (m *mover) handleDelivery(ctx context.Context, d *amqp091.Delivery, ok bool
 	if !m.recordDelivery(d) {
 		return nil
 	}
-	m.lateArrivals.record(m.guard.rank(d))
+	m.recordRank(d)
 	m.currentDelivery = d
 	// A dry run keeps every message, and republishes a message to the back of the source if it is near its delivery
 	// limit. Start that before calling the filter. The filter can block, and if the process is killed meanwhile, the

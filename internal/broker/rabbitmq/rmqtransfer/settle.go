@@ -65,7 +65,7 @@ func (m *mover) handleSelected(ctx context.Context, d *amqp091.Delivery) error {
 		m.capacity.messageBudget--
 	case m.opts.Discard:
 		m.currentDelivery = nil
-		m.discard(d)
+		m.ack(ackForMove(d))
 	default:
 		if err := m.awaitCapacity(ctx); err != nil {
 			return err

@@ -6,6 +6,7 @@
 //	move.go      the receive loop, and when it ends
 //	send.go      sending copies, and deleting their originals
 //	purge.go     deleting only after a scan has shown that nothing arrived
+//	redriven.go  whether a message shows when it arrived
 //	origin.go    how a copy records the queue that its message failed in
 //	ids.go       how a copy records the ids that its message has had
 //	held.go      the messages that stay in the source queue, which are invisible until the run ends

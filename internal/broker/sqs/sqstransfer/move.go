@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -45,6 +44,8 @@ type run struct {
 	lateArrivals int
 	// pendingDeletes has the ids of the held messages that a purge deletes after its scan.
 	pendingDeletes []string
+	// needsCount says that a purge has selected a message of which only the queue's count can show that it is not late.
+	needsCount bool
 	// blockedGroups has the FIFO groups in which a message could not be moved.
 	blockedGroups map[string]bool
 	copier        Copier
@@ -88,8 +89,7 @@ func (r *run) loop(ctx context.Context) error {
 		}
 		messages, err := r.receive(ctx)
 		if sqsapi.OverLimit(err) {
-			_, err = r.shouldEnd(ctx, true, true)
-			return err
+			return r.endAtQuota(ctx)
 		}
 		if err != nil {
 			return err
@@ -137,14 +137,8 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 	if err != nil {
 		return true, err
 	}
-	// Before the last poll, count only the messages in flight. Empty receives have shown that none is visible, and
-	// SQS's count of visible messages lags.
-	inQueue := counts.inFlight
-	if isLastPoll {
-		inQueue = counts.total()
-	}
-	if err := r.checkGrowth(inQueue); err != nil {
-		return true, err
+	if mustWait, err := r.checkCount(counts, isLastPoll); mustWait || err != nil {
+		return !mustWait, err
 	}
 	heldCount := len(r.held.handles)
 	// obstacle says why the remaining messages cannot be received. It lasts for the whole run, so polling stops.
@@ -370,6 +364,5 @@ func (r *run) selects(m *types.Message) bool {
 
 // arrivedLate reports whether a message was sent after the run began. It may be a replayed message that failed again.
 func (r *run) arrivedLate(m *types.Message) bool {
-	ms, err := strconv.ParseInt(m.Attributes[string(types.MessageSystemAttributeNameSentTimestamp)], 10, 64)
-	return err == nil && ms > r.startedAt.UnixMilli()
+	return SentAt(m).UnixMilli() > r.startedAt.UnixMilli()
 }

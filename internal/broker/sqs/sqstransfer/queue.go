@@ -11,10 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 // Selection says which messages a run takes.
@@ -25,8 +23,6 @@ type queue struct {
 	manifest topology.Manifest
 	source   topology.ManifestQueue
 }
-
-var _ transfer.Purger = queue{}
 
 // options describe one run: a scan, a move or a purge.
 type options struct {
@@ -97,9 +93,6 @@ func (o *options) check(ctx context.Context) error {
 	if o.to.AcceptLoss {
 		return nil
 	}
-	if err := o.checkCountable(); err != nil {
-		return err
-	}
 	if redriveTarget, maxReceives, ok := live.RedriveTarget(); ok && (o.DryRun || o.Filter != nil || o.Patch != nil) {
 		return fmt.Errorf("a scan may move messages out of queue %q: its redrive policy moves a message to %s after %d "+
 			"receives, and a scan counts as a receive; remove that policy, or %s",
@@ -119,24 +112,4 @@ func (o options) newReport() transfer.Report {
 		r.Unacked = new(int64(o.startDepth.inFlight))
 	}
 	return r
-}
-
-// Purge deletes all messages, including the messages that are in flight or delayed.
-func (q queue) Purge(ctx context.Context) (transfer.Report, error) {
-	live, err := q.attributes(ctx, q.source)
-	if err != nil {
-		return transfer.Report{}, err
-	}
-	if _, err := q.client.PurgeQueue(ctx, &sqs.PurgeQueueInput{QueueUrl: &q.source.URL}); err != nil {
-		if _, busy := errors.AsType[*types.PurgeQueueInProgress](err); busy {
-			return transfer.Report{}, fmt.Errorf("purging queue %q: %w; SQS allows one purge per queue every 60 "+
-				"seconds: try again in a minute", q.source.Name, sqsapi.ServiceError(err))
-		}
-		return transfer.Report{}, requestError("purging", q.source, sqstopology.ActionPurge, err)
-	}
-	d := depthOf(live)
-	return transfer.Report{
-		Moved: d.total(), Approximate: true, Unacked: new(int64(d.inFlight)),
-		Warnings: []string{"SQS takes up to 60 seconds to purge a queue, and may delete messages that arrive meanwhile."},
-	}, nil
 }

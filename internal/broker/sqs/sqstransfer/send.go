@@ -27,11 +27,11 @@ func (r *run) moveAll(ctx context.Context, messages []types.Message) (err error)
 	defer func() { r.held.add(messages...) }()
 	if r.DryRun {
 		r.Moved += len(messages)
-		return nil
+		return r.checkScanned(messages)
 	}
-	if r.mayPurgeLateArrivals() {
+	if r.Discard && r.mayPurgeLateArrivals() {
 		r.postponeDeletion(messages)
-		return r.checkGrowth(0)
+		return r.checkScanned(messages)
 	}
 	// A lease is the visibility timeout of a received message. Extend the leases if sending takes half of that time.
 	leaseStart := time.Now()
