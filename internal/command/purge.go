@@ -102,7 +102,15 @@ about 1,500 separate ranges in a partition.
 				o.Counted = true
 			}
 			bar := a.newProgress(q.Name, 0)
-			o.Progress = func(r transfer.Report) { bar.update(r) }
+			scannedCount := 0
+			o.Progress = func(r transfer.Report) {
+				if r.Scanned() < scannedCount { // the second scan has begun
+					bar.end()
+					bar = a.newProgress(q.Name, 0)
+				}
+				scannedCount = r.Scanned()
+				bar.update(r)
+			}
 			var evalErrors ops.EvalErrorsView // from the scan before the prompt
 			if !skipsPrompt {
 				o.Confirm = func(p ops.PurgeResult) error {
