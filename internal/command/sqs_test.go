@@ -253,7 +253,10 @@ func TestSQSInspect(t *testing.T) {
 	b.golden("sqs_inspect", r)
 	for filter, want := range map[string]string{
 		"--filter tenant=acme":                              "1 shown",
-		"--where headers.tenant==\"acme\"&&body.amount>100": "1 shown", "--newer-than 1h": "2 shown", "--older-than 1h": "0 shown", "--limit 1": "1 scanned, 1 shown",
+		"--where headers.tenant==\"acme\"&&body.amount>100": "1 shown",
+		"--newer-than 1h":                                   "2 shown",
+		"--older-than 1h":                                   "0 shown",
+		"--limit 1":                                         "1 scanned, 1 shown",
 	} {
 		b.run(append([]string{"dlq", "inspect", "orders.json"}, strings.Split(filter, " ")...)...).exits(0).says("2 messages", want)
 	}

@@ -57,7 +57,7 @@ func messageOf(m topology.Manifest, stored *types.Message) ops.Message {
 	return msg
 }
 
-// deadLetterOf is [messageOf] for a message of the source queue. SQS records no time of failure if it redrives a message.
+// deadLetterOf is [messageOf] for a message of the source queue. A redrive records no time of failure.
 func deadLetterOf(m topology.Manifest, source topology.ManifestQueue, stored *types.Message) ops.Message {
 	msg := messageOf(m, stored)
 	if sqstransfer.MayBeRedriven(m, source, stored) {
@@ -89,7 +89,7 @@ func forDisplay(msg ops.Message) ops.Message {
 	return msg
 }
 
-// Purge implements [ops.Topic]. It never uses the request PurgeQueue, which also deletes the messages of the next minute.
+// Purge implements [ops.Topic]. It never uses PurgeQueue, which also deletes the messages of the next minute.
 func (t *topic) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
 	if o.Confirm != nil {
 		return t.purgeConfirmed(ctx, role, o)

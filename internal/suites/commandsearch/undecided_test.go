@@ -30,7 +30,8 @@ func TestTimeFilterUnderRedrive(t *testing.T) {
 	w := r.world.(*sqsWorld)
 	client := w.service.Client()
 	for range 4 {
-		_, err := client.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: &w.m.WorkQueue.URL, MessageBody: new("order")})
+		order := &sqs.SendMessageInput{QueueUrl: &w.m.WorkQueue.URL, MessageBody: new("order")}
+		_, err := client.SendMessage(t.Context(), order)
 		testkit.Must(t, err)
 	}
 	for r.depth(orders) > 0 {

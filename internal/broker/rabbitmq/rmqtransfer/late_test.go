@@ -95,7 +95,8 @@ func TestPurgeDeletesPrioritiesIfNothingArrives(t *testing.T) {
 			msgs[2].MessageId = "stays"
 			rmqtest.Publish(t, y.b, y.vhost, "", "dlq", msgs...)
 			rmqtest.WaitDepth(t, y.b, y.vhost, "dlq", 600)
-			ids, r, err := record(y, y.openUnknown(), Selection{Own: func(d *amqp091.Delivery) bool { return d.MessageId == "" }})
+			s := Selection{Own: func(d *amqp091.Delivery) bool { return d.MessageId == "" }}
+			ids, r, err := record(y, y.openUnknown(), s)
 			if err != nil || len(ids) != 599 || r.Skipped != 1 || r.Missed != 0 {
 				t.Errorf("%+v, %v", r, err)
 			}

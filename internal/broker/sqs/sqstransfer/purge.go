@@ -18,8 +18,8 @@ import (
 const countLag = time.Minute
 
 // mayPurgeLateArrivals reports whether the run chooses the messages of a purge, and could choose a message that is
-// redriven after its start. A standard queue keeps the timestamps of such a message, so its arrival can only be inferred
-// from the number of messages.
+// redriven after its start. A standard queue keeps the timestamps of such a message, so its arrival can only be
+// inferred from the number of messages.
 func (o options) mayPurgeLateArrivals() bool {
 	return (o.Discard || o.Records) && !o.Counted && !IsFIFO(o.source)
 }
