@@ -131,6 +131,9 @@ func openOrigin(ctx context.Context, open Opener, m topology.Manifest, source to
 
 // replayPending replays the messages that the first scan has left for later.
 func (r *originReplay) replayPending(ctx context.Context) error {
+	if err := r.prepareQueue(ctx); err != nil {
+		return err
+	}
 	for t := range r.plan.turns() {
 		if r.o.Limit > 0 && r.total.Moved >= r.o.Limit {
 			return nil

@@ -141,6 +141,11 @@ type SetReplayOptions struct {
 // that fails does not stop the others: see [TopicCount].Error.
 func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetReport, error) {
 	report := s.clone()
+	for _, q := range s.set.queues {
+		if s.plans[q] != nil {
+			s.prepareQueue(ctx, q, &report, o.DryRun)
+		}
+	}
 
 	nextStart := time.Now()
 	for c, t := range s.turns(report.Topics) {

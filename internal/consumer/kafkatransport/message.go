@@ -18,6 +18,7 @@ func MessageOf(r *kgo.Record) (m redeliver.Message) {
 // fillMessage sets the fields of m from a record. It fills m in place, because the Message struct is too large to copy
 // for each delivery.
 func fillMessage(m *redeliver.Message, r *kgo.Record) {
+	r = record.Restored(r)
 	m.ID, m.Body, m.Headers = record.ID(r), r.Value, record.Headers(r)
 	m.RoutingKey = string(r.Key)
 	if r.Timestamp.Unix() >= 0 { // -1 ms means that the producer set no timestamp

@@ -1,7 +1,6 @@
 package kafkatransport
 
 import (
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -16,14 +15,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 )
 
-// maxRecordBytes is just below the largest request that Kafka accepts by default.
-const maxRecordBytes = 99 << 20
-
 // oversizeOptions are tried in turn for a record that is too large. A topic's limit applies after compression, and the
 // original may have been compressed better than the client does by default.
 var oversizeOptions = [...][]kgo.Opt{
 	nil,
-	{kgo.ProducerBatchCompression(kgo.GzipCompression().WithLevel(gzip.BestCompression))},
+	{kafkaapi.BestGzip()},
 	{kafkaapi.BestZstd()},
 }
 
@@ -114,7 +110,7 @@ func (p *producer) produce(r *kgo.Record, done func(error)) {
 			case kafkaapi.RefusesCompression(err) && slot == &p.batchClient:
 				p.isPlain.Store(true)
 				p.produce(r, done)
-			case isTooLarge(err), errors.Is(err, kerr.InvalidRecord):
+			case kafkaapi.IsTooLarge(err), errors.Is(err, kerr.InvalidRecord):
 				done(p.produceAlone(r))
 			default:
 				done(p.discardIfMissing(slot, client, err))
@@ -130,7 +126,7 @@ func (p *producer) produceAlone(r *kgo.Record) (err error) {
 	defer p.singleMu.Unlock()
 	for i, options := range oversizeOptions {
 		var client *kgo.Client
-		options = append(slices.Clone(options), kgo.ProducerBatchMaxBytes(maxRecordBytes))
+		options = append(slices.Clone(options), kgo.ProducerBatchMaxBytes(kafkaapi.MaxRecordBytes))
 		if client, err = p.client(&p.singleClients[i], options...); err != nil {
 			return err
 		}
@@ -138,15 +134,11 @@ func (p *producer) produceAlone(r *kgo.Record) (err error) {
 		err = p.discardIfMissing(&p.singleClients[i], client, client.ProduceSync(context.Background(), recordCopy).FirstErr())
 		if kafkaapi.RefusesCompression(err) {
 			return kerr.MessageTooLarge // it does not fit without
-		} else if !isTooLarge(err) {
+		} else if !kafkaapi.IsTooLarge(err) {
 			break
 		}
 	}
 	return err
-}
-
-func isTooLarge(err error) bool {
-	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
 // discardIfMissing discards a client whose topic is missing, because it would not write to a recreated topic. It

@@ -90,7 +90,7 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 	}
 	p.producers[topic].produce(recordCopy, func(err error) {
 		defer endCopy()
-		if isTooLarge(err) && !isHold {
+		if kafkaapi.IsTooLarge(err) && !isHold {
 			// Write the record again without our headers. It is then no larger than the original.
 			err = p.producers[topic].produceAlone(&kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: r.Headers})
 		}
@@ -99,7 +99,7 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 			err = consumer.ErrNoQueue
 		case kafkaapi.IsDenied(err) && isHold: // the ACLs of a removed hold topic may be gone too
 			err = fmt.Errorf("%w: %w", consumer.ErrNoQueue, err)
-		case isTooLarge(err):
+		case kafkaapi.IsTooLarge(err):
 			err = fmt.Errorf("%w: %w; raise the topic's max.message.bytes", consumer.ErrUnpublishable, err)
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -75,7 +76,7 @@ func classify(err error) error {
 	case errors.Is(err, kerr.InvalidTimestamp):
 		return fmt.Errorf("%w: %w; the record has this machine's time: check its clock, and the topic's %s", kind, err,
 			kafkatopology.AgeLimit)
-	case isTooLarge(err):
+	case kafkaapi.IsTooLarge(err):
 		return fmt.Errorf("%w: %w", redeliver.ErrInvalidMessage, err)
 	case errors.Is(kind, redeliver.ErrQueueNotFound):
 		return publisher.TemporaryError{Err: publisher.Unroutable(kind, err)}

@@ -75,9 +75,6 @@ func (i *importer) convert(r *jsonl.Record) (entry, string, error) {
 		return e, "", err
 	case i.fifo && e.MessageGroupId == nil:
 		return e, "", fmt.Errorf("queue %q is a FIFO queue: set the property MessageGroupId", i.target.Name)
-	case sizeOf(&e) > i.maxSize:
-		return e, "", fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: "+
-			"shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
 	case i.fifo:
 		// Use a random deduplication id. With the exported id, SQS would confirm and drop a message that is imported
 		// twice in five minutes.
@@ -90,6 +87,10 @@ func (i *importer) convert(r *jsonl.Record) (entry, string, error) {
 	copier := sqstransfer.Copier{Manifest: i.m, To: i.to.Target(i.target.Name), Queue: i.target.Name, MaxSize: i.maxSize}
 	note, err := copier.Rewrite(&m)
 	e.MessageAttributes = m.MessageAttributes
+	if sizeOf(&e) > i.maxSize {
+		return e, "", fmt.Errorf("the message has %d bytes with its attributes, and queue %q accepts %d: "+
+			"shorten it, or raise the queue's limit", sizeOf(&e), i.target.Name, i.maxSize)
+	}
 	return e, note, cmp.Or(err, i.to.CheckOrigin(i.m, origin))
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -49,8 +50,12 @@ type variant struct {
 	strategy topology.Strategy
 	// sends makes the consumer send dead letters on SQS. migrated recreates the work queue before the first delivery.
 	sequenced, sends, migrated bool
-	// maxSize limits a message on SQS, NATS and Kafka.
+	// maxSize limits a message on SQS, NATS and Kafka, and a field on Redis.
 	maxSize int
+	// maxBody is the consumer's limit for a body.
+	maxBody int
+	// padding is the length of a header that sendBody adds on RabbitMQ and NATS.
+	padding int
 	// proxy, if set, carries the library's connections.
 	proxy *tcpproxy.Proxy
 	// logger, if set, gets the consumer's log.
@@ -58,7 +63,7 @@ type variant struct {
 }
 
 func (v variant) consumer() redeliver.Config {
-	return redeliver.Config{Logger: cmp.Or(v.logger, quiet.Logger)}
+	return redeliver.Config{Logger: cmp.Or(v.logger, quiet.Logger), MaxMessageSize: v.maxBody}
 }
 
 // through returns the URL under which the library reaches a server.
@@ -109,6 +114,8 @@ type topic struct {
 	openPublisher func() (redeliver.Publisher, error)
 	// sendForeign publishes with the broker's own client, and returns what a handler must get.
 	sendForeign func() []redeliver.Message
+	// sendBody publishes a body with the broker's own client. It is nil on Kafka.
+	sendBody func(body string) error
 	// stored describes a queue's message as the broker's own client reads it. It returns nil if the queue is empty.
 	stored func(queue string) []string
 	// renews, if set, reports whether a message cannot keep its timestamp.
@@ -190,6 +197,11 @@ func onRabbitMQ(t *testing.T, v variant) *topic {
 		}
 	}
 	o.stored = func(queue string) []string { return storedOnRabbitMQ(t, b, vhost, queue) }
+	o.sendBody = func(body string) error {
+		m := amqp091.Publishing{Body: []byte(body), Headers: amqp091.Table{"pad": strings.Repeat("x", v.padding)}}
+		rmqtest.Publish(t, b, vhost, "amq.topic", o.base.RoutingKey, m)
+		return nil
+	}
 	o.sendForeign = func() []redeliver.Message {
 		want := redeliver.Message{
 			Body: []byte("\xff\x00"), ID: "foreign", AppID: "shop", UserID: b.Username(), Expiration: "3600000",
@@ -263,6 +275,11 @@ func onSQS(t *testing.T, v variant) *topic {
 	// SQS renews the timestamp if it moves a message of a FIFO queue, and a copy needs an attribute to keep it.
 	o.renews = func(m *redeliver.Message) bool { return s.FIFO || m.Headers["price"] != nil || m.Type == "full" }
 	o.stored = func(queue string) []string { return storedOnSQS(service, queue) }
+	o.sendBody = func(body string) error {
+		in := &awssqs.SendMessageInput{QueueUrl: &doc.WorkQueue.URL, MessageBody: &body}
+		_, err := service.Client().SendMessage(t.Context(), in)
+		return err
+	}
 	o.sendForeign = func() []redeliver.Message {
 		typed := func(kind, text string) types.MessageAttributeValue {
 			return types.MessageAttributeValue{DataType: &kind, StringValue: &text}
@@ -318,6 +335,15 @@ func onNATS(t *testing.T, v variant) *topic {
 	}, nats.Open, nats.OpenPublisher, nats.Replay)
 	o.env, o.base.RoutingKey = []string{"REDELIVER_NATS_URL=" + server.URL()}, "order.created"
 	o.stored = func(queue string) []string { return storedOnNATS(t, server, queue) }
+	o.sendBody = func(body string) error {
+		_, js := server.Connect(t)
+		m := &natsio.Msg{Subject: o.base.RoutingKey, Data: []byte(body)}
+		if v.padding > 0 {
+			m.Header = natsio.Header{"pad": {strings.Repeat("x", v.padding)}}
+		}
+		_, err := js.PublishMsg(t.Context(), m)
+		return err
+	}
 	o.sendForeign = func() []redeliver.Message {
 		_, js := server.Connect(t)
 		for _, m := range []*natsio.Msg{{Subject: "order.empty"}, {
@@ -335,9 +361,16 @@ func onNATS(t *testing.T, v variant) *topic {
 	return o
 }
 
+// minRedisLimit is the lowest limit for a field that Redis accepts.
+const minRedisLimit = 1 << 20
+
 func onRedis(t *testing.T, v variant) *topic {
 	t.Helper()
-	server := redistest.New(t, redistest.Options{})
+	var options redistest.Options
+	if v.maxSize >= minRedisLimit {
+		options.Args = []string{"--proto-max-bulk-len", strconv.Itoa(v.maxSize)}
+	}
+	server := redistest.New(t, options)
 	doc := server.Provision(t, redistopology.Spec{
 		Identity: redistopology.Identity{Names: topology.Names{Topic: "orders"}}, Retry: v.retry(),
 		DeadLetterQueue: "{orders}-dlq", ParkedQueue: "{orders}-parked",
@@ -350,6 +383,9 @@ func onRedis(t *testing.T, v variant) *topic {
 	}, redis.Open, redis.OpenPublisher, redis.Replay)
 	o.env = []string{"REDELIVER_REDIS_URL=" + server.URL()}
 	o.stored = func(queue string) []string { return storedOnRedis(t, server, queue) }
+	o.sendBody = func(body string) error {
+		return server.Connect(t).Do(t.Context(), "xadd", "orders", "*", "payload", body).Err()
+	}
 	o.sendForeign = func() []redeliver.Message {
 		add := func(fields ...any) string {
 			id, err := server.Connect(t).Do(t.Context(), append([]any{"xadd", "orders", "*"}, fields...)...).Text()

@@ -14,13 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 )
-
-// errCursorFull stops a run (one move or purge) if the list of skipped records would no longer fit into the metadata of
-// an offset commit. Truncating the list would lose track of which records are done (moved or purged).
-var errCursorFull = fmt.Errorf("the queue's cursor cannot list more skipped messages, because Kafka limits its size: "+
-	"the older messages must leave the queue first; to see them, %s", transfer.SeeOtherTopics)
 
 // reservedMetadata is how many characters of metadata a run leaves free if it skips records. A later run that skips
 // nothing then always has enough space to commit.
@@ -77,44 +71,38 @@ func (m *cursorWriter) probe(ctx context.Context) error {
 	}
 }
 
-// stateAfter returns the state that a partition's cursor has once records are marked as done. The records must come
-// from the last read.
-func (m *cursorWriter) stateAfter(records []*kgo.Record) progress.State {
-	state := withoutHistory(m.partitions[records[0].Partition].State)
-	for _, r := range records {
-		state.Settle(m.spanStarts[r], r.Offset+1)
+// fits reports whether the metadata can hold a state in which the records up to end were just marked as done.
+func (m *cursorWriter) fits(state progress.State, end int64) bool {
+	limit := max(0, m.metadataLimit-reservedMetadata)
+	// If no earlier record is skipped, the reserved space may be used too.
+	if state.Offset() >= end {
+		limit = progress.MaxMetadata
 	}
-	return state
+	return len(encode(state)) <= limit
 }
 
-// countFitting returns how many of the leading records can be marked as done within the metadata limit.
-func (m *cursorWriter) countFitting(records []*kgo.Record) int {
-	for n := len(records); n > 0; n-- {
-		state, limit := m.stateAfter(records[:n]), m.metadataLimit-reservedMetadata
-		// If no earlier record is skipped, the reserved space may be used too.
-		if state.Offset() > records[n-1].Offset {
-			limit = progress.MaxMetadata
+// canMark reports whether records of one partition can be marked as done within the metadata limit.
+func (m *cursorWriter) canMark(records []*kgo.Record) bool {
+	return m.fits(m.partitions[records[0].Partition].stateAfter(records), endOf(records))
+}
+
+// endOf is the offset after the last of some records.
+func endOf(records []*kgo.Record) int64 { return intervalOf(records[len(records)-1]).to }
+
+// mayFill reports whether any selection of up to limit records could fill the cursor. A limit of 0 is none.
+func (m *cursorWriter) mayFill(limit int) bool {
+	// Each record adds at most one range, of three numbers. The list itself has a prefix and a checksum.
+	const maxRangeLength, maxEmptyLength = 16, 48
+	for _, p := range m.partitions {
+		n := int(p.Count(p.Start, p.stableEnd))
+		if limit > 0 {
+			n = min(n, limit)
 		}
-		if len(encode(state)) <= max(0, limit) {
-			return n
+		if len(encode(withoutHistory(p.State)))+maxEmptyLength+n*maxRangeLength > m.metadataLimit-reservedMetadata {
+			return true
 		}
 	}
-	return 0
-}
-
-// markDoneInMemory marks records as done without a commit, for a dry run.
-func (m *cursorWriter) markDoneInMemory(records []*kgo.Record) {
-	m.partitions[records[0].Partition].State = m.stateAfter(records)
-}
-
-// markDone marks records of one partition as done, and commits the cursor.
-func (m *cursorWriter) markDone(ctx context.Context, records []*kgo.Record) error {
-	p := m.partitions[records[0].Partition]
-	err := m.commit(ctx, 0, map[int32]progress.State{p.ID: m.stateAfter(records)})
-	if err == nil {
-		p.doneCount += len(records)
-	}
-	return err
+	return false
 }
 
 // commitAll commits every partition, which removes the probe's padding and keeps older commits from expiring. If all

@@ -67,10 +67,15 @@ func (q queue) prepare(ctx context.Context, r *run, to transfer.Target) (err err
 		r.RoutingKey = target.Topic
 	}
 	r.cursor = &cursorWriter{source: r.source, metadataLimit: progress.MaxMetadata}
+	r.requeuer = &requeuer{cursor: r.cursor, acceptLoss: to.AcceptLoss}
+	r.usesCursor = r.route != nil || r.Discard
 	if r.DryRun {
 		return nil
 	}
-	return r.cursor.acquire(ctx)
+	if err := r.cursor.acquire(ctx); err != nil {
+		return err
+	}
+	return r.rehearse(ctx)
 }
 
 // withACLAdvice adds the fix to an error that an ACL caused.

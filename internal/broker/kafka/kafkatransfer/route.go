@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
@@ -20,17 +18,9 @@ import (
 var ErrUnconfirmed = errors.New("the broker did not confirm the request")
 
 const (
-	// maxBatchBytes is below Kafka's limit for a request.
-	maxBatchBytes = 96 << 20
 	// recordOverhead is an upper bound on the bytes that a record and its batch add to the key, value and headers.
 	recordOverhead = 128
 )
-
-// historyHeaders lists the headers that a replay removes.
-var historyHeaders = slices.DeleteFunc(
-	append(transfer.HistoryHeaders(kafkatopology.Conventions(), kafkatopology.Headers),
-		record.HeaderSpringDue, record.HeaderSpringFirstSeen),
-	func(name string) bool { return name == "" })
 
 // Route writes copies of records to the target topic of a move or replay. [OpenRoute] creates it, after checking
 // whether the target could lose records.
@@ -41,15 +31,21 @@ type Route struct {
 	producer *kgo.Client
 	// isCompressed is true until the broker refuses compression.
 	isCompressed bool
+	// stampsAfresh is true once the broker has refused the old timestamp of a requeued record.
+	stampsAfresh bool
 	maxBytes     int
 }
 
 func newRoute(baseClient *kgo.Client, t Target, maxBytes int, warnings []string) (*Route, error) {
-	producer, err := kafkaapi.NewClient(append(slices.Clone(baseClient.Opts()),
+	opts := slices.Clone(baseClient.Opts())
+	if t.isRequeue {
+		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	producer, err := kafkaapi.NewClient(append(opts,
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.AllowIdempotentProduceCancellation(),
 		// Let the broker enforce the target's size limit, because it applies after compression. Compress with gzip,
 		// which every client can read.
-		kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.ProducerBatchCompression(kgo.GzipCompression()),
+		kgo.ProducerBatchMaxBytes(kafkaapi.MaxRecordBytes), kgo.ProducerBatchCompression(kgo.GzipCompression()),
 	)...)
 	if err != nil {
 		return nil, err
@@ -68,16 +64,16 @@ func (r *Route) Add(ctx context.Context, records []*kgo.Record) (errs []error) {
 		// Fill a batch up to the size limit. Send a larger record alone, because Kafka would refuse the whole batch
 		// with it.
 		for size := 0; len(copies) < len(records); {
-			next := r.copyOf(records[len(copies)], true)
+			next := r.copyOf(records[len(copies)])
 			size += sizeOf(next)
-			if size > min(r.maxBytes, maxBatchBytes) && len(copies) > 0 {
+			if size > min(r.maxBytes, kafkaapi.MaxRecordBytes) && len(copies) > 0 {
 				break
 			}
 			copies = append(copies, next)
 		}
 		results := r.produce(ctx, copies)
-		if len(copies) == 1 && errors.Is(results[0], kerr.MessageTooLarge) { // it may fit without that header
-			results = r.produce(ctx, []*kgo.Record{r.copyOf(records[0], false)})
+		if len(copies) == 1 && kafkaapi.IsTooLarge(results[0]) {
+			results[0] = r.produceOversized(ctx, records[0])
 		}
 		errs, records = append(errs, results...), records[len(copies):]
 		if slices.ContainsFunc(results, func(err error) bool { return err != nil && !isRecordError(err) }) {
@@ -92,11 +88,15 @@ func (r *Route) produce(ctx context.Context, copies []*kgo.Record) []error {
 	defer cancel()
 	errs := make([]error, len(copies))
 	for unsent := copies; len(unsent) > 0; {
-		results, compressed := r.producer.ProduceSync(ctx, unsent...), r.isCompressed
+		compressed, stampedAfresh := r.isCompressed, r.stampsAfresh
+		results := r.producer.ProduceSync(ctx, r.stamped(unsent)...)
 		unsent = nil
 		// The results come in the order of the broker's answers, so look up the index of each record.
 		for _, result := range results {
 			if compressed && kafkaapi.RefusesCompression(result.Err) && r.stopCompressing() {
+				unsent = append(unsent, result.Record)
+			} else if r.isRequeue && !stampedAfresh && errors.Is(result.Err, kerr.InvalidTimestamp) {
+				r.stampsAfresh = true
 				unsent = append(unsent, result.Record)
 			} else if result.Err != nil {
 				errs[slices.Index(copies, result.Record)] = r.explain(result.Err)
@@ -118,20 +118,55 @@ func (r *Route) stopCompressing() bool {
 	return !r.isCompressed
 }
 
-// copyOf returns the copy of a record. The copy has no timestamp, so the producer sets the current time. With the
-// original timestamp, retention could delete the copy at once, so that travels in a header.
-func (r *Route) copyOf(original *kgo.Record, keepsTimestamp bool) *kgo.Record {
-	if keepsTimestamp {
-		original = new(*original)
-		original.Headers = record.WithTimestamp(original)
+// stamped removes the timestamps of copies if the producer must set the current time.
+func (r *Route) stamped(copies []*kgo.Record) []*kgo.Record {
+	if r.stampsAfresh {
+		for _, c := range copies {
+			c.Timestamp = time.Time{}
+		}
 	}
-	if !r.Replay {
-		return &kgo.Record{Topic: r.Topic, Key: original.Key, Value: original.Value, Headers: original.Headers}
+	return copies
+}
+
+// produceOversized writes a record whose ordinary copy is too large. It tries stronger compression before it gives up a
+// header.
+func (r *Route) produceOversized(ctx context.Context, original *kgo.Record) error {
+	err := r.produceCompact(ctx, r.copyOf(original), r.explain(kerr.MessageTooLarge))
+	for _, smaller := range r.smallerCopiesOf(original) {
+		if !kafkaapi.IsTooLarge(err) {
+			break
+		}
+		if err = r.produce(ctx, []*kgo.Record{new(*smaller)})[0]; kafkaapi.IsTooLarge(err) {
+			err = r.produceCompact(ctx, smaller, err)
+		}
 	}
-	replays := topology.Replays(record.Headers(original)[topology.HeaderReplays]) + 1
-	// Copy cannot fail, because a number is a valid header value.
-	replayCopy, _ := record.Copy(original, r.Topic, map[string]any{topology.HeaderReplays: replays}, historyHeaders)
-	return replayCopy
+	return err
+}
+
+// produceCompact tries the compressions that a consumer tries for a dead letter. It returns tooLargeErr if none helps.
+func (r *Route) produceCompact(ctx context.Context, recordCopy *kgo.Record, tooLargeErr error) error {
+	if !r.isCompressed {
+		return tooLargeErr
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 2*kafkaapi.RequestTimeout)
+	defer cancel()
+	for _, compression := range []kgo.Opt{kafkaapi.BestGzip(), kafkaapi.BestZstd()} {
+		producer, err := kafkaapi.NewClient(append(slices.Clone(r.producer.Opts()), compression)...)
+		if err != nil {
+			return err
+		}
+		err = producer.ProduceSync(ctx, r.stamped([]*kgo.Record{new(*recordCopy)})...).FirstErr()
+		producer.Close()
+
+		switch {
+		case err == nil:
+			return nil
+		case !kafkaapi.IsTooLarge(err) && !kafkaapi.RefusesCompression(err):
+			return r.explain(err)
+		}
+	}
+	return tooLargeErr
 }
 
 func sizeOf(r *kgo.Record) int {
@@ -145,8 +180,7 @@ func sizeOf(r *kgo.Record) int {
 
 // isRecordError reports whether an error concerns only one record, so that other records may still be accepted.
 func isRecordError(err error) bool {
-	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
-		errors.Is(err, kerr.InvalidRecord)
+	return kafkaapi.IsTooLarge(err) || errors.Is(err, kerr.InvalidRecord)
 }
 
 func (r *Route) explain(err error) error {
@@ -155,9 +189,13 @@ func (r *Route) explain(err error) error {
 	case isRecordError(err):
 		err = fmt.Errorf("%w; raise its %s", err, kafkatopology.MaxMessageBytes)
 	case kafkaapi.IsDenied(err):
-		return fmt.Errorf("this user may not write to Kafka topic %q: allow Write on it", r.Topic)
+		return writeDeniedError(r.Topic)
 	default:
 		err = fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return fmt.Errorf("writing to Kafka topic %q: %w", r.Topic, err)
+}
+
+func writeDeniedError(topic string) error {
+	return fmt.Errorf("this user may not write to Kafka topic %q: allow Write on it", topic)
 }

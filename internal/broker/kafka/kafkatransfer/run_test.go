@@ -3,7 +3,6 @@ package kafkatransfer
 import (
 	"bytes"
 	"crypto/rand"
-	"errors"
 	"reflect"
 	"slices"
 	"strconv"
@@ -127,37 +126,6 @@ func TestCompactedAndExpiredRecords(t *testing.T) {
 	f.equal("copied", f.copied(), []int{5, 7, 0, 4, 6})
 }
 
-// fillCursor replays every second of n records until the cursor is full, and then follows the advice.
-func fillCursor(f *fixture, n int) (fitted int) {
-	f.Helper()
-	f.store(f.letters(0, 0, n)...)
-	r, err := f.run(replay, Selection{Filter: odd})
-	if !errors.Is(err, errCursorFull) || r.Doubtful > 0 || r.Left != n-r.Moved || len(f.copied()) != r.Moved {
-		f.Fatalf("got %v, error %v", r, err)
-	}
-	f.refused(transfer.Target{}, Selection{Discard: true, Filter: odd}, "cannot list more")
-	for round := 0; err != nil; round++ {
-		if _, err = f.run(replay, Selection{Filter: []func(*kgo.Record) bool{even, odd}[round%2]}); round > n/r.Moved {
-			f.Fatalf("the advice does not end: %v", err)
-		}
-	}
-	_, err = f.run(replay, Selection{})
-	f.must(err)
-	f.equal("copied", slices.Sorted(slices.Values(f.copied())), span(0, n))
-	return r.Moved
-}
-
-func TestFullCursor(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, kafkatest.Shared(t))
-	fitted := fillCursor(f, 8000)
-	t.Logf("%d gaps fit", fitted)
-	f.store(f.letters(1, 0, 4000)...)
-	if r, err := f.run(replay, Selection{DryRun: true, Filter: odd}); !errors.Is(err, errCursorFull) || r.Moved != fitted {
-		t.Errorf("a dry run: %v, error %v; a real one moved %d", r, err, fitted)
-	}
-}
-
 func TestRecordThatIsTooLargeStays(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, kafkatest.Shared(t))
@@ -259,7 +227,7 @@ func TestCursorOutlivesTheRetentionOfOffsets(t *testing.T) {
 	f.must(cursor.KeepIdle(t.Context(), f.operator, f.dlq.Group, everyPartition))
 	fixtures = append(fixtures, f)
 	f.must(f.adm.CommitAllOffsets(t.Context(), "ordinary", kadm.Offsets{f.dlq.Topic: {0: {At: 1, LeaderEpoch: -1}}}))
-	t.Logf("%d gaps fit in 300 characters", fillCursor(newFixture(t, c), 400))
+	replayInParts(newFixture(t, c), 400)
 	f.must(c.Stop(1))
 	f.must(c.Restart(t.Context(), 1))
 	f.await("an ordinary commit to expire", func() bool {

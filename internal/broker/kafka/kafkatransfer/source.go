@@ -10,6 +10,8 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/cursor"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -26,9 +28,6 @@ type source struct {
 	// buffer has fetched records of that partition, and fetchEnd is the offset after the last fetch.
 	buffer   []*kgo.Record
 	fetchEnd int64
-	// spanStarts maps each record of the last read to the offset after the previous waiting record. No other record
-	// waits in that span, so the whole span is marked as done with the record.
-	spanStarts map[*kgo.Record]int64
 }
 
 // partition is a partition with the cursor as this run last committed it.
@@ -40,6 +39,32 @@ type partition struct {
 	next, lastReadEnd int64
 	// readCount counts the records that were read, and doneCount how many of them were marked as done.
 	readCount, doneCount int
+	// requeuedEnd is the offset up to which skipped records were requeued. hasCopies says that there was such a record.
+	requeuedEnd int64
+	hasCopies   bool
+}
+
+// interval is the offsets [from, to) that end with a record, and start after the previous waiting record. No other record
+// waits there, so the whole interval is marked as done with the record.
+type interval struct{ from, to int64 }
+
+// intervalKey is the key of an interval in a record's context, which a patched copy of the record keeps.
+type intervalKey struct{}
+
+// intervalOf returns where a record that a source has read is stored. Its Offset does not tell that if it was requeued.
+func intervalOf(r *kgo.Record) interval {
+	s, _ := r.Context.Value(intervalKey{}).(interval)
+	return s
+}
+
+// stateAfter returns the state that the partition's cursor has once records are marked as done.
+func (p *partition) stateAfter(records []*kgo.Record) progress.State {
+	state := withoutHistory(p.State)
+	for _, r := range records {
+		s := intervalOf(r)
+		state.Settle(s.from, s.to)
+	}
+	return state
 }
 
 func openSource(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) (*source, error) {
@@ -62,6 +87,21 @@ func openSource(ctx context.Context, client *kgo.Client, q topology.KafkaQueue) 
 		s.partitions = append(s.partitions, &partition{Partition: p, stableEnd: min(p.End, stableOffsets[p.ID].Offset)})
 	}
 	return s, nil
+}
+
+// clone returns another source of the same records. It must be called before the first read.
+func (s *source) clone() *source {
+	clone := &source{KafkaQueue: s.KafkaQueue, client: s.client, detail: s.detail}
+	for _, p := range s.partitions {
+		clone.partitions = append(clone.partitions, new(*p))
+	}
+	return clone
+}
+
+// part returns a source of the records that wait in the offsets [from, to) of one partition, in the given state.
+func (s *source) part(id int32, state progress.State, from, to int64) *source {
+	p := &partition{Partition: cursor.Partition{ID: id, State: state}, stableEnd: to, next: from, lastReadEnd: from}
+	return &source{KafkaQueue: s.KafkaQueue, client: s.client, detail: s.detail, partitions: []*partition{p}}
 }
 
 // describeTopic asks a broker about a topic, and not the client's cache.
@@ -114,10 +154,11 @@ func (s *source) read(ctx context.Context, n int) (records []*kgo.Record, err er
 			return nil, err
 		}
 	}
-	s.spanStarts = map[*kgo.Record]int64{}
 	for ; len(s.buffer) > 0 && len(records) < n; s.buffer = s.buffer[1:] {
 		if r := s.buffer[0]; r.Offset < p.stableEnd && !p.Settled(r.Offset) {
-			records, s.spanStarts[r], p.lastReadEnd = append(records, r), p.lastReadEnd, r.Offset+1
+			r.Context = context.WithValue(ctx, intervalKey{}, interval{p.lastReadEnd, r.Offset + 1})
+			p.lastReadEnd = r.Offset + 1
+			records = append(records, record.Restored(r))
 		}
 	}
 	p.readCount, p.next = p.readCount+len(records), s.fetchEnd
@@ -132,6 +173,14 @@ func (s *source) read(ctx context.Context, n int) (records []*kgo.Record, err er
 func (s *source) readCount() (n int) {
 	for _, p := range s.partitions {
 		n += p.readCount
+	}
+	return n
+}
+
+// keptCount counts the records that were read, and are not marked as done.
+func (s *source) keptCount() (n int) {
+	for _, p := range s.partitions {
+		n += p.readCount - p.doneCount
 	}
 	return n
 }

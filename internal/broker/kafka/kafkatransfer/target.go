@@ -34,6 +34,9 @@ type Target struct {
 	Replay bool
 	// AcceptLoss makes [OpenRoute] warn about a target that could lose records, instead of failing.
 	AcceptLoss bool
+
+	// isRequeue says that each copy goes to the end of its original's partition.
+	isRequeue bool
 }
 
 // TargetOf resolves a target to a Kafka topic. Usually to.Queue is that topic's name. If to.Queue is empty or names a
@@ -72,11 +75,8 @@ func OpenRoute(ctx context.Context, client *kgo.Client, t Target) (*Route, error
 	if err := cmp.Or(kafkaapi.Retry(ctx, func() error { return c.checkConfigs(ctx) }), c.checkReaders(ctx)); err != nil {
 		return nil, err
 	}
-	if len(c.risks) > 0 && !t.AcceptLoss {
-		return nil, fmt.Errorf("%s; or %s", strings.Join(c.risks, "; "), transfer.AcceptTheLoss)
-	}
-	for _, risk := range c.risks {
-		c.warn("messages may be lost, because %s.", risk)
+	if err := c.refuseRisks(t.AcceptLoss); err != nil {
+		return nil, err
 	}
 	return newRoute(client, t, c.maxBytes, c.warnings)
 }
@@ -100,6 +100,17 @@ func (c *targetChecker) warn(format string, args ...any) {
 	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
 }
 
+// refuseRisks fails if there is a risk. If the loss is accepted, it adds a warning for each risk instead.
+func (c *targetChecker) refuseRisks(acceptLoss bool) error {
+	if len(c.risks) > 0 && !acceptLoss {
+		return fmt.Errorf("%s; or %s", strings.Join(c.risks, "; "), transfer.AcceptTheLoss)
+	}
+	for _, risk := range c.risks {
+		c.warn("messages may be lost, because %s.", risk)
+	}
+	return nil
+}
+
 func (c *targetChecker) checkConfigs(ctx context.Context) error {
 	configs, err := c.adm.DescribeTopicConfigs(ctx, c.Topic)
 	var topic kadm.ResourceConfig
@@ -116,8 +127,12 @@ func (c *targetChecker) checkConfigs(ctx context.Context) error {
 		n, err := strconv.Atoi(config.MaybeValue())
 		switch {
 		case config.Key == kafkatopology.CleanupPolicy && strings.Contains(config.MaybeValue(), "compact"):
+			advice := string(transfer.ChooseTarget)
+			if c.isRequeue {
+				advice = "set its " + config.Key + " to delete"
+			}
 			c.risk("Kafka topic %q is compacted, so a copy and a newer record with its key can replace each other: "+
-				"%s", c.Topic, transfer.ChooseTarget)
+				"%s", c.Topic, advice)
 		case config.Key == kafkatopology.RetentionBytes && err == nil && n >= 0:
 			c.risk("Kafka topic %q deletes unread records beyond %d bytes in a partition: set its %s to -1",
 				c.Topic, n, config.Key)

@@ -63,7 +63,7 @@ func Headers(r *kgo.Record) (headers map[string]any) {
 			previous = append(previous, value)
 			value = previous
 		default:
-			if !isSpring(h.Key) {
+			if !IsSpring(h.Key) {
 				value = []any{previous, value}
 			}
 		}
@@ -162,6 +162,7 @@ func HasOrigin(r *kgo.Record) bool {
 	return lastHeader(r, kafkatopology.HeaderTopic) != nil || lastHeader(r, springOriginal+"topic") != nil
 }
 
-func isSpring(header string) bool {
+// IsSpring reports whether a header is one of Spring Kafka's.
+func IsSpring(header string) bool {
 	return strings.HasPrefix(header, "kafka_") || strings.HasPrefix(header, "retry_topic-")
 }

@@ -267,6 +267,7 @@ func (r *Route) Copy(m *Message, id string) (*nats.Msg, error) {
 	out := &nats.Msg{Subject: subject, Header: m.copyHeader(r.ExcludedHeaders), Data: m.Data}
 	out.Header.Set(natstopology.HeaderMessageID, id)
 	out.Header.Del(topology.HeaderReplayMark)
+	r.shrink(m, out)
 	if r.Replay {
 		r.countReplay(out)
 		r.addMark(m, out)
@@ -287,10 +288,14 @@ func (r *Route) countReplay(out *nats.Msg) {
 	}
 }
 
+// maxHeaderBytes is JetStream's limit for the headers of a message.
+const maxHeaderBytes = math.MaxUint16
+
 // fits reports whether the server and the stream accept a copy of this size.
 func (r *Route) fits(out *nats.Msg) bool {
 	size, limit := int64(out.Size()-len(out.Subject)), natstopology.LimitOf(r.settings, natstopology.MaxMessageSize)
-	return size <= r.conn.MaxPayload() && (limit <= 0 || size <= limit)
+	headersFit := size-int64(len(out.Data)) <= maxHeaderBytes
+	return headersFit && size <= r.conn.MaxPayload() && (limit <= 0 || size <= limit)
 }
 
 // Publish sends up to [Window] copies in order, and returns nil for each that the stream has stored. It sends no copy

@@ -88,6 +88,7 @@ func (c Copier) rewriteHistory(m *types.Message) (note string, err error) {
 			delete(attributes, topology.Shove.Headers().RetryCount)
 		}
 		n := topology.Replays(aws.ToString(attributes[topology.HeaderReplays].StringValue)) + 1
+		c.shrink(m)
 		c.addDetail(m, topology.HeaderReplays,
 			types.MessageAttributeValue{DataType: new("Number"), StringValue: new(strconv.Itoa(int(n)))})
 		return "", nil
