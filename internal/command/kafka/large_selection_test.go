@@ -99,11 +99,22 @@ func TestSelectionOfOneCause(t *testing.T) {
 
 			o.run(c.line+" --reason bug --older-than 2h", 0, "3,000 replayed")
 			for _, topic := range c.topics {
-				if got, want := o.bodies(topic+"-replay"), slices.Concat(o.timeouts[topic], o.bugs[topic]); !slices.Equal(got, want) {
+				want := slices.Concat(o.timeouts[topic], o.bugs[topic])
+				if got := o.bodies(topic + "-replay"); !slices.Equal(got, want) {
 					t.Errorf("%s got %d records, want %d in their order", topic, len(got), len(want))
 				}
 			}
 		})
+	}
+}
+
+func TestPageReplaysOneCause(t *testing.T) {
+	o := newOutage(t, "@")
+	if previewed, replayed := o.ReplayOnPage("timeout"); previewed != 3000 || replayed != 3000 {
+		t.Errorf("the page promised %d, and replayed %d", previewed, replayed)
+	}
+	if got := o.bodies("@-replay"); !slices.Equal(got, o.timeouts["@"]) {
+		t.Errorf("%d records have arrived, or in another order", len(got))
 	}
 }
 

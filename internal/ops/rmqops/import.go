@@ -165,11 +165,11 @@ func (i *importer) Convert(r *jsonl.Record) (out importedCopy, note string, err 
 		key = i.move.Route(d)
 	}
 	i.move.Edit(d, &msg)
-	if err := i.conn.CheckSendable(i.move.Exchange, key, &msg); err != nil {
-		return out, "", fmt.Errorf("the message cannot be published: %w", err)
+	if note, err = i.fit(key, &msg); err != nil {
+		return out, "", err
 	}
 	if d.Headers[topology.HeaderCC] != nil || d.Headers[topology.HeaderBCC] != nil {
-		note = "CC and BCC headers are left out, because the broker would deliver a copy to each queue that they name. "
+		note += "CC and BCC headers are left out, because the broker would deliver a copy to each queue that they name. "
 	}
 	if d.Expiration != "" || d.UserId != "" {
 		note += fmt.Sprintf("expiration and user_id become the headers %s and %s.", topology.HeaderOriginalExpiration, topology.HeaderOriginalUserID)

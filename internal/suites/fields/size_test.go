@@ -16,22 +16,22 @@ import (
 // A message that a broker has accepted returns from the dead-letter queue, although our headers do not fit beside it.
 func TestAMessageAtTheSizeLimitReturns(t *testing.T) {
 	t.Parallel()
-	const mib, subject = 1 << 20, " --routing-key order.created"
+	const mib = 1 << 20
 	for name, c := range map[string]struct {
 		open    func(*testing.T, variant) *topic
 		variant variant
 		limit   int
-		// flags name the subject, for which a NATS dead letter at the server's limit has no space.
-		flags string
+		// lacksOrigin and lacksSubject say that a copy in the dead-letter queue has no space to record those.
+		lacksOrigin, lacksSubject bool
 	}{
 		"RabbitMQ":         {open: onRabbitMQ, variant: variant{maxBody: 16 * mib}, limit: 16 * mib},
-		"RabbitMQ headers": {open: onRabbitMQ, variant: variant{padding: 131_036}, limit: 1024},
-		"NATS headers":     {open: onNATS, variant: variant{padding: 65_516}, limit: 1024, flags: subject},
-		"SQS":              {open: onSQS, limit: mib},
+		"RabbitMQ headers": {open: onRabbitMQ, variant: variant{padding: 131_000}, limit: 1024, lacksOrigin: true},
+		"NATS headers":     {open: onNATS, variant: variant{padding: 65_516}, limit: 1024, lacksSubject: true},
+		"SQS":              {open: onSQS, limit: mib, lacksOrigin: true},
 		"SQS send":         {open: onSQS, variant: variant{sends: true}, limit: mib},
 		"SQS queue":        {open: onSQS, variant: variant{maxSize: 4096}, limit: 4096},
 		"SQS queue, send":  {open: onSQS, variant: variant{sends: true, maxSize: 4096}, limit: 4096},
-		"NATS server":      {open: onNATS, limit: mib, flags: subject},
+		"NATS server":      {open: onNATS, limit: mib, lacksSubject: true},
 		"NATS stream":      {open: onNATS, variant: variant{maxSize: 4096}, limit: 4096},
 		"Redis":            {open: onRedis, variant: variant{maxSize: mib}, limit: mib},
 	} {
@@ -51,14 +51,30 @@ func TestAMessageAtTheSizeLimitReturns(t *testing.T) {
 			}
 
 			shell := shellOf(t, topology.ManifestOf(j.manifest), j.env)
+			restore, replay := "dlq import topic.json export.jsonl", "dlq replay topic.json"
+			if c.lacksSubject {
+				replay += " --routing-key order.created"
+			}
+
 			j.rejectAll(len(gaps))
 			shell.Run("dlq export topic.json export.jsonl", 0)
-			shell.Run("dlq purge topic.json --yes --exported export.jsonl", 0)
-			shell.Run("dlq import topic.json export.jsonl", 0)
-			shell.Run("dlq replay topic.json"+c.flags, 0, fmt.Sprint(len(gaps), " replayed"))
+			shell.Run(replay, 0, fmt.Sprint(len(gaps), " replayed"))
 			j.rejectAll(len(gaps))
-			shell.Run("dlq import topic.json export.jsonl --replay"+c.flags, 0)
-			j.rejectAll(2 * len(gaps))
+			shell.Run("dlq purge topic.json --yes --where true", 0)
+
+			if c.lacksOrigin {
+				shell.Run(restore, 2, "no space to record", "--accept-loss")
+				shell.Run(restore+" --accept-loss", 0)
+			} else {
+				shell.Run(restore, 0)
+			}
+			shell.Run(replay, 0, fmt.Sprint(len(gaps), " replayed"))
+			j.rejectAll(len(gaps))
+
+			if !c.lacksSubject {
+				shell.Run(restore+" --replay", 0)
+				j.rejectAll(2 * len(gaps))
+			}
 		})
 	}
 }

@@ -57,52 +57,80 @@ type uiResponse struct {
 	}
 }
 
+// page is a running web page of the topic in orders.json.
+type page struct {
+	*Shell
+	address, token string
+}
+
+func (f *Shell) openPage() page {
+	f.T.Helper()
+	address, token, _ := strings.Cut(StartUI(f.T, f.Command("ui orders.json --allow-writes"), os.Interrupt), "#token=")
+	return page{f, address, token}
+}
+
+func (p page) request(method, path, body string) (a uiResponse) {
+	r, err := http.NewRequestWithContext(p.T.Context(), method, p.address+"api/"+path, strings.NewReader(body))
+	p.Must(err)
+	r.Header.Set("Authorization", "Bearer "+p.token)
+	response, err := http.DefaultClient.Do(r)
+	p.Must(err)
+	defer response.Body.Close()
+	if err := json.NewDecoder(response.Body).Decode(&a); err != nil || a.Error != "" {
+		p.T.Fatalf("%s: %v %s", path, err, a.Error)
+	}
+	return a
+}
+
+func (p page) await(path string, done func(uiResponse) bool) uiResponse {
+	for deadline := time.Now().Add(2 * time.Minute); ; p.Must(sleep.For(p.T.Context(), 20*time.Millisecond)) {
+		if a := p.request(http.MethodGet, path, ""); done(a) {
+			return a
+		} else if time.Now().After(deadline) {
+			p.T.Fatalf("%s: %+v", path, a)
+		}
+	}
+}
+
+func (p page) runJob(path, body string) uiResponse {
+	return p.await("jobs/"+p.request(http.MethodPost, path, body).ID, func(a uiResponse) bool { return a.State == "done" })
+}
+
+func (p page) topicID() string {
+	return p.await("overview", func(a uiResponse) bool { return len(a.Topics) > 0 }).Topics[0].ID
+}
+
+// ReplayOnPage previews and confirms the replay of the dead letters that contain a text, and returns both counts.
+func (f *Shell) ReplayOnPage(text string) (previewed, replayed int) {
+	f.T.Helper()
+	p := f.openPage()
+	preview := p.runJob("jobs", fmt.Sprintf(`{"topic":%q,"role":"dead_letter","action":"replay","search":%q}`,
+		p.topicID(), text))
+	return preview.Count, p.runJob("jobs/"+preview.ID+"/confirm", "").Count
+}
+
 // UsePage opens the web page of the topic in orders.json. The topic must have drift, the given audit finding and three
 // dead letters. UsePage replays the first dead letter and purges the second.
 func (f *Shell) UsePage(finding string) {
 	t := f.T
 	t.Helper()
-	address, token, _ := strings.Cut(StartUI(t, f.Command("ui orders.json --allow-writes"), os.Interrupt), "#token=")
-	request := func(method, path, body string) (a uiResponse) {
-		r, err := http.NewRequestWithContext(t.Context(), method, address+"api/"+path, strings.NewReader(body))
-		f.Must(err)
-		r.Header.Set("Authorization", "Bearer "+token)
-		response, err := http.DefaultClient.Do(r)
-		f.Must(err)
-		defer response.Body.Close()
-		if err := json.NewDecoder(response.Body).Decode(&a); err != nil || a.Error != "" {
-			t.Fatalf("%s: %v %s", path, err, a.Error)
-		}
-		return a
-	}
-	await := func(path string, done func(uiResponse) bool) uiResponse {
-		for deadline := time.Now().Add(2 * time.Minute); ; f.Must(sleep.For(t.Context(), 20*time.Millisecond)) {
-			if a := request(http.MethodGet, path, ""); done(a) {
-				return a
-			} else if time.Now().After(deadline) {
-				t.Fatalf("%s: %+v", path, a)
-			}
-		}
-	}
-	runJob := func(path, body string) uiResponse {
-		return await("jobs/"+request(http.MethodPost, path, body).ID, func(a uiResponse) bool { return a.State == "done" })
-	}
+	p := f.openPage()
 
-	id := await("overview", func(a uiResponse) bool { return len(a.Topics) > 0 }).Topics[0].ID
-	topic := await("topics/"+id, func(a uiResponse) bool {
+	id := p.topicID()
+	topic := p.await("topics/"+id, func(a uiResponse) bool {
 		return a.Topic.Audit.Value != nil && a.Topic.Drift.Value != nil
 	}).Topic
 	if got := fmt.Sprint(topic.Audit.Value, topic.Drift.Value); !strings.Contains(got, finding) || !strings.Contains(got, "drifted") {
 		t.Errorf("audit and drift: %s", got)
 	}
 	queue := fmt.Sprintf(`"topic":%q,"role":"dead_letter"`, id)
-	messages := runJob("jobs", `{`+queue+`,"action":"messages"}`).Messages
+	messages := p.runJob("jobs", `{`+queue+`,"action":"messages"}`).Messages
 	if len(messages) != 3 {
 		t.Fatalf("%d messages", len(messages))
 	}
 	for i, action := range []string{"replay", "purge"} {
-		preview := runJob("jobs", fmt.Sprintf(`{%s,"action":%q,"keys":[%q]}`, queue, action, messages[i].Key))
-		if done := runJob("jobs/"+preview.ID+"/confirm", ""); done.Count != 1 {
+		preview := p.runJob("jobs", fmt.Sprintf(`{%s,"action":%q,"keys":[%q]}`, queue, action, messages[i].Key))
+		if done := p.runJob("jobs/"+preview.ID+"/confirm", ""); done.Count != 1 {
 			t.Errorf("%s: %+v", action, done)
 		}
 	}

@@ -60,7 +60,7 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 		}
 		allow(ResourceTopic, ReplayTarget(m), OperationWrite)
 		for _, q := range FailureQueues(m) {
-			// Write is needed to import messages into the queue.
+			// Write is needed to import messages into the queue, and to requeue those that a selection skips.
 			allow(ResourceTopic, q.Topic, OperationRead, OperationDescribeConfigs, OperationWrite)
 			allow(ResourceGroup, q.Group, OperationRead)
 		}

@@ -16,6 +16,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 )
 
+var errChangedMeanwhile = errors.New("another run has changed the queue while this one waited for it: try again")
+
 // reservedMetadata is how many characters of metadata a run leaves free if it skips records. A later run that skips
 // nothing then always has enough space to commit.
 const reservedMetadata = 32
@@ -40,7 +42,12 @@ func (m *cursorWriter) acquire(ctx context.Context) (err error) {
 		return err
 	}
 	for _, p := range m.partitions {
-		p.State = livePartitions[p.ID].State
+		live := livePartitions[p.ID]
+		// That run may have requeued records to beyond the end at which this run stops.
+		if live.End > p.End && live.Count(live.Start, p.End) < p.Count(live.Start, p.End) {
+			return errChangedMeanwhile
+		}
+		p.State = live.State
 	}
 	return m.probe(ctx)
 }

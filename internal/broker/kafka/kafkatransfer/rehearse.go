@@ -2,7 +2,6 @@ package kafkatransfer
 
 import (
 	"context"
-	"errors"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -14,8 +13,8 @@ func (r *run) rehearse(ctx context.Context) error {
 	if skipsNothing || !r.cursor.mayFill(r.Limit) {
 		return nil
 	}
-	if err := r.requeuer.open(ctx); !errors.Is(err, errCursorFull) {
-		return err
+	if canRequeue := r.requeuer.open(ctx) == nil; canRequeue {
+		return nil
 	}
 
 	r.Own = remembering(r.Own)

@@ -1,13 +1,13 @@
 package kafkatransfer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
@@ -139,33 +139,30 @@ func (q *requeuer) copyChunk(
 
 	state = withoutHistory(state)
 	readCount := 0
-	var fatalErr, recordErr error
 	for i, err := range q.route.Add(ctx, chunk) {
-		switch interval := intervalOf(chunk[i]); {
-		case err == nil:
-			q.isUsed = true
-			p.hasCopies = true
-			state.Settle(interval.from, interval.to)
-			if interval.to <= p.next {
-				readCount++
-			}
-		case isRecordError(err):
-			recordErr = cmp.Or(recordErr, err)
-		default:
-			fatalErr = cmp.Or(fatalErr, err)
+		if isRecordError(err) {
+			continue
+		} else if err != nil {
+			return state, fmt.Errorf("%w: %w", errCursorFull, err)
+		}
+
+		q.isUsed = true
+		p.hasCopies = true
+		original := intervalOf(chunk[i])
+		state.Settle(original.from, original.to)
+		if original.to <= p.next {
+			readCount++
 		}
 	}
 
 	err := q.cursor.commit(ctx, 0, map[int32]progress.State{p.ID: state})
-	if err == nil {
+	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
+		err = fmt.Errorf("%w: Kafka topic %q refuses the copies: raise its %s",
+			errCursorFull, q.cursor.Topic, kafkatopology.MaxMessageBytes)
+	} else if err == nil {
 		p.doneCount += readCount
-	} else {
-		err = errors.Join(err, recordErr)
 	}
-	if err = cmp.Or(fatalErr, err); err != nil {
-		return state, fmt.Errorf("%w: %w", errCursorFull, err)
-	}
-	return state, nil
+	return state, err
 }
 
 // finish requeues the rest of each partition that has copies at its end, so that its records keep their order.

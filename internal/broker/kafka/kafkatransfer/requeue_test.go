@@ -42,7 +42,7 @@ func (f *fixture) described(filter func(*kgo.Record) bool) (lines []string) {
 	f.Helper()
 	_, err := f.run(transfer.Target{}, Selection{DryRun: true, Filter: func(r *kgo.Record) bool {
 		if filter(r) {
-			lines = append(lines, fmt.Sprintf("%s %d %q %q %q", record.ID(r), r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers))
+			lines = append(lines, fmt.Sprint(record.ID(r), r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers))
 		}
 		return true
 	}})
@@ -62,11 +62,12 @@ func replayInParts(f *fixture, n int) {
 	isLast := func(r *kgo.Record) bool { return number(r)%4 == 0 }
 	before := f.described(isLast)
 
-	f.expect(replay, Selection{Filter: odd}, fmt.Sprintf("%d found, %d moved, %[2]d skipped, %[2]d left", n, n/2), requeued)
+	f.expect(replay, Selection{Filter: odd},
+		fmt.Sprintf("%d found, %d moved, %[2]d skipped, %[2]d left", n, n/2), requeued)
 	f.expect(replay, Selection{Filter: func(r *kgo.Record) bool { return !isLast(r) }},
 		fmt.Sprintf("%d found, %d moved, %[2]d skipped, %[2]d left", n/2, n/4), requeued)
 	if after := f.described(isLast); !slices.Equal(after, before) {
-		f.Errorf("the first of %d skipped records was %s, and the first of %d is %s", len(before), before[0], len(after), after[0])
+		f.Errorf("the skipped records were %.200s\nand are %.200s", fmt.Sprint(before), fmt.Sprint(after))
 	}
 
 	f.expect(replay, Selection{}, fmt.Sprintf("%d found, %[1]d moved, 0 left", n/4))
@@ -136,7 +137,8 @@ func TestRequeueIsRefusedBeforeAnythingMoves(t *testing.T) {
 	f.store(append(f.letters(0, -10, 0), f.letters(1, 0, tooMany)...)...)
 	purge := Selection{Discard: true, Filter: odd}
 
-	f.configure(f.dlq.Topic, "cleanup.policy", "compact", "min.compaction.lag.ms", "86400000", "retention.bytes", "99999999")
+	f.configure(f.dlq.Topic, "cleanup.policy", "compact", "min.compaction.lag.ms", "86400000",
+		"retention.bytes", "99999999")
 	f.refused(replay, Selection{Filter: odd}, "set its cleanup.policy to delete", "retention.bytes", "--accept-loss")
 	f.refused(transfer.Target{}, purge, "is compacted")
 	f.configure(f.dlq.Topic, "cleanup.policy", "delete")
@@ -175,7 +177,7 @@ func TestRecordThatCannotBeRequeuedStays(t *testing.T) {
 	f.equal("waiting", f.waiting(), slices.Concat([]int{2, 0}, numbersWith(tooMany, 2, 0)[2:]))
 }
 
-// A run that ends between a copy and its commit leaves what a kill leaves.
+// The queue also has a record beside its copy, as after a kill between a copy and its commit.
 func TestStoppedRequeueLosesNothing(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, kafkatest.Shared(t))
@@ -184,7 +186,8 @@ func TestStoppedRequeueLosesNothing(t *testing.T) {
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	r, err := Open(f.operator, f.m, f.m.DeadLetter.ManifestQueue).Run(ctx, replay, Selection{Filter: func(r *kgo.Record) bool {
+	queue := Open(f.operator, f.m, f.m.DeadLetter.ManifestQueue)
+	r, err := queue.Run(ctx, replay, Selection{Filter: func(r *kgo.Record) bool {
 		if number(r) == tooMany-500 {
 			stop()
 		}
@@ -197,4 +200,19 @@ func TestStoppedRequeueLosesNothing(t *testing.T) {
 	_, err = f.run(replay, Selection{})
 	f.must(err)
 	f.equal("copied", slices.Sorted(slices.Values(f.copied())), append([]int{0}, span(0, tooMany)...))
+}
+
+func TestRunThatWaitedForARequeueDoesNotMissItsRecords(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, kafkatest.Shared(t))
+	f.store(f.letters(0, 0, tooMany)...)
+	waiting, err := openSource(t.Context(), f.operator, f.dlq)
+	f.must(err)
+	f.expect(replay, Selection{Filter: odd}, "4000 found, 2000 moved, 2000 skipped, 2000 left", requeued)
+
+	r := &run{cursor: &cursorWriter{source: waiting, metadataLimit: progress.MaxMetadata}}
+	defer r.close()
+	if err := r.cursor.acquire(t.Context()); !errors.Is(err, errChangedMeanwhile) {
+		t.Errorf("got error %v", err)
+	}
 }

@@ -44,14 +44,14 @@ type partition struct {
 	hasCopies   bool
 }
 
-// interval is the offsets [from, to) that end with a record, and start after the previous waiting record. No other record
-// waits there, so the whole interval is marked as done with the record.
+// interval is the offsets [from, to) that end with a record, and start after the previous waiting record. No other
+// record waits there, so the whole interval is marked as done with the record.
 type interval struct{ from, to int64 }
 
 // intervalKey is the key of an interval in a record's context, which a patched copy of the record keeps.
 type intervalKey struct{}
 
-// intervalOf returns where a record that a source has read is stored. Its Offset does not tell that if it was requeued.
+// intervalOf returns where a source has read a record. The Offset of a requeued record is its original's.
 func intervalOf(r *kgo.Record) interval {
 	s, _ := r.Context.Value(intervalKey{}).(interval)
 	return s

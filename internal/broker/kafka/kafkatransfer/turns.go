@@ -12,7 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 )
 
-// sortedRecords is how many records [queue.PrepareTurns] sorts at a time. Each such chunk leaves one range in the cursor.
+// sortedRecords is how many records [queue.PrepareTurns] sorts at a time. Each chunk leaves one range in the cursor.
 const sortedRecords = 4096
 
 var _ transfer.TurnPreparer[*kgo.Record] = queue{}
