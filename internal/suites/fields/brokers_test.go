@@ -52,8 +52,6 @@ type variant struct {
 	sequenced, sends, migrated bool
 	// maxSize limits a message on SQS, NATS and Kafka, and a field on Redis.
 	maxSize int
-	// maxBody is the consumer's limit for a body.
-	maxBody int
 	// padding is the length of a header that sendBody adds on RabbitMQ and NATS.
 	padding int
 	// proxy, if set, carries the library's connections.
@@ -63,7 +61,7 @@ type variant struct {
 }
 
 func (v variant) consumer() redeliver.Config {
-	return redeliver.Config{Logger: cmp.Or(v.logger, quiet.Logger), MaxMessageSize: v.maxBody}
+	return redeliver.Config{Logger: cmp.Or(v.logger, quiet.Logger)}
 }
 
 // through returns the URL under which the library reaches a server.

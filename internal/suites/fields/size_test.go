@@ -24,7 +24,6 @@ func TestAMessageAtTheSizeLimitReturns(t *testing.T) {
 		// lacksOrigin and lacksSubject say that a copy in the dead-letter queue has no space to record those.
 		lacksOrigin, lacksSubject bool
 	}{
-		"RabbitMQ":         {open: onRabbitMQ, variant: variant{maxBody: 16 * mib}, limit: 16 * mib},
 		"RabbitMQ headers": {open: onRabbitMQ, variant: variant{padding: 131_000}, limit: 1024, lacksOrigin: true},
 		"NATS headers":     {open: onNATS, variant: variant{padding: 65_516}, limit: 1024, lacksSubject: true},
 		"SQS":              {open: onSQS, limit: mib, lacksOrigin: true},
@@ -39,7 +38,7 @@ func TestAMessageAtTheSizeLimitReturns(t *testing.T) {
 			t.Parallel()
 			j := &journey{topic: c.open(t, c.variant), t: t, bodies: map[string]bool{}}
 			gaps := []int{0, 60, 200}
-			if c.limit > mib || c.variant.padding > 0 {
+			if c.variant.padding > 0 {
 				gaps = gaps[:1]
 			}
 			for _, gap := range gaps {

@@ -42,7 +42,8 @@ func (f *fixture) described(filter func(*kgo.Record) bool) (lines []string) {
 	f.Helper()
 	_, err := f.run(transfer.Target{}, Selection{DryRun: true, Filter: func(r *kgo.Record) bool {
 		if filter(r) {
-			lines = append(lines, fmt.Sprint(record.ID(r), r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers))
+			content := fmt.Sprintf("%q %q %q", r.Key, r.Value, r.Headers)
+			lines = append(lines, fmt.Sprint(record.ID(r), " ", r.Timestamp.UnixMilli(), content))
 		}
 		return true
 	}})
