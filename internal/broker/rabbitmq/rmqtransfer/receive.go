@@ -19,6 +19,7 @@ func (m *mover) scan(ctx context.Context) error {
 	timer := time.NewTimer(idleWait)
 	defer timer.Stop()
 	var idleSince time.Time // when the expected deliveries stopped
+	seemsEmpty := false
 	for m.wantsMore() {
 		hasCapacity, err := m.hasCapacity()
 		if err != nil {
@@ -51,6 +52,7 @@ func (m *mover) scan(ctx context.Context) error {
 			}
 		case d, ok := <-deliveries:
 			idleSince = time.Time{}
+			seemsEmpty = false
 			if err := m.handleDelivery(ctx, d, ok); err != nil {
 				return err
 			}
@@ -68,6 +70,8 @@ func (m *mover) scan(ctx context.Context) error {
 			switch readyCount, err := m.source.countReady(); {
 			case err != nil:
 				return err
+			case readyCount == 0 && !seemsEmpty:
+				seemsEmpty = true // a large delivery may have arrived just ahead of the count, so wait once more
 			case readyCount == 0:
 				return nil // another consumer took the rest
 			case now.Sub(idleSince) > starvationTimeout:
