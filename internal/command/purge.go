@@ -66,8 +66,8 @@ On NATS and Redis, purge also deletes unacked messages.
 
 Kafka cannot delete single records. There, purge marks them as done in the queue's group, so no
 command finds them again. Other clients can read them until the Kafka topic's retention deletes
-them. Purge refuses to run while HandleDead is running. It stops once the skipped messages form
-about 1,500 separate ranges in a partition.
+them. Purge refuses to run while HandleDead is running. If the skipped messages form more than about
+1,500 separate ranges in a partition, it copies them to the end of the queue.
 
 ` + filterHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n"+

@@ -80,11 +80,11 @@ other groups that receive the messages. Redis has no exchanges, and does not sup
 On Kafka, a replay goes to the group's replay topic, or else to the work topic, where every group
 receives it. --to names a Kafka topic. Kafka cannot delete single records: the queue's group marks
 them as done, and they stay in the Kafka topic until its retention deletes them. The command refuses
-to run while HandleDead is running. It stops when the marks leave about 1,500 separate gaps of
-skipped messages in a partition; replay, move or purge those first. Without --accept-loss, it
-refuses a target that is compacted or has retention.bytes, a --to that expires records and has no
-reader, and a replay topic that the group's running consumers do not read. Kafka has no exchanges,
-and does not support --keep-count.
+to run while HandleDead is running. If the skipped messages form more than about 1,500 separate
+ranges in a partition, it copies them to the end of the queue. Without --accept-loss, it refuses a
+target that is compacted or has retention.bytes, a --to that expires records and has no reader, and
+a replay topic that the group's running consumers do not read. Kafka has no exchanges, and does not
+support --keep-count.
 
 Exit codes:
 
