@@ -83,7 +83,9 @@ func (r Replicas) survey(
 }
 
 // findAll asks every replica. Its error is about an invalid address.
-func (r Replicas) findAll(ctx context.Context, m topology.Manifest, isWanted func(retrying.Queue) bool) (*survey, error) {
+func (r Replicas) findAll(
+	ctx context.Context, m topology.Manifest, isWanted func(retrying.Queue) bool,
+) (*survey, error) {
 	s := &survey{manifest: m, isWanted: isWanted}
 	s.replicaReports = replicaReports{Replicas: r, byID: map[string][]*report{}}
 	for _, address := range r.Addresses {
