@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 )
 
@@ -56,7 +55,7 @@ func readinessFor(r *http.Request, health Health, parts []HealthReporter) readin
 	}
 
 	for _, err := range health.Errors {
-		body.Errors = append(body.Errors, connerr.Redact(err.Error()))
+		body.Errors = append(body.Errors, err.Error())
 	}
 	return body
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/dependency"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -168,7 +169,7 @@ func (c *Consumer) Health() redeliver.Health {
 	}
 	addError := func(err error) {
 		if err != nil {
-			h.Errors = append(h.Errors, err)
+			h.Errors = append(h.Errors, connerr.RedactError(err))
 		}
 	}
 	v := c.health

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
 
 // turnPreparer is a [Topic] whose queue may need preparing before several turns: see [transfer.TurnPreparer].
@@ -74,8 +75,13 @@ func limitedTurns(plan *replayPlan, left func(*topology.Manifest) *int) (turns [
 }
 
 // needsPreparing reports whether several turns share a queue's cursor. A single turn looks after itself.
-func needsPreparing(queue topology.ManifestQueue, turns []turn) bool {
-	return queue.Kafka != nil && len(turns) > 1
+func needsPreparing(turns []turn) bool {
+	if len(turns) < 2 {
+		return false
+	}
+
+	broker, err := brokers.All.Find(turns[0].topic.Broker)
+	return err == nil && broker.MarksDone
 }
 
 // prepareTurns prepares a topic's queue for turns, or refuses before any of them moves a message.
@@ -101,7 +107,7 @@ func (s *SetSelection) prepareQueue(ctx context.Context, q *setQueue, report *Se
 	}
 
 	turns := limitedTurns(s.plans[q], func(m *topology.Manifest) *int { return left[m] })
-	if !needsPreparing(q.ManifestQueue, turns) {
+	if !needsPreparing(turns) {
 		return
 	}
 	topic, role, err := s.set.openForReplay(ctx, q, *turns[0].topic)
@@ -125,7 +131,7 @@ func (r *originReplay) prepareQueue(ctx context.Context) error {
 	}
 
 	turns := limitedTurns(r.plan, func(*topology.Manifest) *int { return &left })
-	if !needsPreparing(r.queue, turns) {
+	if !needsPreparing(turns) {
 		return nil
 	}
 	topic, err := r.origins.openTarget(ctx, r.open, *turns[0].topic, r.queue)

@@ -78,7 +78,12 @@ func (a *account) Do(r *http.Request) (*http.Response, error) {
 // open is an [ops.Opener] without the admin client, which needs a network.
 func (a *account) open(_ context.Context, m topology.Manifest) (ops.Topic, error) {
 	client := a.Client(func(o *awssqs.Options) { o.HTTPClient = a })
-	topic := newTopic(&Region{Name: fake.Region, Client: client}, m)
+	region := &Region{Name: fake.Region, Client: client}
+	for _, q := range m.FailureTargets() {
+		region.deniedTags.Store(q.URL, true) // as for the role operator
+	}
+
+	topic := newTopic(region, m)
 	topic.Open = func(_ context.Context, q topology.ManifestQueue) (transfer.Queue[*types.Message], error) {
 		return sqstransfer.Open(client, m, q), nil
 	}
@@ -410,6 +415,18 @@ func TestInterruptionKeepsItsCause(t *testing.T) {
 	})
 }
 
+// replayByOrigin replays the messages that failed in each work queue to that queue, as a refusal's advice does.
+func (a *account) replayByOrigin(source string, origins ...string) {
+	a.t.Helper()
+	for _, origin := range origins {
+		failedThere := func(msg *ops.Message) bool { return msg.OriginalQueue == origin+a.suffix }
+		options := ops.MoveOptions{Replay: true, Queue: origin + a.suffix, Filter: failedThere}
+		if r, err := a.named(source).Move(a.t.Context(), dead, options); err != nil {
+			a.t.Errorf("%+v, %v", r, err)
+		}
+	}
+}
+
 func TestMoveKeepsOrigin(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
@@ -434,9 +451,10 @@ func TestMoveKeepsOrigin(t *testing.T) {
 						t.Fatal(err)
 					}
 					r, err := a.named("bin").Move(t.Context(), dead, ops.MoveOptions{Replay: true})
-					if err != nil || r.Moved != 4 || r.Left != 0 {
-						t.Errorf("%+v, %v", r, err)
+					if err != nil || r.Failed != 4 || len(r.Failures) != 2 {
+						t.Errorf("the topics dead-letter elsewhere, so each needs a target: %+v, %v", r, err)
 					}
+					a.replayByOrigin("bin", "orders", "mail")
 					a.has("orders", orders...)
 					a.has("mail", mail...)
 					for _, m := range a.receive("orders") {
