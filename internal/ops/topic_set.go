@@ -30,6 +30,8 @@ type setQueue struct {
 	origins originIndex
 	// isSelected reports whether a topic of origins belongs to the set. It is set only for a discovered queue.
 	isSelected func(topology.Manifest) bool
+	// hasReusedOrigin says that a scan has met a message whose topic now sends its failures to another queue.
+	hasReusedOrigin bool
 }
 
 // NewTopicSet collects the topics' queues of a role. places has the discoveries that any of the topics came from.
@@ -139,6 +141,7 @@ func (s *TopicSet) attributionOf(ctx context.Context, q *setQueue) attribution {
 		return func(msg *Message) (*topology.Manifest, bool) {
 			topic := q.origins.topicOf(msg.OriginalQueue)
 			if topic != nil && checkReuse(topic, msg) != nil {
+				q.hasReusedOrigin = true
 				return nil, false
 			}
 			return topic, topic != nil && !q.isSelected(*topic)

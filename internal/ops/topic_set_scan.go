@@ -216,7 +216,10 @@ func (r *SetReport) addScan(scan queueScan) {
 	r.note(rest, peek.Notes...)
 	if rest.Matched > 0 {
 		advice := "inspect each queue by its name."
-		if q.reader.Discovery != nil {
+		if q.hasReusedOrigin {
+			advice = "some failed in a queue whose failures now go elsewhere, and need --to. For that command, run: " +
+				"redeliver dlq replay " + selectorOf(q.topics[0], q.Name) + " --dry-run"
+		} else if q.reader.Discovery != nil {
 			advice = "pass the topics' manifests, or " + advice
 		}
 		r.noteCount(rest, rest.Matched, func(sum int) string {

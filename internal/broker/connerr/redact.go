@@ -9,13 +9,16 @@ import (
 // secretPattern matches the user information of a URL or of a MySQL address, an authorization, and the value of a
 // setting such as password. The groups hold the text around the secret.
 var secretPattern = regexp.MustCompile(strings.Join([]string{
-	`(://)[^/\s]*(@)`,
+	`(:\\?/\\?/)(?:[^/\s]*|` + userWithSlash + `)(@)`,
 	`(\b\w+:)[^/\s]+(@(?:tcp|unix)\()`,
 	`\b((?:Basic|Bearer) )[\w.~+/=-]{8,}`,
 	`(?i:((?:credential|signature|\bsig|[?&]key|` + secretNames + `)=["']?|` +
 		`x-(?:amz-security-token|api-key): ?)[^\s&,"']+)`,
-	`(?i:((?:` + secretNames + `)["']: ?["'])[^"']+)`,
+	`(?i:((?:(?:` + secretNames + `)\\?["']|[{,]\s*\w*(?:` + secretNames + `)): ?\\?["'])[^"']*[^"'\\])`,
 }, "|"))
+
+// userWithSlash matches a user and a password that has a slash. It does not match a host and a port before a path.
+const userWithSlash = `[^/\s:@\[]+:\d*[^\d\s/\\@"',][^\s@"',]*`
 
 const secretNames = `password|passwd|pwd|token|secret|(?:api|access|account|secret)[-_]?key`
 
@@ -23,7 +26,7 @@ const secretNames = `password|passwd|pwd|token|secret|(?:api|access|account|secr
 var ordinaryWords = regexp.MustCompile(`^\w+ [A-Z]?[a-z]+(tion|ials)\.?$`)
 
 // secretHints has a part of each form of secretPattern, in lower case. They spare most errors the slow search.
-var secretHints = []string{"@", "=", "basic ", "bearer ", `":`, "':", "-token:", "-key:"}
+var secretHints = []string{"@", "=", "basic ", "bearer ", `":`, "':", "{", "-token:", "-key:"}
 
 // Redact removes credentials from the text of an error.
 func Redact(text string) string {

@@ -13,6 +13,12 @@ func TestRedact(t *testing.T) {
 		"open shop:hunter2@tcp(db:3306)/shop":           "open shop:[redacted]@tcp(db:3306)/shop",
 		"GET /v1?api_key=abc&page=2: key=order-1":       "GET /v1?api_key=[redacted]&page=2: key=order-1",
 		`{"user": "a", "password": "b c"}`:              `{"user": "a", "password": "[redacted]"}`,
+		`{"e":"at postgres:\/\/shop:pw@db\/shop"}`:      `{"e":"at postgres:\/\/[redacted]@db\/shop"}`,
+		`{"e":"{\"password\": \"pw\"}"}`:                `{"e":"{\"password\": \"[redacted]\"}"}`,
+		"{ user: 'shop', password: 'pw' }":              "{ user: 'shop', password: '[redacted]' }",
+		"at postgres://shop:ab/cd@db/shop":              "at postgres://[redacted]@db/shop",
+		"GET http://api:8080/users/ada@example.com":     "GET http://api:8080/users/ada@example.com",
+		`{"e": "unexpected token: '}'"}`:                `{"e": "unexpected token: '}'"}`,
 		"Basic authentication failed":                   "Basic authentication failed",
 		`queue "a@b" at http://host/api: no token`:      `queue "a@b" at http://host/api: no token`,
 	} {

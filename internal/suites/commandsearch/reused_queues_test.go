@@ -69,7 +69,10 @@ func TestAReusedNameGetsNoDeadLetters(t *testing.T) {
 			r.expectLine(replay, 1, "2 replayed", "10 failed", "may belong to another service", "--to QUEUE")
 			r.expectDepths(2, 0)
 			if broker != "kafka" { // other tests' topics share its cluster
-				r.expectLine("dlq replay --all-topics "+strings.Join(r.byName()[1:], " "), 1, "10 messages whose topic is unknown")
+				allTopics := "dlq replay --all-topics " + strings.Join(r.byName()[1:], " ")
+				_, advice, _ := strings.Cut(r.expectLine(allTopics, 1, "leaves 10 messages"), "run: redeliver ")
+				advice, _, _ = strings.Cut(strings.ReplaceAll(advice, "'", ""), "\n")
+				r.expectLine(strings.TrimSpace(advice), 1, "--to QUEUE")
 				r.expectDepths(2, 0)
 			}
 
