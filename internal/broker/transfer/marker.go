@@ -92,11 +92,20 @@ func (m *Marker) Suspects(headers map[string]any, storedAt time.Time) []string {
 // failureTime returns the earliest time at which a dead letter can have failed. The header has only whole seconds, but
 // storedAt may be the time of a move or an import.
 func failureTime(headers map[string]any, storedAt time.Time) time.Time {
-	second, err := time.Parse(time.RFC3339, topology.HeaderText(headers[topology.HeaderFailedAt]))
-	if err == nil && second.Before(storedAt) {
-		return second
+	timeIn := func(header string) time.Time {
+		at, _ := time.Parse(time.RFC3339, topology.HeaderText(headers[header])) // zero is unknown
+		return at
 	}
-	return storedAt
+
+	earliest := timeIn(topology.HeaderFailedAt)
+	if publishedAt := timeIn(topology.HeaderTimestamp); publishedAt.Truncate(time.Second).Equal(earliest) {
+		earliest = publishedAt
+	}
+
+	if earliest.IsZero() || storedAt.Before(earliest) {
+		return storedAt
+	}
+	return earliest
 }
 
 // SkipNote is the end of a note on other groups, if a replay has marked messages.
