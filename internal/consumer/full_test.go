@@ -31,6 +31,7 @@ func TestAFullConsumerIsNoOutage(t *testing.T) {
 				}
 				var log logBuffer
 				r := run(t, setup{
+					spec:   classic, // a quorum queue's retries need no bodies
 					broker: b, config: redeliver.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
 					handler: func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 						if strings.HasPrefix(m.ID, "0-") {

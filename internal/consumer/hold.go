@@ -12,6 +12,8 @@ type heldTask struct {
 	due  time.Time
 	// blocksWorker is true if Config.MaxHeld tasks were already waiting. This task then counts as a busy worker.
 	blocksWorker bool
+	// isPostponed is true if an outage has extended the wait of a retry that lacks its body.
+	isPostponed bool
 }
 
 // heldTasks are the tasks that wait, ordered by their due times.
@@ -20,6 +22,8 @@ type heldTasks struct {
 	// deferred and blocking count the deferred tasks and the tasks that block a worker. bytes is the size of all
 	// bodies.
 	deferred, blocking, bytes int
+	// postponed counts the tasks with isPostponed, and droppedBytes is the size of the bodies that the tasks lack.
+	postponed, droppedBytes int
 }
 
 func (h *heldTasks) len() int { return len(h.heap) }
@@ -72,6 +76,10 @@ func (h *heldTasks) tasks() []*task {
 
 func (h *heldTasks) updateTotals(x *heldTask, delta int) {
 	h.bytes += delta * len(x.Message.Body)
+	h.droppedBytes += delta * x.droppedBytes
+	if x.isPostponed {
+		h.postponed += delta
+	}
 	if x.blocksWorker {
 		h.blocking += delta
 	} else if x.next.Fate == FateDeferred {

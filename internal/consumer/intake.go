@@ -14,6 +14,7 @@ import (
 //
 //	intake.go           the tasks, and their order
 //	intake_window.go    how many deliveries the consumer wants
+//	intake_bodies.go    retries that wait without their bodies
 //	intake_boost.go     a larger window while workers wait for a distant broker
 //	intake_outage.go    slowing down retries while nothing succeeds
 //	intake_suspects.go  isolating messages that may have crashed a process
@@ -107,7 +108,7 @@ func (in *intake) add(t *task, now time.Time) {
 			// retries. Stop suspecting the messages whose counts retries can explain.
 			in.releaseRetriedSuspects(now)
 		}
-	case in.outage.active && !in.runsInOutage(t):
+	case in.outage.active && !in.runsInOutage(t) && !in.lacksRoomToPostpone(t):
 		in.postpone(t)
 	default:
 		in.ready.push(t)
@@ -227,6 +228,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	case in.policy.NeverGivesUp, in.stopping:
 	case in.outage.observe(t, *o, firstFailed, now) == wasInOutage:
 	case wasInOutage:
+		in.held.endPostponements(now)
 		for in.postponed.len() > 0 {
 			in.add(in.postponed.pop().task, now)
 		}

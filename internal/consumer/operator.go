@@ -232,6 +232,9 @@ func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) 
 			}
 			next = c.policy().finalAction(CauseOperator, cmp.Or(x.next.Reason, f.reason()))
 		}
+		if x.lacksBody() {
+			next = c.policy().withoutBody(next)
+		}
 		started = append(started, *f)
 		c.perform(x.task, next)
 	})
@@ -254,6 +257,16 @@ func (p *Policy) withoutWait(a Action) Action {
 		verb = VerbAgain
 	}
 	return Action{Fate: a.Fate, Verb: verb, RetryCount: a.RetryCount, Reason: a.Reason}
+}
+
+// withoutBody returns the action that takes the place of another for a message that waits without its body.
+func (p *Policy) withoutBody(a Action) Action {
+	if !a.Fate.waits() {
+		return p.reject(a.Cause, a.Reason)
+	}
+
+	a.Verb = VerbRequeue
+	return a
 }
 
 // RetrySources implements [retrying.Provider].

@@ -169,7 +169,7 @@ func (q *scheduler) onTimer() {
 	now := q.lock()
 	q.timerAt = time.Time{}
 	if !q.closed {
-		due = q.in.held.takeDue(now)
+		due = q.in.takeDue(now)
 	}
 	q.in.suspects.endExpiredTurn(now)
 	q.in.endExpiredYield(now)

@@ -12,8 +12,9 @@ import (
 type load struct {
 	held, deferred, blocking, queued, postponed, busy int
 	// bodySize is the recent average.
-	bodySize    int
-	runsSuspect bool
+	bodySize     int
+	droppedBytes int
+	runsSuspect  bool
 }
 
 func (q *scheduler) load() load {
@@ -22,7 +23,7 @@ func (q *scheduler) load() load {
 	return load{
 		held: q.in.held.len(), deferred: q.in.held.deferred, blocking: q.in.held.blocking, postponed: q.in.postponed.len(),
 		queued: q.in.ready.len() + q.in.postponed.len() + len(q.in.suspects.waiting), busy: q.in.busy,
-		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil,
+		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil, droppedBytes: q.in.held.droppedBytes,
 	}
 }
 
@@ -87,7 +88,9 @@ func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt tim
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, x := range q.in.held.heap {
-		if x.next.Fate.waits() {
+		if x.isPostponed {
+			visit(x.task, retrying.Postponed, x.due)
+		} else if x.next.Fate.waits() {
 			visit(x.task, retrying.InConsumer, x.next.dueAfter(x.due))
 		}
 	}

@@ -140,6 +140,7 @@ func (q *scheduler) hold(t *task, a Action, limit int) holdResult {
 		// Likewise, a delivery is marked as lost before the revoked tasks are removed.
 		return holdRevoked
 	}
+	q.in.dropBodyIfScarce(t, a)
 	blocking := q.in.held.len()-q.in.held.blocking >= limit
 	q.in.held.add(&heldTask{task: t, next: a, due: now.Add(a.Hold), blocksWorker: blocking})
 	if blocking || q.in.isFull() {

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"cmp"
-	"hash/maphash"
 	"sync"
 	"time"
 
@@ -17,7 +16,6 @@ const maxRequeues = 4096
 // retries itself.
 type staleCheck struct {
 	mu       sync.Mutex
-	seed     maphash.Seed
 	requeues map[requeueKey]requeueRecord
 }
 
@@ -43,10 +41,6 @@ func (p *Policy) reliesOnBroker() bool {
 	return p.Counts == topology.CountsRequeues && !p.Sequenced && !p.NeverGivesUp && p.Strategy != topology.Republish
 }
 
-func (s *staleCheck) key(p *Policy, d *Delivery, count int64) requeueKey {
-	return requeueKey{p.asDeclared(), maphash.String(s.seed, d.Message.ID) ^ maphash.Bytes(s.seed, d.Message.Body), count}
-}
-
 // recordRequeue remembers a message that is about to be requeued.
 func (c *Consumer) recordRequeue(t *task, a Action) {
 	p := c.policy()
@@ -63,7 +57,7 @@ func (c *Consumer) recordRequeue(t *task, a Action) {
 		// Record only the first retry, which is enough to detect a queue that does not count deliveries.
 		return
 	}
-	key := s.key(p, &t.Delivery, count)
+	key := requeueKey{p.asDeclared(), t.key(), count}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.requeues == nil || len(s.requeues) >= maxRequeues {
@@ -78,7 +72,7 @@ func (c *Consumer) recordRequeue(t *task, a Action) {
 // lost, and returns how much of the message's delay is left.
 func (c *Consumer) checkRedelivery(t *task) (remaining time.Duration) {
 	s, p := &t.session.staleCheck, c.policy()
-	key := s.key(p, &t.Delivery, t.Count)
+	key := requeueKey{p.asDeclared(), t.key(), t.Count}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last, found := s.requeues[key]

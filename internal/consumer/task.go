@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
-	"hash/maphash"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +30,8 @@ type task struct {
 	hangTimeout                      time.Duration
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	wasDeclined bool
+	// droppedBytes is the size of the body, if the message waits without it.
+	droppedBytes int
 	// failure is nil unless the message has failed before.
 	failure *failure
 	// lane queues the tasks that share this task's ordering key. It is nil unless the topic is sequenced (ordered by
@@ -147,7 +148,6 @@ func newSession(s Session, number int, now time.Time) *session {
 	lifetime, endLifetime := context.WithCancel(context.Background())
 	return &session{
 		Session: s, leaser: leaser, holder: holder, retryStore: retryStore, number: number, startedAt: now,
-		staleCheck:  staleCheck{seed: maphash.MakeSeed()},
 		receiveDone: make(chan struct{}), renewRequested: make(chan struct{}), lifetime: lifetime, endLifetime: endLifetime,
 	}
 }

@@ -323,7 +323,8 @@ func (r *run) judgeFlow() {
 			waiting, waitingBytes = waiting+b.N, waitingBytes+b.N*b.Size
 		}
 	}
-	if waiting > maxWaiting || waitingBytes > maxWaitingBytes || r.hasFixedWindow() && waiting >= fixedWindow {
+	hasTooManyBytes := waitingBytes > maxWaitingBytes && !r.dropsBodies()
+	if waiting > maxWaiting || hasTooManyBytes || r.hasFixedWindow() && waiting >= fixedWindow {
 		return // the guarantee ends when waiting messages fill the consumer
 	}
 	for i, e := range r.entries {
@@ -375,5 +376,13 @@ func (r *run) judgeFlow() {
 
 // hasFixedWindow reports whether the topic is sequenced on RabbitMQ, where a consumer prefetches fixedWindow messages.
 func (r *run) hasFixedWindow() bool { return r.Topic.Sequenced && r.Version != "" }
+
+// dropsBodies reports whether all that waits is a retry that a quorum queue delivers again.
+func (r *run) dropsBodies() bool {
+	isQuorum := r.Version != "" && r.Topic.Convention == "" && r.Topic.QueueType != "classic"
+	isInPlace := r.Topic.Strategy == "" || r.Topic.Strategy == "in_place"
+	hasDeferrals := slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind == Defers })
+	return isQuorum && isInPlace && !r.Topic.Sequenced && !hasDeferrals
+}
 
 const fixedWindow = 72

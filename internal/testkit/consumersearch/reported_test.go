@@ -44,6 +44,11 @@ func reported() map[string]Scenario {
 			strategy: "broker_delayed", rabbitMQ: true, maxRetries: 3,
 			bursts: []Burst{{N: 120, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
 		},
+		"healthy messages behind large failing ones": {rabbitMQ: true, bursts: []Burst{
+			{N: 400, Kind: Bad, HandlerTime: ms, Size: 256 << 10},
+			{At: s, N: 1, Kind: Healthy, HandlerTime: ms},
+			{At: 10 * s, N: 1, Kind: Healthy, HandlerTime: ms},
+		}},
 		"rejects in an outage": {bursts: fewInvalid, faults: outage},
 		"large bodies in an outage": {
 			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,

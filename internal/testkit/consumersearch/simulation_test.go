@@ -274,8 +274,16 @@ func (m *model) Open(ctx context.Context, cfg redeliver.Config, h redeliver.Hand
 	client := m.Client()
 	o := client.Attach(consumer.Options{Manifest: m.manifest, Config: cfg, Handler: h, Random: m.jitter})
 	shards, err := consumer.Open(ctx, o, m.manifest.WorkQueue)
-	return struct {
-		*consumer.Shards
-		*memory.Client
-	}{shards, client}, err
+	return modelInstance{shards, client}, err
+}
+
+type modelInstance struct {
+	*consumer.Shards
+	*memory.Client
+}
+
+// Unacked leaves out the bodies that the consumer does not keep.
+func (i modelInstance) Unacked() (messages, bytes int) {
+	messages, bytes = i.Client.Unacked()
+	return messages, bytes - i.DroppedBytes()
 }
