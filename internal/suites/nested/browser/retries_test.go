@@ -64,7 +64,7 @@ func TestUIRetriesInBrowser(t *testing.T) {
 			b.send(name, amqp091.Publishing{MessageId: id, Body: []byte(body)})
 		}
 		testkit.WaitFor(t, func() (bool, string) {
-			out, _ := b.Command("retries summary " + name + ".json --replica " + replica).CombinedOutput()
+			out, _ := b.Command("retries summary " + name + ".json --action-token-file token --replica " + replica).CombinedOutput()
 			return strings.Contains(string(out), "3 scanned, 2 groups"), string(out)
 		})
 		page.do(chromedp.Navigate(b.ui(t, name+".json", "--allow-writes", "--action-log", name+".jsonl",
