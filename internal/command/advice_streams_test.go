@@ -32,7 +32,8 @@ func TestAdviceOnNATS(t *testing.T) {
 	} {
 		must(js.PublishMsg(t.Context(), &nats.Msg{Subject: "graveyard", Data: []byte(id), Header: header}))(t)
 	}
-	first := b.run("dlq", "replay", "graveyard", "--nats").exits(1).says("1 replayed, 2 failed")
+	first := b.run("dlq", "replay", "graveyard", "--nats").exits(1).says("0 replayed, 3 failed")
+	b.follow(first, "another service", "orders").exits(0)
 	b.follow(first, "does not record", "orders").exits(0)
 	b.follow(first, "does not exist", "orders").exits(0)
 	stream := must(js.Stream(t.Context(), "orders"))(t)
