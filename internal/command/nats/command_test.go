@@ -125,11 +125,11 @@ func TestExportAndImport(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		`{"broker":"sqs","body":""}`:                                    "can be imported to NATS",
-		`{"broker":"nats","body":"","headers":{"a":1}}`:                 "not text",
-		`{"broker":"nats","body":"","headers":{"a":"x\ny"}}`:            "line break",
-		`{"broker":"nats","body":"","headers":{"a b":"x"}}`:             "name is not valid",
-		`{"broker":"nats","body":"` + strings.Repeat("x", 1<<20) + `"}`: "max_payload",
+		`{"broker":"sqs","body":""}`:                                      "can be imported to NATS",
+		`{"broker":"nats","body":"","headers":{"a":1}}`:                   "not text",
+		`{"broker":"nats","body":"","headers":{"a":"x\ny"}}`:              "line break",
+		`{"broker":"nats","body":"","headers":{"a b":"x"}}`:               "name is not valid",
+		`{"broker":"nats","body":"` + strings.Repeat("x", 1<<20+1) + `"}`: "max_payload",
 	} {
 		f.Must(os.WriteFile(filepath.Join(f.Dir, "bad.jsonl"), []byte(`{"broker":"nats","body":"fine"}`+"\n"+line+"\n"), 0o600))
 		f.Run("dlq import orders.json bad.jsonl", 2, "line 2", want, "nothing was published")
