@@ -64,8 +64,9 @@ type Item[T any] struct {
 // BatchFunc handles a batch. It returns one outcome for each item, in their order, or an error.
 //
 // After an error, a panic or a result of another length, no item is settled. The batch is split, and the function is
-// called again for each part, with newly decoded items, so it must tolerate repeats. Only a message that fails alone
-// gets the error's outcome: see [FromError].
+// called again for each part, with newly decoded items, so it must tolerate repeats. A message that fails alone gets
+// the error's outcome: see [FromError]. If no part succeeds, as in an outage, the splitting stops and the other
+// messages are retried. An error dead-letters only a message that has failed alone.
 //
 // Config.HandlerTimeout applies to each call. The context has the values of the first item's context.
 type BatchFunc[T any] func(ctx context.Context, items []Item[T]) ([]Outcome, error)
@@ -115,7 +116,7 @@ func TypedBatch[T any](codec Codec[T], handle BatchFunc[T]) Handler {
 		if !e.decode(codec) {
 			return e.outcome
 		}
-		if err := sink.Join(ctx, &batching.Member{Item: e, Bytes: len(msg.Body)}); err != nil {
+		if err := sink.Join(ctx, &batching.Member{Item: e, Bytes: len(msg.Body), Retries: msg.RetryCount}); err != nil {
 			return FromError(err)
 		}
 		return e.outcome

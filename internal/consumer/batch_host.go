@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/batching"
@@ -38,6 +40,20 @@ func (c *Consumer) isStarved(n int) bool {
 	// message with their key. The batch already has a message of every key, except the keys that wait for a retry.
 	load := c.scheduler.load()
 	return load.runsSuspect || successors >= n && keys-load.held-load.postponed <= n
+}
+
+// isRetriedAfter reports whether an error only costs a task one of its limited retries. The task may then fail with its
+// whole batch, because its last attempt still tries it alone.
+func (c *Consumer) isRetriedAfter(t *task, err error) bool {
+	// The real decision comes a moment later, and draws its own jitter. Assume the worst of both.
+	f := c.facts(t)
+	f.Age += time.Second
+	f.Random = math.Nextafter(1, 0)
+
+	// On Lambda, the broker's count of a FIFO message may be ahead of its own.
+	p := c.policy()
+	f.RetryCount = max(f.RetryCount, p.RetryCount(&t.Delivery))
+	return !p.NeverGivesUp && p.Decide(f, redeliver.FromError(err)).Fate == FateRetried
 }
 
 // callBatch is [Consumer.handleWithTimeout] for a batch.

@@ -159,6 +159,7 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 	timeout := c.cfg.HandlerTimeout
 	if c.cfg.Batch.Size > 0 { // the timeout applies to the batch handler's call, not to the wait for a full batch
 		timeout = 0
+		ctx = batching.WithRetryCheck(ctx, func(err error) bool { return c.isRetriedAfter(t, err) })
 		if confirmer, ok := t.session.Session.(OwnershipConfirmer); ok {
 			ctx = batching.WithGate(ctx, func() { confirmer.ConfirmOwnership(&t.Delivery) })
 		}

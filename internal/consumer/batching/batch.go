@@ -49,6 +49,8 @@ type Member struct {
 	// Item is the value that Sink.Handle processes. It is untyped because one host serves sinks of different types.
 	Item  any
 	Bytes int
+	// Retries is the message's retry count.
+	Retries int
 
 	ctx  context.Context
 	done chan error
@@ -68,7 +70,7 @@ type hostKey struct{}
 func (h *Host) With(ctx context.Context) context.Context { return context.WithValue(ctx, hostKey{}, h) }
 
 // Join adds a member to a batch and waits for its call. It returns an error if the member has failed even in a batch of
-// one, or if ctx ended first. Without a host, the member is a batch of its own.
+// one, if no part of its batch has succeeded, or if ctx ended first. Without a host, the member is a batch of its own.
 func (s *Sink) Join(ctx context.Context, m *Member) error {
 	h, _ := ctx.Value(hostKey{}).(*Host)
 	if h == nil || h.Size == 0 {

@@ -126,7 +126,7 @@ func TestOnlyTheBadMessageIsCharged(t *testing.T) {
 	})
 }
 
-func TestOutageTriesEachMessageAloneOnce(t *testing.T) {
+func TestOutageCostsEachMessageOneRetry(t *testing.T) {
 	t.Parallel()
 	onEveryBroker(t, func(t *testing.T, topic redelivertest.Topic) {
 		err := errSink
@@ -134,7 +134,7 @@ func TestOutageTriesEachMessageAloneOnce(t *testing.T) {
 			return redeliver.AckAll(len(batch)), err
 		})
 		w.Advance(time.Second)
-		if len(w.sizes) > 300+15 {
+		if len(w.sizes) > 35 {
 			t.Errorf("%d calls", len(w.sizes))
 		}
 		err = nil

@@ -10,31 +10,104 @@ import (
 // halves then only wastes calls.
 const outageAfter = 3
 
-// run passes a batch to its sink, the batch handler. If a call fails, run splits its members (messages) in half and
-// tries each half. In an outage it tries each member of a failed batch alone, which takes about half as many calls.
-// After the first success it returns to halving.
+// run passes a batch to its sink, the batch handler. If the call fails, run looks for the members (messages) at fault.
 func (h *Host) run(b *batch) {
-	parts := [][]*Member{b.members}
-	for isWhole := true; len(parts) > 0; isWhole = false {
-		part := h.dropCancelled(parts[len(parts)-1])
-		parts = parts[:len(parts)-1]
+	members := h.dropCancelled(b.members)
+	if len(members) == 0 {
+		return
+	}
+	s := &split{host: h, sink: b.sink}
+	if s.batchErr = s.try(members); s.batchErr != nil && len(members) > 1 {
+		s.halve(members)
+		s.run()
+	}
+}
+
+// split is the search in a batch that has failed.
+type split struct {
+	host     *Host
+	sink     *Sink
+	batchErr error
+	// parts have the unfinished members. The last part is tried next.
+	parts                    [][]*Member
+	hasSucceeded, hasSampled bool
+}
+
+// run tries each part, and halves those that fail. While single members keep failing, it tries each member alone, which
+// takes about half as many calls. It does so only if a part has succeeded, or for members that must fail alone.
+func (s *split) run() {
+	for len(s.parts) > 0 {
+		keepsFailing := s.sink.singleFailures.Load() >= outageAfter
+		if keepsFailing && !s.hasSucceeded && !s.hasSampled {
+			s.stopIfOutage()
+			continue
+		}
+
+		part := s.host.dropCancelled(s.parts[len(s.parts)-1])
+		s.parts = s.parts[:len(s.parts)-1]
 		if len(part) == 0 {
 			continue
 		}
-		if !isWhole && b.sink.singleFailures.Load() >= outageAfter {
-			parts, part = append(parts, part[1:]), part[:1]
+		if keepsFailing {
+			s.parts = append(s.parts, part[1:])
+			part = part[:1]
 		}
-		switch err := h.call(b.sink, part); {
-		case err == nil:
-			b.sink.singleFailures.Store(0)
-			h.finish(nil, part...)
-		case len(part) == 1:
-			b.sink.singleFailures.Add(1)
-			h.finish(err, part...)
-		default:
-			parts = append(parts, part[len(part)/2:], part[:len(part)/2])
+		if s.try(part) != nil && len(part) > 1 {
+			s.halve(part)
 		}
 	}
+}
+
+func (s *split) halve(part []*Member) {
+	s.parts = append(s.parts, part[len(part)/2:], part[:len(part)/2])
+}
+
+// try calls the sink. It finishes the members if the call succeeds, or if a member fails alone.
+func (s *split) try(part []*Member) error {
+	err := s.host.call(s.sink, part)
+	switch {
+	case err == nil:
+		s.hasSucceeded = true
+		s.sink.singleFailures.Store(0)
+		s.host.finish(nil, part...)
+	case len(part) == 1:
+		s.sink.singleFailures.Add(1)
+		s.host.finish(err, part...)
+	}
+	return err
+}
+
+// stopIfOutage tries a sample of the members alone. If none succeeds, the others get the batch's error, unless it would
+// end their retries. The unfinished members become one part.
+func (s *split) stopIfOutage() {
+	s.hasSampled = true
+	slices.Reverse(s.parts)
+	rest := slices.Concat(s.parts...)
+
+	for _, m := range slices.Clone(sample(rest)) {
+		rest = slices.DeleteFunc(rest, func(other *Member) bool { return other == m })
+		if alone := s.host.dropCancelled([]*Member{m}); len(alone) > 0 && s.try(alone) == nil {
+			s.parts = [][]*Member{rest}
+			return
+		}
+	}
+
+	var mustFailAlone []*Member
+	for _, m := range s.host.dropCancelled(rest) {
+		if isRetried, ok := m.ctx.Value(retryCheckKey{}).(func(error) bool); ok && isRetried(s.batchErr) {
+			s.host.finish(s.batchErr, m)
+		} else {
+			mustFailAlone = append(mustFailAlone, m)
+		}
+	}
+	s.parts = [][]*Member{mustFailAlone}
+}
+
+type retryCheckKey struct{}
+
+// WithRetryCheck returns a context whose member may get the error of a whole batch, if isRetried accepts that error.
+func WithRetryCheck(ctx context.Context, isRetried func(error) bool) context.Context {
+	return context.WithValue(ctx, retryCheckKey{}, isRetried)
 }
 
 type gateKey struct{}
