@@ -25,27 +25,33 @@ const (
 )
 
 // Outage configures what a consumer does while every message fails. It still tries new messages, but keeps retries back
-// for a while, and tries them one at a time. One Ack ends the outage; a Reject does not.
+// for a while, and tries them one at a time. A message's last attempt waits longest. One Ack ends the outage; a Reject
+// does not.
 type Outage struct {
 	// Disabled keeps every retry on its schedule. Health still reports that nothing succeeds.
 	Disabled bool
 
 	// After is how many different messages must fail, without a success between them, before it is an outage. If After
 	// is 64 or less, an outage also starts once failing calls have kept all workers busy for five seconds. Poison
-	// messages do not count: these had already been failing for MaxDelay when a handler last succeeded.
+	// messages do not count: these had already been failing for MaxDelay, or by default a minute, when a handler last
+	// succeeded.
 	//
 	// Defaults to 64.
 	After int
 
-	// MaxPause is the longest pause between two retries. The pause starts at 100 milliseconds and doubles.
+	// MaxPause is the longest pause between two retries. The pause starts at 100 milliseconds and doubles. If last
+	// attempts may wait for more than a minute, their messages take turns as probes. Such a probe spends no attempt, and
+	// its Message.LastAttempt is false.
 	//
 	// Defaults to 5 seconds.
 	MaxPause time.Duration
 
 	// MaxDelay is the most that an outage adds to the delay of a message's last retry. An earlier retry gets MaxDelay
-	// divided by the number of retries that are left. Raise it to outlast longer outages with few retries.
+	// divided by the number of retries that are left.
 	//
-	// Defaults to 1 minute.
+	// Defaults to 1 minute for the earlier retries. The last retry then waits for three times the sum of the delays of
+	// all retries, at least a minute and at most an hour. give_up_after and the broker's limits can shorten that wait to
+	// a minute.
 	MaxDelay time.Duration
 }
 

@@ -63,6 +63,7 @@ type Message struct {
 	// LastAttempt reports whether [Retry] would dead-letter the message, because it has used max_retries or is as old
 	// as give_up_after. It does not foresee a crash, a delay that would outlast the queue's retention, or a Lambda
 	// invocation that has no time left for a FIFO message's retry. To act on every dead letter, use HandleDead.
+	// It is false for a call that only probes whether an [Outage] has ended.
 	LastAttempt bool
 	// Redelivered reports whether the broker has delivered this message before. On RabbitMQ 4 it stays set through
 	// dead-lettering, so it cannot identify the first delivery from a queue. A retry sets it only if the

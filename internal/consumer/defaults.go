@@ -10,8 +10,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// WithDefaults fills in every unset field. It fixes MaxHeld and Prefetch, so a consumer that is opened with the result
-// cannot adapt them.
+// WithDefaults fills in every unset field but Outage.MaxDelay, whose default depends on the topic. It fixes MaxHeld and
+// Prefetch, so a consumer that is opened with the result cannot adapt them.
 func WithDefaults(c redeliver.Config) redeliver.Config {
 	limits := capacity.Limits{
 		Workers: c.Workers, MaxHeld: c.MaxHeld, Prefetch: c.Prefetch, NoPrefetch: c.NoPrefetch,
@@ -33,7 +33,6 @@ func WithDefaults(c redeliver.Config) redeliver.Config {
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, redeliver.DefaultDrainTimeout)
 	c.Outage.After = cmp.Or(c.Outage.After, redeliver.DefaultOutageAfter)
 	c.Outage.MaxPause = cmp.Or(c.Outage.MaxPause, redeliver.DefaultOutageMaxPause)
-	c.Outage.MaxDelay = cmp.Or(c.Outage.MaxDelay, redeliver.DefaultOutageMaxDelay)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
 }

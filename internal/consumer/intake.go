@@ -12,14 +12,15 @@ import (
 // intake decides which message a worker gets next, and how many the broker may deliver. It is a pure state machine: it
 // has no lock, clock or goroutine, and [scheduler] drives it.
 //
-//	intake.go           the tasks, and their order
-//	intake_window.go    how many deliveries the consumer wants
-//	intake_boost.go     a larger window while workers wait for a distant broker
-//	intake_outage.go    slowing down retries while nothing succeeds
-//	intake_suspects.go  isolating messages that may have crashed a process
-//	intake_handover.go  finishing the messages of a sequenced topic that are near the delivery limit
-//	intake_health.go    why messages do not flow
-//	intake_history.go   what this process knows about messages that it has requeued or lost
+//	intake.go               the tasks, and their order
+//	intake_window.go        how many deliveries the consumer wants
+//	intake_boost.go         a larger window while workers wait for a distant broker
+//	intake_outage.go        slowing down retries while nothing succeeds
+//	intake_last_attempt.go  the longer wait of a last attempt in an outage
+//	intake_suspects.go      isolating messages that may have crashed a process
+//	intake_handover.go      finishing the messages of a sequenced topic that are near the delivery limit
+//	intake_health.go        why messages do not flow
+//	intake_history.go       what this process knows about messages that it has requeued or lost
 type intake struct {
 	policy *Policy
 	// workers and prefetch come from the configuration.
@@ -51,6 +52,9 @@ type intake struct {
 	running []*task
 	busy    int
 
+	// lastWaitLimit is how long an outage may postpone a last attempt.
+	lastWaitLimit time.Duration
+
 	outage    outage
 	suspects  suspects
 	history   history
@@ -78,6 +82,7 @@ type intake struct {
 
 func (in *intake) setPolicy(p *Policy) {
 	in.policy, in.suspects.policy, in.lastRetryCount, in.suspects.nearLimitCount = p, p, math.MaxInt, 0
+	in.lastWaitLimit = p.lastWaitLimit(in.outage.MaxDelay)
 	if p.Counts == topology.CountsDeliveries && p.DeliveryLimit == 0 && !p.NeverGivesUp {
 		// A message with this retry count is on its last delivery: the broker dead-letters it after a requeue.
 		in.lastRetryCount = p.queueRetries
@@ -116,8 +121,12 @@ func (in *intake) add(t *task, now time.Time) {
 
 // postpone postpones a retry. The fewer attempts it has left, the longer it waits for the outage to end.
 func (in *intake) postpone(t *task) {
+	if in.isLastRetry(t) && in.waitsLong() {
+		in.postponed.add(&heldTask{task: t, due: in.beginLastWait(t)})
+		return
+	}
 	attemptsLeft := max(1, in.policy.MaxRetries+1-t.retries())
-	in.postponed.add(&heldTask{task: t, due: t.queuedAt.Add(in.outage.MaxDelay / time.Duration(attemptsLeft))})
+	in.postponed.add(&heldTask{task: t, due: t.queuedAt.Add(in.outage.maxDelay() / time.Duration(attemptsLeft))})
 }
 
 // startsImmediately reports whether tasks start in order, as soon as a worker is free, so that no start needs a timer.
@@ -144,9 +153,8 @@ func (in *intake) planNext() (from source, at time.Time) {
 		from = fromReady
 	} else if in.postponed.len() > 0 {
 		from, at = fromPostponed, in.postponed.nextDue()
-		retries := in.postponed.heap[0].retries()
-		isLast := retries > 0 && retries >= in.policy.MaxRetries
-		if u := &in.outage; !isLast && u.mayProbe() && u.nextProbeAt.Before(at) {
+		canProbe := in.waitsLong() || !in.isLastRetry(in.postponed.heap[0].task)
+		if u := &in.outage; canProbe && u.mayProbe() && u.nextProbeAt.Before(at) {
 			at = u.nextProbeAt
 		}
 	}
@@ -166,6 +174,7 @@ func (in *intake) planNext() (from source, at time.Time) {
 func (in *intake) start(worker int, now time.Time) *task {
 	from, at := in.planNext()
 	var t *task
+	isFreeProbe := false
 	switch {
 	case in.stopping:
 		t = in.popForShutdown(now)
@@ -173,13 +182,14 @@ func (in *intake) start(worker int, now time.Time) *task {
 	case from == fromReady:
 		t = in.ready.pop()
 	case from == fromPostponed:
-		t = in.postponed.pop().task
+		t, isFreeProbe = in.popPostponed(now)
 	default:
 		t = in.suspects.start()
 	}
 	if t == nil {
 		return nil
 	}
+	t.lastWait.isFreeProbe = isFreeProbe
 	t.isProbe = in.outage.active && from == fromPostponed
 	if t.isProbe {
 		in.outage.startProbe(now, in.handlerTime)
@@ -215,6 +225,9 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		r := in.history.findOrCreate(t.key())
 		if !t.wasAttempted {
 			r.firstFailedAt, t.wasAttempted = now, true
+		}
+		if !t.lastWait.isFreeProbe {
+			r.lastWaitSince = time.Time{} // a replay of the message waits anew
 		}
 		firstFailed = r.firstFailedAt
 	}

@@ -19,6 +19,8 @@ type historyRecord struct {
 	due     time.Time
 	// firstFailedAt is when its first handler call in this process ended.
 	firstFailedAt time.Time
+	// lastWaitSince is when an outage began to postpone its last attempt, or zero.
+	lastWaitSince time.Time
 	// hasHung is true if a call has run into the broker's consumer timeout. hangTimeout is then its handler's time
 	// limit, or 0.
 	hasHung     bool
@@ -55,7 +57,8 @@ func (h *history) saveRetry(t *task, retries int, due time.Time) {
 func (in *intake) applyHistory(t *task) (saved historyRecord) {
 	if t.Message.Redelivered || t.retries() > 0 {
 		if r := in.history.find(t.key()); r != nil {
-			saved, *r = *r, historyRecord{firstFailedAt: r.firstFailedAt, hasHung: r.hasHung, hangTimeout: r.hangTimeout}
+			saved = *r
+			r.retries, r.due = 0, time.Time{}
 			t.wasAttempted, t.hangTimeout = true, saved.hangTimeout
 		}
 	}

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -78,7 +79,7 @@ func (u *outage) observe(t *task, o redeliver.Outcome, firstFailedAt, now time.T
 	case !u.active:
 		u.recordFailedCall(o.Err(), now)
 		// Ignore a message that has kept failing for MaxDelay while other messages succeeded.
-		if u.lastSuccessAt.Sub(firstFailedAt) < u.MaxDelay {
+		if u.lastSuccessAt.Sub(firstFailedAt) < u.maxDelay() {
 			u.countTowardsOutage(t, now)
 		}
 	default:
@@ -92,9 +93,15 @@ func (u *outage) observe(t *task, o redeliver.Outcome, firstFailedAt, now time.T
 			u.pause = sleep.Backoff{Initial: initialProbePause, Max: u.MaxPause}.After(u.pause)
 		}
 	}
+	if t.lastWait.isFreeProbe && u.active && u.nextProbeAt.IsZero() {
+		u.nextProbeAt = now.Add(u.MaxPause) // no retry limit ends these probes, so every outcome needs a pause
+	}
 	u.shouldLog = u.active && (u.shouldLog || !u.isOnlyFull() && now.Sub(u.lastSuccessAt) >= logOutageAfter)
 	return u.active
 }
+
+// maxDelay is Outage.MaxDelay with its default. A last attempt may wait longer: see [Policy.lastWaitLimit].
+func (u *outage) maxDelay() time.Duration { return cmp.Or(u.MaxDelay, redeliver.DefaultOutageMaxDelay) }
 
 // isOnlyFull reports whether nothing succeeds because a full consumer gets no new messages.
 func (u *outage) isOnlyFull() bool { return u.wasFull && u.failedNew < redeliver.DefaultOutageAfter }

@@ -291,12 +291,11 @@ func (c *Consumer) requeueLate(s *session) {
 		return
 	}
 	lateTasks := c.scheduler.removeLate(isLate)
-	if len(lateTasks) == 0 {
-		return
+	if slices.ContainsFunc(lateTasks, func(t *task) bool { return !t.waitedForOutage() }) {
+		c.log.Warn("requeued messages that waited for a worker until the broker's consumer timeout was near; "+
+			"handle them faster, or lower Prefetch",
+			"messages", len(lateTasks), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
 	}
-	c.log.Warn("requeued messages that waited for a worker until the broker's consumer timeout was near; "+
-		"handle them faster, or lower Prefetch",
-		"messages", len(lateTasks), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
 	for _, t := range lateTasks {
 		if t.wasAttempted {
 			c.scheduler.saveRetry(t, t.retries(), 0)

@@ -29,6 +29,8 @@ type task struct {
 	wasAttempted, isProbe, isSuspect bool
 	queuedAt, startedAt              time.Time
 	hangTimeout                      time.Duration
+	// lastWait belongs to the intake too.
+	lastWait lastWait
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	wasDeclined bool
 	// failure is nil unless the message has failed before.

@@ -107,6 +107,9 @@ func (c *Consumer) applyOutcome(worker int, t *task, o redeliver.Outcome) {
 	case outageEnded:
 		c.log.Info(outageEndedText)
 	}
+	if c.continueLastWait(t, o) {
+		return
+	}
 	if o.Kind() != redeliver.OutcomeAck {
 		c.decide(t, o)
 	} else if c.settle(t, Action{Fate: FateAcked, Verb: VerbAck}) {
@@ -148,7 +151,7 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 		return redeliver.Park(&redeliver.SizeError{Size: size, Max: c.cfg.MaxMessageSize})
 	}
 	msg := t.handlerMessage()
-	msg.LastAttempt = c.policy().isLastAttempt(msg, t.startedAt)
+	msg.LastAttempt = c.policy().isLastAttempt(msg, t.startedAt) && !t.lastWait.isFreeProbe
 	c.counters.handled.Add(1)
 	ctx := t.session.handlerCtx
 	if leaser := t.session.leaser; leaser != nil {

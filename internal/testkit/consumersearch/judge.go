@@ -195,7 +195,7 @@ func (r *run) judgeDeadLetter(e *entry) {
 		r.recordViolation("C8", "handovers dead-lettered a message that no handler saw", "%s", e.id)
 	}
 	if r.mustSurviveOutage() {
-		r.recordViolation("C2", "a short outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
+		r.recordViolation("C2", "an outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
 	}
 	counts := r.broker.Counts()
 	// If a dead process can still receive a message, also count the kills and disconnections from before the message

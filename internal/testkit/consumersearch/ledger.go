@@ -36,6 +36,8 @@ type entry struct {
 	// dueAt is the latest time at which the next call is due. During a call and after the last call, it holds the
 	// sentinel value [never].
 	dueAt time.Duration
+	// lastDueAt is the value that dueAt had before the latest call.
+	lastDueAt time.Duration
 	// faultsAtPublish and faultsAtDeadLetter are the run's fault counts when the message was published, and when it was
 	// found in the dead-letter queue.
 	faultsAtPublish, faultsAtDeadLetter              faultCounts
@@ -125,10 +127,15 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	if interruptErr != nil {
 		return redeliver.Retry(interruptErr)
 	}
+	failures := e.failures
 	outcome := r.outcome(e, m)
-	if e.minWait > 0 && m.RetryCount < r.maxRetries() {
+	switch isProbe := m.RetryCount >= r.maxRetries() && !m.LastAttempt; {
+	case isProbe && e.failures > failures:
+		// A probe in an outage spends no attempt, and does not extend the wait for the last attempt.
+		e.failures, e.minWait, e.dueAt = failures, 0, e.lastDueAt
+	case e.minWait > 0 && m.RetryCount < r.maxRetries():
 		e.dueAt = r.now() + r.longestDelay(e, outcome)
-	} else if outcome.Kind() == redeliver.OutcomeRetry {
+	case outcome.Kind() == redeliver.OutcomeRetry:
 		// Require no delay after the last failure: SQS may deliver the message to another instance before
 		// dead-lettering it.
 		e.minWait, e.isExhausted = 0, true
@@ -175,6 +182,7 @@ func (p *process) beginCall(m *redeliver.Message) (*entry, time.Duration) {
 	if e.isAcked && r.hasOnlyCleanExits() {
 		r.recordViolation("C8", "an acked message was repeated", "%s", e.id)
 	}
+	e.lastDueAt = e.dueAt
 	p.lastActivity, e.dueAt = now, never
 	r.recordIfEarly(e, now)
 	r.judgeOrder(e)

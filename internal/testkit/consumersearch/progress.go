@@ -11,8 +11,9 @@ import (
 const (
 	// maxStartDelay is how long a due message may wait while a worker is free.
 	maxStartDelay = 2 * time.Second
-	// outageDelay is how much later a retry may come while every message fails.
-	outageDelay = time.Minute
+	// outageDelay is how much later a retry may come while every message fails. A last attempt may wait for
+	// lastWaitFactor times the sum of the topic's delays instead, up to maxLastWait.
+	outageDelay, lastWaitFactor, maxLastWait = time.Minute, 3, time.Hour
 )
 
 // hasOnlyCleanExits reports whether no consumer has crashed, been killed or lost its connection so far, and the
@@ -57,7 +58,7 @@ func (r *run) judgeIdle(p *process) {
 		}
 		limit := maxStartDelay + r.slack/4
 		if r.lastAllFailing > 0 && r.lastAllFailing >= e.dueAt && (e.calls > 0 || r.shutdowns > 0 || r.maxRetries() == 0) {
-			limit += outageDelay
+			limit += r.outageDelayOf(e)
 		}
 		if waited := r.now() - max(e.dueAt, p.freeSince); waited > limit {
 			r.recordViolation("C7", "a due message waited beside a free worker", "%s waited %s after %d calls",
@@ -120,13 +121,35 @@ func (r *run) mayWait(e *entry) bool {
 		r.lastAllFailing > 0 && r.maxRetries() == 0
 }
 
-// mustSurviveOutage reports whether the scenario is one short outage (a period in which every handler call fails), with
-// enough messages for each consumer to detect it. No message may be dead-lettered in such a scenario.
+// outageDelayOf returns how much later a message's next call may come while every message fails.
+func (r *run) outageDelayOf(e *entry) time.Duration {
+	// The broker may have counted each shutdown and each forced requeue as a retry.
+	if e.calls+r.shutdowns+len(e.timeouts) < r.maxRetries() {
+		return outageDelay
+	}
+	return r.lastWait()
+}
+
+// lastWait returns how long a last attempt waits for the end of an outage.
+func (r *run) lastWait() time.Duration {
+	var sum time.Duration
+	for retry := range r.maxRetries() {
+		if topic := r.Topic; len(topic.Delays) > 0 {
+			sum += topic.Delays[min(retry, len(topic.Delays)-1)]
+		} else {
+			sum += min(topic.DelayMin*time.Duration(retry+1), topic.DelayMax)
+		}
+	}
+	return min(max(lastWaitFactor*sum, outageDelay), maxLastWait)
+}
+
+// mustSurviveOutage reports whether the scenario is one outage (a period in which every handler call fails) that the
+// last attempts outwait, with enough messages for each consumer to detect it. No message may be dead-lettered then.
 func (r *run) mustSurviveOutage() bool {
 	if len(r.Faults) != 1 || len(r.Bursts) != 1 || r.maxRetries() == 0 {
 		return false
 	}
 	f, b := r.Faults[0], r.Bursts[0]
-	return f.Kind == Outage && f.Duration < outageDelay && f.At < b.At &&
+	return f.Kind == Outage && f.Duration < r.lastWait() && f.At < b.At &&
 		b.Kind == Healthy && b.HandlerTime <= 20*ms && b.N >= 100*r.Instances
 }
