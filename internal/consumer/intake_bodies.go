@@ -22,9 +22,10 @@ func (in *intake) mayDropBody(t *task) bool {
 }
 
 // lacksRoomToPostpone reports whether a retry runs on schedule in an outage, because its body would help to fill the
-// consumer. If it fails, it waits without the body, and [intake.takeDue] postpones it.
+// consumer. If it fails, it waits without the body, and [intake.takeDue] postpones it. A last attempt always waits.
 func (in *intake) lacksRoomToPostpone(t *task) bool {
-	return in.held.bytes+in.postponed.bytes >= postponedBodyBytes && t.retries() > 0 && in.mayDropBody(t)
+	isScarce := in.held.bytes+in.postponed.bytes >= postponedBodyBytes
+	return isScarce && t.retries() > 0 && !in.isLastRetry(t) && in.mayDropBody(t)
 }
 
 // dropBodyIfScarce lets a retry wait without its body if memory is scarce.
@@ -54,7 +55,9 @@ func (s *Shards) DroppedBytes() (n int) {
 // its next delivery would wait with the body.
 func (in *intake) takeDue(now time.Time) (due []*heldTask) {
 	for _, x := range in.held.takeDue(now) {
-		mayPostpone := x.lacksBody() && in.outage.active && !x.next.IsEarly
+		// A last attempt waits after its delivery, where it can serve as a probe.
+		isLast := x.next.RetryCount >= in.policy.MaxRetries
+		mayPostpone := x.lacksBody() && in.outage.active && !x.next.IsEarly && !isLast
 		if mayPostpone && !x.isPostponed {
 			x.isPostponed = true
 			x.due = in.postponedUntil(x, now)
@@ -74,7 +77,7 @@ func (in *intake) takeDue(now time.Time) (due []*heldTask) {
 func (in *intake) postponedUntil(x *heldTask, now time.Time) time.Time {
 	attemptsLeft := max(1, in.policy.MaxRetries+1-x.next.RetryCount)
 	remainingHold := x.Received.Add(in.policy.MaxUnacked).Sub(now)
-	return now.Add(min(in.outage.MaxDelay/time.Duration(attemptsLeft), remainingHold))
+	return now.Add(min(in.outage.maxDelay()/time.Duration(attemptsLeft), remainingHold))
 }
 
 // endPostponements makes the retries due that [intake.takeDue] has postponed.

@@ -28,6 +28,8 @@ type task struct {
 	wasAttempted, isProbe, isSuspect bool
 	queuedAt, startedAt              time.Time
 	hangTimeout                      time.Duration
+	// lastWait belongs to the intake too.
+	lastWait lastWait
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	wasDeclined bool
 	// droppedBytes is the size of the body, if the message waits without it.

@@ -87,3 +87,26 @@ func TestOperatorsEndWaitsWithoutBodies(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeMessagesOutlastAnOutage(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	b := redelivertest.New(t, redelivertest.Manifest(t, redelivertest.Topic{}))
+
+	var isUp atomic.Bool
+	handle := func(context.Context, *redeliver.Message) redeliver.Outcome {
+		if isUp.Load() {
+			return redeliver.Ack()
+		}
+		return redeliver.Retry(errors.New("the database is down"))
+	}
+	c := b.Consume(redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, redeliver.HandlerFunc(handle))
+	publishLarge(b)
+	b.Advance(30 * time.Minute)
+
+	isUp.Store(true)
+	b.Finish()
+	if s := c.Stats(); s.Acked != largeCount || len(b.Dead()) > 0 {
+		t.Errorf("%d of %d messages are acked, and %d dead-lettered", s.Acked, largeCount, len(b.Dead()))
+	}
+}
