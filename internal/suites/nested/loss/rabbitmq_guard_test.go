@@ -11,10 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 )
 
-// boundByKey binds a topic, so that a plan need not assume publishers that use the queue's name. Other cases publish
-// by name in the same vhost.
-const boundByKey = `{"bindings":[{"exchange":"amq.direct","routing_key":"NAME"}],
-	"acknowledge_warnings":["unused_queue_name"]}`
+// boundByKey binds a topic, so that a plan need not assume publishers that use the queue's name.
+const boundByKey = `{"bindings":[{"exchange":"amq.direct","routing_key":"NAME"}]}`
 
 var rabbitMQGuards = brokerGuards{
 	cases: guardCases{
@@ -28,7 +26,7 @@ var rabbitMQGuards = brokerGuards{
 			reason: "3 messages", override: deleteNonEmpty, fill: fillThroughExchange,
 		}.check,
 		"by-name": refusedEdit{
-			safe: `{"paused":true}`, lossy: `{"delivery_limit":77}`,
+			before: `{"acknowledge_warnings":null}`, safe: `{"paused":true}`, lossy: `{"delivery_limit":77}`,
 			reason: "allow_default_exchange_loss", override: `{"allow_default_exchange_loss":true}`,
 		}.check,
 		"exchange-repair":  repairedExchangeKeepsItsBindings,
@@ -42,7 +40,8 @@ var rabbitMQGuards = brokerGuards{
 		"vhost":            destroyKeepsAVHostWithMessages,
 		"delivery-limit":   scanRefusesALowDeliveryLimit,
 	},
-	topicConfig: `{"dead_letter_via":"publish"}`,
+	// The cases share a vhost, and its statistics show any case's publishes by name after some seconds.
+	topicConfig: `{"dead_letter_via":"publish","acknowledge_warnings":["unused_queue_name"]}`,
 	addHazard: func(s *site) string {
 		ch := s.channel()
 		for _, queue := range []string{s.work.Name, s.dead.Name} {
