@@ -68,7 +68,9 @@ func TestMainJob(t *testing.T) {
 	}
 
 	t.Log("change the live queue under traffic")
-	j.terraform.Edit("dead_letter_queue = ", "delivery_limit = 77\ndead_letter_queue = ")
+	// The replay has published by the queue's name, which the broker's statistics show after some seconds.
+	j.terraform.Edit("dead_letter_queue = ",
+		"delivery_limit = 77\nacknowledge_warnings = [\"unused_queue_name\"]\ndead_letter_queue = ")
 	var ids []string
 	var applyOutput string
 	applied := make(chan error, 1)
