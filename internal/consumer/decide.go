@@ -31,6 +31,8 @@ type Facts struct {
 	HandlerTime time.Duration
 	// Retention is the queue's live retention, which replaces the manifest's; 0 if the session knows of none.
 	Retention time.Duration
+	// TTL is how long after its arrival RabbitMQ deletes the message, and does not dead-letter it; 0 is never.
+	TTL time.Duration
 	// Random, in [0, 1), selects the jitter for a tier's delay. A tier is one step of the retry schedule.
 	Random float64
 }
@@ -222,7 +224,7 @@ func (p *Policy) withinRetention(f Facts, a Action) Action {
 	if retention > 0 && f.AgeKnown && a.Fate.waits() && f.Age > topology.MaxWaitAge(retention)-a.Delay {
 		return p.finalAction(CauseRetention, a.Reason)
 	}
-	return a
+	return p.withinTTL(f, a)
 }
 
 // CrashLoop dead-letters a message that is past the delivery limit, without calling its handler. ok is false if the
@@ -307,7 +309,7 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 		return p.withHold(f, a, a.Delay)
 	default:
 		a.Target, a.Hops = nil, false
-		return p.inPlace(f, a, max(a.Delay, a.RequestedDelay))
+		return p.withinTTL(f, p.inPlace(f, a, max(a.Delay, a.RequestedDelay)))
 	}
 }
 

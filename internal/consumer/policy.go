@@ -63,6 +63,8 @@ type Policy struct {
 	// Headers names the headers that record a message's history, as the topic's naming convention defines them. They
 	// are read and written if messages are republished.
 	Headers topology.Headers
+	// expiry says which messages the work queue deletes at the end of their TTL.
+	expiry expiry
 	// digest identifies the manifest, and description is the retry policy in words.
 	digest, description string
 	// queueRetries is the number of retries that the queue allows.
@@ -99,6 +101,7 @@ func NewPolicy(m topology.Manifest, capabilities topology.Capabilities, cfg rede
 		PublishFinal: m.Final == topology.FinalPublish,
 		Sequenced:    m.Sequence != nil,
 		Headers:      m.Headers,
+		expiry:       expiryOf(m),
 	}
 	for i, delay := range m.Retry.Delays {
 		p.Delays[i] = time.Duration(delay)

@@ -44,6 +44,7 @@ func (c *Consumer) facts(t *task) Facts {
 		f.HandlerTime = now.Sub(t.startedAt)
 	}
 	f.Age, f.AgeKnown = t.Message.Age(now)
+	f.TTL = c.policy().expiry.ttl(&t.Message)
 	if s, ok := t.session.Session.(RetentionReporter); ok {
 		f.Retention = s.Retention(&t.Delivery)
 	}
