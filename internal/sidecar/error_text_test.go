@@ -1,7 +1,6 @@
 package sidecar
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -61,13 +60,5 @@ func TestRequestsPreferText(t *testing.T) {
 		if got := valid(t).header(&redeliver.Message{}, current(), time.Now())["Accept"]; len(got) != 1 || got[0] != want {
 			t.Errorf("Accept is %q, want %q", got, want)
 		}
-	}
-}
-
-func TestErrorPagesWithSuccessAreAcks(t *testing.T) {
-	t.Parallel()
-	o := valid(t).outcome(response{status: http.StatusOK, body: "<b>Fatal error</b>"})
-	if o.Kind() != redeliver.OutcomeAck {
-		t.Errorf("the outcome is %s", o)
 	}
 }

@@ -181,6 +181,9 @@ func (s *Sidecar) post(ctx context.Context, m *redeliver.Message, last *response
 	switch {
 	case err == nil:
 		r.sent, r.sentAt = sent, timing.sentAt
+		if isSuccess(r.status) {
+			r.crash = phpCrash(r.body, m.Body)
+		}
 		*last = r
 		return s.interpretResponse(ctx, r)
 	case ctx.Err() != nil:

@@ -31,6 +31,8 @@ type response struct {
 	// id, outcome and retryAfter are the values of its headers.
 	id, outcome, retryAfter string
 	body                    string
+	// crash is the fatal error that a 2xx reports in its body.
+	crash string
 }
 
 // readResponse reads at most maxResponseBytes bytes of the body.
@@ -64,7 +66,9 @@ func (s *Sidecar) statusError(r response) error {
 // outcome maps a response's status and headers to the outcome of its message.
 func (s *Sidecar) outcome(r response) redeliver.Outcome {
 	byStatus := r.outcome == "" || r.outcome == "ack"
-	if byStatus && isSuccess(r.status) {
+	if r.crash != "" {
+		r.body = r.crash // earlier output would crowd it out of the error
+	} else if byStatus && isSuccess(r.status) {
 		return redeliver.Ack()
 	}
 	err, delay := s.statusError(r), min(retryAfter(r.retryAfter, time.Now()), s.maxDelay())
