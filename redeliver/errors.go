@@ -107,12 +107,12 @@ type PanicError struct {
 	Stack []byte
 }
 
-// Error implements error. The stack is not part of it.
+// Error implements error. It ends with the function and the line that panicked, and has no more of the stack.
 func (e *PanicError) Error() string {
 	if e.Value == nil {
 		return "the handler ended its goroutine with runtime.Goexit"
 	}
-	return fmt.Sprintf("the handler panicked: %v", e.Value)
+	return fmt.Sprintf("the handler panicked: %v%s", e.Value, panicSite(e.Stack))
 }
 
 // Unwrap returns the panic's value if it is an error.

@@ -59,12 +59,17 @@ var (
 	// afterQuantity matches the text that follows a quantity: a unit, a plural, or the rest of a longer number.
 	afterQuantity = regexp.MustCompile(`^([-.,:/]\d| ([a-z]*[^\Wsiua]s|[KM]i?B|EUR|USD|GBP)\b)`)
 	codeWord      = regexp.MustCompile(`^(E|ERR|HTTP|SQL|PGRST|AADSTS)\d{2,6}$`)
+	// afterFunction matches the text that follows a part of a function's name in a panic's error, as in "main.func2".
+	afterFunction = regexp.MustCompile(`^\S* at \S+\.go:\d+[,)]`)
 	statusWord    = regexp.MustCompile(`^[345]\d\d$`)
 )
 
-// maskError replaces the names, ids and numbers in an error. It keeps status codes and error codes.
+// maskError replaces the names, ids and numbers in an error. It keeps status codes, error codes, and the function of
+// a panic.
 func maskError(line string) string {
-	line = mask(line, variableWords, isCode)
+	line = mask(line, variableWords, func(before, word, after string) bool {
+		return isCode(before, word, after) || strings.Contains(after, ".go:") && afterFunction.MatchString(after)
+	})
 	slot := &recentErrors[crc32.ChecksumIEEE([]byte(line))%uint32(len(recentErrors))]
 	if recent := slot.Load(); recent != nil && recent.line == line {
 		return recent.masked
