@@ -22,7 +22,7 @@ const (
 	MaxLease         = time.Hour
 	// MaxDelay is the longest delay of a retry. A consumer schedules a retry by setting the pending entry's idle time
 	// to MaxDelay minus the delay, and the entry is due when its idle time reaches MaxDelay. Stored entries therefore
-	// depend on this constant, and it must never change.
+	// depend on this constant, and it must never change. See also [DueAt].
 	MaxDelay = 30 * topology.Day
 )
 

@@ -131,7 +131,7 @@ func (r *waitingRun) read(ctx context.Context, n int) (entries []*Entry, err err
 			return nil, r.advise(err)
 		}
 		for _, item := range items { // there is none if the entry was deleted
-			e := &Entry{Deliveries: p.RetryCount, DueAt: now.Add(redistopology.MaxDelay - p.Idle)}
+			e := &Entry{Deliveries: p.RetryCount, DueAt: redistopology.DueAt(p.Consumer, p.Idle, now)}
 			e.ID, e.Fields = redisapi.EntryOf(item)
 			entries = append(entries, e)
 		}

@@ -21,19 +21,47 @@ local function clock()
   end
 end
 
--- wait lets an entry wait from now on. It returns the time of its bucket, or false if the entry was deleted.
---
--- The entry is due when its idle time reaches the horizon. Its owner is a bucket, which is not read before the time in its
--- name. The buckets form a timing wheel: a long wait starts in a wide bucket, and moves to a narrower one when that opens.
-local function wait(id, count, now, delay)
-  local narrowest = 32
-  local due, width = now + delay, narrowest
+-- isCrowded reports whether exact due times would be expensive. Redis 8.8 keeps the pending entries in a list that is
+-- sorted by their time. XCLAIM searches it from its end for a past time, and so does a restart for each entry.
+local crowd, crowded = 1000, nil
+local function isCrowded()
+  if crowded == nil then
+    local sorts = (redis.REDIS_VERSION_NUM or 0) >= 0x080600
+    crowded = sorts and redis.call('XPENDING', key, group)[1] > crowd
+  end
+  return crowded
+end
+
+-- exactBucket returns the bucket of an entry that has its exact due time. These buckets form a timing wheel: a long wait
+-- starts in a wide bucket, and moves to a narrower one when that opens.
+local narrowest = 32
+local function exactBucket(due, delay)
+  if delay == 0 then return 0 end
+  local width = narrowest
   while delay > 64 * width do width = width * 32 end
   local opens = due - due % width
-  if delay == 0 then
-    opens = 0
-  elseif width == narrowest then
-    opens = opens + width
+  return width == narrowest and opens + width or opens
+end
+
+-- lateBucket returns a bucket that opens after the due time, by at most a 64th of the delay or the narrowest width.
+local function lateBucket(due, delay)
+  local width = narrowest
+  while delay >= 128 * width do width = width * 2 end
+  return due - due % width + width
+end
+
+-- wait lets an entry wait from now on. It returns the time of its bucket, or false if the entry was deleted.
+--
+-- The entry's owner is a bucket, which is not read before the time in its name. In an open bucket, the entry is due when
+-- its idle time reaches the horizon. In a crowded group the bucket alone delays it, so that the entries' times only rise.
+local function wait(id, count, now, delay)
+  local due, opens = now + delay, nil
+  -- A longer wait could reach the idle time of twice the horizon, by which claim.lua finds entries without an owner.
+  if delay > 0 and delay < horizon / 2 and isCrowded() then
+    opens = lateBucket(due, delay)
+    due = now
+  else
+    opens = exactBucket(due, delay)
   end
   local bucket = string.format('%s-%.0f', waiting, opens)
   return #redis.call('XCLAIM', key, group, bucket, 0, id, 'TIME', due - horizon, 'RETRYCOUNT', count, 'JUSTID') == 1 and opens
