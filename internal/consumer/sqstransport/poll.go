@@ -46,7 +46,8 @@ func (s *session) poll() {
 			break
 		}
 		startedAt, wait := time.Now(), s.b.pollWait()
-		if attempt == "" {
+		isRepeated := attempt != ""
+		if !isRepeated {
 			attempt = rand.Text()
 		}
 		out, err := s.b.receive(s.pollCtx, n, wait, attempt)
@@ -70,6 +71,11 @@ func (s *session) poll() {
 		s.cancelReservation(n)
 		if s.pollCtx.Err() != nil {
 			break
+		}
+		if isRepeated && s.b.fifo && sqsapi.IsInvalidParameter(err) {
+			// SQS refuses a repeated id if one of its messages has changed, as when another consumer has handled it.
+			attempt = ""
+			continue
 		}
 		s.b.recordFailure(&s.b.pollFailures, err)
 		if lost := lostError(err); lost != nil {

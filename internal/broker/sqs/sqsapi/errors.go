@@ -78,6 +78,11 @@ func OverLimit(err error) bool {
 	return errors.As(err, new(*types.OverLimit)) || code(err) == "OverLimit"
 }
 
+// IsInvalidParameter reports whether SQS refused the value of a parameter.
+func IsInvalidParameter(err error) bool {
+	return code(err) == "InvalidParameterValue" || code(err) == "InvalidParameterValueException"
+}
+
 // Unanswered reports whether SQS did not answer, so that the request's result is unknown.
 func Unanswered(err error) bool { return err != nil && code(err) == "" }
 

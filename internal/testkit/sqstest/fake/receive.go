@@ -61,6 +61,10 @@ func (s *Service) receive(c *call) (any, *Error) {
 		return nil, invalidParameter("Value %d for parameter WaitTimeSeconds is invalid. Reason: Must be >= 0 and <= 20, "+
 			"if provided.", wait/time.Second)
 	}
+	if q.isAttemptOutdated(in.ReceiveRequestAttemptID, time.Now()) {
+		return nil, invalidParameter("Value %s for parameter ReceiveRequestAttemptId is invalid. "+
+			"Reason: Its messages have been modified.", in.ReceiveRequestAttemptID)
+	}
 	deadline := time.Now().Add(wait)
 	if s.consumeEmptyReceive() {
 		s.wait(c, deadline)
@@ -242,6 +246,21 @@ func (q *queue) messagesOfAttempt(id string, now time.Time) []*message {
 		}
 	}
 	return a.messages
+}
+
+// isAttemptOutdated reports whether a message of an earlier receive with this attempt id has since been deleted or
+// received again. SQS refuses such an id.
+func (q *queue) isAttemptOutdated(id string, now time.Time) bool {
+	a, ok := q.attempts[id]
+	if !ok || now.Sub(a.at) >= dedupWindow {
+		return false
+	}
+	for i, m := range a.messages {
+		if !slices.Contains(q.messages, m) || m.handle() != a.handles[i] {
+			return true
+		}
+	}
+	return false
 }
 
 // toResponse converts messages to the response of ReceiveMessage.

@@ -198,7 +198,10 @@ func TestFIFO(t *testing.T) {
 		if err := s.delete(first[0]); err != nil {
 			t.Fatal(err)
 		}
-		s.want("when something has become of it", bodies(s.receive(s.queue, attempt)), "")
+		_, err := s.client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
+			QueueUrl: &s.queue, ReceiveRequestAttemptId: aws.String("1"),
+		})
+		s.want("repeating it after a delete", code(err), "InvalidParameterValue")
 	})
 }
 
