@@ -24,9 +24,7 @@ type Batches struct {
 // BatchSession is a session that has one batch of deliveries. It must also be a [Leaser].
 type BatchSession interface {
 	Session
-
-	// Flush waits until the acknowledgements so far have reached the broker, or ctx is done.
-	Flush(ctx context.Context)
+	Flusher
 }
 
 // OpenBatches checks the configuration. It does not subscribe.

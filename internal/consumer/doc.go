@@ -19,6 +19,7 @@
 //	task.go        a delivery in the engine, and its session
 //	work.go        workers, and the call of the handler
 //	settle.go      from an action to the broker
+//	flush.go       settling finished messages before and after one that may crash the process
 //	copy.go        the headers of a copy: a message that is republished to a hold, dead-letter or parked queue
 //	hold.go        deliveries that wait for a delay
 //	migration.go   requeuing waiting deliveries while their queue is recreated

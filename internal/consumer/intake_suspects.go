@@ -107,7 +107,7 @@ func (s *suspects) add(t *task, now time.Time) {
 
 // isUrgent reports whether a task has only a few deliveries left.
 func (s *suspects) isUrgent(t *task) bool {
-	limit := cmp.Or(s.policy.DeliveryLimit, s.policy.NativeLimit)
+	limit := cmp.Or(s.policy.DeliveryLimit, s.policy.NativeLimit, s.policy.RedriveLimit)
 	return limit > 0 && t.Count >= limit-urgentDeliveries
 }
 

@@ -42,6 +42,12 @@ func (q *scheduler) hasQueued(match func(*task) bool) bool {
 	return slices.ContainsFunc(q.in.queued(), match)
 }
 
+func (q *scheduler) isSuspect(t *task) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return t.isSuspect
+}
+
 func (q *scheduler) stillHangs(t *task) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

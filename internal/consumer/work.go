@@ -43,9 +43,12 @@ func (c *Consumer) work(worker int) {
 		if next = nil; t == nil {
 			t = c.scheduler.next(worker)
 		}
-		switch {
-		case t == nil:
+		if t == nil {
 			return
+		}
+		flush := c.suspectFlush(t)
+		flush()
+		switch {
 		case t.session.hasEnded.Load():
 			c.scheduler.finishTask(worker, nil)
 			c.nextInLane(t, Action{}) // the broker has requeued it, and no handler has seen it
@@ -72,6 +75,7 @@ func (c *Consumer) work(worker int) {
 				c.applyOutcome(worker, t, outcome)
 			}
 		}
+		flush()
 	}
 }
 

@@ -30,6 +30,9 @@ type Capabilities struct {
 	DeliveryLimit int64
 	// NativeLimit is the number of deliveries after which the broker dead-letters a message that was only requeued; 0 if none.
 	NativeLimit int64
+	// RedriveLimit is the number of deliveries, retries included, after which the broker dead-letters a message; 0 if
+	// none.
+	RedriveLimit int64
 	// NativeDeadLetter is true if the broker moves a rejected message to the dead-letter queue by itself.
 	NativeDeadLetter bool
 	// DropsDeadLetters is true if the broker drops a rejected message that the dead-letter queue does not accept.

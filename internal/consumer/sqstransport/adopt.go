@@ -74,9 +74,6 @@ func (s *lambdaSession) takeAcked(visit func(*lease)) {
 	}
 }
 
-// Flush implements consumer.BatchSession.
-func (s *session) Flush(ctx context.Context) { s.deletes.drain(ctx) }
-
 // NewPromptPublisher makes a publisher that waits only sendLinger for a batch to fill, because its caller has a
 // deadline.
 func NewPromptPublisher(b *Broker) *Publisher {

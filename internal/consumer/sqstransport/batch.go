@@ -2,6 +2,8 @@ package sqstransport
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,10 +31,13 @@ type batcher[E any] struct {
 	timer   *time.Timer
 	// pending counts the entries that are waiting or being sent.
 	pending int
+	// sending has a channel for each batch that is being sent. It is closed when the batch has finished.
+	sending map[chan struct{}]struct{}
 }
 
 func newBatcher[E any](maxWait time.Duration, send func([]E)) *batcher[E] {
 	b := &batcher[E]{maxWait: maxWait, send: send, slots: make(chan struct{}, maxSenders)}
+	b.sending = make(map[chan struct{}]struct{})
 	b.idle.L = &b.mu
 	b.timer = time.AfterFunc(time.Hour, b.flush)
 	b.timer.Stop()
@@ -64,17 +69,21 @@ func (b *batcher[E]) flush() {
 func (b *batcher[E]) flushLocked() {
 	b.timer.Stop()
 	if len(b.waiting) > 0 {
-		go b.sendBatch(b.waiting)
+		done := make(chan struct{})
+		b.sending[done] = struct{}{}
+		go b.sendBatch(b.waiting, done)
 	}
 	b.waiting = nil
 }
 
-func (b *batcher[E]) sendBatch(batch []E) {
+func (b *batcher[E]) sendBatch(batch []E, done chan struct{}) {
 	b.slots <- struct{}{}
 	b.send(batch)
 	<-b.slots
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	close(done)
+	delete(b.sending, done)
 	b.pending -= len(batch)
 	if b.pending == 0 {
 		b.idle.Broadcast()
@@ -99,5 +108,25 @@ func (b *batcher[E]) drain(ctx context.Context) {
 	b.flushLocked()
 	for b.pending > 0 && ctx.Err() == nil {
 		b.idle.Wait()
+	}
+}
+
+// flushAll sends the batchers' waiting entries, and blocks until the entries so far have finished or ctx is done.
+// Unlike drain, it returns although new entries keep coming.
+func flushAll[E any](ctx context.Context, batchers ...*batcher[E]) {
+	var batches []chan struct{}
+	for _, b := range batchers {
+		b.mu.Lock()
+		b.flushLocked()
+		batches = slices.AppendSeq(batches, maps.Keys(b.sending))
+		b.mu.Unlock()
+	}
+
+	for _, done := range batches {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -31,7 +32,10 @@ type Publisher struct {
 	targets map[string]*batcher[*pendingCopy] // by the queue's name
 }
 
-var _ consumer.Publisher = (*Publisher)(nil)
+var (
+	_ consumer.Publisher = (*Publisher)(nil)
+	_ consumer.Flusher   = (*Publisher)(nil)
+)
 
 // pendingCopy is a copy that SQS has not confirmed yet.
 type pendingCopy struct {
@@ -240,6 +244,15 @@ func (p *Publisher) publishError(queue topology.ManifestQueue, err error) error 
 
 // Blocked implements consumer.Publisher. SQS never blocks publishers.
 func (p *Publisher) Blocked() (reason string, blocked bool) { return "", false }
+
+// Flush implements consumer.Flusher.
+func (p *Publisher) Flush(ctx context.Context) {
+	p.mu.Lock()
+	batchers := slices.Collect(maps.Values(p.targets))
+	p.mu.Unlock()
+
+	flushAll(ctx, batchers...)
+}
 
 // Close implements consumer.Publisher.
 func (p *Publisher) Close(ctx context.Context) error {

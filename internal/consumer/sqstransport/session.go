@@ -60,6 +60,7 @@ type session struct {
 var (
 	_ consumer.Session         = (*session)(nil)
 	_ consumer.BacklogReporter = (*session)(nil)
+	_ consumer.Flusher         = (*session)(nil)
 	_ consumer.Leaser          = (*session)(nil)
 )
 
@@ -165,6 +166,9 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, after time.Du
 	}
 	return nil
 }
+
+// Flush implements consumer.Flusher.
+func (s *session) Flush(ctx context.Context) { flushAll(ctx, s.deletes, s.changes) }
 
 // Unsent implements consumer.AckBatcher.
 func (s *session) Unsent() int { return int(s.unsent.Load()) }

@@ -42,6 +42,7 @@ func capabilities(m topology.Manifest, role topology.Role) topology.Capabilities
 	}
 	if role == topology.RoleWork {
 		c.NativeDeadLetter, c.Retention = m.DeadLetter != nil, Attributes(m.WorkQueue.Attributes).Retention()
+		c.RedriveLimit = int64(MaxReceiveCount(m))
 	}
 	return c
 }
