@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -31,13 +32,16 @@ var sampleMessages = []sampleMessage{
 	{"ok", `{"wish":"ack"}`, "handled at once"},
 	{"flaky", `{"wish":"fail twice"}`, "fails twice, then succeeds"},
 	{"hopeless", `{"wish":"fail"}`, "always fails: dead-lettered after three retries"},
-	{"early", `{"wish":"defer once"}`, "is deferred once, which counts as a retry on SQS, then succeeds"},
+	{"early", `{"wish":"defer once"}`, "is deferred once, which uses no retry, then succeeds"},
 	{"refused", `{"wish":"reject"}`, "is rejected: dead-lettered at once"},
 	{"unreadable", `not JSON`, "does not decode: dead-lettered before the handler sees it"},
 }
 
+// handler remembers the deferred messages, because a deferral leaves the retry count as it is.
+type handler struct{ deferredIDs sync.Map }
+
 // handle returns the outcome that the order asks for.
-func handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcome {
+func (h *handler) handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcome {
 	switch o.Wish {
 	case "fail twice":
 		if msg.RetryCount < 2 {
@@ -46,7 +50,7 @@ func handle(_ context.Context, o order, msg *redeliver.Message) redeliver.Outcom
 	case "fail":
 		return redeliver.Retry(errors.New("the payment service is down"))
 	case "defer once":
-		if msg.RetryCount == 0 {
+		if _, wasDeferred := h.deferredIDs.LoadOrStore(msg.ID, true); !wasDeferred {
 			return redeliver.Defer()
 		}
 	case "reject":
@@ -65,7 +69,7 @@ func consume(ctx context.Context, settings aws.Config, manifest redeliver.Manife
 	start := time.Now()
 	settlements := make(chan struct{}, len(sampleMessages))
 	consumer, err := sqs.Open(ctx, sqs.Config{
-		AWS: &settings, Manifest: manifest, Handler: redeliver.JSON(handle),
+		AWS: &settings, Manifest: manifest, Handler: redeliver.JSON(new(handler).handle),
 		Consumer: redeliver.Config{
 			Logger: slog.New(slog.DiscardHandler), // the events below are the demo's own log
 			OnEvent: func(e redeliver.Event) {

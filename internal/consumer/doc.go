@@ -10,6 +10,7 @@
 //	scheduler*.go  the intake's lock, timers and idle workers; the other files reach the intake only by its methods
 //	policy.go      the manifest and the configuration, as the decisions need them
 //	decide.go      outcome -> action, under every strategy
+//	deferral.go    short deferrals, which wait in the consumer if the broker would count them
 //	engine.go      the Consumer: bind, run, close
 //	shards.go      several engines for the queues of one topic
 //	follow*.go     new versions of a manifest: another policy, other engines, or a pause

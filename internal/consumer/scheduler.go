@@ -39,6 +39,8 @@ type scheduler struct {
 	closed bool
 	// copying counts the tasks of a sequenced topic whose copy awaits its confirm. Workers stay for their successors.
 	copying int
+	// reservedDeferrals counts the short deferrals that have capacity, and are not held yet.
+	reservedDeferrals int
 
 	// The settling slice has each worker's last message, from the end of its handler until the worker asks for the next
 	// task. A shutdown that times out names these messages.

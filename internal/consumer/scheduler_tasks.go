@@ -149,6 +149,23 @@ func (q *scheduler) hold(t *task, a Action, limit int) holdResult {
 	return holdAccepted
 }
 
+// reserveDeferral reserves capacity for a short deferral, if there is any. Call endReservation once the task is held.
+func (q *scheduler) reserveDeferral(maxHeld int) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.in.hasDeferralCapacity(q.reservedDeferrals, maxHeld) {
+		return false
+	}
+	q.reservedDeferrals++
+	return true
+}
+
+func (q *scheduler) endReservation() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.reservedDeferrals--
+}
+
 // countCopy adds to the copies that are awaited, if the topic is sequenced.
 func (q *scheduler) countCopy(delta int) {
 	if q.in.lanes == nil {

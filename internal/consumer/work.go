@@ -105,6 +105,9 @@ func (c *Consumer) applyOutcome(worker int, t *task, o redeliver.Outcome) {
 		c.reschedule(worker, t)
 		return
 	}
+	if c.deferInConsumer(worker, t, o) {
+		return
+	}
 	switch outageBegan, outageEnded := c.scheduler.finishTask(worker, &o); {
 	case outageBegan:
 		c.log.Error("every message fails: retries are slowed down until one succeeds", "error", o.Err())

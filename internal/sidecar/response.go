@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -48,17 +49,25 @@ func readResponse(r *http.Response) (parsed response, err error) {
 }
 
 // StatusError is the failure reason of a message that the application did not acknowledge.
-type StatusError struct{ text string }
+type StatusError struct {
+	text string
+	// isBusy is true if the application only asks for a delay.
+	isBusy bool
+}
 
 func (e *StatusError) Error() string { return e.text }
+
+// Is matches [consumer.ErrBusy] for a 429.
+func (e *StatusError) Is(target error) bool { return e.isBusy && errors.Is(target, consumer.ErrBusy) }
 
 // statusError describes a response on one line. Error pages often quote the request, so its secrets are removed.
 func (s *Sidecar) statusError(r response) error {
 	text := errorText(r.body, func(text string) string { return s.redact(text, r.sent) })
+	isBusy := r.status == http.StatusTooManyRequests && (r.outcome == "" || r.outcome == "ack")
 	if text == "" {
-		return &StatusError{statusText(r.status)}
+		return &StatusError{statusText(r.status), isBusy}
 	}
-	return &StatusError{statusText(r.status) + ": " + text}
+	return &StatusError{statusText(r.status) + ": " + text, isBusy}
 }
 
 // outcome maps a response's status and headers to the outcome of its message.
@@ -70,7 +79,7 @@ func (s *Sidecar) outcome(r response) redeliver.Outcome {
 	err, delay := s.statusError(r), min(retryAfter(r.retryAfter, time.Now()), s.maxDelay())
 	// A 429 normally defers the message: it is delivered again later, and no failure is counted. But if a deferral uses
 	// up a retry on this broker, or the topic is sequenced, treat a 429 as a failure. The consumer then detects an
-	// outage and slows down, before the whole backlog has used up its retries.
+	// outage and slows down, before the whole backlog has used up its retries. See also consumer.ErrBusy.
 	canDefer := !s.policy.Load().DeferCounts() && !s.policy.Load().Sequenced
 	switch {
 	case r.outcome == "reject", byStatus && slices.Contains(s.cfg.RejectOn, r.status):

@@ -68,7 +68,7 @@ func (s *watchedStore) Claim(ctx context.Context, key, owner string, lease time.
 	return state, err
 }
 
-// Without retries, a single deferral would dead-letter the message on Amazon SQS.
+// Without retries, a single counted deferral would dead-letter the message on Amazon SQS.
 func TestOutageDeadLettersNothing(t *testing.T) {
 	onEachBroker(t, redeliver.NoRetries, func(t *testing.T, b *redelivertest.Broker) {
 		store := &watchedStore{refused: make(chan struct{})}

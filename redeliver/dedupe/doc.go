@@ -13,7 +13,7 @@
 //
 // # Waiting
 //
-// A waiting message blocks its worker instead of being deferred, because a deferral spends a retry on Amazon SQS and in
+// A waiting message blocks its worker instead of being deferred, because a deferral may spend a retry on SQS and in
 // a sequenced topic. It is deferred only if the handler's timeout ends the wait. A shutdown requeues it once the
 // handlers are cancelled.
 //

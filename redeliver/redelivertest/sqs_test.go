@@ -116,11 +116,11 @@ func TestSQSSend(t *testing.T) {
 	}
 }
 
-// TestSQSDeferCounts: on SQS every receive counts, whatever the handler said.
+// TestSQSDeferCounts: on SQS a long deferral ends with another receive, which counts.
 func TestSQSDeferCounts(t *testing.T) {
 	t.Parallel()
 	b := onSQS(t, redelivertest.Topic{MaxRetries: 2})
-	c := b.Consume(redeliver.Config{}, always(redeliver.Defer()))
+	c := b.Consume(redeliver.Config{}, always(redeliver.DeferFor(time.Hour)))
 	b.Publish(redeliver.Message{ID: "1"})
 	b.Finish()
 	if s := c.Stats(); s.Handled != 3 || s.Deferred != 2 || len(b.Dead()) != 1 {

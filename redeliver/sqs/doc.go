@@ -28,9 +28,10 @@
 //
 // A retried or deferred message stays invisible in its queue for the policy's delay, in whole seconds. It counts as in
 // flight, and a standard queue allows 120,000 messages in flight; Stats has this consumer's share. On a FIFO queue the
-// message waits in this process instead; see below.
+// message waits in this process instead; see below. So does a deferral of up to a minute, which then spends no retry.
+// That ends an hour after the receive, or when half of the capacity for waiting messages is used.
 //
-// SQS counts every receive, including those after a deferral, a crash or a shutdown, and that count is the retry count.
+// SQS counts every receive, including those after a release, a crash or a shutdown, and that count is the retry count.
 // With dead_letter_via = "redrive", SQS moves a message after max_retries + 1 receives. A message that fails
 // permanently before that, such as a rejected one, is released repeatedly until SQS moves it. This process does not
 // handle it again, but another one may.

@@ -87,7 +87,7 @@ func TestOutcomes(t *testing.T) {
 		}
 		pass(13 * time.Hour)
 		for body, want := range map[string][]int{
-			"ack": {0}, "retry": {0, 1}, "reject": {0}, "park": {0}, "defer": {0, 1}, "long": {0, 1},
+			"ack": {0}, "retry": {0, 1}, "reject": {0}, "park": {0}, "defer": {0, 0}, "long": {0, 1},
 			"exhausted": {0, 1, 2, 3},
 		} {
 			if got := book.of(body); !slices.Equal(got, want) {

@@ -67,7 +67,7 @@ func handle(ctx context.Context, o order, _ *redeliver.Message) redeliver.Outcom
 	if o.Address == "" {
 		return redeliver.Reject(errors.New("the order has no address"))
 	}
-	// On SQS every receive counts, those after a Defer and after a crash included.
+	// On SQS every receive counts, those after a long Defer and after a crash included.
 	return redeliver.FromError(ship(ctx, o)) // nil: done; an error: again after the next delay
 }
 

@@ -103,7 +103,7 @@ func failAll(w *world, cfg redeliver.Config) {
 }
 
 // deferredInSequence checks that a deferred message of a sequenced topic spends a retry, because later messages with
-// its key wait for it.
+// its key wait for it. A short deferral on SQS spends none.
 func deferredInSequence(w *world, cfg redeliver.Config) {
 	all := []story{
 		{id: "a1", key: "a", outcomes: outcomeList(redeliver.Defer(), redeliver.Ack())},
@@ -116,8 +116,13 @@ func deferredInSequence(w *world, cfg redeliver.Config) {
 	w.untilEnded(all...)
 	w.closeAndCheckEmpty(c)
 	w.checkOrder("a1", "a1", "a2")
-	if got := w.history.calls["a1"][1].msg.RetryCount; got != 1 {
-		w.t.Errorf("the deferred message came back with the retry count %d, want 1", got)
+
+	wantCount, wantStats := 1, redeliver.Stats{Delivered: 2, Handled: 3, Acked: 2, Retried: 1}
+	if w.v.capabilities.DeferCounts() {
+		wantCount, wantStats = 0, redeliver.Stats{Delivered: 2, Handled: 3, Acked: 2, Deferred: 1}
 	}
-	w.checkStats(c.Stats(), redeliver.Stats{Delivered: 2, Handled: 3, Acked: 2, Retried: 1})
+	if got := w.history.calls["a1"][1].msg.RetryCount; got != wantCount {
+		w.t.Errorf("the deferred message came back with the retry count %d, want %d", got, wantCount)
+	}
+	w.checkStats(c.Stats(), wantStats)
 }

@@ -256,7 +256,7 @@ func (v variant) retryWait(count int, requestedDelay time.Duration) wait {
 
 // deferWait is the wait after a deferral.
 func (v variant) deferWait(count int, requestedDelay time.Duration) wait {
-	if v.capabilities.DeferCounts() || v.capabilities.Defers == topology.DefersByRequeue {
+	if v.capabilities.Defers == topology.DefersByRequeue {
 		return v.wait(inConsumerThenRequeued, v.delays()[0], requestedDelay)
 	}
 	if v.strategy == topology.BrokerDelayed {
