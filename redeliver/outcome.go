@@ -86,8 +86,8 @@ func Reject(err error) Outcome { return Outcome{kind: OutcomeReject, err: err} }
 // not arrived. It is redelivered after the policy's first delay, and the retry count is unchanged. In a sequenced topic
 // it is treated as [Retry], because later messages wait for it.
 //
-// On Amazon SQS, a deferral of up to a minute waits in the consumer and uses no retry, also on a FIFO queue. It does use
-// one if it is longer, if the message was received an hour ago, if too many messages wait, or on AWS Lambda.
+// On Amazon SQS, a deferral of up to a minute waits in the consumer and uses no retry, also on a FIFO queue. It does
+// use one if it is longer, if the message was received an hour ago, if too many messages wait, or on AWS Lambda.
 //
 // In place, all deferrals of one delivery must fit within the broker's consumer timeout. After three quarters of it
 // (22.5 of 30 minutes by default), the message is requeued, logged and counted in [Stats].HandedBack. On a quorum queue

@@ -55,7 +55,8 @@ func TestRefusedAttemptID(t *testing.T) {
 func TestRefusedReceives(t *testing.T) {
 	inFake(t, func(w *world) {
 		l := w.consume(redeliver.Config{}, acks)
-		w.fake.Fail("ReceiveMessage", 1000, &fake.Error{Shape: "InvalidParameterValueException", Query: "InvalidParameterValue"})
+		refusal := &fake.Error{Shape: "InvalidParameterValueException", Query: "InvalidParameterValue"}
+		w.fake.Fail("ReceiveMessage", 1000, refusal)
 		pass(time.Minute)
 
 		if n := w.fake.Requests()["ReceiveMessage"]; n > 100 {

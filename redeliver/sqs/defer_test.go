@@ -56,7 +56,8 @@ func TestShortDeferrals(t *testing.T) {
 func TestBusyApplication(t *testing.T) {
 	inFake(t, func(w *world) {
 		w.publish(ids(20)...)
-		l := w.consume(redeliver.Config{MaxHeld: 5, Workers: 10}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		cfg := redeliver.Config{MaxHeld: 5, Workers: 10}
+		l := w.consume(cfg, func(context.Context, *redeliver.Message) redeliver.Outcome {
 			return redeliver.RetryAfter(time.Minute, consumer.ErrBusy)
 		})
 		pass(10 * time.Second)

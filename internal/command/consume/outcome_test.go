@@ -59,12 +59,8 @@ func TestOutcomes(t *testing.T) {
 		}
 		f.wantAttempts("flaky", 1, 2)
 		f.wantAttempts("broken", 1, 2, 3)
+		f.wantAttempts("busy", 1, 1)
 		isSQS := strings.HasSuffix(t.Name(), "sqs")
-		if isSQS {
-			f.wantAttempts("busy", 1, 2)
-		} else {
-			f.wantAttempts("busy", 1, 1)
-		}
 		for _, r := range f.seen() {
 			h, id := r.header, r.header.Get("Redeliver-Message-Id")
 			if isSQS && id != "" { // it assigns ids of its own
@@ -134,7 +130,7 @@ func TestWrongAnswersKeepTheBacklog(t *testing.T) {
 		"a wrong route":          {onRedis, http.StatusNotFound, "Server", "test"},
 		"a server error":         {onNATS, http.StatusInternalServerError, "Server", "test"},
 		"a redirect":             {onRedis, http.StatusMovedPermanently, "Location", "/elsewhere"},
-		"429 where defers count": {onSQS, http.StatusTooManyRequests, "Server", "test"},
+		"429 where defers count": {onSQS, http.StatusTooManyRequests, "Retry-After", "600"},
 		"a maintenance page":     {onRabbitMQ, http.StatusServiceUnavailable, "Retry-After", "86400"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,7 +11,8 @@ func TestSeveralCrashesSpareTheirNeighbours(t *testing.T) {
 	t.Parallel()
 	var bursts []Burst
 	for range 5 {
-		bursts = append(bursts, Burst{N: 7, Kind: Healthy, HandlerTime: 200 * ms}, Burst{N: 1, Kind: Crashes, HandlerTime: ms})
+		bursts = append(bursts, Burst{N: 7, Kind: Healthy, HandlerTime: 200 * ms})
+		bursts = append(bursts, Burst{N: 1, Kind: Crashes, HandlerTime: ms})
 	}
 
 	for _, on := range []struct{ broker, version, via string }{
