@@ -142,7 +142,9 @@ func (w *world) runUntilCrash(crashing []string, onAck func(body string)) {
 		pass(time.Second)
 	}
 	l.stop()
-	<-l.done
+	if err := <-l.done; err != nil && !hasCrashed.Load() {
+		w.t.Error(err)
+	}
 	pass(time.Minute)
 }
 
