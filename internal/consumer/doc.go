@@ -10,6 +10,7 @@
 //	scheduler*.go  the intake's lock, timers and idle workers; the other files reach the intake only by its methods
 //	policy.go      the manifest and the configuration, as the decisions need them
 //	decide.go      outcome -> action, under every strategy
+//	deferral.go    short deferrals, which wait in the consumer if the broker would count them
 //	engine.go      the Consumer: bind, run, close
 //	shards.go      several engines for the queues of one topic
 //	follow*.go     new versions of a manifest: another policy, other engines, or a pause
@@ -19,6 +20,7 @@
 //	task.go        a delivery in the engine, and its session
 //	work.go        workers, and the call of the handler
 //	settle.go      from an action to the broker
+//	flush.go       settling finished messages before and after one that may crash the process
 //	copy.go        the headers of a copy: a message that is republished to a hold, dead-letter or parked queue
 //	hold.go        deliveries that wait for a delay
 //	migration.go   requeuing waiting deliveries while their queue is recreated

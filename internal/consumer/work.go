@@ -43,9 +43,12 @@ func (c *Consumer) work(worker int) {
 		if next = nil; t == nil {
 			t = c.scheduler.next(worker)
 		}
-		switch {
-		case t == nil:
+		if t == nil {
 			return
+		}
+		flush := c.suspectFlush(t)
+		flush()
+		switch {
 		case t.session.hasEnded.Load():
 			c.scheduler.finishTask(worker, nil)
 			c.nextInLane(t, Action{}) // the broker has requeued it, and no handler has seen it
@@ -72,6 +75,7 @@ func (c *Consumer) work(worker int) {
 				c.applyOutcome(worker, t, outcome)
 			}
 		}
+		flush()
 	}
 }
 
@@ -99,6 +103,9 @@ func (c *Consumer) applyOutcome(worker int, t *task, o redeliver.Outcome) {
 	}
 	if errors.Is(o.Err(), ErrNotAttempted) {
 		c.reschedule(worker, t)
+		return
+	}
+	if c.deferInConsumer(worker, t, o) {
 		return
 	}
 	switch outageBegan, outageEnded := c.scheduler.finishTask(worker, &o); {
