@@ -64,7 +64,8 @@ func TestUIRetriesInBrowser(t *testing.T) {
 			b.send(name, amqp091.Publishing{MessageId: id, Body: []byte(body)})
 		}
 		testkit.WaitFor(t, func() (bool, string) {
-			out, _ := b.Command("retries summary " + name + ".json --action-token-file token --replica " + replica).CombinedOutput()
+			summary := "retries summary " + name + ".json --action-token-file token --replica " + replica
+			out, _ := b.Command(summary).CombinedOutput()
 			return strings.Contains(string(out), "3 scanned, 2 groups"), string(out)
 		})
 		page.do(chromedp.Navigate(b.ui(t, name+".json", "--allow-writes", "--action-log", name+".jsonl",
