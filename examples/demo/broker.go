@@ -211,6 +211,7 @@ func (b *broker) request(ctx context.Context, method, path string, body, respons
 		return err
 	}
 	req.SetBasicAuth(b.username, b.password)
+	req.Close = true // RabbitMQ closes an idle connection after 5 s, which can fail the next write
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return err

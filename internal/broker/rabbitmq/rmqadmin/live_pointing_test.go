@@ -86,6 +86,7 @@ func putPolicy(t *testing.T, b *rmqtest.Broker, vhost, name, definition string) 
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, b.ManagementURL()+"/api/policies/"+url.PathEscape(vhost)+"/"+name, strings.NewReader(definition))
 	testkit.Must(t, err)
 	req.SetBasicAuth(b.Username(), b.Password())
+	req.Close = true // RabbitMQ closes an idle connection after 5 s, which can fail the next write
 	res, err := http.DefaultClient.Do(req)
 	testkit.Must(t, err)
 	defer res.Body.Close()
