@@ -86,3 +86,29 @@ func TestWaitEndsBeforeTheTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestOutageLetsNoMessageWaitLongForItsExpiry(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		spec       func(*rmqtopology.Spec)
+		expiration string
+		waitsLong  bool
+	}{
+		"deleted at its TTL":       {withoutRoute, "300000", false},
+		"no TTL":                   {withoutRoute, "", true},
+		"dead-lettered at its TTL": {func(*rmqtopology.Spec) {}, "300000", true},
+	} {
+		p := newPolicy(t, tt.spec, redeliver.Config{})
+		now := time.Unix(1_800_000_000, 0)
+		in := intake{policy: &p, lastWaitLimit: maxLastWait}
+		in.outage.failingSince = now
+
+		last := &task{session: &session{}, lastWait: lastWait{since: now}}
+		last.Received = now
+		last.Message.Expiration = tt.expiration
+
+		if wait := in.lastWaitEnd(last).Sub(now); (wait > redeliver.DefaultOutageMaxDelay) != tt.waitsLong {
+			t.Errorf("%s: the last attempt waits for %s", name, wait)
+		}
+	}
+}
