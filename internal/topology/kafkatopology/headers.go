@@ -7,3 +7,7 @@ const (
 	HeaderOffset    = "x-redeliver-original-offset"
 	HeaderGroup     = "x-redeliver-original-group"
 )
+
+// HeaderRequeued is the last header of a copy at the end of its original's partition. It has the original's position
+// and timestamp, as TOPIC:PARTITION:OFFSET:MILLISECONDS.
+const HeaderRequeued = "x-redeliver-requeued"

@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 // tooMany is a number of records of which the cursor cannot skip every second.
@@ -74,7 +75,7 @@ func replayInParts(f *fixture, n int) {
 	f.expect(replay, Selection{}, fmt.Sprintf("%d found, %[1]d moved, 0 left", n/4))
 	f.equal("copied", f.copied(), slices.Concat(numbersWith(n, 2, 1), numbersWith(n, 4, 2), numbersWith(n, 4, 0)))
 	for _, r := range f.copies() {
-		if record.Headers(r)[record.HeaderRequeued] != nil {
+		if record.Headers(r)[kafkatopology.HeaderRequeued] != nil {
 			f.Fatalf("a replayed record has the headers %q", r.Headers)
 		}
 	}

@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-)
 
-// HeaderRequeued is the last header of a copy at the end of its original's partition. It has the original's position
-// and timestamp, as TOPIC:PARTITION:OFFSET:MILLISECONDS.
-const HeaderRequeued = "x-redeliver-requeued"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+)
 
 // Requeued returns a record's copy for the end of its own partition. [Restored] reverses it.
 //
@@ -22,7 +20,7 @@ func Requeued(r *kgo.Record) *kgo.Record {
 	origin := fmt.Appendf(nil, "%s:%d:%d:%d", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli())
 	return &kgo.Record{
 		Topic: r.Topic, Partition: r.Partition, Key: r.Key, Value: r.Value, Timestamp: r.Timestamp,
-		Headers: append(slices.Clip(r.Headers), kgo.RecordHeader{Key: HeaderRequeued, Value: origin}),
+		Headers: append(slices.Clip(r.Headers), kgo.RecordHeader{Key: kafkatopology.HeaderRequeued, Value: origin}),
 	}
 }
 
@@ -30,7 +28,7 @@ func Requeued(r *kgo.Record) *kgo.Record {
 // stay the same. It returns any other record unchanged.
 func Restored(r *kgo.Record) *kgo.Record {
 	last := len(r.Headers) - 1
-	if last < 0 || r.Headers[last].Key != HeaderRequeued {
+	if last < 0 || r.Headers[last].Key != kafkatopology.HeaderRequeued {
 		return r
 	}
 
