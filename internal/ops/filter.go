@@ -282,16 +282,22 @@ func whereCondition(text string, compile func(string) (Filter, error)) (conditio
 		right, _ = whereCondition(node.Right.String(), compile)
 	}
 	ageUses := countUses(tree.Node, "age")
+	needsError := countUses(tree.Node, "error") > 0 && ast.Find(tree.Node, asksIfErrorIsEmpty) == nil
 	return func(msg *Message) verdict {
 		isUnknown := func(node ast.Node) bool {
 			variable, ok := node.(*ast.IdentifierNode)
 			return ok && msg.lacks(variable.Value)
 		}
 		isAgeBounded := msg.MayHaveFailedLater && ageUses > 0
+		lacksVariable := needsError && msg.LastError == ""
+		if msg.Wait != nil {
+			lacksVariable = ast.Find(tree.Node, isUnknown) != nil
+		}
+
 		switch {
-		case isAgeBounded && ageUses == 1:
+		case isAgeBounded && ageUses == 1 && !lacksVariable:
 			return atBothAges(filter, msg)
-		case !isAgeBounded && (msg.Wait == nil || ast.Find(tree.Node, isUnknown) == nil):
+		case !isAgeBounded && !lacksVariable:
 			return verdictOf(filter(msg), false)
 		case left == nil || right == nil:
 			return undecided
@@ -306,6 +312,12 @@ func whereCondition(text string, compile func(string) (Filter, error)) (conditio
 			return result
 		}
 	}, nil
+}
+
+// asksIfErrorIsEmpty reports whether a node compares the error with "". Its expression then decides about dead letters
+// that record no error.
+func asksIfErrorIsEmpty(node ast.Node) bool {
+	return slices.Contains([]string{`error == ""`, `error != ""`, `"" == error`, `"" != error`}, node.String())
 }
 
 // countUses counts how often an expression names a variable.
