@@ -281,7 +281,7 @@ func (in *intake) runsInShutdown(t *task, now time.Time) bool {
 	if t.wasDeclined {
 		return false
 	}
-	if t.retries() >= in.lastRetryCount || in.runsBeforeHandover(t, now) {
+	if t.IsWornOut || t.retries() >= in.lastRetryCount || in.runsBeforeHandover(t, now) {
 		return true
 	}
 	expectedTime := max(0, in.handlerTime-in.batchWait)

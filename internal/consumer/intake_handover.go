@@ -44,6 +44,11 @@ func (in *intake) endsWait(t *task, next Action, now time.Time) bool {
 
 // endWaits makes the held tasks ready that get a last attempt in a shutdown.
 func (in *intake) endWaits(now time.Time) {
+	for _, x := range in.held.take(func(t *task) bool { return t.IsWornOut }) {
+		x.setRetries(x.next.RetryCount)
+		in.ready.push(x.task)
+	}
+
 	for _, x := range in.held.take(in.policy.isLastChance) {
 		if in.endsWait(x.task, x.next, now) {
 			in.ready.push(x.task)

@@ -187,6 +187,10 @@ func (c *Consumer) noteCause(a Action) {
 
 // noteHandedBack counts a message that was requeued unfinished.
 func (c *Consumer) noteHandedBack(t *task, reason error) {
+	if t.IsWornOut {
+		c.log.Error("requeued a dead letter that a policy's delivery limit may drop", messageAttrs(t, "reason", reason)...)
+	}
+
 	c.counters.handedBack.Add(1)
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: reason})
 }

@@ -225,6 +225,8 @@ type Delivery struct {
 	Receipt string
 	// IsForOthers says that the message was replayed for another group.
 	IsForOthers bool
+	// IsWornOut says that the queue may drop the message at a requeue, and that the transport could not prevent that.
+	IsWornOut bool
 	// Received is when the client took it off the wire, as far as it can tell.
 	Received time.Time
 

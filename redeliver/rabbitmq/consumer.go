@@ -132,7 +132,7 @@ func Open(ctx context.Context, cfg Config) (*Consumer, error) {
 //
 // A policy can also lower the limit. If a message's delivery count suggests that, HandleDead copies the message to the
 // back of the queue, and handles the copy. That needs write permission on "amq.default". Without it, HandleDead logs a
-// warning, and the message is lost if it is over such a limit and still unhandled at shutdown.
+// warning, and handles such messages before it shuts down. A message that fails then too can be lost.
 //
 // It does not use cfg.Handler, or MaxRetries, MaxMessageSize and Sequence of cfg.Consumer. The user needs read
 // permission on the dead-letter queue (the role operator of build_permissions includes it). Run and close the consumer

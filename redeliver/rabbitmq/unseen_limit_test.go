@@ -114,3 +114,34 @@ func TestHandleDeadWarnsIfItMayNotCopy(t *testing.T) {
 		t.Errorf("want one warning:\n%s", log)
 	}
 }
+
+// A reader that may not copy a message at the limit handles it before it stops, because a requeue would drop it.
+func TestHandleDeadFinishesWhatItMayNotCopy(t *testing.T) {
+	t.Parallel()
+	rmqtest.AtLeast(t, "4.0")
+	ids := make([]string, 200)
+	for i := range ids {
+		ids[i] = strconv.Itoa(i)
+	}
+	w := hostedWorld(t, ids...)
+
+	var failed, handled corpses
+	isStopping := make(chan struct{})
+	l := w.handleDead(redeliver.Config{}, func(_ context.Context, m *redeliver.DeadMessage) error {
+		if m.ID == "0" && failed.note(m) == 0 {
+			return errBoom
+		}
+		<-isStopping
+		handled.note(m)
+		return nil
+	})
+	l.await(redeliver.EventRetried, 1)
+
+	go func() {
+		defer close(isStopping)
+		testkit.WaitFor(t, func() (bool, string) { return strings.Contains(l.log.String(), "shutting down"), "it runs" })
+	}()
+	l.mustStop()
+
+	w.waitDepth(w.spec.DeadLetterQueue, len(ids)-len(handled.ids()))
+}

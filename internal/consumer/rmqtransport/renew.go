@@ -10,6 +10,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -44,17 +45,19 @@ func newRenewer(b *Broker) *renewer {
 }
 
 // renew reports whether the queue has confirmed a copy, so that the delivery must be acked instead of handled.
-func (r *renewer) renew(ctx context.Context, d *amqp091.Delivery, plainHeaders map[string]any) bool {
+func (r *renewer) renew(ctx context.Context, original *amqp091.Delivery, d *consumer.Delivery) bool {
 	cfg := &r.broker.cfg
-	wear := rmqtopology.WearOf(plainHeaders, cfg.Dead.MaxRetries)
+	wear := rmqtopology.WearOf(d.Message.Headers, cfg.Dead.MaxRetries)
 	if wear == rmqtopology.WornOut {
+		// A queue with a dead-letter route drops nothing at its limit.
+		d.IsWornOut = !cfg.Dead.Settings.DeadLetters()
 		r.hasMetWornOut.Store(true)
 	}
 	if wear == rmqtopology.Unworn || cfg.Dead.Settings.CopyLosesRoute() || time.Since(r.failedAt) < renewPause {
 		return false
 	}
 
-	err := r.publish(ctx, d)
+	err := r.publish(ctx, original)
 	if err == nil || ctx.Err() != nil {
 		return err == nil
 	}
@@ -65,7 +68,7 @@ func (r *renewer) renew(ctx context.Context, d *amqp091.Delivery, plainHeaders m
 	}
 	if wear == rmqtopology.WornOut {
 		r.broker.warnOfWornOut.Do(func() {
-			cfg.Log.Warn("a dead letter was delivered so often that a policy's delivery limit may drop it at shutdown, and "+
+			cfg.Log.Warn("a dead letter was delivered so often that a policy's delivery limit may drop it if it fails, and "+
 				"it cannot be copied to the back of the queue; grant write permission on amq.default, or check the limit "+
 				"with redeliver audit", "queue", cfg.Queue, "error", err)
 		})

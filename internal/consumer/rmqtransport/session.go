@@ -116,7 +116,7 @@ func runUntilDone(ctx context.Context, do func() error) error {
 func (s *session) Receive(d *consumer.Delivery) error {
 	for {
 		delivery, err := s.receive(d)
-		if err != nil || s.renewer == nil || !s.renewer.renew(s.lifetime, delivery, d.Message.Headers) {
+		if err != nil || s.renewer == nil || !s.renewer.renew(s.lifetime, delivery, d) {
 			return err
 		}
 
