@@ -84,6 +84,14 @@ type Holder interface {
 	Hold(d *Delivery)
 }
 
+// Shedder is a session whose broker can deliver a waiting message again, so that the message need not stay in memory.
+type Shedder interface {
+	// Shed lets go of a delivery that waits, at most until the given time. It returns false if the message must stay in
+	// memory. After true, the session keeps no reference to d or its message. Later calls get another Delivery, which
+	// has the same Tag and Entry, and IsShed set. A requeue brings the message back, within the window.
+	Shed(d *Delivery, until time.Time) bool
+}
+
 // MigrationWatcher is a session whose queue can be recreated (migrated) while the session consumes. New messages are
 // held back until the old queue has no unacked message.
 type MigrationWatcher interface {
@@ -227,6 +235,8 @@ type Delivery struct {
 	IsForOthers bool
 	// IsWornOut says that the queue may drop the message at a requeue, and that the transport could not prevent that.
 	IsWornOut bool
+	// IsShed says that the message is missing: see [Shedder].
+	IsShed bool
 	// Received is when the client took it off the wire, as far as it can tell.
 	Received time.Time
 
