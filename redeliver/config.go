@@ -55,8 +55,14 @@ type Outage struct {
 	MaxDelay time.Duration
 }
 
-// DefaultMaxWaiting is how many messages may wait in a consumer that sets neither MaxHeld nor Prefetch.
-const DefaultMaxWaiting = 10_000
+// These limits apply to a consumer that sets neither MaxHeld nor Prefetch.
+const (
+	// DefaultMaxWaiting is how many messages may wait in the consumer with their bodies.
+	DefaultMaxWaiting = 10_000
+	// DefaultMaxRetrying is how many messages may wait in all. Retries on a quorum queue or a Kafka topic need no body,
+	// because the broker delivers them again.
+	DefaultMaxRetrying = 100_000
+)
 
 // NoRetries is the [Config].MaxRetries that disables retries.
 const NoRetries = -1

@@ -23,6 +23,8 @@
 //	flush.go       settling finished messages before and after one that may crash the process
 //	copy.go        the headers of a copy: a message that is republished to a hold, dead-letter or parked queue
 //	hold.go        deliveries that wait for a delay
+//	shed.go        retries that wait without their messages
+//	budget.go      the memory that the topics of a process share
 //	migration.go   requeuing waiting deliveries while their queue is recreated
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator

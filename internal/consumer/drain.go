@@ -79,7 +79,7 @@ func (c *Consumer) drain() error {
 	stranded := append(c.unconfirmedCopies.list(), q.stranded()...)
 	if s := c.current; s != nil && ctx.Err() != nil && !s.hasEnded.Load() && !c.policy().Sequenced {
 		queued, waiting := q.remove(s.owns, false)
-		for _, x := range waiting {
+		for x := range waiting.all {
 			queued = append(queued, x.task)
 		}
 		for _, t := range queued {
@@ -124,7 +124,7 @@ func (c *Consumer) requeueAll(s *session, reason error, keepsFinishing bool) {
 	for _, t := range queued {
 		c.requeue(t, reason, 0)
 	}
-	for _, x := range waiting {
+	for x := range waiting.all {
 		c.requeue(x.task, reason, x.next.waitLeft(x.due.Sub(c.clock.Now())))
 	}
 }

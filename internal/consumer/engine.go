@@ -46,6 +46,8 @@ type Options struct {
 	// A [Follower] sets these. poller fetches new manifests, and paused is true if the manifest pauses the topic.
 	poller *follow.Poller
 	paused bool
+	// budget is nil if the consumer shares its memory with no other.
+	budget *budget
 }
 
 func (o Options) policy() Policy {
@@ -68,9 +70,10 @@ type Consumer struct {
 	queue    topology.ManifestQueue
 	// hasDefaultWindow is true if the configuration sets neither Prefetch nor MaxHeld.
 	hasDefaultWindow bool
-	// poller and paused are copied from the options.
+	// poller, paused and budget are copied from the options.
 	poller *follow.Poller
 	paused bool
+	budget *budget
 	// predecessor is set if this engine replaces another after a manifest change. It signals whenever an old worker
 	// ends, so that a new worker may start. workerHandoff sends the same signals to this engine's replacement.
 	predecessor   *workerHandoff
@@ -163,7 +166,7 @@ func New(o Options) (*Consumer, error) {
 	c := &Consumer{
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
 		poller: o.poller, paused: o.paused, hasDefaultWindow: o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
-		clock: o.Clock, random: o.Random, activity: o.OnActivity,
+		budget: o.budget, clock: o.Clock, random: o.Random, activity: o.OnActivity,
 		health: newHealthState(), failures: newFailureLog(), done: make(chan struct{}),
 	}
 	if broker, _ := brokers.All.Find(manifest.Broker); broker.AssignsIDs {
@@ -266,7 +269,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(c.closing, cancel)()
 
-	c.scheduler.markStarted()
+	c.scheduler.markStarted(c.budget)
 	c.workers.Add(c.cfg.Workers)
 	for i := range c.cfg.Workers {
 		go func() {

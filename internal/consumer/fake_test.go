@@ -122,6 +122,8 @@ func (s *fakeSession) Receive(d *Delivery) error {
 	}
 }
 
+func (*fakeSession) Shed(*Delivery, time.Time) bool { return true }
+
 func (s *fakeSession) Settle(d *Delivery, verb Verb, _ time.Duration) error {
 	s.b.mu.Lock()
 	defer s.b.mu.Unlock()
@@ -296,6 +298,7 @@ type setup struct {
 	handler   redeliver.HandlerFunc
 	broker    *fakeBroker
 	publisher *fakePublisher
+	budget    *budget
 }
 
 // running is a consumer that runs.
@@ -329,7 +332,7 @@ func newConsumer(t *testing.T, s setup) (*Consumer, *recorder) {
 		s.config.Logger = slog.New(slog.DiscardHandler)
 	}
 	c, err := New(Options{
-		Manifest: manifest, Handler: s.handler, Config: s.config,
+		Manifest: manifest, Handler: s.handler, Config: s.config, budget: s.budget,
 		Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
 			if s.publisher == nil {
 				return s.broker, readOnly{}, nil

@@ -40,6 +40,7 @@ var _ redeliver.Runner = (*Follower)(nil)
 // Follow opens a consumer. It sets the manifest and the queues of the options.
 func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, err error) {
 	o.poller = follow.Start(ctx, m)
+	o.budget = &processBudget
 	f := &Follower{options: o, done: make(chan struct{})}
 	if f.current, err = openAll(ctx, f.optionsFor(f.Manifest())); err != nil {
 		return nil, err

@@ -12,8 +12,6 @@ type heldTask struct {
 	due  time.Time
 	// blocksWorker is true if Config.MaxHeld tasks were already waiting. This task then counts as a busy worker.
 	blocksWorker bool
-	// isPostponed is true if an outage has extended the wait of a retry that lacks its body.
-	isPostponed bool
 }
 
 // heldTasks are the tasks that wait, ordered by their due times.
@@ -22,8 +20,6 @@ type heldTasks struct {
 	// deferred and blocking count the deferred tasks and the tasks that block a worker. bytes is the size of all
 	// bodies.
 	deferred, blocking, bytes int
-	// postponed counts the tasks with isPostponed, and droppedBytes is the size of the bodies that the tasks lack.
-	postponed, droppedBytes int
 }
 
 func (h *heldTasks) len() int { return len(h.heap) }
@@ -56,6 +52,11 @@ func (h *heldTasks) pop() *heldTask {
 	return x
 }
 
+// last returns a task that is due late, and cheap to remove.
+func (h *heldTasks) last() *heldTask { return h.heap[len(h.heap)-1] }
+
+func (h *heldTasks) removeLast() { h.updateTotals(h.heap.Pop().(*heldTask), -1) }
+
 // take removes the tasks that match.
 func (h *heldTasks) take(match func(*task) bool) []*heldTask {
 	taken := extract((*[]*heldTask)(&h.heap), func(x *heldTask) bool { return match(x.task) })
@@ -76,10 +77,6 @@ func (h *heldTasks) tasks() []*task {
 
 func (h *heldTasks) updateTotals(x *heldTask, delta int) {
 	h.bytes += delta * len(x.Message.Body)
-	h.droppedBytes += delta * x.droppedBytes
-	if x.isPostponed {
-		h.postponed += delta
-	}
 	if x.blocksWorker {
 		h.blocking += delta
 	} else if x.next.Fate == FateDeferred {

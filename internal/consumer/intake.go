@@ -14,7 +14,7 @@ import (
 //
 //	intake.go               the tasks, and their order
 //	intake_window.go        how many deliveries the consumer wants
-//	intake_bodies.go        retries that wait without their bodies
+//	intake_shed.go          retries that wait without their messages
 //	intake_boost.go         a larger window while workers wait for a distant broker
 //	intake_outage.go        slowing down retries while nothing succeeds
 //	intake_last_attempt.go  the longer wait of a last attempt in an outage
@@ -45,10 +45,11 @@ type intake struct {
 	// A waiting task (a delivery) is in one of these fields, or in suspects.waiting if it may have crashed a process.
 	// The field ready holds the tasks that wait only for a worker. The field postponed holds retries during an outage,
 	// when no handler call succeeds, so that new messages overtake them. The field held holds the tasks that wait for a
-	// delay.
+	// delay, and shed holds the retries that wait without their messages.
 	ready     fifo
 	postponed heldTasks
 	held      heldTasks
+	shed      shedRetries
 	// running has each worker's task, or nil. busy counts them.
 	running []*task
 	busy    int
@@ -56,6 +57,7 @@ type intake struct {
 	// lastWaitLimit is how long an outage may postpone a last attempt.
 	lastWaitLimit time.Duration
 
+	allowance allowance
 	outage    outage
 	suspects  suspects
 	history   history
@@ -113,21 +115,38 @@ func (in *intake) add(t *task, now time.Time) {
 			// retries. Stop suspecting the messages whose counts retries can explain.
 			in.releaseRetriedSuspects(now)
 		}
-	case in.outage.active && !in.runsInOutage(t) && !in.lacksRoomToPostpone(t):
-		in.postpone(t)
+	case in.outage.active && !in.runsInOutage(t):
+		in.addInOutage(t, now)
 	default:
 		in.ready.push(t)
 	}
 }
 
-// postpone postpones a retry. The fewer attempts it has left, the longer it waits for the outage to end.
+// postpone postpones a retry.
 func (in *intake) postpone(t *task) {
-	if in.isLastRetry(t) && in.waitsLong() {
-		in.postponed.add(&heldTask{task: t, due: in.beginLastWait(t)})
-		return
-	}
+	in.postponed.add(&heldTask{task: t, due: in.postponementEnd(t)})
+}
+
+// postponementEnd returns how long a retry waits for an outage to end. The fewer attempts it has left, the longer it
+// waits.
+func (in *intake) postponementEnd(t *task) time.Time {
 	attemptsLeft := max(1, in.policy.MaxRetries+1-t.retries())
-	in.postponed.add(&heldTask{task: t, due: t.queuedAt.Add(in.outage.maxDelay() / time.Duration(attemptsLeft))})
+	ordinaryEnd := t.queuedAt.Add(in.outage.maxDelay() / time.Duration(attemptsLeft))
+
+	end := ordinaryEnd
+	if in.isLastRetry(t) && in.waitsLong() {
+		end = in.beginLastWait(t)
+	}
+
+	// A shutdown requeues the message, and the broker deletes it if its TTL has ended.
+	switch deadline, isKnown := in.policy.ttlDeadline(t); {
+	case deadline.IsZero():
+		return end
+	case isKnown:
+		return earlier(end, deadline)
+	default:
+		return earlier(earlier(end, ordinaryEnd), deadline)
+	}
 }
 
 // startsImmediately reports whether tasks start in order, as soon as a worker is free, so that no start needs a timer.
@@ -241,7 +260,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	case in.policy.NeverGivesUp, in.stopping:
 	case in.outage.observe(t, *o, firstFailed, now) == wasInOutage:
 	case wasInOutage:
-		in.held.endPostponements(now)
+		in.shed.endPostponements(now)
 		for in.postponed.len() > 0 {
 			in.add(in.postponed.pop().task, now)
 		}
@@ -333,13 +352,14 @@ func (in *intake) take(match func(*task) bool) []*task {
 }
 
 // takeRetries removes the matching tasks that wait for a worker or a retry.
-func (in *intake) takeRetries(match func(*task) bool) (taken []*heldTask) {
+func (in *intake) takeRetries(match func(*task) bool) endedWaits {
+	taken := endedWaits{shed: in.shed.take(match)}
 	for _, t := range in.take(match) {
-		taken = append(taken, &heldTask{task: t, next: Action{Verb: VerbAgain, RetryCount: t.retries()}})
+		taken.whole = append(taken.whole, &heldTask{task: t, next: Action{Verb: VerbAgain, RetryCount: t.retries()}})
 	}
 	for _, x := range in.held.take(match) {
 		if x.next.Fate.waits() {
-			taken = append(taken, x)
+			taken.whole = append(taken.whole, x)
 		} else {
 			in.held.add(x) // it has failed permanently
 		}
@@ -366,12 +386,20 @@ func (in *intake) lastDeliveries() (n int) {
 }
 
 // nextEvent returns when the state next changes by itself, or zero.
-func (in *intake) nextEvent(now time.Time) (at time.Time) {
+func (in *intake) nextEvent(now time.Time) time.Time {
 	_, start := in.planNext()
 	if !start.After(now) || in.stopping {
 		start = time.Time{}
 	}
-	for _, next := range []time.Time{start, in.held.nextDue(), in.suspects.turnDeadline(), in.yieldDeadline()} {
+	return firstOf(start, in.nextDue(), in.suspects.turnDeadline(), in.yieldDeadline())
+}
+
+// nextDue returns when the first delay ends, or zero.
+func (in *intake) nextDue() time.Time { return firstOf(in.held.nextDue(), in.shed.nextDue()) }
+
+// firstOf returns the earliest time that is not zero.
+func firstOf(times ...time.Time) (at time.Time) {
+	for _, next := range times {
 		if at.IsZero() || !next.IsZero() && next.Before(at) {
 			at = next
 		}

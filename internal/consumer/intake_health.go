@@ -22,9 +22,10 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 	if full != "" {
 		reportDegraded("%s", full)
 	}
+	hasRetries := in.postponed.len()+in.held.len()+in.shed.len() > 0
 	switch u := &in.outage; {
 	case full != "" && u.isOnlyFull():
-	case u.active && (u.isFailing(now) || in.postponed.len()+in.held.len() > 0 || now.Sub(u.lastFailedAt) < degradedFor):
+	case u.active && (u.isFailing(now) || hasRetries || now.Sub(u.lastFailedAt) < degradedFor):
 		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies",
 			u.failingSince.Format(time.RFC3339))
 	case u.isFailing(now):
@@ -57,16 +58,29 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 	}
 }
 
+// String names the limit for an operator.
+func (l waitingLimit) String() string {
+	switch l {
+	case limitOfMessages:
+		return fmt.Sprint(redeliver.DefaultMaxWaiting, " messages")
+	case limitOfRetries:
+		return fmt.Sprint(redeliver.DefaultMaxRetrying, " messages")
+	case limitOfBytes:
+		return fmt.Sprint(MaxWaitingBytes>>20, " MiB")
+	default:
+		return fmt.Sprint(processBytes>>20, " MiB for all topics of the process")
+	}
+}
+
 // describeFull says which limit of waiting messages is reached, and what to do. It returns "" if there is none.
 func (in *intake) describeFull(maxHeld int, remedy string) string {
-	waiting, bytes := in.waiting()
-	deferred, limit := in.held.deferred, fmt.Sprint(redeliver.DefaultMaxWaiting, " messages")
-	if bytes/(MaxWaitingBytes/redeliver.DefaultMaxWaiting) > waiting {
-		limit = fmt.Sprint(MaxWaitingBytes>>20, " MiB")
-	}
+	waiting, _ := in.waiting()
+	waiting += in.shed.len()
+	deferred := in.held.deferred
+
 	// Retries that are due do not count as waiting, so a full consumer is often somewhat below its limit.
-	isFull := in.isFull() || in.isAdaptive && in.outage.wasFull &&
-		(waiting > redeliver.DefaultMaxWaiting/2 || bytes > MaxWaitingBytes/2)
+	limit, part := in.nearestLimit()
+	isFull := in.isFull() || in.isAdaptive && in.outage.wasFull && part > 0.5
 	isAtLimit := !in.isAdaptive && in.held.len() >= cmp.Or(maxHeld, in.workers)
 	switch {
 	case isFull:

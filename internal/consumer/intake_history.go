@@ -84,6 +84,9 @@ func (in *intake) hungCalls(s *session, now time.Time) (hungCalls []hungCall) {
 			maxAge = max(maxAge, now.Sub(t.Received))
 		}
 	}
+	for _, r := range in.shed.heap {
+		maxAge = max(maxAge, now.Sub(r.received))
+	}
 	for _, t := range in.running {
 		if t != nil && t.session == s && now.Sub(t.Received) > maxAge/20*19 && now.Sub(t.startedAt) > maxAge/4*3 {
 			hungCalls = append(hungCalls, hungCall{t.key(), t.retries(), maxAge})

@@ -71,9 +71,6 @@ func (in *intake) lastWaitEnd(t *task) time.Time {
 	if u.isOnlyFull() && !u.lastSuccessAt.IsZero() {
 		return since // poison messages fill the consumer, and no success can come before they have left
 	}
-	if p.expiry.ttl(&t.Message) > 0 {
-		return since // a shutdown requeues the message, and the broker deletes it if its TTL has ended
-	}
 
 	end := since.Add(in.lastWaitLimit)
 

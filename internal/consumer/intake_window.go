@@ -160,22 +160,77 @@ func (in *intake) waiting() (n, bytes int) {
 	return n, bytes
 }
 
+// waitingMemory estimates the memory of the shed retries, and of n other waiting messages with this many bytes.
+func (in *intake) waitingMemory(n, bytes int) int { return n*taskBytes + bytes + in.shed.bytes }
+
+// memory estimates the memory of the waiting messages, and of those that a window prefetches.
+func (in *intake) memory(w Window) (waiting, prefetched int) {
+	return in.waitingMemory(in.waiting()), max(0, w.Capacity+w.Slack-in.workers) * (taskBytes + in.bodySize)
+}
+
 // waitingCapacity returns how much the window grows for waiting messages, within the limits on their number and size.
 // spare is how many more messages of the recent size fit within those limits. It bounds the prefetch beyond the
 // workers, because every prefetched message may fail and wait too.
 func (in *intake) waitingCapacity() (held, spare int) {
+	n, bodyBytes := in.waiting()
+	total := n + in.shed.len()
+	bytes := bodyBytes + in.shed.bytes
+
+	held = min(n, redeliver.DefaultMaxWaiting) + in.shed.len()
+	held = min(held, redeliver.DefaultMaxRetrying, fitting(total, bytes, MaxWaitingBytes))
+	spare = min(redeliver.DefaultMaxWaiting-n, redeliver.DefaultMaxRetrying-total)
+	spare = min(spare, (MaxWaitingBytes-bytes)/max(1, in.bodySize))
+
+	if a := in.allowance; a.isShared {
+		memory := in.waitingMemory(n, bodyBytes)
+		held = min(held, fitting(total, memory, a.waiting))
+		// Round down, so that the window does not follow every change of another topic.
+		spare = min(spare, floorPowerOfTwo(max(0, a.total-memory)/(taskBytes+in.bodySize)))
+	}
+	return held, max(0, spare)
+}
+
+// fitting returns how many messages fit into a limit, if n of them have this many bytes.
+func fitting(n, bytes, limit int) int {
+	if bytes <= limit {
+		return n
+	}
+	return int(int64(n) * int64(limit) / int64(bytes))
+}
+
+// waitingLimit is one of the limits of an adaptive window.
+type waitingLimit uint8
+
+const (
+	limitOfMessages waitingLimit = iota
+	limitOfRetries
+	limitOfBytes
+	limitOfProcess
+)
+
+// nearestLimit returns the limit of which the waiting messages use the largest part, and that part.
+func (in *intake) nearestLimit() (nearest waitingLimit, part float64) {
 	n, bytes := in.waiting()
-	spare = min(redeliver.DefaultMaxWaiting-n, (MaxWaitingBytes-bytes)/max(1, in.bodySize))
-	return min(n, maxWaiting(n, bytes)), max(0, spare)
+	parts := [...]float64{
+		limitOfMessages: float64(n) / redeliver.DefaultMaxWaiting,
+		limitOfRetries:  float64(n+in.shed.len()) / redeliver.DefaultMaxRetrying,
+		limitOfBytes:    float64(bytes+in.shed.bytes) / MaxWaitingBytes,
+		limitOfProcess:  0,
+	}
+	if a := in.allowance; a.isShared {
+		parts[limitOfProcess] = float64(in.waitingMemory(n, bytes)) / float64(a.waiting)
+	}
+
+	for limit := range waitingLimit(len(parts)) {
+		if parts[limit] > parts[nearest] {
+			nearest = limit
+		}
+	}
+	return nearest, parts[nearest]
 }
 
-// maxWaiting returns how many messages may wait, if n of them have this many bytes.
-func maxWaiting(n, bytes int) int {
-	return int(min(redeliver.DefaultMaxWaiting, int64(n)*MaxWaitingBytes/int64(max(1, bytes))))
-}
-
-// isFull reports whether the waiting messages have reached the limits of an adaptive window.
+// isFull reports whether the waiting messages have reached a limit of an adaptive window.
 func (in *intake) isFull() bool {
-	n, bytes := in.waiting()
-	return in.isAdaptive && (n >= redeliver.DefaultMaxWaiting || bytes >= MaxWaitingBytes)
+	_, part := in.nearestLimit()
+	return in.isAdaptive && part >= 1
 }

@@ -35,7 +35,7 @@ const (
 
 // Failing implements [retrying.Source].
 func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
-	messages := c.failingInProcess()
+	messages, undescribed := c.failingInProcess()
 	departures, unrecorded := c.failures.waiting(c.clock.Now())
 	load := c.scheduler.load()
 	unsettled := load.held + load.queued + load.busy + c.waitingInLanes() + unrecorded + c.failures.countDeferred()
@@ -52,7 +52,7 @@ func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
 		isListed[m.Handle] = true
 		return wasListed
 	})
-	total := len(messages) + unrecorded
+	total := len(messages) + undescribed + unrecorded
 	messages = messages[:min(len(messages), retrying.MaxMessages)]
 	redact(messages)
 	slices.SortFunc(messages, func(a, b retrying.Message) int {
@@ -81,12 +81,17 @@ func redact(messages []retrying.Message) {
 // Instance implements [retrying.Source].
 func (c *Consumer) Instance() string { return c.failures.prefix }
 
-// failingInProcess describes the failing tasks of the scheduler.
-func (c *Consumer) failingInProcess() (messages []retrying.Message) {
+// failingInProcess describes up to [retrying.MaxMessages] failing tasks of the scheduler, and counts the others.
+func (c *Consumer) failingInProcess() (messages []retrying.Message, undescribed int) {
 	var keyLanes []*lane
 	c.scheduler.eachTask(func(t *task, place retrying.Place, dueAt time.Time) {
 		// A retry count without an error proves no failure, because a lost connection raises it too.
-		if t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "") {
+		isFailing := t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "")
+		switch {
+		case !isFailing:
+		case len(messages) == retrying.MaxMessages:
+			undescribed++
+		default:
 			messages, keyLanes = append(messages, c.describe(t.failure, place, dueAt)), append(keyLanes, t.lane)
 		}
 	})
@@ -95,7 +100,7 @@ func (c *Consumer) failingInProcess() (messages []retrying.Message) {
 			messages[i].Behind, messages[i].FailsBehind = c.lanes.length(keyLane), c.lanes.failAll
 		}
 	}
-	return messages
+	return messages, undescribed
 }
 
 func (c *Consumer) describe(f *failure, place retrying.Place, dueAt time.Time) retrying.Message {
@@ -232,10 +237,10 @@ func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) 
 			}
 			next = c.policy().finalAction(CauseOperator, cmp.Or(x.next.Reason, f.reason()))
 		}
-		if x.lacksBody() {
-			next = c.policy().withoutBody(next)
-		}
 		started = append(started, *f)
+		if x.IsShed {
+			next = c.withoutMessage(x, next)
+		}
 		c.perform(x.task, next)
 	})
 	return started, !isOpen
@@ -259,14 +264,40 @@ func (p *Policy) withoutWait(a Action) Action {
 	return Action{Fate: a.Fate, Verb: verb, RetryCount: a.RetryCount, Reason: a.Reason}
 }
 
-// withoutBody returns the action that takes the place of another for a message that waits without its body.
-func (p *Policy) withoutBody(a Action) Action {
-	if !a.Fate.waits() {
-		return p.reject(a.Cause, a.Reason)
+// withoutMessage returns the action that takes the place of an operator's action on a shed retry.
+func (c *Consumer) withoutMessage(x *heldTask, a Action) Action {
+	requeue := Action{Fate: x.next.Fate, Verb: x.next.Verb, RetryCount: x.next.RetryCount}
+	switch {
+	case a.Fate.waits():
+		return requeue
+	case x.session.retryStore == nil:
+		return c.policy().reject(a.Cause, a.Reason)
 	}
 
-	a.Verb = VerbRequeue
-	return a
+	// The message returns to this session, which then publishes its dead letter. The failure goes with that action.
+	waiting := &heldTask{task: &task{failure: x.failure}, next: a}
+	waiting.setRetries(x.retries())
+	x.failure = nil
+	x.session.deadLettersOnReturn.Store(x.Entry, waiting)
+	return requeue
+}
+
+// finishDeadLetter dead-letters a delivery if an operator has asked for that while it was shed. It reports whether it
+// did.
+func (c *Consumer) finishDeadLetter(t *task) bool {
+	if t.session.retryStore == nil {
+		return false
+	}
+	stored, isFound := t.session.deadLettersOnReturn.LoadAndDelete(t.Entry)
+	if !isFound {
+		return false
+	}
+
+	x := stored.(*heldTask)
+	t.failure = x.failure
+	t.setRetries(x.retries())
+	c.perform(t, x.next)
+	return true
 }
 
 // RetrySources implements [retrying.Provider].

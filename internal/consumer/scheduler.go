@@ -60,6 +60,7 @@ type scheduler struct {
 	resizeMu     sync.Mutex
 	// backlog is the session, if it knows its backlog.
 	backlog BacklogReporter
+	claim   claim
 }
 
 var errSurplus = errors.New("every worker is busy, so another consumer may take the message")
@@ -96,7 +97,9 @@ func (q *scheduler) unlock(now time.Time) {
 	q.setTimer(now)
 	resize := false
 	if q.in.isResizable && q.started && !q.in.stopping {
+		q.in.allowance = q.claim.allowance()
 		w := q.in.window()
+		q.claim.use(q.in.memory(w))
 		resize, q.wantedWindow = w != q.wantedWindow, w
 	}
 	q.wakeAndUnlock(now)
@@ -145,7 +148,7 @@ func (q *scheduler) resize() {
 
 // setTimer moves the timer to the intake's next event. q.mu is held.
 func (q *scheduler) setTimer(now time.Time) {
-	at := q.in.held.nextDue()
+	at := q.in.nextDue()
 	if !q.in.startsImmediately() {
 		at = q.in.nextEvent(now)
 	}
@@ -167,7 +170,7 @@ func (q *scheduler) setTimer(now time.Time) {
 func (q *scheduler) onTimer() {
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()
-	var due []*heldTask
+	var due endedWaits
 	now := q.lock()
 	q.timerAt = time.Time{}
 	if !q.closed {
@@ -176,7 +179,7 @@ func (q *scheduler) onTimer() {
 	q.in.suspects.endExpiredTurn(now)
 	q.in.endExpiredYield(now)
 	q.unlock(now)
-	for _, x := range due {
+	for x := range due.all {
 		q.onDue(x.task, x.next)
 	}
 }
@@ -227,10 +230,13 @@ func (q *scheduler) replacePolicy(old, p *Policy) bool {
 	return true
 }
 
-// markStarted notes that there are workers.
-func (q *scheduler) markStarted() {
+// markStarted notes that there are workers. The budget may be nil.
+func (q *scheduler) markStarted(b *budget) {
 	defer q.unlock(q.lock())
 	q.started = true
+	if b != nil && q.in.isAdaptive {
+		q.claim.join(b)
+	}
 }
 
 func (q *scheduler) setPaused(paused bool) {
@@ -252,12 +258,14 @@ func (q *scheduler) beginShutdown(finishIn, cancelIn time.Duration) {
 }
 
 // scheduleReview sets the timer of the next review, if the prefetch window may have to shrink or the consumer has more
-// messages than the window allows. q.mu is held.
+// messages than the window allows. A full consumer also looks whether other topics have freed memory. q.mu is held.
 func (q *scheduler) scheduleReview() {
 	if q.isReviewScheduled || q.onSurplus == nil || !q.started || q.in.stopping {
 		return
 	}
-	q.isReviewScheduled = q.in.isAdaptive && q.in.buffer != (prefetchBuffer{}) || q.in.surplus() > 0
+	mayShrink := q.in.isAdaptive && q.in.buffer != (prefetchBuffer{})
+	mayGrow := q.in.allowance.isShared && q.in.isFull()
+	q.isReviewScheduled = mayShrink || mayGrow || q.in.surplus() > 0
 	if q.isReviewScheduled {
 		q.clock.AfterFunc(bufferTime/2, q.review)
 	}
@@ -285,6 +293,7 @@ func (q *scheduler) review() {
 func (q *scheduler) close() {
 	now := q.lock()
 	q.closed = true
+	q.claim.leave()
 	q.in.endWaits(now)
 	q.unlock(now)
 	q.workAvailable.Broadcast()

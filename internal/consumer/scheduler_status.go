@@ -12,18 +12,19 @@ import (
 type load struct {
 	held, deferred, blocking, queued, postponed, busy int
 	// bodySize is the recent average.
-	bodySize     int
-	droppedBytes int
-	runsSuspect  bool
+	bodySize    int
+	shedBytes   int
+	runsSuspect bool
 }
 
 func (q *scheduler) load() load {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return load{
-		held: q.in.held.len(), deferred: q.in.held.deferred, blocking: q.in.held.blocking, postponed: q.in.postponed.len(),
+		held: q.in.held.len() + q.in.shed.len(), deferred: q.in.held.deferred, blocking: q.in.held.blocking,
+		postponed: q.in.postponed.len(), shedBytes: q.in.shed.bodyBytes,
 		queued: q.in.ready.len() + q.in.postponed.len() + len(q.in.suspects.waiting), busy: q.in.busy,
-		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil, droppedBytes: q.in.held.droppedBytes,
+		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil,
 	}
 }
 
@@ -94,9 +95,7 @@ func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt tim
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, x := range q.in.held.heap {
-		if x.isPostponed {
-			visit(x.task, retrying.Postponed, x.due)
-		} else if x.next.Fate.waits() {
+		if x.next.Fate.waits() {
 			visit(x.task, retrying.InConsumer, x.next.dueAfter(x.due))
 		}
 	}
@@ -107,5 +106,15 @@ func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt tim
 		if t != nil {
 			visit(t, retrying.Due, t.queuedAt)
 		}
+	}
+
+	scratch := new(task)
+	for _, r := range q.in.shed.heap {
+		place := retrying.InConsumer
+		if r.isPostponed {
+			place = retrying.Postponed
+		}
+		r.fill(scratch)
+		visit(scratch, place, r.due.Add(r.remainingDelay))
 	}
 }

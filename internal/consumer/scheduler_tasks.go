@@ -11,10 +11,10 @@ func (q *scheduler) push(t *task) (isFull bool) {
 	now := q.lock()
 	defer q.unlock(now)
 
-	postponed := q.in.postponed.len()
+	postponed := q.in.postponed.len() + q.in.shed.len()
 	q.in.add(t, now)
 
-	isFull = q.in.postponed.len() > postponed && q.in.isFull()
+	isFull = q.in.postponed.len()+q.in.shed.len() > postponed && q.in.isFull()
 	q.in.outage.wasFull = q.in.outage.wasFull || isFull
 	return isFull
 }
@@ -140,9 +140,8 @@ func (q *scheduler) hold(t *task, a Action, limit int) holdResult {
 		// Likewise, a delivery is marked as lost before the revoked tasks are removed.
 		return holdRevoked
 	}
-	q.in.dropBodyIfScarce(t, a)
 	blocking := q.in.held.len()-q.in.held.blocking >= limit
-	q.in.held.add(&heldTask{task: t, next: a, due: now.Add(a.Hold), blocksWorker: blocking})
+	q.in.hold(&heldTask{task: t, next: a, due: now.Add(a.Hold), blocksWorker: blocking})
 	if blocking || q.in.isFull() {
 		q.in.outage.wasFull = true
 		return holdFull
@@ -181,15 +180,15 @@ func (q *scheduler) countCopy(delta int) {
 
 // remove takes out the matching tasks that are held or wait for a worker. If keepsFinishing is true, the tasks stay
 // that a shutdown still handles.
-func (q *scheduler) remove(match func(*task) bool, keepsFinishing bool) (queued []*task, held []*heldTask) {
+func (q *scheduler) remove(match func(*task) bool, keepsFinishing bool) (queued []*task, held endedWaits) {
 	now := q.lock()
 	defer q.unlock(now)
 	queued = q.in.take(func(t *task) bool { return match(t) && (!keepsFinishing || !q.in.runsInShutdown(t, now)) })
 	q.in.suspects.endExpiredTurn(now)
-	return queued, q.in.held.take(match)
+	return queued, endedWaits{whole: q.in.held.take(match), shed: q.in.shed.take(match)}
 }
 
-// removeRetries takes out the matching tasks that are held or postponed.
+// removeRetries takes out the matching tasks that are held or postponed with their messages.
 func (q *scheduler) removeRetries(match func(*task) bool) []*heldTask {
 	defer q.unlock(q.lock())
 	return append(q.in.held.take(match), q.in.postponed.take(match)...)
@@ -209,14 +208,14 @@ func (q *scheduler) removeLate(isLate func(*task) bool) []*task {
 func (q *scheduler) endWaitsOf(match func(*task) bool, onEnd func(*heldTask)) bool {
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()
-	var taken []*heldTask
+	var taken endedWaits
 	now := q.lock()
 	isOpen := !q.in.stopping && !q.closed
 	if isOpen {
 		taken = q.in.takeRetries(match)
 	}
 	q.unlock(now)
-	for _, x := range taken {
+	for x := range taken.all {
 		onEnd(x)
 	}
 	return isOpen

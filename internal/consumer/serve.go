@@ -88,12 +88,13 @@ func (c *Consumer) dropRevoked() {
 		}
 	}
 	lostTasks, held := c.scheduler.remove((*task).isLost, false)
-	for _, x := range held {
-		lostTasks = append(lostTasks, x.task)
-	}
 	for _, t := range lostTasks {
 		c.noteHandedBack(t, ErrRevoked)
 		c.nextInLane(t, Action{})
+	}
+	for x := range held.all {
+		c.noteHandedBack(x.task, ErrRevoked)
+		c.nextInLane(x.task, Action{})
 	}
 }
 
@@ -153,6 +154,9 @@ func (c *Consumer) admit(t *task) {
 	saved, isIsolated := c.scheduler.recall(t)
 	t.setRetries(max(t.retries(), min(saved.retries, c.policy().MaxRetries)))
 	c.recallFailure(t)
+	if c.finishDeadLetter(t) {
+		return
+	}
 	if a, ok := c.policy().CrashLoop(t.Count + 1); ok {
 		c.perform(t, a)
 		return
@@ -334,7 +338,7 @@ func (c *Consumer) cleanUpSession(s *session) {
 	for _, t := range ready {
 		c.nextInLane(t, Action{})
 	}
-	for _, x := range held {
+	for x := range held.all {
 		c.drop(x.task, errSessionEnded)
 	}
 	c.closeInBackground(s)
@@ -349,7 +353,7 @@ func (c *Consumer) cleanUpSession(s *session) {
 		}
 	}
 	c.log.Log(context.Background(), level, "subscription lost; the broker redelivers its messages",
-		"session", s.number, "reason", reason, "error", s.lossErr, "held", len(held), "not_started", notStarted)
+		"session", s.number, "reason", reason, "error", s.lossErr, "held", held.len(), "not_started", notStarted)
 	c.emit(redeliver.Event{Kind: redeliver.EventDisconnected, Err: s.lossErr})
 }
 

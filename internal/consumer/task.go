@@ -32,8 +32,6 @@ type task struct {
 	lastWait lastWait
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
 	wasDeclined bool
-	// droppedBytes is the size of the body, if the message waits without it.
-	droppedBytes int
 	// failure is nil unless the message has failed before.
 	failure *failure
 	// lane queues the tasks that share this task's ordering key. It is nil unless the topic is sequenced (ordered by
@@ -113,15 +111,18 @@ func (f *taskPool) put(t *task) {
 // session is a transport's session with its state in the engine.
 type session struct {
 	Session
-	// leaser, holder and retryStore are the optional interfaces of Session. Each is nil if it is not implemented.
+	// These are the optional interfaces of Session. Each is nil if it is not implemented.
 	leaser     Leaser
 	holder     Holder
+	shedder    Shedder
 	retryStore RetryStore
 	// number tells sessions apart in logs, from 1; startedAt is when it began.
 	number    int
 	startedAt time.Time
 
 	staleCheck staleCheck
+	// deadLettersOnReturn maps the [Delivery].Entry of a shed retry to the *heldTask that an operator has dead-lettered.
+	deadLettersOnReturn sync.Map
 
 	// receiveDone is closed when nothing more is received from it; lossErr then says why, and is nil after Stop.
 	receiveDone chan struct{}
@@ -146,10 +147,12 @@ type session struct {
 func newSession(s Session, number int, now time.Time) *session {
 	leaser, _ := s.(Leaser)
 	holder, _ := s.(Holder)
+	shedder, _ := s.(Shedder)
 	retryStore, _ := s.(RetryStore)
 	lifetime, endLifetime := context.WithCancel(context.Background())
 	return &session{
-		Session: s, leaser: leaser, holder: holder, retryStore: retryStore, number: number, startedAt: now,
+		Session: s, leaser: leaser, holder: holder, shedder: shedder, retryStore: retryStore,
+		number: number, startedAt: now,
 		receiveDone: make(chan struct{}), renewRequested: make(chan struct{}), lifetime: lifetime, endLifetime: endLifetime,
 	}
 }

@@ -76,6 +76,20 @@ func (p *Policy) withinTTL(f Facts, a Action) Action {
 	return a
 }
 
+// ttlDeadline returns when a task that has just become due must stop waiting, or zero if no TTL deletes it. isKnown is
+// that of [Policy.timeInQueue].
+func (p *Policy) ttlDeadline(t *task) (deadline time.Time, isKnown bool) {
+	f := Facts{RetryCount: t.retries(), Count: t.Count, TTL: p.expiry.ttl(&t.Message)}
+	if f.TTL == 0 {
+		return time.Time{}, false
+	}
+	f.UnackedFor = t.queuedAt.Sub(t.Received)
+	f.Age, f.AgeKnown = t.Message.Age(t.queuedAt)
+
+	age, isKnown := p.timeInQueue(f)
+	return t.queuedAt.Add(topology.MaxWaitAge(f.TTL) - age), isKnown
+}
+
 // timeInQueue estimates how much of its TTL a message has used, which the broker does not tell. isKnown is false if the
 // result leaves out the time in a backlog.
 func (p *Policy) timeInQueue(f Facts) (age time.Duration, isKnown bool) {

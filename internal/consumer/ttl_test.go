@@ -87,27 +87,37 @@ func TestWaitEndsBeforeTheTTL(t *testing.T) {
 	}
 }
 
-func TestOutageLetsNoMessageWaitLongForItsExpiry(t *testing.T) {
+func TestOutagePostponesNoMessageBeyondItsTTL(t *testing.T) {
 	t.Parallel()
+	now := time.Unix(1_800_000_000, 0)
+	withRoute := func(*rmqtopology.Spec) {}
+
 	for name, tt := range map[string]struct {
-		spec       func(*rmqtopology.Spec)
-		expiration string
-		waitsLong  bool
+		spec         func(*rmqtopology.Spec)
+		expiration   string
+		hasTimestamp bool
+		from, to     time.Duration
 	}{
-		"deleted at its TTL":       {withoutRoute, "300000", false},
-		"no TTL":                   {withoutRoute, "", true},
-		"dead-lettered at its TTL": {func(*rmqtopology.Spec) {}, "300000", true},
+		"a short TTL":              {withoutRoute, "20000", true, time.Second, 19 * time.Second},
+		"a TTL of minutes":         {withoutRoute, "300000", true, 4 * time.Minute, 5 * time.Minute},
+		"an unknown age":           {withoutRoute, "86400000", false, time.Minute, time.Minute},
+		"a long TTL":               {withoutRoute, "86400000", true, 15 * time.Minute, time.Hour},
+		"no TTL":                   {withoutRoute, "", false, 15 * time.Minute, time.Hour},
+		"dead-lettered at its TTL": {withRoute, "20000", true, 15 * time.Minute, time.Hour},
 	} {
 		p := newPolicy(t, tt.spec, redeliver.Config{})
-		now := time.Unix(1_800_000_000, 0)
 		in := intake{policy: &p, lastWaitLimit: maxLastWait}
 		in.outage.failingSince = now
 
-		last := &task{session: &session{}, lastWait: lastWait{since: now}}
+		last := &task{session: &session{}, queuedAt: now}
+		last.setRetries(p.MaxRetries)
 		last.Received = now
 		last.Message.Expiration = tt.expiration
+		if tt.hasTimestamp {
+			last.Message.FirstSeen = now.Add(-time.Second)
+		}
 
-		if wait := in.lastWaitEnd(last).Sub(now); (wait > redeliver.DefaultOutageMaxDelay) != tt.waitsLong {
+		if wait := in.postponementEnd(last).Sub(now); wait < tt.from || wait > tt.to {
 			t.Errorf("%s: the last attempt waits for %s", name, wait)
 		}
 	}

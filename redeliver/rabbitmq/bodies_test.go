@@ -3,12 +3,18 @@ package rabbitmq_test
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -36,5 +42,54 @@ func TestLargeFailingMessagesStopNoHealthyOne(t *testing.T) {
 	l.mustStop()
 
 	w.waitDepth("orders", failing)
+	w.drained("orders-dlq")
+}
+
+func TestManyFailingMessagesStopNoHealthyOne(t *testing.T) {
+	t.Parallel()
+	const healthy = 2000
+	failing := testtier.Size(12_000, 60_000)
+	w := newWorld(t, func(s *rmqtopology.Spec) { s.Retry.Delays = []time.Duration{10 * time.Minute} })
+
+	var messages []amqp091.Publishing
+	for _, id := range ids(failing) {
+		messages = append(messages, amqp091.Publishing{MessageId: "failing-" + id})
+	}
+	w.send(messages...)
+	w.publish(ids(healthy)...)
+
+	var isFixed atomic.Bool
+	cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(redeliver.Event) {}}
+	l := w.consume(cfg, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if strings.HasPrefix(m.ID, "failing") && !isFixed.Load() {
+			return redeliver.Retry(errBoom)
+		}
+		return redeliver.Ack()
+	})
+	awaitAcks := func(n uint64) {
+		t.Helper()
+		testkit.WaitFor(t, func() (bool, string) { return l.Stats().Acked == n, fmt.Sprintf("%+v", l.Stats()) })
+	}
+	awaitAcks(healthy)
+
+	queue, err := rmqtest.Channel(t, w.broker, w.vhost).QueueDeclarePassive("orders", true, false, false, false, nil)
+	testkit.Must(t, err)
+	t.Logf("%d consumers have %d waiting messages", queue.Consumers, failing)
+	if queue.Consumers > failing/20 {
+		t.Errorf("the broker counts %d consumers", queue.Consumers)
+	}
+
+	source := retrying.SourcesOf(l.Consumer)[0]
+	_, listed := source.Failing()
+	handles := map[string]bool{}
+	for _, m := range listed {
+		handles[m.Handle] = true
+	}
+	isFixed.Store(true)
+	source.Act(t.Context(), retrying.Retry, handles, "test")
+	awaitAcks(healthy + retrying.MaxMessages)
+	l.mustStop()
+
+	w.waitDepth("orders", failing-retrying.MaxMessages)
 	w.drained("orders-dlq")
 }

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -37,6 +38,8 @@ type kafkaRecord struct {
 	// tracksCrashes is true once a session has been lost while handling the record. Each further such loss raises the
 	// record's delivery count.
 	tracksCrashes bool
+	// shedDelivery is set from the requeue of a shed record until its next delivery, which has the same entry.
+	shedDelivery *kafkaDelivery
 }
 
 type kafkaDelivery struct {
@@ -149,7 +152,11 @@ func (q *kafka) dispatch() {
 			q.ready = slices.Delete(q.ready, i, i+1)
 			i--
 			s.deliver(m)
-			q.deliveries[m.partition][m] = &kafkaDelivery{message: m, tag: s.lastTag}
+
+			d := cmp.Or(m.shedDelivery, &kafkaDelivery{message: m})
+			d.tag = s.lastTag
+			m.shedDelivery = nil
+			q.deliveries[m.partition][m] = d
 		} else {
 			canDeliver[m.partition] = false
 		}
@@ -273,8 +280,16 @@ func (s kafkaSession) Settle(d *consumer.Delivery, verb consumer.Verb, after tim
 	if s.Lost(d) {
 		return redeliver.ErrLeaseLost
 	}
+
+	if k := kafkaDeliveryOf(d); d.IsShed && verb == consumer.VerbRequeue {
+		k.shedDelivery = k
+		k.waitsUntil = time.Time{}
+	}
 	return s.settle(d, verb, after)
 }
+
+// Shed implements consumer.Shedder. The model deletes no record.
+func (kafkaSession) Shed(*consumer.Delivery, time.Time) bool { return true }
 
 // Close implements consumer.Session. A clean handover does not count running handler calls as crashes.
 func (s kafkaSession) Close(ctx context.Context) error {

@@ -131,6 +131,9 @@ type rabbitMQSession struct{ *session }
 
 func (s rabbitMQSession) RequeueUsesRetry() bool { return s.client.broker.version < v43 }
 
+// Shed implements consumer.Shedder.
+func (rabbitMQSession) Shed(*consumer.Delivery, time.Time) bool { return true }
+
 // watchTimeout ends a session once a delivery is older than the consumer timeout. RabbitMQ checks that every minute.
 func (r *rabbitMQ) watchTimeout(s *session) {
 	b := r.broker

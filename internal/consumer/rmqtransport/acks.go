@@ -31,6 +31,8 @@ type tally struct {
 	boundaryTag, lastTag                            uint64
 	earlierCount, prefetch, currentCount, heldCount int
 	lastDeliveredAt, lastSettledAt                  time.Time
+	// acksInARow counts the acks since a delivery was last held, or the consumer was replaced.
+	acksInARow int
 	// unsent counts the acks that were accepted but did not reach the broker.
 	unsent int
 }
@@ -55,6 +57,9 @@ type ackBatcher struct {
 	// head and tail are the channel's unsettled deliveries, in order, and unsettled counts them.
 	head, tail *consumer.Delivery
 	unsettled  int
+	// shedCount counts the unsettled deliveries that have left the list. None of them has a tag below lowestShedTag.
+	shedCount     int
+	lowestShedTag uint64
 	// freshTags and agedTags are the tags to ack. The tags in agedTags have already skipped a flush.
 	freshTags, agedTags []uint64
 	// timer flushes after flushAfter; isTimerSet is true if it is running for the pending acks.
@@ -108,6 +113,7 @@ func (a *ackBatcher) markHeld(d *consumer.Delivery) {
 	a.mu.Lock()
 	if !d.Held {
 		d.Held = true
+		a.acksInARow = 0
 		if d.Tag > a.boundaryTag {
 			a.heldCount++
 		}
@@ -115,8 +121,20 @@ func (a *ackBatcher) markHeld(d *consumer.Delivery) {
 	a.mu.Unlock()
 }
 
-// forget takes a delivery out of the unsettled ones. a.mu is held.
-func (a *ackBatcher) forget(d *consumer.Delivery) {
+// shed takes a held delivery out of the list. It stays unsettled.
+func (a *ackBatcher) shed(d *consumer.Delivery) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unlink(d)
+
+	if a.shedCount == 0 || d.Tag < a.lowestShedTag {
+		a.lowestShedTag = d.Tag
+	}
+	a.shedCount++
+}
+
+// unlink takes a delivery out of the list. a.mu is held.
+func (a *ackBatcher) unlink(d *consumer.Delivery) {
 	if d.Prev == nil {
 		a.head = d.Next
 	} else {
@@ -128,13 +146,37 @@ func (a *ackBatcher) forget(d *consumer.Delivery) {
 		d.Next.Prev = d.Prev
 	}
 	d.Prev, d.Next = nil, nil
+}
+
+// forget takes a delivery out of the unsettled ones. a.mu is held.
+func (a *ackBatcher) forget(d *consumer.Delivery) {
+	if d.IsShed {
+		a.shedCount--
+	} else {
+		a.unlink(d)
+	}
+
 	a.unsettled--
 	if d.Tag <= a.boundaryTag {
 		a.earlierCount--
-	} else if a.currentCount--; d.Held {
+	} else if a.currentCount--; d.Held || d.IsShed {
 		a.heldCount--
 	}
 	d.Held = false
+}
+
+// lowestUnsettled returns a tag that no unsettled delivery is below, and whether a held delivery sets it. a.mu is held.
+func (a *ackBatcher) lowestUnsettled() (tag uint64, isHeld bool) {
+	tag = math.MaxUint64
+	if a.head != nil {
+		tag = a.head.Tag
+		isHeld = a.head.Held
+	}
+
+	if a.shedCount > 0 && a.lowestShedTag < tag {
+		return a.lowestShedTag, true
+	}
+	return tag, isHeld
 }
 
 // ack queues a delivery's ack. It returns an error if this ack cannot be sent or an earlier ack failed. In both cases
@@ -146,6 +188,7 @@ func (a *ackBatcher) ack(d *consumer.Delivery) error {
 		return cmp.Or(a.flushErr, errAcksClosed)
 	}
 	a.forget(d)
+	a.acksInARow++
 	a.freshTags = append(a.freshTags, d.Tag)
 	isFull := a.isBatchFull()
 	if !isFull && !a.isTimerSet {
@@ -232,10 +275,7 @@ func (a *ackBatcher) flush(isTimeout bool) {
 // takeCoveredAcks removes the pending acks below the lowest unsettled delivery. It returns their highest tag, which
 // covers them all, and their number. a.mu is held.
 func (a *ackBatcher) takeCoveredAcks() (highestTag uint64, coveredCount int) {
-	lowest := uint64(math.MaxUint64)
-	if a.head != nil {
-		lowest = a.head.Tag
-	}
+	lowest, _ := a.lowestUnsettled()
 	take := func(tags []uint64) []uint64 {
 		kept := tags[:0]
 		for _, tag := range tags {
@@ -257,8 +297,8 @@ func (a *ackBatcher) takeCoveredAcks() (highestTag uint64, coveredCount int) {
 // agedTags. a.mu is held.
 func (a *ackBatcher) takeSingleAcks(shouldAge bool) []uint64 {
 	a.singleTags = a.singleTags[:0]
-	switch {
-	case a.head != nil && a.head.Held:
+	switch _, isHeld := a.lowestUnsettled(); {
+	case isHeld:
 		a.singleTags = append(append(a.singleTags, a.agedTags...), a.freshTags...)
 		a.agedTags, a.freshTags = a.agedTags[:0], a.freshTags[:0]
 	case shouldAge:

@@ -20,8 +20,12 @@ const (
 	// quietAfter is how long a queue must have delivered nothing to count as quiet.
 	quietAfter = 900 * time.Millisecond
 	// maxWaitingPerChannel is how many messages may wait unacked on a channel, as for a retry delay, before the next
-	// AMQP consumer gets a new channel.
+	// AMQP consumer gets a new channel. A channel may also have 1/channelDivisor of all that wait, so that the channels
+	// last for 100,000 messages.
 	maxWaitingPerChannel = 64
+	channelDivisor       = 16
+	// minHealthyRun is how many acks in a row make it worth leaving a channel on which many messages wait.
+	minHealthyRun = 500
 	// minSlack is how many further messages may begin to wait before the consumer is replaced again.
 	minSlack = 8
 	// maxPrefetch is the largest prefetch count that AMQP can encode.
@@ -70,6 +74,8 @@ func (s *session) wantedPrefetch() int {
 	case w.Exact:
 		// Ask only for the capacity that is unused now. The consumer is replaced again when more workers are idle.
 		return max(1, min(w.Capacity, w.Capacity+waiting-earlierCount-currentCount)+w.Slack)
+	case s.isSlowedByChannel():
+		return w.Capacity + min(w.Slack, minSlack)
 	case capacity >= w.Capacity && min(capacity, prefetch) <= 2*(w.Capacity+w.Slack) && !s.hasOutlivedBoost():
 		return 0
 	case capacity >= w.Capacity && waiting == 0:
@@ -82,6 +88,17 @@ func (s *session) wantedPrefetch() int {
 		slack := min(w.Slack, max(waiting, minSlack))
 		return min(w.Capacity+slack, maxPrefetch)
 	}
+}
+
+// waitingOnChannel estimates how many messages wait on the active channel. s.mu is held.
+func (s *session) waitingOnChannel() int {
+	return s.window.Held - (s.earlierCount + s.currentCount - s.active.Load().acks.unsettled)
+}
+
+// isSlowedByChannel reports whether the failures have ended, and left many messages on the channel that now acks. s.mu
+// is held.
+func (s *session) isSlowedByChannel() bool {
+	return s.acksInARow >= minHealthyRun && s.waitingOnChannel() >= maxWaitingPerChannel
 }
 
 // hasOutlivedBoost reports whether the prefetch includes a boost that the engine has ended. s.mu is held.
@@ -214,9 +231,11 @@ func (s *session) replaceConsumer(c *channel, prefetch int) (*channel, *amqp.Sub
 	defer time.AfterFunc(subscribeTimeout, s.abandon).Stop()
 	s.mu.Lock()
 	s.phase = phaseReplacing
-	waitingOnChannel := s.window.Held - (s.earlierCount + s.currentCount - c.acks.unsettled)
+	isCrowded := s.waitingOnChannel() >= max(maxWaitingPerChannel, s.window.Held/channelDivisor)
+	needsChannel := isCrowded || s.isSlowedByChannel()
+	s.acksInARow = 0
 	s.mu.Unlock()
-	if waitingOnChannel >= maxWaitingPerChannel {
+	if needsChannel {
 		c = cmp.Or(s.takeSpareChannel(), c)
 	}
 	// Pad the number so that the consumer tags sort by age. On the loss of a channel, a quorum queue requeues the

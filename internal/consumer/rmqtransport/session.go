@@ -22,6 +22,7 @@ import (
 var (
 	_ consumer.Transport      = (*Broker)(nil)
 	_ consumer.Session        = (*session)(nil)
+	_ consumer.Shedder        = (*session)(nil)
 	_ consumer.RequeueCounter = (*session)(nil)
 
 	_ consumer.MigrationWatcher = (*session)(nil)
@@ -166,6 +167,14 @@ func (s *session) RequeueUsesRetry() bool { return !s.quorum43 }
 
 // Hold implements consumer.Holder.
 func (s *session) Hold(d *consumer.Delivery) { s.channelOf(d.Tag).acks.markHeld(d) }
+
+// Shed implements consumer.Shedder.
+func (s *session) Shed(d *consumer.Delivery, _ time.Time) bool {
+	acks := s.channelOf(d.Tag).acks
+	acks.markHeld(d)
+	acks.shed(d)
+	return true
+}
 
 // endError returns why the consumer of a channel has ended. cause is the cause of the session's lifetime.
 func (c *channel) endError(cause error, isStopped bool) error {

@@ -20,7 +20,12 @@ type backlog struct {
 
 func newBacklog(t *testing.T, fail func(*redeliver.Message) redeliver.Outcome) backlog {
 	t.Helper()
-	b := redelivertest.New(t, redelivertest.Manifest(t, redelivertest.Topic{}))
+	return newBacklogOn(t, redelivertest.Topic{}, fail)
+}
+
+func newBacklogOn(t *testing.T, topic redelivertest.Topic, fail func(*redeliver.Message) redeliver.Outcome) backlog {
+	t.Helper()
+	b := redelivertest.New(t, redelivertest.Manifest(t, topic))
 	c := b.Consume(redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if strings.HasPrefix(string(m.Body), "bad") {
 			return fail(m)
@@ -66,7 +71,8 @@ func TestHealthyMessageBehindABurstOfBadOnes(t *testing.T) {
 func TestIntakeResumesBelowTheBound(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
-	b := newBacklog(t, func(m *redeliver.Message) redeliver.Outcome {
+	classic := redelivertest.Topic{Convention: "shove", QueueType: "classic", Strategy: "in_place"}
+	b := newBacklogOn(t, classic, func(m *redeliver.Message) redeliver.Outcome {
 		switch {
 		case string(m.Body) == "bad":
 			return redeliver.RetryAfter(20*time.Minute, nil)

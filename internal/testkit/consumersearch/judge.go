@@ -15,6 +15,8 @@ import (
 const (
 	// A consumer has at most maxWaiting messages and maxWaitingBytes of bodies, plus one message for each worker.
 	maxWaiting, maxWaitingBytes = 10_000, 64 << 20
+	// maxRetrying replaces maxWaiting if the broker delivers a retry again.
+	maxRetrying = 100_000
 	// maxPrefetched is how many messages a consumer prefetches beyond its workers. From a distant broker, it prefetches
 	// up to boostPerWorker for each worker if that is more.
 	maxPrefetched, boostPerWorker = 64, 4
@@ -155,7 +157,7 @@ func (r *run) judgeBounds(messages, active, bytes int) {
 	if bytes > maxWaitingBytes+extra*largest {
 		r.recordViolation("C5", "a consumer has more than its bound of bodies", "%d KiB", bytes>>10)
 	}
-	if messages > maxWaiting+redeliver.DefaultWorkers {
+	if messages > maxMessages(r.redeliversRetries())+redeliver.DefaultWorkers {
 		r.recordViolation("C5", "a consumer has more than its bound of messages", "%d", messages)
 	}
 	areAllSlow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool {
@@ -324,7 +326,7 @@ func (r *run) judgeFlow() {
 		}
 	}
 	hasTooManyBytes := waitingBytes > maxWaitingBytes && !r.dropsBodies()
-	if waiting > maxWaiting || hasTooManyBytes || r.hasFixedWindow() && waiting >= fixedWindow {
+	if waiting > maxMessages(r.dropsBodies()) || hasTooManyBytes || r.hasFixedWindow() && waiting >= fixedWindow {
 		return // the guarantee ends when waiting messages fill the consumer
 	}
 	for i, e := range r.entries {
@@ -377,12 +379,24 @@ func (r *run) judgeFlow() {
 // hasFixedWindow reports whether the topic is sequenced on RabbitMQ, where a consumer prefetches fixedWindow messages.
 func (r *run) hasFixedWindow() bool { return r.Topic.Sequenced && r.Version != "" }
 
-// dropsBodies reports whether all that waits is a retry that a quorum queue delivers again.
+// redeliversRetries reports whether a quorum queue or Kafka can deliver a waiting retry again.
+func (r *run) redeliversRetries() bool {
+	isQuorum := r.Version != "" && r.Topic.QueueType != "classic"
+	return (isQuorum || r.broker.Counts().Partitions) && !r.Topic.Sequenced
+}
+
+// dropsBodies reports whether all that waits is a retry that the broker delivers again.
 func (r *run) dropsBodies() bool {
-	isQuorum := r.Version != "" && r.Topic.Convention == "" && r.Topic.QueueType != "classic"
-	isInPlace := r.Topic.Strategy == "" || r.Topic.Strategy == "in_place"
+	isInPlace := r.Topic.Convention == "" && (r.Topic.Strategy == "" || r.Topic.Strategy == "in_place")
 	hasDeferrals := slices.ContainsFunc(r.Bursts, func(b Burst) bool { return b.Kind == Defers })
-	return isQuorum && isInPlace && !r.Topic.Sequenced && !hasDeferrals
+	return r.redeliversRetries() && isInPlace && !hasDeferrals
+}
+
+func maxMessages(dropsBodies bool) int {
+	if dropsBodies {
+		return maxRetrying
+	}
+	return maxWaiting
 }
 
 const fixedWindow = 72

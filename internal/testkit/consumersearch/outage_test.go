@@ -79,3 +79,29 @@ func TestProbesThatHangStayWithinTheConsumerTimeout(t *testing.T) {
 		},
 	}})
 }
+
+// These brokers do not count a requeue, so last attempts wait without their messages.
+func TestLastAttemptsFillNoConsumer(t *testing.T) {
+	t.Parallel()
+	const s, m, size = time.Second, time.Minute, 256 << 10
+
+	for broker, version := range map[string]string{"rabbitmq": "4.3", "kafka": ""} {
+		topic := redelivertest.Topic{Broker: broker, MaxRetries: 3, Delays: []time.Duration{5 * m}}
+		outage := Scenario{
+			Version: version, Topic: topic, Instances: 1, Faults: []Fault{{Kind: Outage, Duration: 44 * m}},
+			Bursts: []Burst{{At: s, N: 600, Kind: Healthy, HandlerTime: ms, Size: size}},
+		}
+		poison := Scenario{Version: version, Topic: topic, Instances: 1, Bursts: []Burst{
+			{At: s, N: 600, Kind: Bad, HandlerTime: ms, Size: size}, {At: 25 * m, N: 1, Kind: Healthy, HandlerTime: ms},
+		}}
+		onlyPoison := poison
+		onlyPoison.Bursts = poison.Bursts[:1]
+
+		for kind, scene := range map[string]Scenario{"outage": outage, "poison": poison, "only poison": onlyPoison} {
+			t.Run(broker+"/"+kind, func(t *testing.T) {
+				t.Parallel()
+				check(t, simulation{Scenario: scene})
+			})
+		}
+	}
+}

@@ -19,6 +19,8 @@ func reported() map[string]Scenario {
 		strategy              string
 		rabbitMQ, sequenced   bool
 		scaleAt               time.Duration
+		// sheds selects the brokers whose retries can wait without their messages.
+		sheds bool
 	}
 	deploys := func(n int, every time.Duration) (faults []Fault) {
 		for i := range n {
@@ -37,6 +39,15 @@ func reported() map[string]Scenario {
 		"healthy messages behind 1,000 bad ones": {
 			bursts: []Burst{{N: 1000, Kind: Bad, HandlerTime: ms}, {N: 100, Kind: Healthy, HandlerTime: ms}},
 		},
+		"healthy messages behind 12,000 bad ones": {sheds: true, maxRetries: 2, bursts: []Burst{
+			{N: 12_000, Kind: Bad, HandlerTime: ms}, {N: 1, Kind: Healthy, HandlerTime: ms},
+		}},
+		"large failing messages through a deploy and a kill": {
+			sheds: true, instances: 2, faults: []Fault{{At: 10 * s, Kind: Deploy}, {At: m, Kind: Kill}},
+			bursts: []Burst{
+				{N: 800, Kind: Bad, HandlerTime: ms, Size: 256 << 10}, {At: 2 * m, N: 1, Kind: Healthy, HandlerTime: ms},
+			},
+		},
 		"healthy messages behind slow failures": {
 			bursts: []Burst{{N: 60, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
 		},
@@ -44,16 +55,16 @@ func reported() map[string]Scenario {
 			strategy: "broker_delayed", rabbitMQ: true, maxRetries: 3,
 			bursts: []Burst{{N: 120, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
 		},
-		"healthy messages behind large failing ones": {rabbitMQ: true, bursts: []Burst{
+		"healthy messages behind large failing ones": {sheds: true, bursts: []Burst{
 			{N: 400, Kind: Bad, HandlerTime: ms, Size: 256 << 10},
 			{At: s, N: 1, Kind: Healthy, HandlerTime: ms},
 			{At: 10 * s, N: 1, Kind: Healthy, HandlerTime: ms},
 		}},
 		"rejects in an outage": {bursts: fewInvalid, faults: outage},
 		"large bodies in an outage": {
-			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, rabbitMQ: true,
+			bursts: []Burst{{At: s, N: 2000, Kind: Healthy, HandlerTime: ms, Size: 256 << 10}}, faults: outage, sheds: true,
 		},
-		"large bodies behind small ones in an outage": {faults: outage, rabbitMQ: true, bursts: []Burst{
+		"large bodies behind small ones in an outage": {faults: outage, sheds: true, bursts: []Burst{
 			{At: s, N: 600, Kind: Healthy, HandlerTime: ms}, {At: s, N: 400, Kind: Healthy, HandlerTime: ms, Size: 256 << 10},
 		}},
 		"small bodies between large ones": {rabbitMQ: true, bursts: []Burst{
@@ -182,6 +193,9 @@ func reported() map[string]Scenario {
 	for name, scene := range scenes {
 		for _, on := range [][2]string{{"rabbitmq", "4.3"}, {"rabbitmq", "3.10"}, {"sqs"}, {"nats"}, {"redis"}, {"kafka"}} {
 			hasHolds := on[1] != "" || on[0] == "kafka"
+			if scene.sheds && on[1] == "" && on[0] != "kafka" {
+				continue
+			}
 			if scene.rabbitMQ && on[1] == "" || !hasHolds && (scene.strategy != "" || scene.sequenced && on[0] != "sqs") {
 				continue
 			}

@@ -285,5 +285,5 @@ type modelInstance struct {
 // Unacked leaves out the bodies that the consumer does not keep.
 func (i modelInstance) Unacked() (messages, bytes int) {
 	messages, bytes = i.Client.Unacked()
-	return messages, bytes - i.DroppedBytes()
+	return messages, bytes - i.ShedBytes()
 }

@@ -1,0 +1,157 @@
+package consumer
+
+import (
+	"time"
+
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// A waiting retry keeps its message while memory is plentiful. That saves Kafka a fetch, and lets an operator's dead
+// letter record the error. Beyond that, the consumer sheds the message, and the broker delivers it again.
+
+// isScarce reports whether the waiting messages have passed the given percentage of what they may keep.
+func (in *intake) isScarce(percent int) bool {
+	const keptMessages = redeliver.DefaultMaxWaiting / 2
+	n, bytes := in.waiting()
+	return n >= keptMessages*percent/100 || in.waitingMemory(n, bytes) >= in.allowance.keptBytes()/100*percent
+}
+
+// mayShed reports whether a task's retries could wait without its message.
+func (in *intake) mayShed(t *task) bool {
+	p := in.policy
+	if !in.isAdaptive || p.Sequenced || p.NeverGivesUp || t.session.shedder == nil {
+		return false
+	}
+	if t.session.retryStore != nil {
+		return true
+	}
+
+	// An operator may dead-letter the retry. Another instance may get it after a requeue, so only a reject can do that.
+	rejectsSafely := p.DeadLetter == nil || p.NativeDeadLetter && !p.DropsDeadLetters
+	return p.inPlaceVerb(FateRetried) == VerbRequeue && rejectsSafely
+}
+
+// hold adds a task that waits for a delay.
+func (in *intake) hold(x *heldTask) {
+	if !in.mayShed(x.task) || !in.isScarce(100) || !in.shedHeld(x) {
+		in.held.add(x)
+		return
+	}
+
+	// Shed an older task too, so that the kept messages make way for a growing number of retries.
+	if in.held.len() > 0 && in.shedHeld(in.held.last()) {
+		in.held.removeLast()
+	}
+}
+
+// shedHeld lets a held task wait without its message, if a requeue can take the place of its next action.
+func (in *intake) shedHeld(x *heldTask) bool {
+	keepsCount := x.next.Verb == VerbAgain && x.session.retryStore != nil
+	if x.next.Verb != VerbRequeue && !keepsCount {
+		return false
+	}
+	if !x.session.shedder.Shed(&x.Delivery, x.due.Add(in.outage.maxDelay())) {
+		return false
+	}
+
+	in.shed.add(newShedRetry(x))
+	return true
+}
+
+// addInOutage takes a retry that an outage postpones. If there is no room for its message, it is shed. That needs a
+// requeue without a count. Otherwise the retry runs on schedule, and [intake.takeDue] postpones the next one. A last
+// attempt always waits.
+func (in *intake) addInOutage(t *task, now time.Time) {
+	hasProbes := in.postponed.len() >= in.workers
+	lacksRoom := hasProbes && t.retries() > 0 && in.mayShed(t) && in.isScarce(150)
+
+	switch {
+	case !lacksRoom:
+		in.postpone(t)
+	case !in.countsHandBack:
+		in.shedPostponed(t, now)
+	case in.isLastRetry(t):
+		in.postpone(t)
+	default:
+		in.ready.push(t)
+	}
+}
+
+// shedPostponed postpones a retry, without its message if the session allows that.
+func (in *intake) shedPostponed(t *task, now time.Time) {
+	end := in.postponementEnd(t)
+	if !end.After(now) {
+		in.ready.push(t)
+		return
+	}
+
+	if retryStore := t.session.retryStore; retryStore != nil {
+		retryStore.Wait(&t.Delivery, t.retries(), time.Time{})
+	}
+	// Only this process may know a higher retry count.
+	isCountKept := t.session.retryStore != nil || in.policy.RetryCount(&t.Delivery) >= t.retries()
+	if !isCountKept || !t.session.shedder.Shed(&t.Delivery, end) {
+		in.postpone(t)
+		return
+	}
+
+	r := newShedRetry(&heldTask{
+		task: t, due: earlier(end, t.Received.Add(in.policy.MaxUnacked)),
+		next: Action{Fate: FateHopped, Verb: VerbHandBack, RetryCount: t.retries()},
+	})
+	r.isPostponed = true
+	r.staysPostponed = r.due.Before(end)
+	in.shed.add(r)
+}
+
+// takeDue removes the held tasks and shed retries that are due. An outage postpones a shed retry before its requeue,
+// because its next delivery would bring the message back into memory.
+func (in *intake) takeDue(now time.Time) endedWaits {
+	due := endedWaits{whole: in.held.takeDue(now)}
+	for in.shed.len() > 0 && !in.shed.nextDue().After(now) {
+		r := in.shed.pop()
+
+		// A last attempt waits after its delivery, where it can serve as a probe.
+		isLast := int(r.nextRetries) >= in.policy.MaxRetries
+		mayPostpone := in.outage.active && r.fate == FateRetried && !r.isEarly && !isLast
+		if mayPostpone && !r.isPostponed {
+			r.isPostponed = true
+			r.due = in.postponedUntil(r, now)
+			in.shed.add(r)
+			continue
+		}
+
+		in.prepareReturn(r)
+		due.shed = append(due.shed, r)
+	}
+	return due
+}
+
+// postponedUntil returns the end of a shed retry's postponement, which must not reach the consumer timeout.
+func (in *intake) postponedUntil(r *shedRetry, now time.Time) time.Time {
+	attemptsLeft := max(1, in.policy.MaxRetries+1-int(r.nextRetries))
+	return earlier(now.Add(in.outage.maxDelay()/time.Duration(attemptsLeft)), r.received.Add(in.policy.MaxUnacked))
+}
+
+// prepareReturn notes what the next delivery of a shed retry must know. The history is too small to keep that for all
+// waiting retries.
+func (in *intake) prepareReturn(r *shedRetry) {
+	if r.failure == nil {
+		return
+	}
+	r.failure.isExpedited = r.isPostponed && !r.staysPostponed
+
+	record := in.history.findOrCreate(r.key)
+	record.firstFailedAt = r.failure.firstAt
+	if r.staysPostponed {
+		record.lastWaitSince = r.lastWaitSince
+	}
+}
+
+// ShedBytes is the size of the bodies that waiting retries have left to the broker.
+func (s *Shards) ShedBytes() (n int) {
+	for _, engine := range s.engines {
+		n += engine.scheduler.load().shedBytes
+	}
+	return n
+}
