@@ -57,7 +57,7 @@ type Outage struct {
 
 // These limits apply to a consumer that sets neither MaxHeld nor Prefetch.
 const (
-	// DefaultMaxWaiting is how many messages may wait in the consumer with their bodies.
+	// DefaultMaxWaiting is how many messages may wait in the consumer with their bodies, which may total 64 MiB.
 	DefaultMaxWaiting = 10_000
 	// DefaultMaxRetrying is how many messages may wait in all. Retries on a quorum queue or a Kafka topic need no body,
 	// because the broker delivers them again.
@@ -91,10 +91,11 @@ type Config struct {
 	// It then waits here and counts toward the limit. With broker_delayed, Workers replaces any value set here or in
 	// Prefetch.
 	//
-	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, up to 10,000 messages (64 MiB of bodies)
-	// wait, and the prefetch grows with them, so that failing messages do not block others. Except on Kafka, the
-	// default is 64 for a dead-letter queue, and for an unsequenced queue with a single active consumer. A sequenced
-	// topic of RabbitMQ prefetches 72 messages of any size, or Workers + 32 if that is more.
+	// Defaults to Prefetch - Workers if Prefetch is set. If neither is set, the prefetch grows with the waiting
+	// messages, so that failing messages do not block others: see [DefaultMaxRetrying] and [DefaultMaxWaiting]. The
+	// consumers of a process then share one budget of memory. Except on Kafka, the default is 64 for a dead-letter
+	// queue, and for an unsequenced queue with a single active consumer. A sequenced topic of RabbitMQ prefetches 72
+	// messages of any size, or Workers + 32 if that is more.
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being

@@ -45,7 +45,7 @@
 //   - On Kafka, the record waits in this process. The group's commits store its count and due time.
 //   - On Amazon SQS, NATS and Redis, the message waits in the broker. On a FIFO queue it waits in this process.
 //
-// By default, the consumer keeps receiving while up to 10,000 messages wait in it ([Config].MaxHeld). RabbitMQ has
+// By default, the consumer keeps receiving while up to 100,000 retries wait in it ([Config].MaxHeld). RabbitMQ has
 // these other strategies, and Kafka has the first:
 //
 //   - republish: the message waits as a copy in a hold queue. The broker confirms the copy before the message is

@@ -29,7 +29,7 @@
 //	lanes.go       sequenced topics: one message of a key at a time
 //	health.go      what is wrong, in words for an operator
 //	failure.go     what is known about failing messages, also while they wait in the broker
-//	operator.go    listing those messages, and retrying or dead-lettering them on request
+//	operator*.go   listing those messages, and retrying or dead-lettering them on request
 //	drain.go       shutdown under one deadline
 //	dead.go        messages of a dead-letter queue, and how they got there
 //

@@ -22,13 +22,7 @@ func (in *intake) mayShed(t *task) bool {
 	if !in.isAdaptive || p.Sequenced || p.NeverGivesUp || t.session.shedder == nil {
 		return false
 	}
-	if t.session.retryStore != nil {
-		return true
-	}
-
-	// An operator may dead-letter the retry. Another instance may get it after a requeue, so only a reject can do that.
-	rejectsSafely := p.DeadLetter == nil || p.NativeDeadLetter && !p.DropsDeadLetters
-	return p.inPlaceVerb(FateRetried) == VerbRequeue && rejectsSafely
+	return t.session.retryStore != nil || p.inPlaceVerb(FateRetried) == VerbRequeue
 }
 
 // hold adds a task that waits for a delay.
@@ -50,7 +44,13 @@ func (in *intake) shedHeld(x *heldTask) bool {
 	if x.next.Verb != VerbRequeue && !keepsCount {
 		return false
 	}
-	if !x.session.shedder.Shed(&x.Delivery, x.due.Add(in.outage.maxDelay())) {
+
+	// An outage may extend the wait, and a shed retry does not know its TTL.
+	latestEnd := x.due.Add(in.outage.maxDelay())
+	if deadline, _ := in.policy.ttlDeadline(x.task); !deadline.IsZero() && deadline.Before(latestEnd) {
+		return false
+	}
+	if !x.session.shedder.Shed(&x.Delivery, latestEnd) {
 		return false
 	}
 

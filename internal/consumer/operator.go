@@ -24,6 +24,8 @@ const (
 	refusalRunning      = "the message's handler is running; try again when it has returned"
 	refusalStopping     = "the consumer is shutting down; list the retries again"
 	refusalUnconfirmed  = "the broker has not confirmed the dead letter; see the consumer's log"
+	refusalNotReturned  = "the message was requeued to get its body, and another instance may have it; list the " +
+		"retries again"
 )
 
 const (
@@ -164,9 +166,12 @@ func (c *Consumer) Act(
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	for _, f := range started {
-		if f.deadLettered == nil || awaitTrue(ctx, f.deadLettered) {
+		switch {
+		case f.deadLettered == nil || awaitTrue(ctx, f.deadLettered):
 			addResult(f.handle, f.id, "")
-		} else {
+		case f.isRequeued:
+			addResult(f.handle, f.id, refusalNotReturned)
+		default:
 			addResult(f.handle, f.id, refusalUnconfirmed)
 		}
 	}
@@ -222,8 +227,17 @@ func awaitTrue(ctx context.Context, values <-chan bool) bool {
 	}
 }
 
-// startAction starts an action on the selected tasks that no worker has, and returns copies of their failures.
-func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) (started []failure, isStopping bool) {
+// startedAction has a copy of the failure on which an operator's action has started.
+type startedAction struct {
+	failure
+	// isRequeued is true if the message was shed, and must return first.
+	isRequeued bool
+}
+
+// startAction starts an action on the selected tasks that no worker has.
+func (c *Consumer) startAction(
+	action retrying.Action, handles map[string]bool,
+) (started []startedAction, isStopping bool) {
 	if action == retrying.DeadLetter && c.policy().DeadLetter == nil {
 		return nil, false
 	}
@@ -237,10 +251,13 @@ func (c *Consumer) startAction(action retrying.Action, handles map[string]bool) 
 			}
 			next = c.policy().finalAction(CauseOperator, cmp.Or(x.next.Reason, f.reason()))
 		}
-		started = append(started, *f)
+
+		snapshot := startedAction{failure: *f}
 		if x.IsShed {
 			next = c.withoutMessage(x, next)
+			snapshot.isRequeued = next.Fate.waits()
 		}
+		started = append(started, snapshot)
 		c.perform(x.task, next)
 	})
 	return started, !isOpen
@@ -262,42 +279,6 @@ func (p *Policy) withoutWait(a Action) Action {
 		verb = VerbAgain
 	}
 	return Action{Fate: a.Fate, Verb: verb, RetryCount: a.RetryCount, Reason: a.Reason}
-}
-
-// withoutMessage returns the action that takes the place of an operator's action on a shed retry.
-func (c *Consumer) withoutMessage(x *heldTask, a Action) Action {
-	requeue := Action{Fate: x.next.Fate, Verb: x.next.Verb, RetryCount: x.next.RetryCount}
-	switch {
-	case a.Fate.waits():
-		return requeue
-	case x.session.retryStore == nil:
-		return c.policy().reject(a.Cause, a.Reason)
-	}
-
-	// The message returns to this session, which then publishes its dead letter. The failure goes with that action.
-	waiting := &heldTask{task: &task{failure: x.failure}, next: a}
-	waiting.setRetries(x.retries())
-	x.failure = nil
-	x.session.deadLettersOnReturn.Store(x.Entry, waiting)
-	return requeue
-}
-
-// finishDeadLetter dead-letters a delivery if an operator has asked for that while it was shed. It reports whether it
-// did.
-func (c *Consumer) finishDeadLetter(t *task) bool {
-	if t.session.retryStore == nil {
-		return false
-	}
-	stored, isFound := t.session.deadLettersOnReturn.LoadAndDelete(t.Entry)
-	if !isFound {
-		return false
-	}
-
-	x := stored.(*heldTask)
-	t.failure = x.failure
-	t.setRetries(x.retries())
-	c.perform(t, x.next)
-	return true
 }
 
 // RetrySources implements [retrying.Provider].

@@ -120,9 +120,8 @@ type session struct {
 	number    int
 	startedAt time.Time
 
-	staleCheck staleCheck
-	// deadLettersOnReturn maps the [Delivery].Entry of a shed retry to the *heldTask that an operator has dead-lettered.
-	deadLettersOnReturn sync.Map
+	staleCheck         staleCheck
+	pendingDeadLetters pendingDeadLetters
 
 	// receiveDone is closed when nothing more is received from it; lossErr then says why, and is nil after Stop.
 	receiveDone chan struct{}

@@ -76,7 +76,7 @@ func (p *Policy) withinTTL(f Facts, a Action) Action {
 	return a
 }
 
-// ttlDeadline returns when a task that has just become due must stop waiting, or zero if no TTL deletes it. isKnown is
+// ttlDeadline returns when a task must stop waiting, or zero if no TTL deletes it. isKnown is
 // that of [Policy.timeInQueue].
 func (p *Policy) ttlDeadline(t *task) (deadline time.Time, isKnown bool) {
 	f := Facts{RetryCount: t.retries(), Count: t.Count, TTL: p.expiry.ttl(&t.Message)}

@@ -133,7 +133,7 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		if q.UncheckedReason != "" {
 			s.Unchecked = append(s.Unchecked, q.UncheckedReason)
 		}
-		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtWaitingLimit(*q) && q.Acked != nil && *q.Acked == 0 {
+		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtWaitingLimit(m, *q) && q.Acked != nil && *q.Acked == 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
 				"seconds. If their health check reports that they are full: %s", q.Name, brokers.RetryBacklogAdvice(m)))
 		}
@@ -216,7 +216,7 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 			if hasMessages && !m.Paused && q.Consumers != nil && *q.Consumers == 0 {
 				addProblem("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
 			}
-			if isAtWaitingLimit(q) {
+			if isAtWaitingLimit(m, q) {
 				addProblem("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), "+
 					"which blocks other messages: %s",
 					q.Name, FormatCount(*q.Unacked), brokers.RetryBacklogAdvice(m))
@@ -273,7 +273,19 @@ func hasBacklog(q Queue) bool {
 // the unacked messages reach 90% of one consumer's default limit of waiting retries, and would take over ten seconds to
 // ack at the current rate. The limit is not multiplied by the number of consumers, because RabbitMQ includes replaced
 // consumers in that number while they have unacked messages.
-func isAtWaitingLimit(q Queue) bool {
-	return hasBacklog(q) && !q.UnackedExcludesRetries && *q.Unacked >= redeliver.DefaultMaxWaiting*9/10 &&
-		(q.Acked == nil || *q.Acked*10 < float64(*q.Unacked))
+func isAtWaitingLimit(m topology.Manifest, q Queue) bool {
+	if !hasBacklog(q) || q.UnackedExcludesRetries {
+		return false
+	}
+
+	// Retries on a quorum queue need no bodies. Only deferrals fill its consumers sooner, and stop the deliveries.
+	limit := int64(redeliver.DefaultMaxWaiting)
+	isRedelivered := brokers.All.Capabilities(m, topology.RoleWork).Counts == topology.CountsRequeues && m.Sequence == nil
+	hasStopped := q.Out != nil && *q.Out == 0
+	if isRedelivered && !hasStopped {
+		limit = redeliver.DefaultMaxRetrying
+	}
+
+	acksSlowly := q.Acked == nil || *q.Acked*10 < float64(*q.Unacked)
+	return *q.Unacked >= limit*9/10 && acksSlowly
 }

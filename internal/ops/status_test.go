@@ -58,3 +58,24 @@ func TestStatusCountsRetries(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusOfAQuorumQueueWithManyRetries(t *testing.T) {
+	t.Parallel()
+	m := topology.Manifest{Broker: rmqtopology.Name}
+	m.WorkQueue.Type = rmqtopology.Quorum
+
+	for name, tt := range map[string]struct {
+		unacked int64
+		out     float64
+		isFull  bool
+	}{
+		"below the bound":   {unacked: 50_000, out: 100},
+		"at the bound":      {unacked: 100_000, out: 100, isFull: true},
+		"full of deferrals": {unacked: 10_000, isFull: true},
+	} {
+		q := Queue{Ready: new(int64(5)), Unacked: &tt.unacked, Consumers: new(2), Acked: new(3.0), Out: &tt.out}
+		if isAtWaitingLimit(m, q) != tt.isFull {
+			t.Errorf("%s: want %t", name, tt.isFull)
+		}
+	}
+}

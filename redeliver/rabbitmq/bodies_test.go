@@ -16,6 +16,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -79,17 +80,64 @@ func TestManyFailingMessagesStopNoHealthyOne(t *testing.T) {
 		t.Errorf("the broker counts %d consumers", queue.Consumers)
 	}
 
-	source := retrying.SourcesOf(l.Consumer)[0]
-	_, listed := source.Failing()
-	handles := map[string]bool{}
-	for _, m := range listed {
-		handles[m.Handle] = true
-	}
 	isFixed.Store(true)
-	source.Act(t.Context(), retrying.Retry, handles, "test")
+	actOnListed(t, l, retrying.Retry)
 	awaitAcks(healthy + retrying.MaxMessages)
 	l.mustStop()
 
 	w.waitDepth("orders", failing-retrying.MaxMessages)
 	w.drained("orders-dlq")
+}
+
+// A reject would lose these messages, so a retry that waits without its body must return for its dead letter.
+func TestOperatorDeadLettersLargeRetriesWithoutARoute(t *testing.T) {
+	t.Parallel()
+	const failing = 50
+	w := newWorld(t, func(s *rmqtopology.Spec) {
+		s.Convention = topology.Custom
+		s.QueueType = rmqtopology.Quorum
+		s.DeadLetterQueue = "failed"
+		s.DeadLetterVia = rmqtopology.ViaPublish
+		s.Retry.Delays = []time.Duration{10 * time.Minute}
+	})
+
+	body := bytes.Repeat([]byte("x"), 900_000)
+	for _, id := range ids(failing) {
+		w.send(amqp091.Publishing{MessageId: id, Body: body})
+	}
+	l := w.consume(redeliver.Config{}, func(context.Context, *redeliver.Message) redeliver.Outcome {
+		return redeliver.Retry(errBoom)
+	})
+	testkit.WaitFor(t, func() (bool, string) { return l.Stats().Held == failing, fmt.Sprintf("%+v", l.Stats()) })
+
+	for _, result := range actOnListed(t, l, retrying.DeadLetter) {
+		if result.Status != retrying.Done {
+			t.Errorf("%+v", result)
+		}
+	}
+	l.mustStop()
+
+	if handled := l.Stats().Handled; handled != failing {
+		t.Errorf("the handler ran %d times", handled)
+	}
+	w.waitDepth("orders", 0)
+	w.waitDepth("failed", failing)
+	for _, d := range rmqtest.Drain(t, w.broker, w.vhost, "failed") {
+		if !bytes.Equal(d.Body, body) {
+			t.Errorf("%s has %d bytes", d.MessageId, len(d.Body))
+		}
+	}
+}
+
+// actOnListed performs an operator's action on all retries that a consumer lists.
+func actOnListed(t *testing.T, l *live, action retrying.Action) []retrying.Result {
+	t.Helper()
+	source := retrying.SourcesOf(l.Consumer)[0]
+	_, listed := source.Failing()
+
+	handles := map[string]bool{}
+	for _, m := range listed {
+		handles[m.Handle] = true
+	}
+	return source.Act(t.Context(), action, handles, "test")
 }

@@ -16,10 +16,14 @@ func TestOperatorActsOnLargeRetries(t *testing.T) {
 	const count, half = 100, 50
 	body := bytes.Repeat([]byte("x"), 900_000)
 
-	for _, broker := range []string{"rabbitmq", "kafka"} {
-		t.Run(broker, func(t *testing.T) {
+	for name, topic := range map[string]redelivertest.Topic{
+		"rabbitmq": {Broker: "rabbitmq"},
+		"kafka":    {Broker: "kafka"},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			topic := redelivertest.Topic{Broker: broker, MaxRetries: 3, Delays: []time.Duration{5 * time.Minute}}
+			topic.MaxRetries = 3
+			topic.Delays = []time.Duration{5 * time.Minute}
 			o := newOnCall(t, topic, redeliver.Config{})
 			for _, id := range numbered(count) {
 				o.Publish(redeliver.Message{ID: id, Body: body})
@@ -27,9 +31,10 @@ func TestOperatorActsOnLargeRetries(t *testing.T) {
 
 			listed := o.list(count)
 			o.act(retrying.DeadLetter, retrying.Done, listed[:half]...)
-			dead := o.DeadLettered()
+			dead := o.Dead()
 			for _, m := range dead {
-				if !bytes.Equal(m.Body, body) || broker == "kafka" && (m.LastError == "" || m.Attempts != 1) {
+				recordsFailure := m.LastError != "" && m.Attempts == 1
+				if !bytes.Equal(m.Body, body) || name == "kafka" && !recordsFailure {
 					t.Errorf("%s has %d bytes, %d attempts and the error %q", m.ID, len(m.Body), m.Attempts, m.LastError)
 				}
 			}
