@@ -16,7 +16,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -94,10 +93,7 @@ func TestOperatorDeadLettersLargeRetriesWithoutARoute(t *testing.T) {
 	t.Parallel()
 	const failing = 50
 	w := newWorld(t, func(s *rmqtopology.Spec) {
-		s.Convention = topology.Custom
-		s.QueueType = rmqtopology.Quorum
-		s.DeadLetterQueue = "failed"
-		s.DeadLetterVia = rmqtopology.ViaPublish
+		withoutRoute(s)
 		s.Retry.Delays = []time.Duration{10 * time.Minute}
 	})
 
