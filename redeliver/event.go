@@ -10,7 +10,8 @@ type Event struct {
 	Time time.Time
 	// Topic is the consumer's topic.
 	Topic string
-	// Message is a copy of the affected message, or nil for a connection event.
+	// Message is a copy of the affected message, or nil for a connection event. It has only its ID and RetryCount if the
+	// event ends the wait of a retry that [DefaultMaxRetrying] describes.
 	Message *Message
 	// Delay is how long the message waits from now, or zero if it does not wait.
 	Delay time.Duration
