@@ -309,6 +309,17 @@ bench-memory: ## peak memory under a backlog on all brokers, in 10 minutes (Linu
 	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
 	bin/bench-service -memory -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
+.PHONY: bench-outage
+bench-outage: ## peak memory while twenty topics fail, on all brokers, in 3 minutes (Linux)
+	@go build -C bench -o ../bin/bench-service ./service
+	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
+	bin/bench-service -outage -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
+
+.PHONY: bench-waiting
+bench-waiting: ## rate of healthy messages and memory while failing ones wait, on all brokers, in 7 minutes (Linux)
+	@scripts/build-bench-network.sh
+	bin/bench-network/network -waiting -body 1 -who default,peer -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
+
 .PHONY: bench-network
 bench-network: ## rate, busy workers and memory behind a delaying proxy on all brokers (Linux)
 	@scripts/build-bench-network.sh fdf4b567

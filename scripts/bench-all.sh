@@ -23,6 +23,7 @@ measure() {
 
 features='^(healthy_among_failing|republish_retry_same_work|publish_concurrent|ack_.*_telemetry|duplicate_guard)'
 
+measure waiting bench-waiting -body 1,100
 measure network bench-network -rtt 2,20 -handler 64x10 -who default,peer,unbounded
 measure rabbitmq bench -runs 5 -only ^default_settings
 measure nats bench-nats -runs 5
@@ -31,6 +32,7 @@ measure kafka bench-kafka -runs 5
 measure results bench -runs 3 -only "'$features'"
 measure memory bench-memory -backlog 100000
 measure topics bench-memory -only "'many topics'"
+measure outage bench-outage
 measure sqs bench-sqs
 measure service bench-service
 measure batch bench-batch

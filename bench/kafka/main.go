@@ -62,7 +62,7 @@ func (o *options) measureThroughput(ctx context.Context, cluster *kafkatest.Clus
 	republish := consumer("republish", b.libraryLoop(topology.Republish))
 	failingInPlace := consumer("in_place, 5% failing", b.failingLoop(topology.InPlace))
 	failingRepublish := consumer("republish, 5% failing", b.failingLoop(topology.Republish))
-	// With an empty handler, in_place would exceed its bound on waiting retries within a second, and stop fetching.
+	// With an empty handler, in_place could reach its bound on waiting retries, and stop fetching.
 	ratios = append(ratios, contest.Ratio{Ours: failingRepublish, Baseline: republish},
 		contest.Ratio{Work: contest.Work, Ours: failingInPlace, Baseline: library},
 		contest.Ratio{Work: contest.Work, Ours: failingRepublish, Baseline: republish})

@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -23,6 +25,8 @@ type backlog struct {
 	remove func() error
 	// requestsPerMessage is nil except on SQS.
 	requestsPerMessage func() float64
+	// countConsumers is nil except on RabbitMQ.
+	countConsumers func() (int, error)
 }
 
 func (b backlog) address() string {
@@ -31,6 +35,8 @@ func (b backlog) address() string {
 	}
 	return b.url
 }
+
+func newRunName() string { return "run-" + strings.ToLower(cryptorand.Text()) }
 
 // noise is the text from which bodies are cut. It is random, because Kafka's publisher compresses.
 var noise = sync.OnceValue(func() string {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -34,8 +35,11 @@ type broker interface {
 	Close()
 }
 
-var retryPolicy = topology.RetryPolicy{
-	Strategy: topology.InPlace, MaxRetries: topology.DefaultMaxRetries, Delays: []time.Duration{2 * time.Second},
+func retryPolicy(job child.Job) topology.RetryPolicy {
+	return topology.RetryPolicy{
+		Strategy: topology.InPlace, MaxRetries: topology.DefaultMaxRetries, Jitter: topology.DefaultJitter,
+		Delays: []time.Duration{cmp.Or(job.RetryDelay, 2*time.Second)},
+	}
 }
 
 func (o *options) start(ctx context.Context, name string) (broker, error) {
@@ -71,7 +75,7 @@ type rabbitBroker struct {
 func (b rabbitBroker) Close() { _ = b.stop() }
 
 func (b rabbitBroker) fill(ctx context.Context, name string, job child.Job) (backlog, error) {
-	spec := rmqtopology.Spec{Retry: retryPolicy, DeadLetterQueue: name + "-dlq"}
+	spec := rmqtopology.Spec{Retry: retryPolicy(job), DeadLetterQueue: name + "-dlq"}
 	spec.Topic = name
 	t, err := topics.RabbitMQ(b.url, spec)
 	if err != nil {
@@ -88,13 +92,27 @@ func (b rabbitBroker) fill(ctx context.Context, name string, job child.Job) (bac
 		_, err = ch.QueueDelete(t.Doc.WorkQueue.Name, false, false, false)
 		return err
 	}
-	return backlog{manifest: t.Doc, url: b.url, remove: remove}, publish(ctx, job, t.OpenPublisher)
+
+	queue := backlog{manifest: t.Doc, url: b.url, remove: remove}
+	queue.countConsumers = func() (int, error) { return b.countConsumers(t.Doc.WorkQueue.Name) }
+	return queue, publish(ctx, job, t.OpenPublisher)
+}
+
+func (b rabbitBroker) countConsumers(queue string) (int, error) {
+	ch, closeConn, err := rabbit.Dial(b.url)
+	if err != nil {
+		return 0, err
+	}
+	defer closeConn()
+
+	state, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
+	return state.Consumers, err
 }
 
 type natsBroker struct{ *natstest.Server }
 
 func (b natsBroker) fill(ctx context.Context, name string, job child.Job) (backlog, error) {
-	spec := natstopology.Spec{Retry: retryPolicy, DeadLetterQueue: name + "-dlq"}
+	spec := natstopology.Spec{Retry: retryPolicy(job), DeadLetterQueue: name + "-dlq"}
 	spec.Topic = name
 	t, err := topics.NATS(ctx, b.Server, spec)
 	if err != nil {
@@ -120,7 +138,7 @@ func (b natsBroker) fill(ctx context.Context, name string, job child.Job) (backl
 type redisBroker struct{ *redistest.Server }
 
 func (b redisBroker) fill(ctx context.Context, name string, job child.Job) (backlog, error) {
-	spec := redistopology.Spec{Retry: retryPolicy, DeadLetterQueue: name + "-dlq"}
+	spec := redistopology.Spec{Retry: retryPolicy(job), DeadLetterQueue: name + "-dlq"}
 	spec.Topic = name
 	t, err := topics.Redis(ctx, b.Server, spec)
 	if err != nil {
@@ -157,13 +175,17 @@ func (b redisBroker) enqueueTasks(ctx context.Context, job child.Job) error {
 	return group.Wait()
 }
 
-// kafkaBroker writes each kind of backlog once. Each run reads it in a new group.
+// kafkaBroker writes each kind of healthy backlog once. Each run reads it in a new group.
 type kafkaBroker struct {
 	*kafkatest.Cluster
 	isFilled map[string]bool
 }
 
 func (b kafkaBroker) fill(ctx context.Context, group string, job child.Job) (backlog, error) {
+	if job.RetryDelay > 0 {
+		return b.fillManaged(ctx, group, job)
+	}
+
 	topic := fmt.Sprintf("backlog-%d-%d", job.Messages, job.BodySize)
 	if !b.isFilled[topic] {
 		if err := b.AddTopic(ctx, topic, kafkatopology.DefaultPartitions, nil); err != nil {
@@ -171,7 +193,7 @@ func (b kafkaBroker) fill(ctx context.Context, group string, job child.Job) (bac
 		}
 	}
 
-	spec := kafkatopology.Spec{Retry: retryPolicy, Existing: true}
+	spec := kafkatopology.Spec{Retry: retryPolicy(job), Existing: true}
 	spec.Topic = topic
 	spec.ConsumerGroup = group
 	spec.DeadLetterQueue = spec.FailureTopic(topology.RoleDeadLetter)
@@ -186,6 +208,23 @@ func (b kafkaBroker) fill(ctx context.Context, group string, job child.Job) (bac
 			return backlog{}, err
 		}
 		b.isFilled[topic] = true
+	}
+
+	keep := func() error { return nil }
+	return backlog{manifest: t.Doc, url: b.Address(), remove: keep}, b.rewind(ctx, t.Doc.WorkQueue.Kafka)
+}
+
+// fillManaged creates a default topic for one run. Its retention decides whether a waiting retry keeps its body.
+func (b kafkaBroker) fillManaged(ctx context.Context, name string, job child.Job) (backlog, error) {
+	spec := kafkatopology.Spec{Retry: retryPolicy(job), DeadLetterQueue: name + "-dlq"}
+	spec.Topic = name
+	t, err := topics.Kafka(ctx, b.Cluster, spec)
+	if err != nil {
+		return backlog{}, err
+	}
+
+	if err := publishWithKeys(ctx, job, t.OpenPublisher, strconv.Itoa); err != nil {
+		return backlog{}, err
 	}
 
 	keep := func() error { return nil }

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,9 +67,12 @@ func (c contender) programName() string {
 	}
 }
 
+// runsOn is false for the peer on SQS, which has none.
+func (c contender) runsOn(brokerName string) bool { return c.name != peer || brokerName != "sqs" }
+
 // run fills a backlog, and measures the contender behind a proxy.
 func (c contender) run(ctx context.Context, b broker, job child.Job, roundTrip time.Duration) (s sample, err error) {
-	queue, err := b.fill(ctx, "run-"+strings.ToLower(rand.Text()), job)
+	queue, err := b.fill(ctx, newRunName(), job)
 	if err != nil {
 		return s, fmt.Errorf("publishing the backlog: %w", err)
 	}
@@ -90,8 +92,7 @@ func (c contender) run(ctx context.Context, b broker, job child.Job, roundTrip t
 	job.URL = proxy.Rewrite(queue.url)
 	job.Proxy = proxy.Address()
 
-	s.contender = c
-	if s.Result, err = c.execute(ctx, job); err != nil {
+	if s, err = c.execute(ctx, job, queue); err != nil {
 		return s, err
 	}
 	if queue.requestsPerMessage != nil {
@@ -105,29 +106,46 @@ func (c contender) run(ctx context.Context, b broker, job child.Job, roundTrip t
 	return s, nil
 }
 
-func (c contender) execute(ctx context.Context, job child.Job) (result child.Result, _ error) {
-	const startTimeout = 30 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, startTimeout+job.WarmUp+job.Time)
-	defer cancel()
+// execute runs the contender's process on a backlog.
+func (c contender) execute(ctx context.Context, job child.Job, queue backlog) (s sample, err error) {
+	const (
+		startTimeout   = 30 * time.Second
+		timePerFailure = 2 * time.Millisecond
+		logTail        = 2000 // bytes
+	)
 
-	input, err := json.Marshal(job)
-	if err != nil {
-		return result, err
-	}
+	failingTime := time.Duration(job.Failing) * timePerFailure
+	ctx, cancel := context.WithTimeout(ctx, startTimeout+failingTime+job.StallTime+job.WarmUp+job.Time)
+	defer cancel()
 
 	var log bytes.Buffer
 	cmd := exec.CommandContext(ctx, c.program) //nolint:gosec // the user names the program
 	cmd.Env = []string{}                       // without GOGC or settings for AWS
-	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stderr = &log
 
-	output, err := cmd.Output()
-	if err != nil {
-		return result, fmt.Errorf("%w: %s", errors.Join(ctx.Err(), err), &log)
+	input, inputErr := cmd.StdinPipe()
+	output, outputErr := cmd.StdoutPipe()
+	if err := errors.Join(inputErr, outputErr); err != nil {
+		return s, err
+	}
+	if err := cmd.Start(); err != nil {
+		return s, err
 	}
 
-	err = json.Unmarshal(output, &result)
-	return result, err
+	s.contender = c
+	err = json.NewEncoder(input).Encode(job)
+	if err == nil {
+		err = json.NewDecoder(output).Decode(&s.Result)
+	}
+	if err == nil && queue.countConsumers != nil {
+		s.consumers, err = queue.countConsumers()
+	}
+
+	// Closing its input ends the process.
+	if err := errors.Join(err, input.Close(), cmd.Wait()); err != nil {
+		return s, fmt.Errorf("%w: %s", errors.Join(ctx.Err(), err), log.Bytes()[max(0, log.Len()-logTail):])
+	}
+	return s, nil
 }
 
 // countingConn counts the bytes that it reads.

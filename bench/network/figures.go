@@ -16,6 +16,8 @@ type sample struct {
 	child.Result
 	// requestsPerMessage is 0 except on SQS.
 	requestsPerMessage float64
+	// consumers is the broker's count at the end of the run. It is 0 except on RabbitMQ.
+	consumers int
 }
 
 func (s sample) note() string {

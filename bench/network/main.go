@@ -1,6 +1,7 @@
 // Command network measures consumers behind a proxy that adds a round trip time: their rate, their busy workers and
 // their peak memory, on Linux. Each run is a process on a backlog of its own. scripts/build-bench-network.sh builds
 // those programs beside this one. The brokers are private, and Amazon SQS is our fake.
+// With -waiting, it measures healthy messages on loopback, while failing ones wait for their retry.
 package main
 
 import (
@@ -18,14 +19,18 @@ import (
 
 const allBrokers = "rabbitmq,nats,redis,kafka,sqs"
 
+// largeKB is the size from which a body is large.
+const largeKB = 100
+
 type options struct {
 	harness.Options
 	// These are lists, separated by commas.
-	brokers, roundTrips, bodies, handlers, contenders string
+	brokers, roundTrips, bodies, handlers, contenders, failing string
 
-	rabbitMQ     string
-	warmUp, time time.Duration
-	backlogMB    int
+	rabbitMQ            string
+	warmUp, time, stall time.Duration
+	backlogMB           int
+	isWaiting           bool
 }
 
 func main() {
@@ -40,15 +45,23 @@ func main() {
 	flag.DurationVar(&o.warmUp, "warmup", 700*time.Millisecond, "the time from the first message to the measurement")
 	flag.DurationVar(&o.time, "time", 1500*time.Millisecond, "the measured time of a run, if its backlog lasts")
 	flag.IntVar(&o.backlogMB, "backlog", 400, "the largest backlog, in MB; -messages limits it too")
+	flag.BoolVar(&o.isWaiting, "waiting", false, "measure healthy messages behind failing ones, without -rtt and -handler")
+	flag.StringVar(&o.failing, "failing", "",
+		"with -waiting, the numbers of failing messages; a ratio needs 0 (default: those of docs/performance.md)")
+	flag.DurationVar(&o.stall, "stall", 4*time.Second, "with -waiting, the time without a call that gives a rate of 0")
 	harness.Main(&o.Options, o.measure)
 }
 
 func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
-	scenes, err := o.scenes()
+	contenders, err := parseContenders(o.contenders)
 	if err != nil {
 		return r, err
 	}
-	contenders, err := parseContenders(o.contenders)
+	if o.isWaiting {
+		return o.measureWaiting(ctx, contenders)
+	}
+
+	scenes, err := o.scenes()
 	if err != nil {
 		return r, err
 	}
@@ -89,8 +102,6 @@ func (o *options) measureBroker(
 func (o *options) measureScene(
 	ctx context.Context, b broker, name string, s scene, contenders []contender,
 ) (medians []sample, failures error) {
-	const largeKB = 100
-
 	rounds := 1
 	if s.bodyKB >= largeKB {
 		rounds = o.Runs
@@ -99,7 +110,7 @@ func (o *options) measureScene(
 	samples := make([][]sample, len(contenders))
 	for range rounds {
 		for i, c := range contenders {
-			if c.name == peer && name == "sqs" || ctx.Err() != nil {
+			if !c.runsOn(name) || ctx.Err() != nil {
 				continue
 			}
 

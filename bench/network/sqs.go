@@ -26,7 +26,7 @@ func (sqsBroker) fill(ctx context.Context, name string, job child.Job) (backlog,
 	s := &fakeSQS{service: fake.New()}
 	s.server = httptest.NewServer(s)
 
-	spec := sqstopology.Spec{Retry: retryPolicy, DeadLetterQueue: name + "-dlq"}
+	spec := sqstopology.Spec{Retry: retryPolicy(job), DeadLetterQueue: name + "-dlq"}
 	spec.Topic = name
 	t, err := topics.SQS(ctx, s, spec)
 	if err == nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness/topics"
@@ -30,10 +31,25 @@ type broker struct {
 	bareBatches batchLoop
 	// memoryCases is nil if one backlog is enough.
 	memoryCases []memoryCase
+	// fillBatches creates a topic with a full batch in each partition. It is nil except on Kafka.
+	fillBatches func(ctx context.Context, topic string, n int) (topology.Manifest, error)
 }
 
 var starters = map[string]func(context.Context, options) (broker, error){
 	"rabbitmq": startRabbitMQ, "sqs": startSQS, "nats": startNATS, "redis": startRedis, "kafka": startKafka,
+}
+
+func startBroker(ctx context.Context, name string, o options) (broker, error) {
+	start, known := starters[name]
+	if !known {
+		return broker{}, fmt.Errorf("broker %q is not known: use any of %s", name, allBrokers())
+	}
+
+	b, err := start(ctx, o)
+	if err != nil {
+		return b, fmt.Errorf("starting %s: %w", name, err)
+	}
+	return b, nil
 }
 
 var retryPolicy = topology.RetryPolicy{
@@ -91,8 +107,14 @@ func startNATS(ctx context.Context, _ options) (broker, error) {
 	return broker{stop: s.Close, address: s.URL(), env: []string{"REDELIVER_NATS_URL=" + s.URL()}, create: create}, nil
 }
 
-func startRedis(ctx context.Context, _ options) (broker, error) {
-	s, err := redistest.Start(ctx, redistest.Options{})
+func startRedis(ctx context.Context, o options) (broker, error) {
+	var settings redistest.Options
+	if o.isOutage {
+		// A server that rewrites its append-only file is too slow to fill a consumer within the outage.
+		settings.Args = []string{"--appendonly", "no"}
+	}
+
+	s, err := redistest.Start(ctx, settings)
 	if err != nil {
 		return broker{}, err
 	}
@@ -117,5 +139,6 @@ func startKafka(ctx context.Context, _ options) (broker, error) {
 	return broker{
 		stop: s.Close, address: s.Address(), create: create, bareBatches: bareKafka(s.Config().Brokers),
 		memoryCases: kafkaMemoryCases(s), env: []string{"REDELIVER_KAFKA_BROKERS=" + s.Address()},
+		fillBatches: kafkaBacklog{cluster: s, partitions: batchPartitions, codec: "none"}.prepare,
 	}, nil
 }

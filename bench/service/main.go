@@ -1,7 +1,8 @@
 // Command service measures how a service with default settings behaves on each broker: how late its retries are, how
 // long a rolling deploy delays healthy messages, and how well new replicas share slow jobs. The brokers are private,
 // and Amazon SQS is an emulator. The scenarios mostly sleep, so they all run at the same time, on separate topics.
-// With -memory, it measures the peak memory of a process under a backlog, on Linux.
+// With -memory, it measures the peak memory of a process under a backlog, on Linux. With -outage, it measures
+// that of a process whose topics all fail.
 package main
 
 import (
@@ -24,9 +25,10 @@ type options struct {
 	brokers, rabbitMQ string
 	// second is the real duration of one second in a scenario.
 	second time.Duration
-	// These are the flags of -memory.
+	// These are the flags of -memory and -outage.
 	backlog         int
 	redeliver, only string
+	isOutage        bool
 }
 
 func main() {
@@ -41,12 +43,16 @@ func main() {
 	flag.StringVar(&o.rabbitMQ, "rabbitmq", "", "the RabbitMQ series, such as 4.3 (default: the installed server)")
 	batches := flag.Bool("batches", false, "measure a batch handler on RabbitMQ and Kafka instead")
 	memory := flag.Bool("memory", false, "measure the peak memory under a backlog instead")
+	flag.BoolVar(&o.isOutage, "outage", false, "measure the peak memory while twenty topics fail instead")
 	flag.IntVar(&o.backlog, "backlog", 250_000, "with -memory, the number of messages")
-	flag.StringVar(&o.redeliver, "redeliver", "bin/redeliver", "with -memory, the `program` that scans dead letters")
-	flag.StringVar(&o.only, "only", "", "with -memory, measure the cases whose name has this `text`")
+	flag.StringVar(&o.redeliver, "redeliver", "bin/redeliver", "the `program` of the sidecar and of dlq summary")
+	flag.StringVar(&o.only, "only", "", "with -memory or -outage, measure the cases whose name has this `text`")
 	harness.Main(&harness.Options{}, func(ctx context.Context) (harness.Report, error) {
 		if *memory {
 			return measureMemory(ctx, o)
+		}
+		if o.isOutage {
+			return measureOutage(ctx, o)
 		}
 		if *batches {
 			return measureBatches(ctx, o)
@@ -60,13 +66,9 @@ func allBrokers() string { return strings.Join(slices.Sorted(maps.Keys(starters)
 func measureScenarios(ctx context.Context, o options) (r harness.Report, _ error) {
 	var services []*service
 	for name := range strings.SplitSeq(o.brokers, ",") {
-		start, known := starters[name]
-		if !known {
-			return r, fmt.Errorf("broker %q is not known: use any of %s", name, allBrokers())
-		}
-		b, err := start(ctx, o)
+		b, err := startBroker(ctx, name, o)
 		if err != nil {
-			return r, fmt.Errorf("starting %s: %w", name, err)
+			return r, err
 		}
 		defer b.stop()
 		for _, scene := range scenarios {

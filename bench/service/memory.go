@@ -28,7 +28,6 @@ const (
 // The jobs of a measured process.
 const (
 	jobConsume    = "consume"
-	jobFail       = "failing messages"
 	jobHandleDead = "HandleDead"
 	jobSummary    = "dlq summary"
 )
@@ -75,22 +74,11 @@ func (b broker) fillWith(ctx context.Context, topic string, n int, body func(int
 func measureMemory(ctx context.Context, o options) (r harness.Report, _ error) {
 	r.Setting = "default settings, bodies of 1 KB unless stated, and a handler of 1 ms, on " + o.brokers
 	for name := range strings.SplitSeq(o.brokers, ",") {
-		start, known := starters[name]
-		if !known {
-			return r, fmt.Errorf("broker %q is not known: use any of %s", name, allBrokers())
-		}
-		b, err := start(ctx, o)
+		b, err := startBroker(ctx, name, o)
 		if err != nil {
-			return r, fmt.Errorf("starting %s: %w", name, err)
+			return r, err
 		}
 		figures, err := b.measureMemory(ctx, name, o)
-		if err == nil && strings.Contains(jobFail, o.only) {
-			var failing harness.Figure
-			failing, err = b.measureFailing(ctx, name, o)
-			if err == nil {
-				figures = append(figures, failing)
-			}
-		}
 		if err == nil && o.only == jobTopics {
 			var ofTopics []harness.Figure
 			ofTopics, err = b.measureTopics(ctx, name, o)

@@ -28,8 +28,8 @@ const childCommand = "child"
 func runChild(job, address, manifest, count string) error {
 	slog.SetLogLoggerLevel(slog.LevelWarn)
 	want, _ := strconv.ParseInt(count, 10, 64)
-	if job == jobTopics {
-		return runTopicsChild(address, strings.Split(manifest, ","), int(want))
+	if job == jobTopics || job == jobOutage {
+		return runTopicsChild(address, strings.Split(manifest, ","), workload{job: job, calls: int(want)})
 	}
 
 	m, err := redeliver.LoadManifest(manifest)
@@ -46,17 +46,9 @@ func runChild(job, address, manifest, count string) error {
 		}
 	}
 	h := redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-		if job == jobFail {
-			return redeliver.Retry(errScripted)
-		}
-
 		work()
 		return redeliver.Ack()
 	})
-
-	if job == jobFail {
-		slog.SetDefault(slog.New(slog.DiscardHandler))
-	}
 
 	var c redeliver.Runner
 	if job == jobHandleDead {
@@ -72,11 +64,7 @@ func runChild(job, address, manifest, count string) error {
 		return err
 	}
 
-	if job == jobFail {
-		err = runUntilFull(ctx, c)
-	} else {
-		err = c.Run(ctx)
-	}
+	err = c.Run(ctx)
 	fmt.Printf(`{"scanned": %d}`, handled.Load())
 	return err
 }

@@ -4,18 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/harness"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -45,23 +47,25 @@ func (b broker) measureTopics(ctx context.Context, name string, o options) (figu
 	if name == "sqs" { // the emulator is slow
 		backlog /= 10
 	}
-	manifests, err := b.fillTopics(ctx, dir, backlog)
+	manifests, err := fillTopics(ctx, dir, serviceTopics, func(ctx context.Context, i int) (topology.Manifest, error) {
+		return b.fill(ctx, fmt.Sprint("service", i), backlog)
+	})
 	if err != nil {
 		return nil, err
 	}
 
-	calls := min(callsPerTopic, backlog/4)
+	load := workload{job: jobTopics, calls: min(callsPerTopic, backlog/4)}
 	for _, run := range []struct {
 		program string
 		topics  int
-		peak    func(context.Context, options, []string, int) (float64, error)
+		peak    program
 	}{
 		{"library", serviceTopics / 2, b.runLibrary},
 		{"library", serviceTopics, b.runLibrary},
 		{"sidecar", serviceTopics, b.runSidecar},
 	} {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
-		peak, err := run.peak(ctx, o, manifests[:run.topics], calls)
+		peak, err := run.peak(ctx, o, manifests[:run.topics], load)
 		cancel()
 		if err != nil {
 			return figures, fmt.Errorf("%s, %s on %d topics: %w", name, run.program, run.topics, err)
@@ -74,32 +78,40 @@ func (b broker) measureTopics(ctx context.Context, name string, o options) (figu
 	return figures, nil
 }
 
-// fillTopics creates the topics, and returns the files of their manifests.
-func (b broker) fillTopics(ctx context.Context, dir string, backlog int) ([]string, error) {
-	files := make([]string, serviceTopics)
+// fillTopics calls fill for each topic's number, and returns the files of the manifests.
+func fillTopics(
+	ctx context.Context, dir string, topics int, fill func(context.Context, int) (topology.Manifest, error),
+) ([]string, error) {
+	files := make([]string, topics)
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(memoryRuns)
 	for i := range files {
-		topic := fmt.Sprintf("service%d", i)
-		files[i] = filepath.Join(dir, topic+".json")
+		files[i] = filepath.Join(dir, fmt.Sprintf("topic%d.json", i))
 		group.Go(func() error {
-			m, err := b.fill(ctx, topic, backlog)
+			m, err := fill(ctx, i)
 			return errors.Join(err, os.WriteFile(files[i], m.Encode(), 0o600))
 		})
 	}
 	return files, group.Wait()
 }
 
-func (b broker) runLibrary(ctx context.Context, _ options, manifests []string, calls int) (float64, error) {
-	args := []string{childCommand, jobTopics, b.address, strings.Join(manifests, ","), fmt.Sprint(calls)}
+// program runs a process on the topics of these manifests until its workload is done, and returns its peak in MiB.
+type program func(ctx context.Context, o options, manifests []string, load workload) (float64, error)
+
+func (b broker) runLibrary(ctx context.Context, _ options, manifests []string, load workload) (float64, error) {
+	args := []string{childCommand, load.job, b.address, strings.Join(manifests, ","), fmt.Sprint(load.calls)}
 	cmd := exec.CommandContext(ctx, os.Args[0], args...) //nolint:gosec // it is this program
 	cmd.Stderr, cmd.Env = os.Stderr, []string{}
 	return peakOf(cmd)
 }
 
-// runTopicsChild consumes the topics until each has had a number of calls.
-func runTopicsChild(address string, manifests []string, calls int) error {
-	progress := newTopicProgress(len(manifests), calls)
+// runTopicsChild consumes the topics until the workload is done.
+func runTopicsChild(address string, manifests []string, load workload) error {
+	if load.job == jobOutage {
+		slog.SetDefault(slog.New(slog.DiscardHandler))
+	}
+
+	app := newApplication(len(manifests), load)
 	group, ctx := errgroup.WithContext(context.Background())
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -109,10 +121,14 @@ func runTopicsChild(address string, manifests []string, calls int) error {
 		if err != nil {
 			return err
 		}
-		c, err := open(ctx, address, m, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-			progress.handle(file)
+
+		handle := func(_ context.Context, message *redeliver.Message) redeliver.Outcome {
+			if err := app.handle(file, message.Body); err != nil {
+				return redeliver.Retry(err)
+			}
 			return redeliver.Ack()
-		}))
+		}
+		c, err := open(ctx, address, m, redeliver.HandlerFunc(handle))
 		if err != nil {
 			return err
 		}
@@ -120,68 +136,46 @@ func runTopicsChild(address string, manifests []string, calls int) error {
 	}
 
 	select {
-	case <-progress.done:
+	case <-app.done:
 	case <-ctx.Done():
 	}
 	stop()
-	return group.Wait()
+	return errors.Join(group.Wait(), app.checkDone())
 }
 
 // runSidecar gives each topic the library's workers. By default, all topics share the application's capacity.
-func (b broker) runSidecar(ctx context.Context, o options, manifests []string, calls int) (float64, error) {
-	progress := newTopicProgress(len(manifests), calls)
-	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		progress.handle(r.URL.Path)
+func (b broker) runSidecar(ctx context.Context, o options, manifests []string, load workload) (float64, error) {
+	app := newApplication(len(manifests), load)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err == nil {
+			err = app.handle(r.URL.Path, body)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+		}
 	}))
-	defer app.Close()
+	defer server.Close()
 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
 		select {
-		case <-progress.done:
+		case <-app.done:
 			_ = sleep.For(ctx, topicHandlerTime) // the last answer is on its way
 			stop()
 		case <-ctx.Done():
 		}
 	}()
 
-	args := append([]string{"consume", "--url", app.URL + "/{topic}", "--workers", "8"}, manifests...)
+	args := append([]string{"consume", "--url", server.URL + "/{topic}", "--workers", "8"}, manifests...)
 	cmd := exec.CommandContext(ctx, o.redeliver, args...) //nolint:gosec // the user names the program
 	var log strings.Builder
 	cmd.Stderr, cmd.Env = &log, b.env
-	peak, err := peakOf(cmd)
+	peak, exitErr := peakOf(cmd)
 
-	select {
-	case <-progress.done:
-		return peak, nil
-	default:
-		return 0, fmt.Errorf("the sidecar ended early: %w: %.500s", err, &log)
+	if err := app.checkDone(); err != nil {
+		return peak, fmt.Errorf("the sidecar ended early: %w: %.500s", errors.Join(err, exitErr), &log)
 	}
-}
-
-// topicProgress closes done once every topic has had its calls.
-type topicProgress struct {
-	done chan struct{}
-
-	mu                 sync.Mutex
-	calls              map[string]int
-	wanted, topicsLeft int
-}
-
-func newTopicProgress(topics, calls int) *topicProgress {
-	return &topicProgress{done: make(chan struct{}), calls: map[string]int{}, wanted: calls, topicsLeft: topics}
-}
-
-func (p *topicProgress) handle(topic string) {
-	time.Sleep(topicHandlerTime)
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.calls[topic]++; p.calls[topic] != p.wanted {
-		return
-	}
-	if p.topicsLeft--; p.topicsLeft == 0 {
-		close(p.done)
-	}
+	return peak, nil
 }

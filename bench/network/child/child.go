@@ -1,11 +1,13 @@
 // Package child has what the measured processes of the network benchmark share. Each reads a [Job] from its standard
-// input, and prints a [Result]. The package is also built in an earlier commit, so it needs only the standard library.
+// input, prints a [Result], and ends when its input is closed. The package is also built in an earlier commit, so it
+// needs only the standard library.
 package child
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log"
 	"net"
 	"os"
@@ -16,11 +18,15 @@ import (
 // Job describes one run.
 type Job struct {
 	Broker string
-	// URL leads to the proxy, and Proxy is its host and port.
+	// URL leads to the proxy, or to the broker if there is none. Proxy is its host and port.
 	URL, Proxy string
 	Manifest   json.RawMessage
 	// Messages is the size of the backlog.
 	Messages, BodySize int
+	// Failing is the number of messages at the start of the backlog that always fail.
+	Failing int
+	// RetryDelay is how long a failed message waits. It is 0 in a benchmark without failures.
+	RetryDelay time.Duration
 
 	// IsPeer selects another library instead of the unbounded loop.
 	IsPeer  bool
@@ -31,7 +37,12 @@ type Job struct {
 	Work time.Duration
 
 	WarmUp, Time time.Duration
+	// StallTime ends a run whose handler is no longer called. 0 is no limit.
+	StallTime time.Duration
 }
+
+// Healthy returns the number of messages that succeed.
+func (j Job) Healthy() int { return j.Messages - j.Failing }
 
 // Dial connects to the proxy, whichever address Kafka has advertised.
 func (j Job) Dial(network, address string) (net.Conn, error) {
@@ -43,24 +54,32 @@ func (j Job) DialContext(ctx context.Context, network, _ string) (net.Conn, erro
 	return new(net.Dialer).DialContext(ctx, network, j.Proxy)
 }
 
-// Result is what a run measured. Only PeakMiB includes the warm-up.
+// Result is what a run measured. Handled, Elapsed and Busy leave out the warm-up.
 type Result struct {
 	Handled int
 	Elapsed time.Duration
 	// Busy is the sum of the handler calls' durations.
 	Busy    time.Duration
 	PeakMiB float64
+
+	Failed, Succeeded int
+	IsStalled         bool
 }
 
-// Rate returns the messages a second.
-func (r Result) Rate() float64 { return float64(r.Handled) / r.Elapsed.Seconds() }
+// Rate returns the messages a second. A stalled consumer has the rate 0.
+func (r Result) Rate() float64 {
+	if r.IsStalled || r.Handled == 0 {
+		return 0
+	}
+	return float64(r.Handled) / r.Elapsed.Seconds()
+}
 
 // BusyWorkers returns the mean number of handler calls in progress.
 func (r Result) BusyWorkers() float64 { return r.Busy.Seconds() / r.Elapsed.Seconds() }
 
-// Consumer passes each message's body to handle, and acks it. It may return while its goroutines consume: they end
-// with the process.
-type Consumer func(ctx context.Context, job Job, handle func(body []byte)) error
+// Consumer passes each message's body to handle, and acks it, or retries it after an error. It may return while its
+// goroutines consume: they end with the process.
+type Consumer func(ctx context.Context, job Job, handle func(body []byte) error) error
 
 // Main measures a consumer.
 func Main(consume Consumer) {
@@ -73,6 +92,10 @@ func Main(consume Consumer) {
 	result := <-m.result
 	result.PeakMiB = peakMiB()
 	Check(json.NewEncoder(os.Stdout).Encode(result))
+
+	// The parent asks the broker about this consumer first.
+	_, err := io.Copy(io.Discard, os.Stdin)
+	Check(err)
 }
 
 // Check ends the process if there is an error.

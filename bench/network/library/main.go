@@ -22,9 +22,11 @@ import (
 
 func main() { child.Main(consume) }
 
-func consume(ctx context.Context, job child.Job, handle func([]byte)) error {
+func consume(ctx context.Context, job child.Job, handle func([]byte) error) error {
 	c, err := open(ctx, job, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		handle(m.Body)
+		if err := handle(m.Body); err != nil {
+			return redeliver.Retry(err)
+		}
 		return redeliver.Ack()
 	})
 	if err != nil {

@@ -12,9 +12,12 @@ import (
 // run is a job with its topic and its handler.
 type run struct {
 	child.Job
-	topic  topology.Manifest
-	handle func(body []byte)
+	topic topology.Manifest
+	try   func(body []byte) error
 }
+
+// handle is the handler of a loop without retries.
+func (r run) handle(body []byte) { child.Check(r.try(body)) }
 
 type loop func(run, context.Context) error
 
@@ -28,8 +31,8 @@ var unboundedLoops = map[string]loop{
 
 func main() { child.Main(consume) }
 
-func consume(ctx context.Context, job child.Job, handle func([]byte)) error {
-	r := run{Job: job, handle: handle}
+func consume(ctx context.Context, job child.Job, handle func([]byte) error) error {
+	r := run{Job: job, try: handle}
 	if err := json.Unmarshal(job.Manifest, &r.topic); err != nil {
 		return err
 	}

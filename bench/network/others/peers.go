@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/ThreeDotsLabs/watermill"
@@ -9,6 +10,7 @@ import (
 	wmkafka "github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
 	wmnats "github.com/ThreeDotsLabs/watermill-nats/v2/pkg/nats"
 	"github.com/ThreeDotsLabs/watermill/message"
+	"github.com/ThreeDotsLabs/watermill/message/router/middleware"
 	"github.com/hibiken/asynq"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -16,9 +18,23 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/bench/network/child"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 func watermillLog() watermill.LoggerAdapter { return watermill.NewStdLogger(false, false) }
+
+// watermillHandler waits for a retry in Watermill's middleware, unless the subscriber can nack with a delay.
+func (r run) watermillHandler() message.HandlerFunc {
+	handler := func(m *message.Message) ([]*message.Message, error) { return nil, r.try(m.Payload) }
+	if r.Broker == "nats" {
+		return handler
+	}
+
+	retry := middleware.Retry{
+		MaxRetries: topology.DefaultMaxRetries, InitialInterval: r.RetryDelay, MaxInterval: r.RetryDelay, Multiplier: 1,
+	}
+	return retry.Middleware(handler)
+}
 
 // subscribe starts workers on one subscription of Watermill.
 func (r run) subscribe(ctx context.Context, s message.Subscriber, topic string, workers int) error {
@@ -27,10 +43,14 @@ func (r run) subscribe(ctx context.Context, s message.Subscriber, topic string, 
 		return err
 	}
 
+	handler := r.watermillHandler()
 	for range workers {
 		go func() {
 			for m := range messages {
-				r.handle(m.Payload)
+				if _, err := handler(m); err != nil {
+					m.Nack()
+					continue
+				}
 				m.Ack()
 			}
 		}()
@@ -90,13 +110,14 @@ func (r run) watermillNATS(ctx context.Context) error {
 	cfg := jetstream.ConsumerConfig{
 		Durable: name, DeliverGroup: name, DeliverSubject: nats.NewInbox(),
 		AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1,
+		AckWait: r.RetryDelay, // a wide window must not time out in the client's buffer
 	}
 	if _, err := js.CreatePushConsumer(ctx, q.Stream, cfg); err != nil {
 		return err
 	}
 
 	subscriber, err := wmnats.NewSubscriberWithNatsConn(js.Conn(), wmnats.SubscriberSubscriptionConfig{
-		QueueGroupPrefix: name, SubscribersCount: r.Workers,
+		QueueGroupPrefix: name, SubscribersCount: r.Workers, NakDelay: wmnats.NewStaticDelay(r.RetryDelay),
 		JetStream: wmnats.JetStreamConfig{
 			DurablePrefix: name, AckAsync: true,
 			SubscribeOptions: []nats.SubOpt{nats.Bind(q.Stream, name), nats.ManualAck()},
@@ -109,7 +130,8 @@ func (r run) watermillNATS(ctx context.Context) error {
 		return err
 	}
 
-	cfg.MaxAckPending = r.Window
+	// The server counts a delayed message as pending.
+	cfg.MaxAckPending = r.Window + r.Failing
 	_, err = js.UpdatePushConsumer(ctx, q.Stream, cfg)
 	return err
 }
@@ -140,9 +162,11 @@ func (r run) asynq(context.Context) error {
 		return err
 	}
 
-	server := asynq.NewServerFromRedisClient(redis.NewClient(options), asynq.Config{Concurrency: r.Workers})
+	server := asynq.NewServerFromRedisClient(redis.NewClient(options), asynq.Config{
+		Concurrency:    r.Workers,
+		RetryDelayFunc: func(int, error, *asynq.Task) time.Duration { return r.RetryDelay },
+	})
 	return server.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
-		r.handle(task.Payload())
-		return nil
+		return r.try(task.Payload())
 	}))
 }

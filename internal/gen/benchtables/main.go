@@ -59,6 +59,8 @@ func render(name string, measured results) (string, error) {
 		"figure":  measured.figure,
 		"highest": measured.highest,
 		"network": measured.network,
+		"waiting": measured.waiting,
+		"count":   formatCount,
 	}
 	page, err := template.New(name+".tmpl").Funcs(functions).ParseFS(templateFiles, name+".tmpl")
 	if err != nil {

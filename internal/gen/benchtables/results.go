@@ -100,7 +100,11 @@ func formatNumber(value float64) string {
 	if value < 10 {
 		return fmt.Sprintf("%.1f", value)
 	}
+	return formatCount(value)
+}
 
+// formatCount rounds to a whole number with commas.
+func formatCount(value float64) string {
 	text := strconv.Itoa(int(math.Round(value)))
 	for i := len(text) - 3; i > 0; i -= 3 {
 		text = text[:i] + "," + text[i:]

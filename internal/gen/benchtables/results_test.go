@@ -28,10 +28,26 @@ func TestResultsNameTheirMachines(t *testing.T) {
 
 func TestMissingFigureIsNotZero(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"performance.md", "headlines.md", "network.svg"} {
-		if _, err := render(page, results{}); err == nil || !strings.Contains(err.Error(), "ONLY=network") {
+	firstSteps := map[string]string{"performance.md": "waiting", "headlines.md": "network", "network.svg": "network"}
+	for page, step := range firstSteps {
+		if _, err := render(page, results{}); err == nil || !strings.Contains(err.Error(), "ONLY="+step) {
 			t.Errorf("%s: got %v, want the command that measures it", page, err)
 		}
+	}
+}
+
+func TestStalledRunIsNotMissing(t *testing.T) {
+	t.Parallel()
+	r := results{byFile: map[string][]figure{"waiting": {
+		{Name: "kafka, 1000 waiting of 1 KB, peer: healthy rate", Baseline: 4000},
+		{Name: "kafka, 1000 waiting of 1 KB, peer: peak memory", Value: 29},
+	}}}
+
+	if run, err := r.waiting("Kafka", "1,000", "1", "peer"); err != nil || run.Healthy.Value != 0 || run.MiB != 29 {
+		t.Errorf("got %+v and %v, want the rate 0 and 29 MiB", run, err)
+	}
+	if _, err := r.waiting("Kafka", "10,000", "1", "peer"); err == nil {
+		t.Error("a missing run is no error")
 	}
 }
 
