@@ -23,7 +23,7 @@ var processBudget budget
 // one change each.
 type budget struct {
 	members atomic.Int64
-	// waiting and total are the members' memory beyond their even shares: for waiting messages, and with the prefetch.
+	// waiting and total are the members' parts of the pool: without and with their prefetch.
 	waiting, total atomic.Int64
 }
 
@@ -43,21 +43,28 @@ func (c *claim) leave() {
 	if c.budget == nil {
 		return
 	}
-	c.use(0, 0)
+	c.use(usage{})
 	c.budget.members.Add(-1)
 	c.budget = nil
 }
 
 func (c *claim) evenShare() int { return dividedBytes / int(c.budget.members.Load()) }
 
-// use records the memory of the member's waiting and prefetched messages.
-func (c *claim) use(waitingBytes, prefetchBytes int) {
+// usage estimates a member's memory, by what its messages do.
+type usage struct{ waiting, prefetched, running int }
+
+// use records the member's memory.
+func (c *claim) use(u usage) {
 	if c.budget == nil {
 		return
 	}
 	share := c.evenShare()
-	waiting := max(0, waitingBytes-share)
-	total := max(0, waitingBytes+prefetchBytes-share)
+
+	// Workers always get their messages. These take only a part of the pool, so that large healthy messages cannot
+	// leave a failing topic without capacity.
+	running := min(u.running, 2*share)
+	waiting := running + max(0, u.waiting-share)
+	total := running + max(0, u.waiting+u.prefetched-share)
 
 	if waiting != c.waiting || total != c.total {
 		c.budget.waiting.Add(int64(waiting - c.waiting))

@@ -50,7 +50,7 @@ func TestTopicsShareOneBudget(t *testing.T) {
 			waiting += r.Stats().Held
 		}
 		// The first topics started alone, and each has one message for every worker on top.
-		if limit := processBytes/size + 3*topics*redeliver.DefaultWorkers; waiting > limit || waiting < pooledBytes/size {
+		if limit := processBytes/size + 3*topics*redeliver.DefaultWorkers; waiting > limit || waiting < dividedBytes/size {
 			t.Errorf("%d messages wait; want at most %d", waiting, limit)
 		}
 
@@ -107,11 +107,11 @@ func TestShedRetriesFitBesideOtherTopics(t *testing.T) {
 func TestShedRetriesHaveABound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := failingTopic(t, nil, nil, redeliver.DefaultMaxRetrying+100, 10)
+		r := failingTopic(t, nil, nil, redeliver.DefaultMaxRetrying+1000, 10)
 		pass(5 * time.Second)
 
 		stats := r.Stats()
-		if stats.Acked != 0 || stats.Held > redeliver.DefaultMaxRetrying+redeliver.DefaultWorkers {
+		if stats.Acked != 0 || stats.Held > redeliver.DefaultMaxRetrying+redeliver.DefaultWorkers+redeliver.DefaultMaxHeld {
 			t.Errorf("%+v", stats)
 		}
 		queue, messages := r.Failing()

@@ -163,9 +163,17 @@ func (in *intake) waiting() (n, bytes int) {
 // waitingMemory estimates the memory of the shed retries, and of n other waiting messages with this many bytes.
 func (in *intake) waitingMemory(n, bytes int) int { return n*taskBytes + bytes + in.shed.bytes }
 
-// memory estimates the memory of the waiting messages, and of those that a window prefetches.
-func (in *intake) memory(w Window) (waiting, prefetched int) {
-	return in.waitingMemory(in.waiting()), max(0, w.Capacity+w.Slack-in.workers) * (taskBytes + in.bodySize)
+// usage estimates the memory of the messages under a window.
+func (in *intake) usage(w Window) usage {
+	// Prefetched messages stay when the window shrinks.
+	prefetched := max(in.ready.len(), w.Capacity+w.Slack-in.workers)
+	u := usage{waiting: in.waitingMemory(in.waiting()), prefetched: prefetched * (taskBytes + in.bodySize)}
+
+	isIdle := in.busy == 0 && u == usage{}
+	if !isIdle {
+		u.running = 2 * in.workers * in.bodySize // the handler gets a copy
+	}
+	return u
 }
 
 // waitingCapacity returns how much the window grows for waiting messages, within the limits on their number and size.
@@ -178,8 +186,7 @@ func (in *intake) waitingCapacity() (held, spare int) {
 
 	held = min(n, redeliver.DefaultMaxWaiting) + in.shed.len()
 	held = min(held, redeliver.DefaultMaxRetrying, fitting(total, bytes, MaxWaitingBytes))
-	spare = min(redeliver.DefaultMaxWaiting-n, redeliver.DefaultMaxRetrying-total)
-	spare = min(spare, (MaxWaitingBytes-bytes)/max(1, in.bodySize))
+	spare = min(redeliver.DefaultMaxWaiting-n, (MaxWaitingBytes-bytes)/max(1, in.bodySize))
 
 	if a := in.allowance; a.isShared {
 		memory := in.waitingMemory(n, bodyBytes)

@@ -99,7 +99,7 @@ func (q *scheduler) unlock(now time.Time) {
 	if q.in.isResizable && q.started && !q.in.stopping {
 		q.in.allowance = q.claim.allowance()
 		w := q.in.window()
-		q.claim.use(q.in.memory(w))
+		q.claim.use(q.in.usage(w))
 		resize, q.wantedWindow = w != q.wantedWindow, w
 	}
 	q.wakeAndUnlock(now)
