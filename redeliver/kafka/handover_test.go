@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -265,14 +264,7 @@ func TestMemoryIsBoundedBehindAWaitingRecord(t *testing.T) {
 	for range total / batch {
 		o.produce(0, bodies...)
 	}
-	heap := func() int {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.GC() // this one empties the pools
-		runtime.ReadMemStats(&stats)
-		return int(stats.HeapAlloc >> 20)
-	}
-	before := heap()
+	before := liveMiB()
 	c := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if string(m.Body) == "waits" {
 			return redeliver.RetryAfter(time.Hour, errBoom)
@@ -281,7 +273,7 @@ func TestMemoryIsBoundedBehindAWaitingRecord(t *testing.T) {
 	})
 	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return int(s.Acked)+s.Held == total })
 	o.untilCommitted(0, func(s progress.State) bool { return s.Mark == int64(total) && len(s.Unsettled) == total/batch })
-	grown := heap() - before
+	grown := liveMiB() - before
 	if t.Logf("the heap grew by %d MiB while %d records passed", grown, total); grown > 10 {
 		t.Error("that is too much")
 	}

@@ -11,6 +11,7 @@
 //	fetch.go      polling, and pausing full partitions
 //	read_ahead.go how many bytes a session buffers
 //	fetch_size.go how many bytes a fetch asks for
+//	fetch_gate.go which fetches a full session refuses
 //	commit.go     commits, one at a time
 //	watch.go      problems that no fetch reports: deleted records and topics, and partitions without a leader
 //	producer.go   confirmed writes to one topic

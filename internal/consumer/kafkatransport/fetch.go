@@ -31,8 +31,6 @@ const (
 	maxReadyBytes = 10 << 20
 	// quietBytes is how far the partitions without a known backlog may exceed the largest budget.
 	quietBytes = 4 << 20
-	// backlogRecords is the lag from which a partition that a fetch has left out counts as behind.
-	backlogRecords = 100
 )
 
 // fetch polls until the session ends. It polls at once only if no buffered record can be delivered, or if the last poll
@@ -89,7 +87,11 @@ func (m *member) poll() (pollAgain bool) {
 
 	m.sizer.beforePoll(demand)
 	m.pauseOnly(fullPartitions)
+	if freeMemory < 0 && processExcess.Load() > maxProcessExcess {
+		m.gate.close(m.client)
+	}
 	fetches := m.client.PollFetches(ctx)
+	refused := m.gate.open(fetches)
 	m.sizer.afterPoll(fetches)
 
 	now, hasRecords := time.Now(), false
@@ -107,6 +109,9 @@ func (m *member) poll() (pollAgain bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, p := range m.find(map[string][]int32{m.gate.topic: refused}) {
+		p.isBehind = true
+	}
 	select {
 	case <-m.pollRequests: // discard a request that is older than these records
 	default:
@@ -200,14 +205,7 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 	loss, isTruncated := errors.AsType[*kgo.ErrDataLoss](f.Err)
 	s.change(func() {
 		p = m.partitions[topicPartition{topic, f.Partition}]
-		if p == nil {
-			return
-		}
-		if len(f.Records) == 0 && !isTruncated {
-			// Other partitions have used up the fetch.
-			if f.Err == nil && f.LastStableOffset-max(p.end, f.LogStartOffset) > backlogRecords {
-				p.isBehind = true
-			}
+		if p == nil || len(f.Records) == 0 && !isTruncated {
 			return
 		}
 		if len(f.Records) > 0 {

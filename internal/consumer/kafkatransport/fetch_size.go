@@ -146,10 +146,15 @@ func (f *fetchSizer) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, b
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	memory := batch.UncompressedBytes + batch.NumRecords*recordOverhead
+	memory := memoryOf(batch)
 	f.unpolledMemory += memory
 	f.recent.add(float64(memory), float64(batch.CompressedBytes+batchHeaderBytes))
 	f.updateClient()
+}
+
+// memoryOf estimates the memory of a decoded batch.
+func memoryOf(batch kgo.FetchBatchMetrics) int {
+	return batch.UncompressedBytes + batch.NumRecords*recordOverhead
 }
 
 // Decompress implements kgo.Decompressor. The client backs off after a refusal, so a refusal must be rare. It would

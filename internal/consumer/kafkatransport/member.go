@@ -51,6 +51,7 @@ type member struct {
 	metadataLimit int
 
 	sizer fetchSizer
+	gate  fetchGate
 
 	// confirmedUntil is the time up to which the membership cannot have expired, in nanoseconds since 1970.
 	confirmedUntil atomic.Int64
@@ -96,6 +97,8 @@ func (m *member) nameOf(name string, id [16]byte) string { return cmp.Or(name, m
 func (m *member) join(seeds []string, serverSide bool, fetchOpts fetchOptions) error {
 	defer close(m.clientReady)
 	m.sizer.options = fetchOpts
+	m.gate.topic = m.s.b.sources[0].topic
+	m.gate.unpolled = map[int32]int{}
 
 	versions := kversion.Stable()
 	if _, lacksIDs := m.topicNames[[16]byte{}]; lacksIDs {
@@ -103,7 +106,8 @@ func (m *member) join(seeds []string, serverSide bool, fetchOpts fetchOptions) e
 	}
 	opts, err := m.s.b.cfg.withDefaults(
 		kgo.MaxVersions(versions), m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait),
-		kgo.FetchMaxBytes(firstFetchBytes), kgo.FetchMaxPartitionBytes(firstPartitionBytes), kgo.WithHooks(&m.sizer),
+		kgo.FetchMaxBytes(firstFetchBytes), kgo.FetchMaxPartitionBytes(firstPartitionBytes),
+		kgo.WithHooks(&m.sizer, &m.gate),
 		// The client notices added partitions only when it refreshes its metadata.
 		kgo.MetadataMaxAge(watchInterval),
 		// The partitions of a member that has left are reassigned only after the next heartbeat.

@@ -50,7 +50,7 @@ type partition struct {
 	unknownOffsets atomic.Int64
 	// next is the offset after the last delivered record. end is the offset after the last fetched record.
 	next, end int64
-	// isBehind is true if the last fetch has left records in the partition.
+	// isBehind is true if the last fetch has left records in the partition, or the [fetchGate] has refused them.
 	isBehind bool
 	// logStart is the first offset that Kafka still had at the last check.
 	logStart atomic.Int64

@@ -12,6 +12,8 @@ const (
 	// minReadAhead is small, because Kafka returns a whole batch anyway.
 	minReadAhead = 64 << 10
 	processBytes = 2 * maxReadyBytes
+	// maxProcessExcess is how far all sessions together may exceed their budgets, before they close their [fetchGate].
+	maxProcessExcess = 8 << 20
 
 	// Delivered bytes fade out with takenHalfLife, which leaves those of about half a second. A session needs
 	// takenFactor times as many, so that its read-ahead grows quickly, and covers the delay of a resumed partition.
@@ -19,16 +21,17 @@ const (
 	takenFactor   = 4
 )
 
-// processNeed is the sum of the needs of all sessions.
-var processNeed atomic.Int64
+// processNeed is the sum of the needs of all sessions, and processExcess of what they have buffered beyond their
+// budgets.
+var processNeed, processExcess atomic.Int64
 
 // readAhead measures how many bytes a session needs. The session's lock guards it.
 type readAhead struct {
 	// takenBytes counts the recent deliveries, and fadedAt is when it last faded.
 	takenBytes int
 	fadedAt    time.Time
-	// need is the session's part of processNeed.
-	need int
+	// need and excess are the session's parts of processNeed and processExcess.
+	need, excess int
 }
 
 // budget returns how many bytes of deliverable records the session may buffer. s.mu is held.
@@ -50,7 +53,15 @@ func (s *session) budget(now time.Time) int {
 	if total > processBytes {
 		need = int(int64(need) * processBytes / total)
 	}
-	return max(need, minReadAhead)
+	budget := max(need, minReadAhead)
+
+	excess := max(0, s.readyBytes()-budget)
+	if s.lifetime.Err() != nil {
+		excess = 0
+	}
+	processExcess.Add(int64(excess - r.excess))
+	r.excess = excess
+	return budget
 }
 
 // readyLimit returns the largest budget that the unsettled records allow. s.mu is held.
