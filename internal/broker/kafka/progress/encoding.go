@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
+	"iter"
 	"math"
 	"sort"
 	"strings"
@@ -51,31 +52,42 @@ var base64Encoding = base64.RawStdEncoding.Strict()
 // the mark to the first dropped run, and returns by how much. A reader treats all offsets from the lowered mark on as
 // unsettled.
 func (s State) Encode(limit int) (metadata string, loweredBy int64) {
-	if metadata, loweredBy = s.encode(limit); loweredBy == 0 {
+	if metadata, loweredBy = s.encode(limit, len(s.Unsettled)); loweredBy == 0 {
 		return metadata, 0
 	}
 	tooMany := sort.Search(len(s.Unsettled), func(n int) bool {
-		_, loweredBy := s.withDueTimes(n).encode(limit)
+		_, loweredBy := s.encode(limit, n)
 		return loweredBy > 0
 	})
-	return s.withDueTimes(max(0, tooMany-1)).encode(limit)
+	return s.encode(limit, max(0, tooMany-1))
 }
 
-// withDueTimes returns the state with the due times of only its first n runs.
-func (s State) withDueTimes(n int) State {
-	result := s
-	result.Unsettled = make([]Run, 0, len(s.Unsettled))
-	for i, r := range s.Unsettled {
-		if i >= n {
-			r.Due = time.Time{}
+// runs returns the runs with the due times of only the first n. It joins the neighbours that are then equal.
+func (s State) runs(n int) iter.Seq[Run] {
+	return func(yield func(Run) bool) {
+		var last Run
+		for i, r := range s.Unsettled {
+			if i >= n {
+				r.Due = time.Time{}
+			}
+			if i > 0 && last.continuesIn(r) {
+				last.To = r.To
+				continue
+			}
+			if i > 0 && !yield(last) {
+				return
+			}
+			last = r
 		}
-		result.Append(r)
+
+		if len(s.Unsettled) > 0 {
+			yield(last)
+		}
 	}
-	result.Mark = s.Mark
-	return result
 }
 
-func (s State) encode(limit int) (metadata string, loweredBy int64) {
+// encode encodes the state with the due times of only its first dueTimes runs.
+func (s State) encode(limit, dueTimes int) (metadata string, loweredBy int64) {
 	offset := s.Offset()
 	header := func(mark int64) []byte {
 		b := appendNumber(appendNumber(nil, offset), mark-offset)
@@ -90,7 +102,7 @@ func (s State) encode(limit int) (metadata string, loweredBy int64) {
 	}
 	var runs []byte
 	mark, end, due := s.Mark, offset, int64(0)
-	for _, r := range s.Unsettled {
+	for r := range s.runs(dueTimes) {
 		previousLen := len(runs)
 		runs, due = appendRun(runs, r, end, due)
 		if len(runs) > space {
@@ -110,7 +122,7 @@ func appendNumber(b []byte, n int64) []byte {
 
 // appendRun appends a run that follows the given end and due time. It returns the due time for the next run.
 func appendRun(b []byte, r Run, end, due int64) ([]byte, int64) {
-	var optionalFields []byte
+	optionalFields := make([]byte, 0, 3*binary.MaxVarintLen64)
 	flags := int64(r.Retries) << flagBits
 	if r.To-r.From > 1 {
 		flags, optionalFields = flags|hasLength, appendNumber(optionalFields, r.To-r.From)

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -160,7 +161,8 @@ func TestDueTimesAreDroppedBeforeSettledOffsets(t *testing.T) {
 	}
 	metadata, lowered := s.Encode(MaxMetadata)
 	got, _ := Decode(0, metadata)
-	if lowered != 0 || len(metadata) > MaxMetadata || !reflect.DeepEqual(got.withDueTimes(0), s.withDueTimes(0)) {
+	hasAllRuns := slices.Equal(slices.Collect(got.runs(0)), slices.Collect(s.runs(0)))
+	if lowered != 0 || len(metadata) > MaxMetadata || !hasAllRuns {
 		t.Fatalf("%d characters, lowered by %d, %d runs", len(metadata), lowered, len(got.Unsettled))
 	}
 	if !reflect.DeepEqual(got.Unsettled[:200], s.Unsettled[:200]) {

@@ -54,6 +54,9 @@ type Run struct {
 	History
 }
 
+// continuesIn reports whether one run can stand for r and the next.
+func (r Run) continuesIn(next Run) bool { return r.To == next.From && r.History == next.History }
+
 // History holds the retry state of an unsettled record.
 type History struct {
 	// Retries is its retry count.
@@ -107,7 +110,7 @@ func (s *State) Append(r Run) {
 		return
 	}
 	s.Mark = r.To
-	if n := len(s.Unsettled); n > 0 && s.Unsettled[n-1].To == r.From && s.Unsettled[n-1].History == r.History {
+	if n := len(s.Unsettled); n > 0 && s.Unsettled[n-1].continuesIn(r) {
 		s.Unsettled[n-1].To = r.To
 		return
 	}
