@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
@@ -228,7 +227,7 @@ func TestBrokerWithASmallMetadataLimit(t *testing.T) {
 	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 100 && s.Held == 100 })
 	conformance.WaitForHealth(t, c, redeliver.HealthDegraded, "than a commit can list")
 	testkit.Must(t, c.Close())
-	if s := o.committed(0); s.Offset() != 1 || len(s.Unsettled) < 2 || s.Mark > 100 {
+	if s := o.committed(0); s.Offset() != 1 || len(s.Unsettled) < 2 || s.Count(0, 200) <= 100 {
 		t.Errorf("the commit is %+v", s)
 	}
 }
@@ -241,10 +240,7 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 			o := newTopic(t)
 			o.produce(0, numbered("m", 5)...)
 			o.commit(1, "")
-			var offsets kadm.Offsets
-			offsets.AddOffset(o.work, 0, before, -1)
-			deleted, err := o.admin.DeleteRecords(t.Context(), offsets)
-			testkit.Must(t, errors.Join(err, deleted.Error()))
+			o.deleteBefore(before)
 			var seen calls
 			c := o.consume(redeliver.Config{}, seen.acking())
 			conformance.WaitForHealth(t, c, redeliver.HealthDegraded, fmt.Sprintf("up to %d messages are lost", before-1))

@@ -2,11 +2,9 @@ package kafka_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -45,10 +43,7 @@ func TestWaitingRecordThatKafkaDeletesIsDeadLettered(t *testing.T) {
 				return redeliver.RetryAfter(8*topology.Day, errBoom)
 			})
 			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Held == 2 })
-			var offsets kadm.Offsets
-			offsets.AddOffset(o.work, 0, 1, -1)
-			deleted, err := o.admin.DeleteRecords(t.Context(), offsets)
-			testkit.Must(t, errors.Join(err, deleted.Error()))
+			o.deleteBefore(1)
 			conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.DeadLettered == 1 && s.Held == 1 })
 			dead := o.stored(o.dlq)
 			if len(dead) != 1 || string(dead[0].Body) != "deleted" ||

@@ -202,7 +202,7 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	report.InFlight = s.unsettled.count
+	report.InFlight = s.unsettled.entries()
 	for _, topic := range s.missingTopics {
 		reportDegraded("Kafka topic %q is missing or forbidden; %s", topic, manifestAdvice)
 	}
@@ -232,7 +232,11 @@ func (b *Broker) Monitor() consumer.MonitorReport {
 			running += int(p.running.Load())
 			if p.hasOverflow {
 				reportDegraded("more messages wait in partition %d of %q than a commit can list, so a restart would repeat "+
-					"later messages; %s", p.number, p.topic, b.backlogRemedy())
+					"some messages; %s", p.number, p.topic, b.backlogRemedy())
+			}
+			if p.sweep.failure.hasLasted(failureTolerance) {
+				reportDegraded("retries are late, because partition %d of %q cannot be read", p.number, p.topic)
+				report.Errors = append(report.Errors, p.sweep.failure.err)
 			}
 		}
 	}

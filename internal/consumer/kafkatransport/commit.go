@@ -18,6 +18,12 @@ import (
 // commitInterval is the pause between commits. A crash repeats the work of about this long.
 const commitInterval = 200 * time.Millisecond
 
+// A commit reads all entries. So each entriesPerInterval of them add a commitInterval, up to maxCommitInterval.
+const (
+	entriesPerInterval = 25_000
+	maxCommitInterval  = time.Second
+)
+
 // rebalancePause is the pause before a commit is repeated that met the end of a rebalance.
 const rebalancePause = 50 * time.Millisecond
 
@@ -39,7 +45,11 @@ func (m *member) commitRegularly() {
 	s := m.s
 	ticker := time.NewTicker(commitInterval)
 	defer ticker.Stop()
-	for {
+	for interval := commitInterval; ; {
+		if wanted := s.commitInterval(); wanted != interval {
+			interval = wanted
+			ticker.Reset(interval)
+		}
 		select {
 		case <-s.lifetime.Done():
 			return
@@ -54,6 +64,12 @@ func (m *member) commitRegularly() {
 			_ = sleep.For(s.lifetime, commitInterval)
 		}
 	}
+}
+
+func (s *session) commitInterval() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return min(commitInterval*time.Duration(1+s.unsettled.entries()/entriesPerInterval), maxCommitInterval)
 }
 
 func (m *member) commitChanges() error {
@@ -165,6 +181,23 @@ func isGenerationChange(err error) bool {
 		errors.Is(err, kerr.StaleMemberEpoch)
 }
 
+// encode returns the metadata for a state. unlisted counts the settled offsets that its reader would repeat.
+func (m *member) encode(state progress.State) (metadata string, unlisted int64, hasOverflow bool) {
+	stored := state
+	if m.s.isUnorderedWork() {
+		stored = state.Fit(m.metadataLimit)
+	}
+
+	metadata, loweredBy := stored.Encode(m.metadataLimit)
+	if loweredBy > 0 && !m.s.b.isWorkQueue {
+		// The state does not fit, so encode it without retry counts. For dead letters, the settled offsets matter more.
+		metadata, loweredBy = stored.WithoutHistory().Encode(m.metadataLimit)
+	}
+
+	unlisted = stored.Count(0, state.Mark-loweredBy) + loweredBy - state.Count(0, state.Mark)
+	return metadata, unlisted, unlisted > 0 || loweredBy > 0
+}
+
 // send sends one OffsetCommit request, with each partition's unsettled records encoded in the metadata. It records
 // which snapshots the broker has accepted.
 //
@@ -173,18 +206,13 @@ func isGenerationChange(err error) bool {
 func (m *member) send(ctx context.Context, snapshots []snapshot) error {
 	type encodedSnapshot struct {
 		snapshot
-		omittedOffsets, unlisted int64
+		unlisted    int64
+		hasOverflow bool
 	}
 	byPartition, byTopic := map[topicPartition]encodedSnapshot{}, map[string][]kmsg.OffsetCommitRequestTopicPartition{}
 	for _, x := range snapshots {
-		metadata, omittedOffsets := x.state.Encode(m.metadataLimit)
-		if omittedOffsets > 0 && !m.s.b.isWorkQueue {
-			// The state does not fit, so encode it without retry counts. For dead letters, the settled offsets matter
-			// more.
-			metadata, omittedOffsets = x.state.WithoutHistory().Encode(m.metadataLimit)
-		}
-		unlisted := omittedOffsets - x.state.Count(x.state.Mark-omittedOffsets, x.state.Mark)
-		byPartition[topicPartition{x.topic, x.number}] = encodedSnapshot{x, omittedOffsets, unlisted}
+		metadata, unlisted, hasOverflow := m.encode(x.state)
+		byPartition[topicPartition{x.topic, x.number}] = encodedSnapshot{x, unlisted, hasOverflow}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset, p.Metadata = x.number, x.state.Offset(), &metadata
 		byTopic[x.topic] = append(byTopic[x.topic], p)
@@ -208,7 +236,7 @@ func (m *member) send(ctx context.Context, snapshots []snapshot) error {
 		for _, p := range t.Partitions {
 			x, wasSent := byPartition[topicPartition{m.nameOf(t.Topic, t.TopicID), p.Partition}]
 			if err := kerr.ErrorForCode(p.ErrorCode); err == nil && wasSent {
-				x.committedVersion, x.isMarkedOpen, x.hasOverflow = x.stateVersion, true, x.omittedOffsets > 0
+				x.committedVersion, x.isMarkedOpen, x.partition.hasOverflow = x.stateVersion, true, x.hasOverflow
 				x.committedAcks, x.partition.unlisted, isAccepted = x.stateAcks, x.unlisted, true
 			} else if !errors.Is(failure, err) {
 				failure = errors.Join(failure, err)

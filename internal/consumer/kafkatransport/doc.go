@@ -4,6 +4,7 @@
 //	broker.go     subscribing, and health
 //	session.go    deliveries: receive, begin, wait, settle
 //	partition.go  the records of one partition, and the state to commit
+//	load.go       how many entries and bytes are unsettled
 //	backlog.go    when a sequenced partition has too many unsettled records
 //	balance.go    which member gets which partition
 //	member.go     the membership in one group: partitions come and go
@@ -12,6 +13,10 @@
 //	read_ahead.go how many bytes a session buffers
 //	fetch_size.go how many bytes a fetch asks for
 //	fetch_gate.go which fetches a full session refuses
+//	shed.go       retries that wait without their records
+//	retention.go  whether Kafka keeps a record for its wait
+//	refetch.go    fetching shed records again
+//	sweep.go      the order of those fetches
 //	commit.go     commits, one at a time
 //	watch.go      problems that no fetch reports: deleted records and topics, and partitions without a leader
 //	producer.go   confirmed writes to one topic

@@ -213,7 +213,7 @@ func (m *member) addFetch(topic string, f *kgo.FetchPartition, now time.Time) bo
 			deletedOffsets = p.add(f, now)
 		}
 		if isTruncated && loss.ResetTo < p.end {
-			p.rewind(loss.ResetTo)
+			deletedOffsets += p.rewind(loss.ResetTo)
 		}
 		s.dequeue(p)
 		s.enqueue(p)

@@ -43,8 +43,8 @@ type member struct {
 	// clientReady is closed once client is set. disconnect ends all its requests.
 	clientReady chan struct{}
 	disconnect  context.CancelFunc
-	// pollRequests asks for a poll, and commitRequests for a commit.
-	pollRequests, commitRequests chan struct{}
+	// pollRequests asks for a poll, and commitRequests for a commit. refetchRequests wakes the [refetcher].
+	pollRequests, commitRequests, refetchRequests chan struct{}
 	// commitLock is held from the snapshot of a commit until its answer. A change of metadataLimit also needs the
 	// session's lock.
 	commitLock    chan struct{}
@@ -58,6 +58,8 @@ type member struct {
 
 	// The session's lock guards the remaining fields.
 	partitions map[topicPartition]*partition
+	// retentions has the known retentions of the topics whose records may be shed.
+	retentions map[string]retention
 	// changed is closed and replaced after a commit, and when a revoked partition has no running handler left.
 	changed chan struct{}
 	// endPoll interrupts the current poll, and waits until its records are taken. endCommit cancels the current commit.
@@ -75,6 +77,7 @@ func (s *session) memberOf(group string) *member {
 		pollRequests: make(chan struct{}, 1), commitRequests: make(chan struct{}, 1), commitLock: make(chan struct{}, 1),
 		metadataLimit: progress.MaxMetadata, partitions: map[topicPartition]*partition{}, changed: make(chan struct{}),
 		endPoll: func() {}, endCommit: func() {}, joinFailure: failureStreak{since: time.Now()},
+		refetchRequests: make(chan struct{}, 1), retentions: map[string]retention{},
 	}
 	s.members = append(s.members, m)
 	return m
@@ -137,10 +140,26 @@ func (m *member) join(seeds []string, serverSide bool, fetchOpts fetchOptions) e
 	go m.fetch()
 	go m.commitRegularly()
 	go m.watch()
+	m.prepareShedding()
 	go kafkaapi.FollowMajority(m.client, m.s.b.cfg.Connection, func(err error) {
 		m.s.change(func() { m.majorityFailure.recordResult(err) })
 	})
 	return nil
+}
+
+// prepareShedding starts the goroutines that shed records need. Only the work and replay topics have retries that wait
+// in place.
+func (m *member) prepareShedding() {
+	if !m.s.isUnorderedWork() || m.group != m.s.b.sources[0].group {
+		return
+	}
+
+	for _, src := range m.sources {
+		if src.delay == 0 {
+			go m.followRetention(src.topic)
+		}
+	}
+	go (&refetcher{m: m}).run()
 }
 
 // instanceID returns the id of a static member, or nil.
@@ -251,6 +270,8 @@ func (m *member) stop(p *partition, phase int32) {
 	p.phase.Store(phase)
 	s.dequeue(p)
 	s.requeuedEntries = slices.DeleteFunc(s.requeuedEntries, func(e *entry) bool { return e.partition == p })
+	s.refetched.remove(p)
+	signal(m.refetchRequests)
 	s.hasRevoked = true
 	s.receivable.Signal()
 }
@@ -259,7 +280,7 @@ func (m *member) stop(p *partition, phase int32) {
 func (m *member) drop(p *partition) {
 	m.stop(p, phaseGone)
 	delete(m.partitions, topicPartition{p.topic, p.number})
-	m.s.unsettled.add(-p.unsettled.count, -p.unsettled.bytes)
+	m.s.addLoad(p, p.unsettled, -1)
 	m.s.b.leasesLost.Add(uint64(p.running.Load())) //nolint:gosec // a number of handlers
 	p.buffer = nil
 	if p.cancel != nil {

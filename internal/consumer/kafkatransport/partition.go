@@ -69,6 +69,7 @@ type partition struct {
 	entries   entry
 	unsettled load
 	backlog   backlog
+	sweep     sweep
 	// running counts the handler calls. startsFreely is true once ctx and isMarkedOpen are set, so that a call can begin
 	// without the lock.
 	running      atomic.Int32
@@ -99,11 +100,17 @@ type bufferedRecord struct {
 type entry struct {
 	*partition
 	prev, succ *entry
-	record     *kgo.Record
-	history    progress.History
+	offset     int64
+	// record is nil while the entry is shed. size is its [sizeOf], and timestamp its time in milliseconds since 1970. The
+	// timestamp tells it from another record that gets its offset.
+	record    *kgo.Record
+	size      int
+	timestamp int64
+	history   progress.History
 	// deliveredAt is when it was delivered.
 	deliveredAt time.Time
-	// isRedelivery is true if an earlier owner had it. tracksCrashes is true if its handler calls are committed before
+	stage       stage
+	// isRedelivery is true if it was delivered before. tracksCrashes is true if its handler calls are committed before
 	// they begin.
 	isRedelivery, tracksCrashes bool
 	// isDetached is true if the record has its own memory.
@@ -114,12 +121,9 @@ type entry struct {
 	hasFailed     bool
 	// isRunning is true from the start of a handler call until the record waits or is settled.
 	isRunning atomic.Bool
+	// isDiscarded is true if Kafka has deleted the record while the entry was shed.
+	isDiscarded atomic.Bool
 }
-
-// load is a number of records and their size.
-type load struct{ count, bytes int }
-
-func (l *load) add(count, bytes int) { l.count, l.bytes = l.count+count, l.bytes+bytes }
 
 // sizeOf estimates the memory of a record.
 func sizeOf(r *kgo.Record) int {
@@ -147,18 +151,19 @@ func newPartition(src source, number int32, offset int64, metadata string) *part
 func (p *partition) add(f *kgo.FetchPartition, now time.Time) (deletedOffsets int64) {
 	first := f.Records[0].Offset
 	if first < p.end {
-		p.rewind(first)
+		deletedOffsets = p.rewind(first)
 	}
 	if !p.hasFetched {
 		p.hasFetched, p.trackCrashesTo = true, min(p.trackCrashesTo, f.HighWatermark)
 		p.priorState = truncate(p.priorState, f.HighWatermark)
 	}
-	deletedOffsets = p.skipTo(min(first, f.LogStartOffset))
+	deletedOffsets += p.skipTo(min(first, f.LogStartOffset))
 	p.buffer = slices.Grow(p.buffer, len(f.Records))
 	for _, r := range f.Records {
 		if p.end < r.Offset && p.end < p.priorState.Mark {
 			// Count the unsettled offsets in the gap before this record as deleted. Compaction leaves such gaps.
-			deletedOffsets += p.priorState.Count(p.end, min(r.Offset, p.priorState.Mark))
+			// So does an aborted transaction within a joined run, and that is no loss.
+			deletedOffsets += p.priorState.CountCertain(p.end, r.Offset)
 		}
 		p.end = r.Offset + 1
 		if !r.Attrs.IsControl() && (r.Offset >= p.priorState.Mark || !p.priorState.Settled(r.Offset)) {
@@ -211,9 +216,14 @@ func (p *partition) catchUp() {
 }
 
 // rewind continues at an earlier offset, after the broker has lost the end of its log. Other records may have the
-// offsets from there on. Entries that had them are still handled, but no longer committed.
-func (p *partition) rewind(offset int64) {
-	for e := p.entries.prev; e != &p.entries && e.record.Offset >= offset; e = p.entries.prev {
+// offsets from there on. Entries that had them are still handled, but no longer committed. It returns how many shed
+// entries have lost their records.
+func (p *partition) rewind(offset int64) (lost int64) {
+	for e := p.entries.prev; e != &p.entries && e.offset >= offset; e = p.entries.prev {
+		if e.record == nil {
+			p.discard(e)
+			lost++
+		}
 		e.unlink()
 	}
 	for n := len(p.buffer); n > 0 && p.buffer[n-1].Offset >= offset; n-- {
@@ -221,6 +231,25 @@ func (p *partition) rewind(offset int64) {
 	}
 	p.priorState, p.next, p.end = truncate(p.priorState, offset), min(p.next, offset), offset
 	p.version++
+	return lost
+}
+
+// startAt notes the start of the log. It returns how many unread and shed records Kafka has deleted.
+func (p *partition) startAt(start int64) (deletedOffsets int64) {
+	deletedOffsets = p.skipTo(start)
+	p.logStart.Store(start)
+
+	for e := p.entries.succ; e != &p.entries && e.offset < start; {
+		next := e.succ
+		if e.record == nil {
+			p.discard(e)
+			deletedOffsets++
+		} else {
+			p.member.s.hasDeleted = true
+		}
+		e = next
+	}
+	return deletedOffsets
 }
 
 // truncate makes all offsets from end on unsettled.
@@ -241,7 +270,9 @@ func truncate(s progress.State, end int64) progress.State {
 func (p *partition) take(e *entry) {
 	r := p.buffer[0].Record
 	p.buffer[0] = bufferedRecord{}
-	p.buffer, p.bufferBytes = p.buffer[1:], p.bufferBytes-sizeOf(r)
+	e.offset = r.Offset
+	e.size = sizeOf(r)
+	p.buffer, p.bufferBytes = p.buffer[1:], p.bufferBytes-e.size
 	if len(p.buffer) == 0 {
 		p.buffer = nil
 	}
@@ -264,6 +295,9 @@ func (e *entry) unlink() {
 
 // isLost reports whether the engine must drop the entry. It needs no lock.
 func (e *entry) isLost() bool {
+	if e.isDiscarded.Load() {
+		return true
+	}
 	phase := e.phase.Load()
 	return phase == phaseGone || phase == phaseLeaving && !e.isRunning.Load()
 }
@@ -284,12 +318,17 @@ func detached(fetched *kgo.Record) *kgo.Record {
 // process dies before the next commit. The last commit of a clean handover (isFinal) adds none.
 func (p *partition) state(isFinal bool) progress.State {
 	s := progress.State{Open: !isFinal || p.next < p.trackCrashesTo}
+	s.Unsettled = make([]progress.Run, 0, p.unsettled.entries())
+	maxRuns := progress.MaxRuns(progress.MaxMetadata)
 	for e := p.entries.succ; e != &p.entries; e = e.succ {
 		h := e.history
+		if len(s.Unsettled) >= maxRuns {
+			h.Due = time.Time{} // no commit has space for it, and neighbours without one share a run
+		}
 		if e.tracksCrashes && e.isRunning.Load() && !isFinal {
 			h.Crashes++
 		}
-		s.Append(progress.Run{From: e.record.Offset, To: e.record.Offset + 1, History: h})
+		s.Append(progress.Run{From: e.offset, To: e.offset + 1, History: h})
 	}
 	for _, r := range p.priorState.Unsettled {
 		r.From = max(r.From, p.next)

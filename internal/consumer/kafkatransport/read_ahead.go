@@ -42,7 +42,7 @@ func (s *session) budget(now time.Time) int {
 	r.fadedAt = now
 
 	// Slow calls can end in waves, and then each worker needs a record at once.
-	waveBytes := s.unsettled.bytes / max(1, s.unsettled.count) * s.b.settings.Workers
+	waveBytes := s.unsettled.bytes / max(1, s.unsettled.count-s.unsettled.shed) * s.b.settings.Workers
 	need := min(max(takenFactor*takenBytes, waveBytes, minReadAhead), s.readyLimit())
 	if s.lifetime.Err() != nil {
 		need = 0

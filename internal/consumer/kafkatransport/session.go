@@ -62,6 +62,7 @@ type session struct {
 	readyIndex int
 	// requeuedEntries are delivered again.
 	requeuedEntries []*entry
+	refetched       refetchedQueue
 	unsettled       load
 	readAhead       readAhead
 	// freeEntries is a list of settled entries to reuse, linked by succ.
@@ -85,6 +86,7 @@ var (
 	_ consumer.Leaser     = (*session)(nil)
 	_ consumer.AckBatcher = (*session)(nil)
 	_ consumer.Buffer     = (*session)(nil)
+	_ consumer.Shedder    = (*session)(nil)
 )
 
 var errClosed = errors.New("the session is closed")
@@ -99,6 +101,9 @@ func newSession(b *Broker, prefetch int) *session {
 	s.Resize(consumer.Window{Capacity: prefetch})
 	return s
 }
+
+// isUnorderedWork reports whether the session reads a work queue whose records may run in any order.
+func (s *session) isUnorderedWork() bool { return s.b.isWorkQueue && !s.sequenced }
 
 // change runs a function under the lock, and wakes Receive.
 func (s *session) change(do func()) {
@@ -181,8 +186,15 @@ func (s *session) await() (*entry, error) {
 
 // mayTake reports whether a record is ready, and the window has capacity for it.
 func (s *session) mayTake() bool {
-	return s.inWindow() < s.window && slices.ContainsFunc(s.ready, func(p *partition) bool { return !s.isFull(p) }) &&
-		(s.unsettled.bytes < s.maxUnsettledBytes() || s.unsettled.count < s.b.settings.Workers)
+	hasMemory := s.unsettled.bytes < s.maxUnsettledBytes() || s.unsettled.count < s.b.settings.Workers
+	isReady := len(s.refetched.entries) > 0 || s.hasNewRecord()
+	return s.inWindow() < s.window && hasMemory && isReady
+}
+
+// hasNewRecord reports whether a partition may deliver a buffered record.
+func (s *session) hasNewRecord() bool {
+	return s.unsettled.returning < maxReturning &&
+		slices.ContainsFunc(s.ready, func(p *partition) bool { return !s.isFull(p) })
 }
 
 func (s *session) inWindow() int { return s.unsettled.count - min(s.pendingCopies, s.maxExemptCopies) }
@@ -213,8 +225,19 @@ func (s *session) beginCopy(e *entry) (end func(), isOwned bool) {
 	}, true
 }
 
-// take takes a record from the partition whose turn it is.
+// take takes refetched and new records in turn, so that neither kind waits behind the other.
 func (s *session) take() *entry {
+	q := &s.refetched
+	mustYield := q.hadTurn && s.hasNewRecord()
+	q.hadTurn = len(q.entries) > 0 && !mustYield
+	if q.hadTurn {
+		return s.takeRefetched()
+	}
+	return s.takeNew()
+}
+
+// takeNew takes a record from the partition whose turn it is.
+func (s *session) takeNew() *entry {
 	var p *partition
 	for p == nil || s.isFull(p) {
 		s.readyIndex++
@@ -232,8 +255,8 @@ func (s *session) take() *entry {
 	if s.sequenced {
 		e.reserve()
 	}
-	s.addUnsettled(e, 1)
-	s.readAhead.takenBytes += sizeOf(e.record)
+	s.addLoad(p, e.load(), 1)
+	s.readAhead.takenBytes += e.size
 	if len(p.buffer) == 0 || p.delay > 0 {
 		s.dequeue(p)
 		s.enqueue(p)
@@ -244,12 +267,6 @@ func (s *session) take() *entry {
 		}
 	}
 	return e
-}
-
-func (s *session) addUnsettled(e *entry, delta int) {
-	size := delta * sizeOf(e.record)
-	s.unsettled.add(delta, size)
-	e.unsettled.add(delta, size)
 }
 
 // enqueue makes a partition ready, as soon as its first record is due.
@@ -364,8 +381,11 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	defer s.mu.Unlock()
 	s.endCall(e)
 	switch phase := e.phase.Load(); {
-	case phase == phaseGone, phase == phaseLeaving && verb != consumer.VerbAck:
+	case phase == phaseGone, phase == phaseLeaving && verb != consumer.VerbAck, e.isDiscarded.Load():
 		return redeliver.ErrLeaseLost
+	case verb != consumer.VerbAck && e.stage == stageShed:
+		s.requeueShed(e, verb)
+		return nil
 	case verb != consumer.VerbAck:
 		e.isRedelivery, s.requeuedEntries = true, append(s.requeuedEntries, e)
 		s.receivable.Signal()
@@ -374,7 +394,7 @@ func (s *session) Settle(d *consumer.Delivery, verb consumer.Verb, _ time.Durati
 	e.acks++
 	e.unlink()
 	e.release()
-	s.addUnsettled(e, -1)
+	s.addLoad(e.partition, e.load(), -1)
 	*e = entry{succ: s.freeEntries}
 	s.freeEntries = e
 	if s.inWindow() <= s.refillAt {
@@ -402,10 +422,10 @@ func (s *session) Resize(w consumer.Window) {
 	})
 }
 
-// Deleted implements consumer.RetryStore.
+// Deleted implements consumer.RetryStore. A shed delivery cannot be dead-lettered from memory, so it is lost instead.
 func (s *session) Deleted(d *consumer.Delivery) bool {
 	e := entryOf(d)
-	return e.record.Offset < e.logStart.Load()
+	return !d.IsShed && e.offset < e.logStart.Load()
 }
 
 // Unsent implements consumer.AckBatcher.

@@ -72,11 +72,7 @@ func (m *member) check() error {
 			case start.Err != nil:
 				err = cmp.Or(err, fmt.Errorf("partition %d of %q: %w", p.number, p.topic, start.Err))
 			default:
-				deletedOffsets[p] = p.skipTo(start.Offset)
-				p.logStart.Store(start.Offset)
-				if oldest := p.entries.succ.record; oldest != nil && oldest.Offset < start.Offset {
-					m.s.hasDeleted = true
-				}
+				deletedOffsets[p] = p.startAt(start.Offset)
 			}
 		})
 	})

@@ -43,7 +43,7 @@ func ACLs(m topology.Manifest, role topology.AccessRole) (acls []ACL, err error)
 			allow(ResourceTopic, q.Topic, OperationRead)
 			allow(ResourceGroup, q.Group, OperationRead)
 		}
-		// Consumers do not use this entry. Configurations make a resource of each ACL, so removing it would change plans.
+		// A consumer reads the retention, to know whether a retry can wait without its body.
 		allow(ResourceTopic, work.Topic, OperationDescribeConfigs)
 		for _, q := range m.HoldQueues {
 			allow(ResourceTopic, q.Kafka.Topic, OperationWrite)

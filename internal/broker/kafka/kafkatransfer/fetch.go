@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -81,22 +80,9 @@ func (s *source) fetchOnce(ctx context.Context, id int32, offset int64) ([]*kgo.
 	if err != nil || len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 {
 		return nil, 0, err
 	}
+	bounded := kafkaapi.BoundedDecompressor{Decompressor: decompressor, BytesLeft: decompressedBytes}
 	result, next := kgo.ProcessFetchPartition(
 		kgo.ProcessFetchPartitionOpts{Topic: s.Topic, Partition: id, Offset: offset, IsolationLevel: kgo.ReadCommitted()},
-		&response.Topics[0].Partitions[0], &boundedDecompressor{}, nil)
+		&response.Topics[0].Partitions[0], &bounded, nil)
 	return result.Records, next, result.Err
-}
-
-// boundedDecompressor fails once it has returned decompressedBytes. The client then keeps the batches before the
-// failure, as it does if a response ends within a batch.
-type boundedDecompressor struct{ bytes int }
-
-// Decompress implements kgo.Decompressor.
-func (d *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if d.bytes >= decompressedBytes {
-		return nil, io.ErrShortBuffer
-	}
-	out, err := decompressor.Decompress(src, codec)
-	d.bytes += len(out)
-	return out, err
 }
