@@ -51,7 +51,7 @@ func TestStatusWithMoreRetriesThanACommitLists(t *testing.T) {
 	f.produce(records...)
 	f.consume()
 	f.await("more retries wait in")
-	f.await("It is full at 10,000 messages or 64 MiB")
+	f.await("It is full at 100,000 messages, or at 10,000 or 64 MiB")
 	f.Listen("orders.json").Await("/backlog/"+f.name, "^503 .*more retries wait in")
 }
 

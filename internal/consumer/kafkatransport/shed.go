@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // stage says where an entry is. A shed entry passes through the stages in this order, and is then delivered again.
@@ -25,7 +26,7 @@ const (
 
 // maxReturning is how many requeued entries may wait before new records have to. The window does not count these
 // entries, so a stream of failing records would otherwise add them without a bound.
-const maxReturning = 100_000 * 3 / 2
+const maxReturning = redeliver.DefaultMaxRetrying * 3 / 2
 
 // Shed implements consumer.Shedder. The entry stays in its partition's list, so commits still have its history.
 func (s *session) Shed(d *consumer.Delivery, until time.Time) bool {

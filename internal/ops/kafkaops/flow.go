@@ -166,7 +166,11 @@ func (b *backlog) mostWaiting(now time.Time) (most int64) {
 	for _, s := range b.partitionBacklogs {
 		owner := b.group.Owners[b.Topic][s.id]
 		for _, r := range s.Unsettled {
-			if r.Due.IsZero() && s.isMetadataFull || now.Sub(r.Due) <= ops.FlowWindow {
+			lacksDueTime := r.Due.IsZero() && s.isMetadataFull
+			switch {
+			case lacksDueTime && r.MayBeJoined():
+				byMember[owner] += 2 // the records between its ends may be acked
+			case lacksDueTime, now.Sub(r.Due) <= ops.FlowWindow:
 				byMember[owner] += r.To - r.From
 			}
 		}

@@ -272,8 +272,10 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 	hasConsumers, v, failedCount := b.group.Consumes(b.Topic), r.verdicts[b], b.countTrailingFailures()
 	mostWaiting := b.mostWaiting(r.now)
 	fullAdvice := fmt.Sprintf(
-		"It is full at %s messages or 64 MiB, which blocks other messages; if its health says so, %s",
-		ops.FormatCount(redeliver.DefaultMaxWaiting), brokers.RetryBacklogAdvice(m))
+		"It is full at %s messages, or at %s or 64 MiB if it must keep their bodies. That blocks other messages; "+
+			"if its health says so, %s",
+		ops.FormatCount(redeliver.DefaultMaxRetrying), ops.FormatCount(redeliver.DefaultMaxWaiting),
+		brokers.RetryBacklogAdvice(m))
 	for _, f := range b.findings() {
 		work.Problems = append(work.Problems, f.Effect+" "+f.Fix)
 	}
@@ -287,7 +289,7 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 		if !slices.Contains(work.Problems, text) {
 			work.Problems = append(work.Problems, text)
 		}
-	case hasConsumers && mostWaiting >= redeliver.DefaultMaxWaiting*9/10 && *q.Ready > 0:
+	case hasConsumers && mostWaiting >= maxWaiting(m)*9/10 && *q.Ready > 0:
 		addStall("has a consumer that is full of messages that wait for a retry (%s), which blocks other messages: %s",
 			ops.FormatCount(mostWaiting), brokers.RetryBacklogAdvice(m))
 	case hasConsumers && anyPartition(partitionBacklog.omitsRetries):
@@ -309,14 +311,22 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 	switch isGapGuessed := anyPartition(func(s partitionBacklog) bool { return s.isGapGuessed }); {
 	case anyPartition(func(s partitionBacklog) bool { return s.isMetadataFull }):
 		q.UncheckedReason = fmt.Sprintf("more retries wait in %q than a commit can list, "+
-			"so later messages may count as ready even if "+
-			"they were handled: %s", q.Name, brokers.RetryBacklogAdvice(m))
+			"so messages may count as unfinished even if they were handled: %s", q.Name, brokers.RetryBacklogAdvice(m))
 	case isGapGuessed && !hasConsumers && !m.Paused:
 		q.UncheckedReason = guessNote
 	case isGapGuessed:
 		notes = append(notes, guessNote+".")
 	}
 	return notes
+}
+
+// maxWaiting returns how many waiting messages surely fill a consumer. It is full earlier if the topic's retention makes
+// it keep their bodies. The partitions then stall.
+func maxWaiting(m topology.Manifest) int64 {
+	if m.Sequence != nil {
+		return redeliver.DefaultMaxWaiting
+	}
+	return redeliver.DefaultMaxRetrying
 }
 
 // partitionList names the first few partitions.

@@ -1,0 +1,160 @@
+package kafka_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+)
+
+// bodyOf returns the body of the record with a number. It does not compress.
+func bodyOf(number, size int) []byte {
+	var seed [32]byte
+	binary.BigEndian.PutUint64(seed[:], uint64(number))
+	body := make([]byte, size)
+	_, _ = rand.NewChaCha8(seed).Read(body)
+	return body
+}
+
+// produceNumbered spreads the records from one number to another over the partitions. The number is the key.
+func (o *topic) produceNumbered(from, to, size int) {
+	o.t.Helper()
+	partitions := int(o.doc.WorkQueue.Kafka.Partitions)
+	perChunk := max(1, 2<<20/size)
+	for ; from < to; from += perChunk {
+		var records []*kgo.Record
+		for i := from; i < min(to, from+perChunk); i++ {
+			key := []byte(strconv.Itoa(i))
+			records = append(records, &kgo.Record{Topic: o.work, Partition: int32(i % partitions), Key: key, Value: bodyOf(i, size)})
+		}
+		testkit.Must(o.t, o.client.ProduceSync(o.t.Context(), records...).FirstErr())
+	}
+}
+
+func numberOf(m *redeliver.Message) int {
+	number, _ := strconv.Atoi(m.RoutingKey)
+	return number
+}
+
+// The failing records exceed 64 MiB, or 10,000.
+func TestHealthyRecordsPassMoreRetriesThanMemoryHolds(t *testing.T) {
+	t.Parallel()
+	const healthy = 20
+	for name, c := range map[string]struct{ failing, size int }{
+		"large": {1000, 100_000},
+		"many":  {testtier.Size(15_000, 100_000), 1000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, partitions(2))
+			o.produceNumbered(0, c.failing+healthy, c.size)
+
+			running := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+				if numberOf(m) < c.failing {
+					return redeliver.RetryAfter(time.Hour, errBoom)
+				}
+				return redeliver.Ack()
+			})
+			conformance.WaitForStats(t, running, func(s redeliver.Stats) bool {
+				return s.Acked == healthy && s.Held == c.failing
+			})
+			testkit.Must(t, running.Close())
+
+			if left, err := o.left(); left != c.failing || o.size(o.dlq) != 0 {
+				t.Errorf("%d records are left, and %d are dead letters; error: %v", left, o.size(o.dlq), err)
+			}
+		})
+	}
+}
+
+func TestShedRetriesKeepTheirBodiesAndCounts(t *testing.T) {
+	t.Parallel()
+	const retries, size = 2, 1000
+	count := testtier.Size(12_000, 100_000)
+	o := newTopic(t, partitions(3), func(s *kafkatopology.Spec) {
+		s.Retry.MaxRetries = retries
+		s.Retry.Delays = []time.Duration{3 * time.Second}
+	})
+	o.produceNumbered(0, count, size)
+
+	calls := make([]atomic.Int32, count)
+	var wrong atomic.Int64
+	// Every tenth record succeeds at one of its calls, so the consumer sees no outage.
+	recovers := func(number int) bool { return number%10 == 0 }
+	o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		number := numberOf(m)
+		earlierCalls := int(calls[number].Add(1)) - 1
+		if m.RetryCount != earlierCalls || !bytes.Equal(m.Body, bodyOf(number, size)) {
+			wrong.Add(1)
+		}
+		if recovers(number) && earlierCalls == number/10%(retries+1) {
+			return redeliver.Ack()
+		}
+		return redeliver.Retry(errBoom)
+	})
+	o.untilEmpty()
+
+	if n := wrong.Load(); n > 0 {
+		t.Errorf("%d calls had a wrong body or retry count", n)
+	}
+	for number := range calls {
+		if n := calls[number].Load(); !recovers(number) && n != retries+1 {
+			t.Fatalf("record %d had %d calls", number, n)
+		}
+	}
+
+	dead := o.records(o.dlq)
+	isDamaged := func(r *kgo.Record) bool {
+		number, _ := strconv.Atoi(string(r.Key))
+		return !bytes.Equal(r.Value, bodyOf(number, size))
+	}
+	if len(dead) != count*9/10 || slices.ContainsFunc(dead, isDamaged) {
+		t.Errorf("%d dead letters, or another body", len(dead))
+	}
+}
+
+// A commit cannot list the waiting records, but it keeps the long range of acked records after them.
+func TestDeployRepeatsOnlyRecordsAmongManyRetries(t *testing.T) {
+	t.Parallel()
+	const mixed, total = 12_000, 20_000
+	waits := func(number int) bool { return number < mixed && number%2 == 0 }
+	o := newTopic(t)
+	o.produceNumbered(0, total, 10)
+
+	old := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if waits(numberOf(m)) {
+			return redeliver.RetryAfter(time.Hour, errBoom)
+		}
+		return redeliver.Ack()
+	})
+	conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return int(s.Acked)+s.Held == total })
+	testkit.Must(t, old.Close())
+
+	var retried, repeatedLater atomic.Int64
+	o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if number := numberOf(m); waits(number) {
+			retried.Add(1)
+		} else if number >= mixed {
+			repeatedLater.Add(1)
+		}
+		return redeliver.Ack()
+	})
+	o.untilEmpty()
+
+	if retried.Load() != mixed/2 || repeatedLater.Load() > 0 {
+		t.Errorf("%d retries ran, and %d later records ran again", retried.Load(), repeatedLater.Load())
+	}
+}
