@@ -29,8 +29,11 @@
 // lists the waiting records with their retry counts and due times, and the next owner of the partition continues from
 // there.
 //
-// The metadata holds 500 to 1,000 waiting records for each partition. If more wait, health is degraded: a restart or a
-// rebalance would repeat the records after those, and restart their counts. None is lost.
+// If many records wait, the consumer frees their bodies and fetches them again when they are due. That needs a topic
+// that is not sequenced, and whose retention by time alone outlasts the wait.
+//
+// The metadata holds about 1,500 separate waiting records for each partition. If more wait, health is degraded: a
+// restart or a rebalance would repeat some acked records among them, and restart their counts. None is lost.
 //
 // With the republish strategy, a failed record is copied to a hold topic, which the consumer reads when the copy is
 // due. Use it for long delays, high failure rates, scaling by lag, and groups shared with other clients.

@@ -86,22 +86,18 @@ func TestShedRetriesKeepTheirBodiesAndCounts(t *testing.T) {
 	count := testtier.Size(12_000, 100_000)
 	o := newTopic(t, partitions(3), func(s *kafkatopology.Spec) {
 		s.Retry.MaxRetries = retries
-		s.Retry.Delays = []time.Duration{3 * time.Second}
+		s.Retry.Delays = []time.Duration{2 * time.Second}
 	})
 	o.produceNumbered(0, count, size)
 
 	calls := make([]atomic.Int32, count)
 	var wrong atomic.Int64
-	// Every tenth record succeeds at one of its calls, so the consumer sees no outage.
-	recovers := func(number int) bool { return number%10 == 0 }
-	o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+	settings := redeliver.Config{Outage: redeliver.Outage{Disabled: true}}
+	o.consume(settings, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		number := numberOf(m)
 		earlierCalls := int(calls[number].Add(1)) - 1
 		if m.RetryCount != earlierCalls || !bytes.Equal(m.Body, bodyOf(number, size)) {
 			wrong.Add(1)
-		}
-		if recovers(number) && earlierCalls == number/10%(retries+1) {
-			return redeliver.Ack()
 		}
 		return redeliver.Retry(errBoom)
 	})
@@ -111,7 +107,7 @@ func TestShedRetriesKeepTheirBodiesAndCounts(t *testing.T) {
 		t.Errorf("%d calls had a wrong body or retry count", n)
 	}
 	for number := range calls {
-		if n := calls[number].Load(); !recovers(number) && n != retries+1 {
+		if n := calls[number].Load(); n != retries+1 {
 			t.Fatalf("record %d had %d calls", number, n)
 		}
 	}
@@ -121,7 +117,7 @@ func TestShedRetriesKeepTheirBodiesAndCounts(t *testing.T) {
 		number, _ := strconv.Atoi(string(r.Key))
 		return !bytes.Equal(r.Value, bodyOf(number, size))
 	}
-	if len(dead) != count*9/10 || slices.ContainsFunc(dead, isDamaged) {
+	if len(dead) != count || slices.ContainsFunc(dead, isDamaged) {
 		t.Errorf("%d dead letters, or another body", len(dead))
 	}
 }
