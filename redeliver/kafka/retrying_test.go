@@ -37,8 +37,9 @@ func (o *topic) produceNumbered(from, to, size int) {
 	for ; from < to; from += perChunk {
 		var records []*kgo.Record
 		for i := from; i < min(to, from+perChunk); i++ {
-			key := []byte(strconv.Itoa(i))
-			records = append(records, &kgo.Record{Topic: o.work, Partition: int32(i % partitions), Key: key, Value: bodyOf(i, size)})
+			records = append(records, &kgo.Record{
+				Topic: o.work, Partition: int32(i % partitions), Key: []byte(strconv.Itoa(i)), Value: bodyOf(i, size),
+			})
 		}
 		testkit.Must(o.t, o.client.ProduceSync(o.t.Context(), records...).FirstErr())
 	}
@@ -82,8 +83,20 @@ func TestHealthyRecordsPassMoreRetriesThanMemoryHolds(t *testing.T) {
 
 func TestShedRetriesKeepTheirBodiesAndCounts(t *testing.T) {
 	t.Parallel()
-	const retries, size = 2, 1000
-	count := testtier.Size(12_000, 100_000)
+	t.Run("many", func(t *testing.T) {
+		t.Parallel()
+		failUntilDead(t, testtier.Size(12_000, 100_000), 1000, 1)
+	})
+	t.Run("large, across a rebalance", func(t *testing.T) {
+		t.Parallel()
+		failUntilDead(t, 600, 100_000, 2)
+	})
+}
+
+// failUntilDead lets every record fail. Each further consumer joins when all records have failed once.
+func failUntilDead(t *testing.T, count, size, consumers int) {
+	t.Helper()
+	const retries = 2
 	o := newTopic(t, partitions(3), func(s *kafkatopology.Spec) {
 		s.Retry.MaxRetries = retries
 		s.Retry.Delays = []time.Duration{2 * time.Second}
@@ -92,15 +105,21 @@ func TestShedRetriesKeepTheirBodiesAndCounts(t *testing.T) {
 
 	calls := make([]atomic.Int32, count)
 	var wrong atomic.Int64
-	settings := redeliver.Config{Outage: redeliver.Outage{Disabled: true}}
-	o.consume(settings, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+	handle := func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		number := numberOf(m)
 		earlierCalls := int(calls[number].Add(1)) - 1
 		if m.RetryCount != earlierCalls || !bytes.Equal(m.Body, bodyOf(number, size)) {
 			wrong.Add(1)
 		}
 		return redeliver.Retry(errBoom)
-	})
+	}
+
+	settings := redeliver.Config{Outage: redeliver.Outage{Disabled: true}}
+	oldest := o.consume(settings, handle)
+	conformance.WaitForStats(t, oldest, func(s redeliver.Stats) bool { return int(s.Retried) >= count })
+	for range consumers - 1 {
+		o.consume(settings, handle)
+	}
 	o.untilEmpty()
 
 	if n := wrong.Load(); n > 0 {

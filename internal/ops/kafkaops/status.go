@@ -320,8 +320,8 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 	return notes
 }
 
-// maxWaiting returns how many waiting messages surely fill a consumer. It is full earlier if the topic's retention makes
-// it keep their bodies. The partitions then stall.
+// maxWaiting returns how many waiting messages surely fill a consumer. It is full earlier if the topic's retention
+// makes it keep their bodies. The partitions then stall.
 func maxWaiting(m topology.Manifest) int64 {
 	if m.Sequence != nil {
 		return redeliver.DefaultMaxWaiting
