@@ -4,6 +4,7 @@
 //	broker.go     subscribing, and health
 //	session.go    deliveries: receive, begin, wait, settle
 //	partition.go  the records of one partition, and the state to commit
+//	crash.go      which records are tracked after a crash
 //	load.go       how many entries and bytes are unsettled
 //	backlog.go    when a sequenced partition has too many unsettled records
 //	balance.go    which member gets which partition

@@ -199,6 +199,7 @@ func (m *member) onOffsetsFetched(_ context.Context, _ *kgo.Client, response *km
 			}
 		}
 	}
+	shareCrashTracking(newPartitions)
 	m.s.change(func() {
 		for _, p := range newPartitions {
 			key := topicPartition{p.topic, p.number}

@@ -14,12 +14,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/record"
 )
 
-// crashTrackingSpan is how many offsets are tracked after a crash. Before a tracked record's handler is called, a
-// commit raises the record's crash count in the commit metadata. The partition's next owner can thus tell which record
-// was running. The span starts at [progress.State].Mark, the end of the delivered offsets in the last commit. If the
-// record that caused the crash lies further on, the process crashes again, but each time this much closer.
-const crashTrackingSpan = 1024
-
 // The phases of a partition.
 const (
 	phaseOwned int32 = iota
@@ -58,6 +52,8 @@ type partition struct {
 	// fetch.
 	trackCrashesTo int64
 	hasFetched     bool
+	// untrackedShare is the part of the last owner's retries that is not tracked: see [maxTrackedRetries].
+	untrackedShare float64
 
 	buffer      []bufferedRecord
 	bufferBytes int
@@ -282,7 +278,7 @@ func (p *partition) take(e *entry) {
 	if e.isRedelivery {
 		_, e.history = p.priorState.Next(r.Offset)
 	}
-	e.tracksCrashes = r.Offset < p.trackCrashesTo || e.history.Crashes > 0
+	e.tracksCrashes = p.mustTrack(e)
 	p.catchUp()
 }
 
