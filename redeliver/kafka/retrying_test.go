@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
@@ -130,15 +132,7 @@ func failUntilDead(t *testing.T, count, size, consumers int) {
 			t.Fatalf("record %d had %d calls", number, n)
 		}
 	}
-
-	dead := o.records(o.dlq)
-	isDamaged := func(r *kgo.Record) bool {
-		number, _ := strconv.Atoi(string(r.Key))
-		return !bytes.Equal(r.Value, bodyOf(number, size))
-	}
-	if len(dead) != count || slices.ContainsFunc(dead, isDamaged) {
-		t.Errorf("%d dead letters, or another body", len(dead))
-	}
+	o.wantDeadLetters(count, size)
 }
 
 // A commit cannot list the waiting records, but it keeps the long range of acked records after them.
@@ -171,5 +165,57 @@ func TestDeployRepeatsOnlyRecordsAmongManyRetries(t *testing.T) {
 
 	if retried.Load() != mixed/2 || repeatedLater.Load() > 0 {
 		t.Errorf("%d retries ran, and %d later records ran again", retried.Load(), repeatedLater.Load())
+	}
+}
+
+func TestOperatorEndsTheWaitOfShedRetries(t *testing.T) {
+	t.Parallel()
+	const count, size, token = 600, 100_000, "a token of this test"
+	o := newTopic(t, partitions(2))
+	o.produceNumbered(0, count, size)
+
+	settings := redeliver.Config{ActionToken: func() (string, error) { return token, nil }}
+	c := o.consume(settings, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+		if m.RetryCount == 1 && bytes.Equal(m.Body, bodyOf(numberOf(m), size)) {
+			return redeliver.Ack()
+		}
+		return redeliver.RetryAfter(time.Hour, errBoom)
+	})
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Held == count })
+
+	server := httptest.NewServer(redeliver.HealthHandler(c))
+	defer server.Close()
+	client, err := retrying.NewClient(server.URL)
+	testkit.Must(t, err)
+	client.Token = settings.ActionToken
+	report, err := client.List(t.Context())
+	testkit.Must(t, err)
+
+	handles := map[retrying.Action][]string{}
+	for i, m := range report.Messages {
+		action := []retrying.Action{retrying.Retry, retrying.DeadLetter}[i%2]
+		handles[action] = append(handles[action], m.Handle)
+	}
+	for action := range handles {
+		_, err := client.Act(t.Context(), token, action, handles[action])
+		testkit.Must(t, err)
+	}
+	o.untilEmpty()
+
+	if s := c.Stats(); s.Acked != count/2 || s.Handled != count*3/2 {
+		t.Errorf("the stats are %+v", s)
+	}
+	o.wantDeadLetters(count/2, size)
+}
+
+// wantDeadLetters checks the number and the bodies of dead letters that come from produceNumbered.
+func (o *topic) wantDeadLetters(count, size int) {
+	o.t.Helper()
+	isDamaged := func(r *kgo.Record) bool {
+		number, _ := strconv.Atoi(string(r.Key))
+		return !bytes.Equal(r.Value, bodyOf(number, size))
+	}
+	if dead := o.records(o.dlq); len(dead) != count || slices.ContainsFunc(dead, isDamaged) {
+		o.t.Errorf("%d dead letters, or another body", len(dead))
 	}
 }
