@@ -15,6 +15,7 @@ import (
 //	intake.go               the tasks, and their order
 //	intake_window.go        how many deliveries the consumer wants
 //	intake_shed.go          retries that wait without their messages
+//	intake_return.go        when those retries go back to the broker
 //	intake_boost.go         a larger window while workers wait for a distant broker
 //	intake_outage.go        slowing down retries while nothing succeeds
 //	intake_last_attempt.go  the longer wait of a last attempt in an outage
@@ -56,6 +57,8 @@ type intake struct {
 
 	// lastWaitLimit is how long an outage may postpone a last attempt.
 	lastWaitLimit time.Duration
+	// nextReturnAt paces the requeues of shed retries in an outage.
+	nextReturnAt time.Time
 
 	allowance allowance
 	outage    outage
@@ -395,7 +398,7 @@ func (in *intake) nextEvent(now time.Time) time.Time {
 }
 
 // nextDue returns when the first delay ends, or zero.
-func (in *intake) nextDue() time.Time { return firstOf(in.held.nextDue(), in.shed.nextDue()) }
+func (in *intake) nextDue() time.Time { return firstOf(in.held.nextDue(), in.nextReturn()) }
 
 // firstOf returns the earliest time that is not zero.
 func firstOf(times ...time.Time) (at time.Time) {

@@ -44,18 +44,24 @@ func (in *intake) shedHeld(x *heldTask) bool {
 	if x.next.Verb != VerbRequeue && !keepsCount {
 		return false
 	}
-
-	// An outage may extend the wait, and a shed retry does not know its TTL.
-	latestEnd := x.due.Add(in.outage.maxDelay())
-	if deadline, _ := in.policy.ttlDeadline(x.task); !deadline.IsZero() && deadline.Before(latestEnd) {
-		return false
-	}
-	if !x.session.shedder.Shed(&x.Delivery, latestEnd) {
+	if !in.release(x.task, x.due.Add(in.outage.maxDelay())) {
 		return false
 	}
 
 	in.shed.add(newShedRetry(x))
 	return true
+}
+
+// release asks the session to let go of a task's message, whose wait ends at the given time. It reports whether the
+// session did.
+func (in *intake) release(t *task, end time.Time) bool {
+	latestEnd := end.Add(maxOverdue)
+
+	// A shed retry does not know its TTL.
+	if deadline, _ := in.policy.ttlDeadline(t); !deadline.IsZero() && deadline.Before(latestEnd) {
+		return false
+	}
+	return t.session.shedder.Shed(&t.Delivery, latestEnd)
 }
 
 // addInOutage takes a retry that an outage postpones. If there is no room for its message, it is shed. That needs a
@@ -90,7 +96,7 @@ func (in *intake) shedPostponed(t *task, now time.Time) {
 	}
 	// Only this process may know a higher retry count.
 	isCountKept := t.session.retryStore != nil || in.policy.RetryCount(&t.Delivery) >= t.retries()
-	if !isCountKept || !t.session.shedder.Shed(&t.Delivery, end) {
+	if !isCountKept || !in.release(t, end) {
 		in.postpone(t)
 		return
 	}
@@ -102,50 +108,6 @@ func (in *intake) shedPostponed(t *task, now time.Time) {
 	r.isPostponed = true
 	r.staysPostponed = r.due.Before(end)
 	in.shed.add(r)
-}
-
-// takeDue removes the held tasks and shed retries that are due. An outage postpones a shed retry before its requeue,
-// because its next delivery would bring the message back into memory.
-func (in *intake) takeDue(now time.Time) endedWaits {
-	due := endedWaits{whole: in.held.takeDue(now)}
-	for in.shed.len() > 0 && !in.shed.nextDue().After(now) {
-		r := in.shed.pop()
-
-		// A last attempt waits after its delivery, where it can serve as a probe.
-		isLast := int(r.nextRetries) >= in.policy.MaxRetries
-		mayPostpone := in.outage.active && r.fate == FateRetried && !r.isEarly && !isLast
-		if mayPostpone && !r.isPostponed {
-			r.isPostponed = true
-			r.due = in.postponedUntil(r, now)
-			in.shed.add(r)
-			continue
-		}
-
-		in.prepareReturn(r)
-		due.shed = append(due.shed, r)
-	}
-	return due
-}
-
-// postponedUntil returns the end of a shed retry's postponement, which must not reach the consumer timeout.
-func (in *intake) postponedUntil(r *shedRetry, now time.Time) time.Time {
-	attemptsLeft := max(1, in.policy.MaxRetries+1-int(r.nextRetries))
-	return earlier(now.Add(in.outage.maxDelay()/time.Duration(attemptsLeft)), r.received.Add(in.policy.MaxUnacked))
-}
-
-// prepareReturn notes what the next delivery of a shed retry must know. The history is too small to keep that for all
-// waiting retries.
-func (in *intake) prepareReturn(r *shedRetry) {
-	if r.failure == nil {
-		return
-	}
-	r.failure.isExpedited = r.isPostponed && !r.staysPostponed
-
-	record := in.history.findOrCreate(r.key)
-	record.firstFailedAt = r.failure.firstAt
-	if r.staysPostponed {
-		record.lastWaitSince = r.lastWaitSince
-	}
 }
 
 // ShedBytes is the size of the bodies that waiting retries have left to the broker.

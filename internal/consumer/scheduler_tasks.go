@@ -203,6 +203,26 @@ func (q *scheduler) removeLate(isLate func(*task) bool) []*task {
 	return late
 }
 
+// endLateWaits requeues the matching shed retries, which an outage has kept beyond their time.
+func (q *scheduler) endLateWaits(isLate func(*task) bool) {
+	q.callbackMu.Lock()
+	defer q.callbackMu.Unlock()
+
+	var late endedWaits
+	now := q.lock()
+	if !q.closed && q.in.outage.active {
+		late.shed = q.in.shed.take(isLate)
+	}
+	for _, r := range late.shed {
+		q.in.prepareReturn(r)
+	}
+	q.unlock(now)
+
+	for x := range late.all {
+		q.onDue(x.task, x.next)
+	}
+}
+
 // endWaitsOf passes the matching tasks that no worker has to onEnd. Like the end of a wait, it does not overlap a
 // shutdown: it returns false if one has begun.
 func (q *scheduler) endWaitsOf(match func(*task) bool, onEnd func(*heldTask)) bool {

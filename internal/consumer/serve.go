@@ -294,6 +294,7 @@ func (c *Consumer) requeueLate(s *session) {
 		}
 		return
 	}
+	c.scheduler.endLateWaits(isLate)
 	lateTasks := c.scheduler.removeLate(isLate)
 	if slices.ContainsFunc(lateTasks, func(t *task) bool { return !t.waitedForOutage() }) {
 		c.log.Warn("requeued messages that waited for a worker until the broker's consumer timeout was near; "+

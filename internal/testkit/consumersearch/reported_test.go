@@ -48,6 +48,9 @@ func reported() map[string]Scenario {
 				{N: 800, Kind: Bad, HandlerTime: ms, Size: 256 << 10}, {At: 2 * m, N: 1, Kind: Healthy, HandlerTime: ms},
 			},
 		},
+		"a healthy message among large retries that need every worker": {sheds: true, bursts: []Burst{
+			{N: 600, Kind: Bad, HandlerTime: 2 * s, Size: 256 << 10}, {At: 15 * m, N: 1, Kind: Healthy, HandlerTime: ms},
+		}},
 		"healthy messages behind slow failures": {
 			bursts: []Burst{{N: 60, Kind: Bad, HandlerTime: 15 * s}, {N: 1, Kind: Healthy, HandlerTime: ms}},
 		},
