@@ -91,10 +91,13 @@ func TestShedRetriesFitBesideOtherTopics(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var shared budget
-		for range 39 {
+		for range 29 {
 			failingTopic(t, &shared, nil, 0, 0)
 		}
-		pass(time.Second)
+		for range 10 {
+			failingTopic(t, &shared, nil, 300, 100_000)
+			pass(time.Second)
+		}
 
 		below := failingTopic(t, &shared, nil, redeliver.DefaultMaxRetrying-1, 1000)
 		pass(5 * time.Second)

@@ -59,7 +59,11 @@ func (h *heldTasks) removeLast() { h.updateTotals(h.heap.Pop().(*heldTask), -1) 
 
 // take removes the tasks that match.
 func (h *heldTasks) take(match func(*task) bool) []*heldTask {
-	taken := extract((*[]*heldTask)(&h.heap), func(x *heldTask) bool { return match(x.task) })
+	return h.takeHeld(func(x *heldTask) bool { return match(x.task) })
+}
+
+func (h *heldTasks) takeHeld(match func(*heldTask) bool) []*heldTask {
+	taken := extract((*[]*heldTask)(&h.heap), match)
 	for _, x := range taken {
 		h.updateTotals(x, -1)
 	}

@@ -176,9 +176,8 @@ func (in *intake) planNext() (from source, at time.Time) {
 		from = fromReady
 	} else if in.postponed.len() > 0 {
 		from, at = fromPostponed, in.postponed.nextDue()
-		canProbe := in.waitsLong() || !in.isLastRetry(in.postponed.heap[0].task)
-		if u := &in.outage; canProbe && u.mayProbe() && u.nextProbeAt.Before(at) {
-			at = u.nextProbeAt
+		if probeAt, canProbe := in.nextProbe(); canProbe && probeAt.Before(at) {
+			at = probeAt
 		}
 	}
 	// Pick a suspect if it is due, or if no other task can start sooner. But while the prefetch is lowered to 1 to

@@ -108,6 +108,17 @@ func (in *intake) mayOutlastDelivery(t *task) bool {
 	return p.Counts != topology.CountsDeliveries && !mayExpire && !isNearLimit && !mayHaveWaited
 }
 
+// nextProbe returns when a postponed task may test whether the outage has ended.
+func (in *intake) nextProbe() (at time.Time, canProbe bool) {
+	u := &in.outage
+	if !in.isLastRetry(in.postponed.heap[0].task) {
+		return u.nextProbeAt, u.mayProbe()
+	}
+
+	// A free probe is an extra call. Poison messages among healthy ones cause many short outages, which need none.
+	return later(u.nextProbeAt, u.failingSince.Add(u.MaxPause)), u.mayProbe() && in.waitsLong()
+}
+
 // popPostponed removes the postponed task that runs next.
 func (in *intake) popPostponed(now time.Time) (t *task, isFreeProbe bool) {
 	first := in.postponed.heap[0]

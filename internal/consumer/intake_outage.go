@@ -88,6 +88,8 @@ func (u *outage) observe(t *task, o redeliver.Outcome, firstFailedAt, now time.T
 			pause := u.pause
 			if t.retries() == 0 {
 				pause = min(pause, lastAttemptPause)
+			} else if t.lastWait.isFreeProbe {
+				pause = u.MaxPause
 			}
 			u.nextProbeAt = now.Add(pause)
 			u.pause = sleep.Backoff{Initial: initialProbePause, Max: u.MaxPause}.After(u.pause)

@@ -38,6 +38,18 @@ func (in *intake) hold(x *heldTask) {
 	}
 }
 
+// keepsSharedMemory reports whether held tasks keep messages that they would shed for another topic.
+func (in *intake) keepsSharedMemory() bool {
+	return in.allowance.isShared && in.held.len() > 0 && in.mayShed(in.held.last().task)
+}
+
+// shedForOthers sheds held tasks while other topics make memory scarce.
+func (in *intake) shedForOthers() {
+	if in.keepsSharedMemory() && in.isScarce(100) {
+		in.held.takeHeld(in.shedHeld)
+	}
+}
+
 // shedHeld lets a held task wait without its message, if a requeue can take the place of its next action.
 func (in *intake) shedHeld(x *heldTask) bool {
 	keepsCount := x.next.Verb == VerbAgain && x.session.retryStore != nil

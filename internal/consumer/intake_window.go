@@ -169,8 +169,8 @@ func (in *intake) usage(w Window) usage {
 	prefetched := max(in.ready.len(), w.Capacity+w.Slack-in.workers)
 	u := usage{waiting: in.waitingMemory(in.waiting()), prefetched: prefetched * (taskBytes + in.bodySize)}
 
-	isIdle := in.busy == 0 && u == usage{}
-	if !isIdle {
+	isQuiet := in.busy == 0 && prefetched == 0 && !in.isFull()
+	if !isQuiet {
 		u.running = 2 * in.workers * in.bodySize // the handler gets a copy
 	}
 	return u

@@ -258,14 +258,15 @@ func (q *scheduler) beginShutdown(finishIn, cancelIn time.Duration) {
 }
 
 // scheduleReview sets the timer of the next review, if the prefetch window may have to shrink or the consumer has more
-// messages than the window allows. A full consumer also looks whether other topics have freed memory. q.mu is held.
+// messages than the window allows. A consumer also reviews whether other topics have freed memory, or need it.
+// q.mu is held.
 func (q *scheduler) scheduleReview() {
 	if q.isReviewScheduled || q.onSurplus == nil || !q.started || q.in.stopping {
 		return
 	}
 	mayShrink := q.in.isAdaptive && q.in.buffer != (prefetchBuffer{})
 	mayGrow := q.in.allowance.isShared && q.in.isFull()
-	q.isReviewScheduled = mayShrink || mayGrow || q.in.surplus() > 0
+	q.isReviewScheduled = mayShrink || mayGrow || q.in.keepsSharedMemory() || q.in.surplus() > 0
 	if q.isReviewScheduled {
 		q.clock.AfterFunc(bufferTime/2, q.review)
 	}
@@ -280,6 +281,7 @@ func (q *scheduler) review() {
 	q.isReviewScheduled = false
 	if !q.in.stopping {
 		q.in.decayBuffer(now)
+		q.in.shedForOthers()
 		surplus = q.in.takeSurplus(now)
 	}
 	q.unlock(now)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
 )
@@ -105,6 +106,22 @@ func (s *session) unlist(list *[]*channel, c *channel) bool {
 	before := len(*list)
 	*list = slices.DeleteFunc(*list, func(other *channel) bool { return other == c })
 	return len(*list) < before
+}
+
+// awaitChannels waits until the broker has read what was sent on each open channel.
+func (s *session) awaitChannels() error {
+	s.consumerMu.Lock()
+	defer s.consumerMu.Unlock()
+	s.mu.Lock()
+	channels := slices.Clone(s.openChannels)
+	s.mu.Unlock()
+
+	// Any request will do, because a channel answers in order.
+	var requests errgroup.Group
+	for _, c := range channels {
+		requests.Go(func() error { return c.ch.Qos(1, 0, false) })
+	}
+	return requests.Wait()
 }
 
 // closeChannels closes all channels, the newest first. The newest has the consumer, which would otherwise receive the

@@ -357,11 +357,24 @@ func (s *session) Close(ctx context.Context) error {
 // awaitSettleGrace waits until the last settlements have had amqp.SettleGrace to be committed, but for at most half of
 // ctx's remaining time. It waits longer if the cancel was slow, which a quorum queue commits like a settlement.
 func (s *session) awaitSettleGrace(ctx context.Context) {
-	s.mu.Lock()
-	wait := time.Until(s.lastSettledAt.Add(max(amqp.SettleGrace, 4*s.cancelTime)))
-	s.mu.Unlock()
 	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
 	}
-	_ = sleep.For(ctx, wait)
+
+	s.mu.Lock()
+	settledAt := s.lastSettledAt
+	grace := max(amqp.SettleGrace, 4*s.cancelTime)
+	hasHadManyWaiting := len(s.openChannels) > 1
+	s.mu.Unlock()
+
+	// The broker may be far behind after thousands of requeues. The grace begins when it has read them.
+	if hasHadManyWaiting {
+		startedAt := time.Now()
+		_ = runUntilDone(ctx, s.awaitChannels) // a lost connection needs no grace
+		settledAt = time.Now()
+		grace = max(grace, settledAt.Sub(startedAt))
+	}
+	_ = sleep.For(ctx, time.Until(settledAt.Add(grace)))
 }

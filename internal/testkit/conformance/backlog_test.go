@@ -93,3 +93,20 @@ func TestIntakeResumesBelowTheBound(t *testing.T) {
 		t.Errorf("%d of 1,001 are acked", s.Acked)
 	}
 }
+
+func TestPoisonAmongHealthyMessagesGetsNoExtraCall(t *testing.T) {
+	t.Parallel()
+	const poison = 500
+	topic := redelivertest.Topic{MaxRetries: 1, Delays: []time.Duration{21 * time.Second}}
+	b := newBacklogOn(t, topic, failing)
+	b.send(poison, "bad")
+
+	const healthy = 200
+	for range healthy {
+		b.send(1, "good")
+		b.Advance(500 * time.Millisecond)
+	}
+	if s := b.consumer.Stats(); s.DeadLettered != poison || s.Handled != 2*poison+healthy {
+		t.Errorf("%+v", s)
+	}
+}
