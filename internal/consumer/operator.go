@@ -3,7 +3,6 @@ package consumer
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -34,105 +33,6 @@ const (
 	// transitTime keeps a [DelayEnder] from overtaking the request that began a delay, or meeting the next delivery.
 	transitTime, delayEnders = time.Second, 32
 )
-
-// Failing implements [retrying.Source].
-func (c *Consumer) Failing() (retrying.Queue, []retrying.Message) {
-	messages, undescribed := c.failingInProcess()
-	departures, unrecorded := c.failures.waiting(c.clock.Now())
-	load := c.scheduler.load()
-	unsettled := load.held + load.queued + load.busy + c.waitingInLanes() + unrecorded + c.failures.countDeferred()
-	for i := range departures {
-		if departures[i].holdQueue == "" {
-			unsettled++
-		}
-		messages = append(messages, c.describeDeparture(&departures[i]))
-	}
-	// A message that has left between the two steps is in both lists.
-	isListed := make(map[string]bool, len(messages))
-	messages = slices.DeleteFunc(messages, func(m retrying.Message) bool {
-		wasListed := isListed[m.Handle]
-		isListed[m.Handle] = true
-		return wasListed
-	})
-	total := len(messages) + undescribed + unrecorded
-	messages = messages[:min(len(messages), retrying.MaxMessages)]
-	redact(messages)
-	slices.SortFunc(messages, func(a, b retrying.Message) int {
-		return cmp.Or(a.DueAt.Compare(b.DueAt), cmp.Compare(a.Handle, b.Handle))
-	})
-	full, _ := c.scheduler.describeFull(c.cfg.MaxHeld, c.fullRemedy())
-	return retrying.Queue{
-		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
-		Total: total, Unlisted: total - len(messages), AcceptsActions: c.cfg.ActionToken != nil,
-		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full, Group: c.queue.Reader(),
-		Policy: c.policy().description,
-	}, messages
-}
-
-// redact removes credentials from the errors. Most errors of an incident are equal, and the search is slow.
-func redact(messages []retrying.Message) {
-	redacted := map[string]string{}
-	for i, m := range messages {
-		if redacted[m.Error] == "" {
-			redacted[m.Error] = connerr.Redact(m.Error)
-		}
-		messages[i].Error = redacted[m.Error]
-	}
-}
-
-// Instance implements [retrying.Source].
-func (c *Consumer) Instance() string { return c.failures.prefix }
-
-// failingInProcess describes up to [retrying.MaxMessages] failing tasks of the scheduler, and counts the others.
-func (c *Consumer) failingInProcess() (messages []retrying.Message, undescribed int) {
-	var keyLanes []*lane
-	c.scheduler.eachTask(func(t *task, place retrying.Place, dueAt time.Time) {
-		// A retry count without an error proves no failure, because a lost connection raises it too.
-		isFailing := t.failure != nil && (place != retrying.Due || t.failure.lastError.text != "")
-		switch {
-		case !isFailing:
-		case len(messages) == retrying.MaxMessages:
-			undescribed++
-		default:
-			messages, keyLanes = append(messages, c.describe(t.failure, place, dueAt)), append(keyLanes, t.lane)
-		}
-	})
-	for i, keyLane := range keyLanes {
-		if keyLane != nil {
-			messages[i].Behind, messages[i].FailsBehind = c.lanes.length(keyLane), c.lanes.failAll
-		}
-	}
-	return messages, undescribed
-}
-
-func (c *Consumer) describe(f *failure, place retrying.Place, dueAt time.Time) retrying.Message {
-	m := retrying.Message{
-		Handle: f.handle, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
-		ID: f.id, PublishedID: f.publishedID, Type: f.messageType, RoutingKey: f.routingKey, Group: c.queue.Reader(),
-		Error: f.lastError.text, ErrorType: f.lastError.errorType,
-		Attempts: f.attempts, MaxAttempts: c.policy().MaxRetries + 1,
-		FirstFailedAt: f.firstAt, LastFailedAt: f.lastAt, DueAt: dueAt, Place: place,
-	}
-	if c.policy().DeadLetter == nil {
-		m.CannotDeadLetter = refusalNoDeadLetter
-	}
-	return m
-}
-
-func (c *Consumer) describeDeparture(d *departure) retrying.Message {
-	place, refusal := retrying.InHoldQueue, refusalInHoldQueue
-	if d.holdQueue == "" {
-		place, refusal = retrying.InBroker, refusalInBroker
-	} else if c.policy().Partitioned {
-		refusal = refusalInHoldTopic
-	}
-	m := c.describe(&d.failure, place, d.dueAt)
-	m.HoldQueue, m.CannotRetry, m.CannotDeadLetter = d.holdQueue, refusal, cmp.Or(m.CannotDeadLetter, refusal)
-	if _, ok := c.transport.(DelayEnder); ok && d.holdQueue == "" {
-		m.CannotRetry, m.CannotDeadLetter = "", refusalOnlyRetry
-	}
-	return m
-}
 
 // ActionToken implements [retrying.Source].
 func (c *Consumer) ActionToken() (string, error) {
@@ -178,10 +78,8 @@ func (c *Consumer) Act(
 	if ender, ok := c.transport.(DelayEnder); ok && action == retrying.Retry {
 		c.endDelays(ctx, ender, handles, addResult)
 	}
-	_, others := c.Failing()
-	for _, m := range others {
+	for _, m := range c.describeFailing(func(handle string) bool { return handles[handle] && !isTaken[handle] }) {
 		switch {
-		case !handles[m.Handle] || isTaken[m.Handle]:
 		case isStopping:
 			addResult(m.Handle, m.ID, refusalStopping)
 		case action == retrying.DeadLetter:

@@ -24,6 +24,9 @@ type Replicas struct {
 	Addresses []string
 	// Token, if set, returns the token that a replica needs before it lists or changes a message.
 	Token func() (string, error)
+
+	// listsAll is false if each replica's first page will do.
+	listsAll bool
 }
 
 // report is what a replica says about one message.

@@ -113,6 +113,7 @@ func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (
 	if !s.needsReplicas {
 		count = nil
 	}
+	replicas.listsAll = true
 	if s.replicaReports, err = replicas.survey(ctx, m, count, f.Retries.CountLag); err != nil {
 		return nil, err
 	}

@@ -25,6 +25,8 @@ const (
 	// quietRounds is how many rounds in a row must find no further replica behind an address. If one does, the
 	// address is a load balancer that may choose at random, and it takes quietRoundsPerReplica.
 	quietRounds, quietRoundsPerReplica = 2, 6
+	// maxListed bounds the memory of a command that lists all pages.
+	maxListed = 500_000
 	// recountInterval is the pause between two comparisons with the broker's count.
 	recountInterval = 500 * time.Millisecond
 	defaultCountLag = 3 * time.Second
@@ -70,6 +72,10 @@ func (r Replicas) survey(
 		}
 		s.compare(ctx, count, cmp.Or(lag, defaultCountLag))
 	}
+	if r.listsAll {
+		s.listRest(ctx)
+	}
+
 	reports := make([]*retrying.Report, len(s.answers))
 	for i, a := range s.answers {
 		reports[i] = &a.Report
@@ -106,6 +112,28 @@ func (s *survey) askUntilQuiet(ctx context.Context) {
 		known := len(s.answers)
 		if s.ask(ctx); len(s.answers) > known {
 			left = quietRoundsPerReplica * len(s.answers)
+		}
+	}
+}
+
+// listRest adds the further pages to the answers, up to maxListed messages in all.
+func (s *survey) listRest(ctx context.Context) {
+	listed := 0
+	for _, a := range s.answers {
+		listed += len(a.Messages)
+	}
+
+	for _, a := range s.answers {
+		for i := range a.Queues {
+			for q := &a.Queues[i]; q.Next != "" && s.isWanted(*q) && listed < maxListed; {
+				messages, err := a.client.ListNext(ctx, q)
+				if err != nil {
+					s.unknown.causes = append(s.unknown.causes, err)
+					break
+				}
+				a.Messages = append(a.Messages, messages...)
+				listed += len(messages)
+			}
 		}
 	}
 }

@@ -101,13 +101,13 @@ func (c *Client) String() string { return c.address }
 // List returns the replica's failing messages. It changes nothing.
 func (c *Client) List(ctx context.Context) (Report, error) {
 	sendsToken := c.Token != nil && c.wantsToken.Load()
-	report, err := c.list(ctx, sendsToken)
+	report, err := c.list(ctx, sendsToken, "")
 
 	asksForToken := func(q Queue) bool { return q.NeedsToken && q.AcceptsActions }
 	needsToken := errors.Is(err, ErrWrongToken) || slices.ContainsFunc(report.Queues, asksForToken)
 	if needsToken && !sendsToken && c.Token != nil {
 		c.wantsToken.Store(true)
-		report, err = c.list(ctx, true)
+		report, err = c.list(ctx, true, "")
 	}
 	if err != nil {
 		return Report{}, fmt.Errorf("instance %s: %w", c, err)
@@ -117,7 +117,26 @@ func (c *Client) List(ctx context.Context) (Report, error) {
 	return report, nil
 }
 
-func (c *Client) list(ctx context.Context, sendsToken bool) (report Report, err error) {
+// ListNext returns the next page of a queue that the same replica has listed, and updates the queue's counts.
+func (c *Client) ListNext(ctx context.Context, q *Queue) ([]Message, error) {
+	for range maxTries {
+		page, err := c.list(ctx, c.Token != nil, q.Next)
+		if err != nil {
+			return nil, fmt.Errorf("instance %s: %w", c, err)
+		}
+
+		if i := slices.IndexFunc(page.Queues, func(other Queue) bool { return other.Instance == q.Instance }); i >= 0 {
+			q.Total = page.Queues[i].Total
+			q.Unlisted = page.Queues[i].Unlisted
+			q.Next = page.Queues[i].Next
+			return page.Messages, nil
+		}
+		c.Close() // a load balancer may have chosen another replica
+	}
+	return nil, fmt.Errorf("instance %s: the consumer that listed the first messages no longer answers; try again", c)
+}
+
+func (c *Client) list(ctx context.Context, sendsToken bool, after string) (report Report, err error) {
 	var token string
 	if sendsToken {
 		if token, err = c.Token(); err != nil {
@@ -125,7 +144,14 @@ func (c *Client) list(ctx context.Context, sendsToken bool) (report Report, err 
 		}
 	}
 
-	answer, err := c.send(ctx, http.MethodGet, token, nil)
+	page := *c.url
+	if after != "" {
+		query := page.Query()
+		query.Set(afterParameter, after)
+		page.RawQuery = query.Encode()
+	}
+
+	answer, err := c.send(ctx, http.MethodGet, &page, token, nil)
 	if err == nil && (json.Unmarshal(answer, &report) != nil || report.Time.IsZero()) {
 		err = errNoConsumer
 	}
@@ -141,7 +167,7 @@ func (c *Client) Act(ctx context.Context, token string, action Action, handles [
 	}
 	for range maxTries {
 		var response Response
-		answer, err := c.send(ctx, http.MethodPost, token, request)
+		answer, err := c.send(ctx, http.MethodPost, c.url, token, request)
 		if err == nil && (json.Unmarshal(answer, &response) != nil || len(response.Results) != len(handles)) {
 			err = errNoConsumer
 		}
@@ -161,8 +187,8 @@ func (c *Client) Act(ctx context.Context, token string, action Action, handles [
 var errNoConsumer = errors.New("it does not serve /" + Path + "; use the address of the consumer's probes or of the " +
 	"sidecar's --listen, and check that its version is recent")
 
-func (c *Client) send(ctx context.Context, method, token string, body []byte) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, c.url.String(), bytes.NewReader(body))
+func (c *Client) send(ctx context.Context, method string, u *url.URL, token string, body []byte) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

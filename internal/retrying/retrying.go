@@ -2,6 +2,7 @@
 // them on request. It has the format, the client and the server. It knows no broker and no engine.
 //
 // GET /retries answers with a [Report], which has only counts unless the request has the bearer token.
+// GET /retries?after=NEXT answers with a queue's next page.
 // POST /retries takes a [Request] and that token, and answers with a [Response]. Neither contains a body or a header
 // of a message.
 package retrying
@@ -14,7 +15,7 @@ import (
 // Path is the last element of the URL, beside the probes.
 const Path = "retries"
 
-// MaxMessages is the most messages that a report lists for a queue, and the most handles in one request.
+// MaxMessages is the most messages in a page of a queue's list, and the most handles in one request.
 const MaxMessages = 10_000
 
 // Report has the failing messages of one process.
@@ -41,6 +42,8 @@ type Queue struct {
 	// because of NeedsToken.
 	Total    int `json:"total"`
 	Unlisted int `json:"unlisted,omitempty"`
+	// Next is set if the queue has another page. Unlisted then includes the later pages, and never the earlier ones.
+	Next string `json:"next,omitempty"`
 	// NeedsToken says that the report omits all messages, because the request lacks the token. Withheld counts those of
 	// them that are not in a hold queue.
 	NeedsToken bool `json:"needs_token,omitempty"`

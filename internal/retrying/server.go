@@ -26,6 +26,12 @@ type Source interface {
 	Act(ctx context.Context, action Action, handles map[string]bool, client string) []Result
 }
 
+// Pager is a [Source] that can have more than [MaxMessages] failing messages.
+type Pager interface {
+	// FailingAfter is Failing for the page that a [Queue].Next names.
+	FailingAfter(next string) (Queue, []Message)
+}
+
 // Provider has the current sources of a consumer or a group.
 type Provider interface {
 	RetrySources() []Source
@@ -57,6 +63,9 @@ func SourcesOf[Part any](parts ...Part) (sources []Source) {
 	}
 	return sources
 }
+
+// afterParameter takes a [Queue].Next, which is a handle and so begins with its source's instance.
+const afterParameter = "after"
 
 // maxRequestSize fits [MaxMessages] handles.
 const maxRequestSize = 1 << 20
@@ -93,8 +102,18 @@ func Serve(w http.ResponseWriter, r *http.Request, sources []Source) {
 // reportFor lists the messages of those sources whose token the request has, and counts the others.
 func reportFor(r *http.Request, sources []Source) Report {
 	report := Report{Time: time.Now(), Queues: []Queue{}, Messages: []Message{}}
+	after := r.URL.Query().Get(afterParameter)
 	for _, s := range sources {
-		queue, messages := s.Failing()
+		list := s.Failing
+		if after != "" {
+			pager, isPager := s.(Pager)
+			if !isPager || !strings.HasPrefix(after, s.Instance()) {
+				continue
+			}
+			list = func() (Queue, []Message) { return pager.FailingAfter(after) }
+		}
+
+		queue, messages := list()
 		queue.Instance = s.Instance()
 
 		if len(messages) == 0 || authorize(r, s) == nil {
@@ -111,6 +130,7 @@ func reportFor(r *http.Request, sources []Source) Report {
 func (q *Queue) withhold(messages []Message) {
 	q.NeedsToken = true
 	q.Unlisted = q.Total
+	q.Next = ""
 
 	q.Withheld = q.Total
 	for _, m := range messages {
