@@ -99,8 +99,8 @@ func (m *member) poll() (pollAgain bool) {
 		for _, t := range f.Topics {
 			for i := range t.Partitions {
 				// Records that queue behind others would keep several fetches in memory. The workers have other work
-				// meanwhile, so a copy costs them no time. Many busy topics would also keep a fetch for each worker.
-				if demand.ready > 0 || processNeed.Load() > processBytes || m.sources[t.Topic].recordsMayWait {
+				// meanwhile, so a copy costs them no time.
+				if demand.ready > 0 || m.sources[t.Topic].recordsMayWait {
 					detachAll(t.Partitions[i].Records)
 				}
 				hasRecords = m.addFetch(t.Topic, &t.Partitions[i], now) || hasRecords
