@@ -26,7 +26,8 @@ func TestSurveyReadsEveryPage(t *testing.T) {
 	fail := func(context.Context, *redeliver.Message) redeliver.Outcome {
 		return redeliver.Retry(errors.New("refused"))
 	}
-	c := b.Consume(redeliver.Config{Logger: slog.New(slog.DiscardHandler), ActionToken: token}, redeliver.HandlerFunc(fail))
+	cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), ActionToken: token}
+	c := b.Consume(cfg, redeliver.HandlerFunc(fail))
 	for i := range waiting {
 		b.Publish(redeliver.Message{ID: strconv.Itoa(i)})
 	}
