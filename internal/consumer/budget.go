@@ -6,7 +6,7 @@ import "sync/atomic"
 // so that a full topic starves no other. Any topic may use the rest, and waiting messages come before prefetched ones.
 const (
 	dividedBytes = 16 << 20
-	pooledBytes  = 56 << 20
+	pooledBytes  = 48 << 20
 	// processBytes leaves room for the garbage collector and the clients in a pod of 256 MiB.
 	processBytes = dividedBytes + pooledBytes
 
