@@ -14,6 +14,11 @@ func dieWithParent() *syscall.SysProcAttr {
 }
 
 func blockForks() (unblock func()) {
+	// Package os tests pidfds once, with a child that ignores the lock. Let that test end first.
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release()
+	}
+
 	syscall.ForkLock.RLock()
 	return syscall.ForkLock.RUnlock
 }
