@@ -23,27 +23,27 @@ import (
 
 func watermillLog() watermill.LoggerAdapter { return watermill.NewStdLogger(false, false) }
 
-// watermillHandler waits for a retry in Watermill's middleware, unless the subscriber can nack with a delay.
-func (r run) watermillHandler() message.HandlerFunc {
-	handler := func(m *message.Message) ([]*message.Message, error) { return nil, r.try(m.Payload) }
-	if r.Broker == "nats" {
-		return handler
-	}
+func (r run) handleMessage(m *message.Message) ([]*message.Message, error) {
+	return nil, r.try(m.Payload)
+}
 
+// withRetries waits for a retry in Watermill's middleware. It is for subscribers that cannot nack with a delay.
+func (r run) withRetries() message.HandlerFunc {
 	retry := middleware.Retry{
 		MaxRetries: topology.DefaultMaxRetries, InitialInterval: r.RetryDelay, MaxInterval: r.RetryDelay, Multiplier: 1,
 	}
-	return retry.Middleware(handler)
+	return retry.Middleware(r.handleMessage)
 }
 
 // subscribe starts workers on one subscription of Watermill.
-func (r run) subscribe(ctx context.Context, s message.Subscriber, topic string, workers int) error {
+func subscribe(
+	ctx context.Context, s message.Subscriber, topic string, workers int, handler message.HandlerFunc,
+) error {
 	messages, err := s.Subscribe(ctx, topic)
 	if err != nil {
 		return err
 	}
 
-	handler := r.watermillHandler()
 	for range workers {
 		go func() {
 			for m := range messages {
@@ -72,7 +72,7 @@ func (r run) watermillAMQP(ctx context.Context) error {
 
 	// Subscribing takes several round trips. One after another, they would outlast the warm-up.
 	for range r.Workers {
-		go func() { child.Check(r.subscribe(ctx, subscriber, r.topic.WorkQueue.Name, 1)) }()
+		go func() { child.Check(subscribe(ctx, subscriber, r.topic.WorkQueue.Name, 1, r.withRetries())) }()
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (r run) watermillNATS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.subscribe(ctx, subscriber, q.Subjects[0], r.Workers); err != nil {
+	if err := subscribe(ctx, subscriber, q.Subjects[0], r.Workers, r.handleMessage); err != nil {
 		return err
 	}
 
@@ -152,7 +152,7 @@ func (r run) watermillKafka(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.subscribe(ctx, subscriber, q.Topic, r.Workers)
+	return subscribe(ctx, subscriber, q.Topic, r.Workers, r.withRetries())
 }
 
 // asynq has no window: it dequeues one task whenever a worker is free.
