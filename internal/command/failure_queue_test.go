@@ -85,7 +85,7 @@ func TestInspect(t *testing.T) {
 			t.Fatal(err, r.err)
 		}
 		undecided := strings.Count(r.out, `"undecided":`) // only one message records an error
-		if (undecided > 0) != (filter == "--reason declined") {
+		if (undecided > 0) != contains(filter, "declined") {
 			t.Errorf("%s: %s", filter, r.out)
 		}
 		if code := min(got.Failed+undecided, 1); r.code != code || (got.Failed > 0) != contains(r.out, `"where_error"`) {
