@@ -18,24 +18,33 @@ func (rt *runtime) Write(
 	ctx context.Context, conn *redisapi.Conn, e edit, diags *diag.Diagnostics,
 ) (written bool, err error) {
 	c := rt.changeOf(ctx, e)
+
+	// Only delivered messages show traffic. Consumers may work off a backlog during the checks, so look again after them.
+	rounds := 1
 	if e.GuardsTraffic() {
-		for _, step := range c.steps() {
-			if err := redisadmin.AwaitQuiet(ctx, conn, *step.From); err != nil {
-				return false, tfutil.ExplainArrivals("stream", step.From.Stream, err)
+		rounds = 2
+	}
+	for round := 0; round < rounds && err == nil && !diags.HasError(); round++ {
+		if e.GuardsTraffic() {
+			for _, step := range c.steps() {
+				if err := redisadmin.AwaitQuiet(ctx, conn, *step.From); err != nil {
+					return false, tfutil.ExplainArrivals("stream", step.From.Stream, err)
+				}
+			}
+		}
+
+		// Retry failed checks until the deadline. If the configuration has a literal name instead of a reference,
+		// Terraform does not order the resources, so another resource may still create a stream or delete a group.
+		for deadline := time.Now().Add(tfutil.FailureQueueWait); err == nil; {
+			var objections diag.Diagnostics
+			err = rt.check(ctx, conn, c, &objections)
+			if !objections.HasError() || time.Now().After(deadline) || sleep.For(ctx, 100*time.Millisecond) != nil {
+				diags.Append(objections.Errors()...) // the plan has shown the warnings
+				break
 			}
 		}
 	}
 
-	// Retry failed checks until the deadline. If the configuration has a literal name instead of a reference, Terraform
-	// does not order the resources, so another resource may still create a stream or delete a group.
-	for deadline := time.Now().Add(tfutil.FailureQueueWait); err == nil; {
-		var objections diag.Diagnostics
-		err = rt.check(ctx, conn, c, &objections)
-		if !objections.HasError() || time.Now().After(deadline) || sleep.For(ctx, 100*time.Millisecond) != nil {
-			diags.Append(objections.Errors()...) // the plan has shown the warnings
-			break
-		}
-	}
 	for _, step := range c.steps() {
 		if err == nil && !diags.HasError() {
 			err = redisadmin.Write(ctx, conn, step.Change)

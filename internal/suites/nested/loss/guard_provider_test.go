@@ -84,6 +84,7 @@ func TestGuardsOfAnApply(t *testing.T) {
 			}
 			if b.name == redistopology.Name {
 				cases["other-group"] = redisDestroyKeepsOtherGroups
+				cases["catching-up"] = redisDestroyNoticesALateConsumer
 			}
 			if b.name == sqstopology.Name {
 				cases["retention-in-flight"] = sqsRetentionNeedsADrainedQueue
@@ -187,6 +188,32 @@ func destroyNeedsStoppedPublishers(s *site) {
 	c.await(sent, acked)
 	c.stop()
 	work.mustDestroy()
+}
+
+// The group has read nothing when the destroy begins, and has no backlog soon after.
+func redisDestroyNoticesALateConsumer(s *site) {
+	work, _ := s.createTopic()
+	publisher, err := s.openPublisher()
+	testkit.Must(s.t, err)
+	defer publisher.Close()
+
+	send := func(ctx context.Context) error {
+		return publisher.Publish(ctx, redeliver.Outgoing{Body: []byte("ack")})
+	}
+	flow := testkit.StartFlow(s.t, send, func(context.Context) error { return nil })
+
+	applyErr := make(chan error, 1)
+	go func() {
+		_, err := work.destroy()
+		applyErr <- err
+	}()
+
+	time.Sleep(2 * time.Second) // the apply gives no sign that it waits for the backlog
+	c := s.run(s.open(redeliver.HandlerFunc(slowAck)))
+	s.expectRefusal(<-applyErr, "still gets messages")
+
+	flow.StopAndExpectAll()
+	c.stop()
 }
 
 func deleteNonEmptyAllowsADestroy(s *site) {
