@@ -71,13 +71,11 @@ func UseOfName(ctx context.Context, o Options) (NameUse, error) {
 	}
 	var consumers []rmqadmin.Consumer
 	for _, feeder := range feeders {
-		live, err := m.findQueue(ctx, feeder)
+		ofFeeder, err := m.Client.CurrentConsumers(ctx, m.VHost, feeder)
 		if err != nil {
 			return NameUnused, err
 		}
-		if live != nil {
-			consumers = append(consumers, live.ConsumerDetails...)
-		}
+		consumers = append(consumers, ofFeeder...)
 	}
 
 	if len(consumers) == 0 {

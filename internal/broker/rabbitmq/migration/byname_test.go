@@ -47,3 +47,37 @@ func TestPublishersByNameKeepTheQueue(t *testing.T) {
 		})
 	}
 }
+
+// The statistics list a consumer only some time after it has subscribed.
+func TestUseOfNameSeesAConsumerThatHasJustStarted(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		arguments amqp091.Table // nil if there is no consumer
+		want      NameUse
+	}{
+		"no consumer":     {nil, NameUnused},
+		"our consumer":    {amqp091.Table{rmqtopology.ArgReleases: true}, NameIdle},
+		"another library": {amqp091.Table{}, NameUsed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
+			o := y.options()
+			o.Queue.Name = "orders-dlq"
+			o.Queue.Role = topology.RoleDeadLetter
+			testkit.Must(t, o.Client.CreateQueue(t.Context(), y.vhost, o.Queue))
+
+			o.From = "orders-dlq"
+			o.Queue.Name = "errors"
+			o.Feeders = []string{"orders"}
+			if c.arguments != nil {
+				_, err := rmqtest.Channel(t, y.b, y.vhost).Consume("orders", "", false, false, false, false, c.arguments)
+				testkit.Must(t, err)
+			}
+
+			if got, err := UseOfName(t.Context(), o); got != c.want || err != nil {
+				t.Errorf("got %v and the error %v, want %v", got, err, c.want)
+			}
+		})
+	}
+}

@@ -144,17 +144,17 @@ func (d *drain) checkWait(ctx context.Context) error {
 	}
 	live, err := d.Client.Queue(ctx, d.VHost, d.queue)
 	delayedByBroker := depth.Waiting() > 0
-	if err == nil && (delayedByBroker || d.hasSignalEnded.Load() || !AllConsumersRequeue(live)) {
+	if err == nil && (delayedByBroker || d.hasSignalEnded.Load() || !AllConsumersRequeue(live.ConsumerDetails)) {
 		err = &stalledError{depth, divertedCount}
 	}
 	return err
 }
 
 // AllConsumersRequeue reports whether every consumer of a queue is known to requeue, during a migration, the messages
-// that it keeps unacked until their retry.
-func AllConsumersRequeue(live rmqadmin.LiveQueue) bool {
+// that it keeps unacked until their retry. A nil list stands for unknown consumers.
+func AllConsumersRequeue(consumers []rmqadmin.Consumer) bool {
 	keepsMessages := func(c rmqadmin.Consumer) bool { return !c.RequeuesForMigration }
-	return live.ConsumerDetails != nil && !slices.ContainsFunc(live.ConsumerDetails, keepsMessages)
+	return consumers != nil && !slices.ContainsFunc(consumers, keepsMessages)
 }
 
 // idleConsumerArguments are for a consumer that gets a message only if no other consumer can take it.

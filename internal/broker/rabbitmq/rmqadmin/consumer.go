@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
@@ -68,6 +69,30 @@ func (w wireQueue) consumerList() []Consumer {
 		return nil
 	}
 	return each.Map(w.Subscribed, wireConsumer.toConsumer)
+}
+
+// CurrentConsumers returns a queue's consumers. The statistics list a consumer only seconds after it has subscribed, so
+// CurrentConsumers waits for them if they list none and AMQP counts some. Consumers that stay unlisted have no details.
+func (c *Client) CurrentConsumers(ctx context.Context, vhost, queue string) ([]Consumer, error) {
+	deadline := time.Now().Add(proofTimeout)
+	for {
+		live, err := c.Queue(ctx, vhost, queue)
+		if err != nil || len(live.ConsumerDetails) > 0 {
+			return live.ConsumerDetails, ignoreNotFound(err)
+		}
+
+		count, err := c.ConsumerCount(ctx, vhost, queue)
+		if err != nil || count == 0 {
+			return nil, err
+		}
+
+		if c.cachedBroker().StatisticsDisabled || time.Now().After(deadline) {
+			return slices.Repeat([]Consumer{{Queue: queue}}, count), nil
+		}
+		if err := c.pause(ctx, c.newCountInterval); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // listConsumers lists the consumers of a vhost by queue. A user without the tag "monitoring" can list only their own

@@ -286,11 +286,11 @@ func (rt *Runtime) consumersOf(ctx context.Context, vhost string, s rmqplan.Step
 	if count == 0 && err == nil {
 		return rmqplan.NoConsumers
 	}
-	live, _ := client.Queue(ctx, vhost, s.From) // the checks report errors
+	consumers, _ := client.CurrentConsumers(ctx, vhost, s.From) // the checks report errors
 	switch {
-	case count == 0 && len(live.ConsumerDetails) == 0:
+	case count == 0 && len(consumers) == 0:
 		return rmqplan.NoConsumers
-	case migration.AllConsumersRequeue(live):
+	case migration.AllConsumersRequeue(consumers):
 		return rmqplan.RequeueingConsumers
 	default:
 		return rmqplan.OtherConsumers
