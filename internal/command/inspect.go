@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -119,9 +120,12 @@ func isBookkeepingHeader(name string) bool {
 }
 
 func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, routesByKey bool) {
-	id := cmp.Or(v.ID, "(no id)")
+	id := cmp.Or(v.ListedID, v.ID, "(no id)")
 	a.printf("\n%s %s\n", a.styled(dim, fmt.Sprintf("#%d", n)), a.styled(bold, sanitize(id)))
 	t := table{indent: "   "}
+	if v.ListedID != "" {
+		t.addField("id of copy", v.ID)
+	}
 	t.addField("reason", v.Reason)
 	t.addField("error", v.Error)
 	if v.Attempts > 0 {
@@ -147,6 +151,12 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 	t.addField("type", v.Type)
 	t.addField("correlation", v.CorrelationID)
 	t.addField("app", v.AppID)
+	t.addField("reply to", v.ReplyTo)
+	if v.Priority > 0 {
+		t.addField("priority", strconv.Itoa(int(v.Priority)))
+	}
+	t.addField("expiration", v.Expiration)
+	t.addField("user", v.UserID)
 	for _, name := range slices.Sorted(maps.Keys(v.Headers)) {
 		if !isBookkeepingHeader(name) {
 			t.addField("header", name+" = "+ops.HeaderText(v.Headers[name]))

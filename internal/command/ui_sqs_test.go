@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/idtrail"
 )
 
 // uiAnswer has the fields of the page's API that the test reads.
@@ -17,7 +18,11 @@ type uiAnswer struct {
 	ID, State, Error string
 	Count            int
 	Topics           []struct{ ID string }
-	Messages         []struct{ Key string }
+	Messages         []struct {
+		ID, Key  string
+		FirstID  string `json:"first_id"`
+		ListedID string `json:"listed_id"`
+	}
 }
 
 // uiClient returns the request fields for the first topic's dead-letter queue, and a function that runs a job.
@@ -66,4 +71,17 @@ func TestSQSUI(t *testing.T) {
 	if work, dead := b.taken(b.m.WorkQueue.URL), b.taken(b.m.DeadLetter.URL); len(work) != 1 || len(dead) != 1 || slices.Equal(work, dead) {
 		t.Errorf("the work queue has %q, and the dead-letter queue %q", work, dead)
 	}
+}
+
+func TestSQSListsShowTheIDThatWasAskedFor(t *testing.T) {
+	b := setupSQS(t, sqstest.Faux(t))
+	b.putOne(b.m.DeadLetter.URL, "a", map[string]string{idtrail.Header: "first-id second-id"})
+
+	queue, run := uiClient(t, b.ui("orders.json"))
+	messages := run("jobs", `{`+queue+`,"action":"messages","id_list":"second-id"}`).Messages
+	if len(messages) != 1 || messages[0].ListedID != "second-id" || messages[0].FirstID != "first-id" {
+		t.Fatalf("the page lists %+v", messages)
+	}
+
+	b.run("dlq", "inspect", "orders.json", "--id", "second-id").exits(0).says("#1 second-id", messages[0].ID)
 }

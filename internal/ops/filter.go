@@ -130,7 +130,7 @@ func (f *Filters) Filter(ctx context.Context, abort context.CancelCauseFunc) (Fi
 	for _, limit := range []struct {
 		flag, text string
 		wantsOlder bool
-	}{{"--older-than", f.OlderThan, true}, {"--newer-than", f.NewerThan, false}} {
+	}{{"--older-than", EndOfRange(f.NewerThan, f.OlderThan, now, nil), true}, {"--newer-than", f.NewerThan, false}} {
 		if limit.text == "" {
 			continue
 		}
@@ -202,6 +202,7 @@ func (f *Filters) idFilters() (filters []condition, err error) {
 			for _, id := range idtrail.All(msg.ID, msg.Headers) {
 				if f.listedIDs.see(id) {
 					result = match
+					msg.listedID = id
 				}
 			}
 			return result

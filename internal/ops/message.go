@@ -46,6 +46,8 @@ type Message struct {
 	isUndecided bool
 	// isSearched says that a filter has searched the message for a text.
 	isSearched bool
+	// listedID is the id by which a filter has selected the message. A copy can have another ID.
+	listedID string
 }
 
 // fields returns the headers, plus the field that was guessed to be the body, so that filters do not depend on the
@@ -91,9 +93,15 @@ type MessageView struct {
 	ContentEncoding    string         `json:"content_encoding,omitempty"`
 	CorrelationID      string         `json:"correlation_id,omitempty"`
 	AppID              string         `json:"app_id,omitempty"`
+	ReplyTo            string         `json:"reply_to,omitempty"`
+	Priority           uint8          `json:"priority,omitempty"`
+	Expiration         string         `json:"expiration,omitempty"`
+	UserID             string         `json:"user_id,omitempty"`
 	Tombstone          bool           `json:"tombstone,omitempty"`
 	Wait               *Wait          `json:"waiting,omitempty"`
 	Headers            map[string]any `json:"headers"`
+	// ListedID is the id that the filter lists, if the message has another ID by now.
+	ListedID string `json:"listed_id,omitempty"`
 	BodyView
 	// Decoded is the content of a compressed or binary body. BodyView always describes the body as it is stored.
 	Decoded *DecodedView `json:"decoded,omitempty"`
@@ -139,7 +147,10 @@ func NewMessageView(msg *Message, full bool) MessageView {
 		FailedAt: timeOrNil(msg.FailedAt), FirstSeen: timeOrNil(msg.FirstSeen), Timestamp: timeOrNil(msg.Timestamp),
 		Type: msg.Type, ContentType: msg.ContentType, ContentEncoding: msg.ContentEncoding, CorrelationID: msg.CorrelationID, AppID: msg.AppID,
 		Headers: readableHeaders(msg.Headers), BodyView: newBodyView(msg.Body, full), Tombstone: msg.Tombstone,
-		Wait: msg.Wait,
+		Wait: msg.Wait, ReplyTo: msg.ReplyTo, Priority: msg.Priority, Expiration: msg.Expiration, UserID: msg.UserID,
+	}
+	if msg.listedID != msg.ID {
+		v.ListedID = msg.listedID
 	}
 	if msg.LastError != msg.Reason {
 		v.Error = msg.LastError

@@ -80,6 +80,21 @@ func ParseTimeOrAge(text string, now time.Time, defaultZone *time.Location) (tim
 	return at, nil
 }
 
+// EndOfRange returns the text of a range's end for [ParseTimeOrAge]. A time of day becomes today's if yesterday's would
+// precede the start, as in "from 04:00 until 05:00" at 04:30.
+func EndOfRange(start, end string, now time.Time, defaultZone *time.Location) string {
+	if !onlyClock.MatchString(strings.TrimSpace(end)) {
+		return end
+	}
+
+	startAt, startErr := ParseTimeOrAge(start, now, defaultZone)
+	endAt, endErr := ParseTimeOrAge(end, now, defaultZone)
+	if startErr != nil || endErr != nil || endAt.After(startAt) {
+		return end
+	}
+	return "today " + end
+}
+
 func parseTime(text string, now time.Time, defaultZone *time.Location) (time.Time, error) {
 	date, zoneName, _ := strings.Cut(text, " ")
 	clock, clockLayout := "0:00:00", "15:04:05"

@@ -69,3 +69,24 @@ func TestAmbiguousTimesAreRefused(t *testing.T) {
 		t.Errorf("in the default zone: %v, %v", at, err)
 	}
 }
+
+func TestTheEndOfARangeIsTodaysOnlyIfItWouldPrecedeTheStart(t *testing.T) {
+	t.Parallel()
+	now := chicagoNow(t) // 20:00
+	for _, c := range []struct{ start, end, want string }{
+		{"19:00", "21:00", "12-31 21:00"},
+		{"1h", " 9:00 PM CST", "12-31 21:00"},
+		{"19:00", "19:30", "12-31 19:30"},
+		{"21:00", "22:00", "12-30 22:00"},
+		{"23:00", "01:00", "12-31 01:00"},
+		{"2d", "21:00", "12-30 21:00"},
+		{"", "21:00", "12-30 21:00"},
+		{"19:00", "18:00", "12-31 18:00"},
+		{"19:00", "yesterday 21:00", "12-30 21:00"},
+	} {
+		at, err := ParseTimeOrAge(EndOfRange(c.start, c.end, now, now.Location()), now, now.Location())
+		if got := at.Format("01-02 15:04"); got != c.want || err != nil {
+			t.Errorf("from %q until %q ends at %s with the error %v, want %s", c.start, c.end, got, err, c.want)
+		}
+	}
+}

@@ -100,6 +100,8 @@ func (req *jobRequest) resolveTimes() error {
 	if known, err := time.LoadLocation(req.Zone); err == nil && req.Zone != "" {
 		now, zone = now.In(known), known
 	}
+	req.OlderThan = ops.EndOfRange(req.NewerThan, req.OlderThan, now, zone)
+
 	var instants []time.Time
 	for _, text := range []*string{&req.NewerThan, &req.OlderThan} {
 		if *text == "" {
@@ -109,10 +111,13 @@ func (req *jobRequest) resolveTimes() error {
 		if err != nil {
 			return fmt.Errorf("the time %w", err)
 		}
-		*text, instants = at.UTC().Format(time.RFC3339Nano), append(instants, at)
+		at = at.Truncate(time.Millisecond) // a link has no more
+		*text = at.UTC().Format(time.RFC3339Nano)
+		instants = append(instants, at.In(now.Location()))
 	}
 	if len(instants) == 2 && !instants[0].Before(instants[1]) {
-		return errors.New(`"Failed from" is not before "until", so no message can match: change one of them`)
+		return fmt.Errorf(`"Failed from" (%s) is not before "until" (%s), so no message can match: change one of them`,
+			instants[0].Format(time.DateTime), instants[1].Format(time.DateTime))
 	}
 	return nil
 }

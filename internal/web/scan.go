@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/idtrail"
 )
 
 // These are the limits on the data that the page receives.
@@ -33,6 +34,8 @@ type messageView struct {
 	Unformatted string `json:"body_unformatted,omitempty"`
 	// Replays is how often the message was replayed before.
 	Replays int32 `json:"replays"`
+	// FirstID is the id that the message was published with, if the broker has given its copy another.
+	FirstID string `json:"first_id,omitempty"`
 }
 
 // textSize is about how many bytes of text the view has.
@@ -53,6 +56,10 @@ func newMessageView(msg *ops.Message) messageView {
 		v.Headers[name] = ops.HeaderText(value)
 	}
 	v.Replays = topology.Replays(msg.Headers[topology.HeaderReplays])
+	if firstID := idtrail.All(msg.ID, msg.Headers)[0]; firstID != msg.ID {
+		v.FirstID = firstID
+	}
+
 	body := msg.Body
 	if d := msg.Decoded(); d != nil {
 		body, v.Encoding = d.Body, d.Encoding

@@ -37,7 +37,7 @@ function navigate() {
   const all = location.hash.match(/^#\/all\/(dead_letter|parked)$/)?.[1];
   const isLog = location.hash === '#/actions';
   if (id !== route.id || isLog !== route.log) data = failure = null;
-  route = { id, role, all, log: isLog, link: query && Object.fromEntries(new URLSearchParams(query)) };
+  route = { id, role, all, log: isLog, link: new URLSearchParams(query) };
   draw();
   document.querySelector('main').focus({ preventScroll: true });
   scrollTo(0, 0);

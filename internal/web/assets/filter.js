@@ -1,7 +1,7 @@
 // The filter of a queue's view: a text, a list of IDs, a range of failure times, or the message of a link.
 
 import { h, redraw } from './dom.js';
-import { name } from './parts.js';
+import { name, stamp } from './parts.js';
 
 const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -21,7 +21,7 @@ export const asRequest = (filter) => withoutUnset({ ...filter, zone });
 // resolved has the instants that a scan has used, so that an age such as 1h does not move before the next action.
 export const resolved = (filter, job) => ({ ...filter, newer_than: job.newer_than ?? '', older_than: job.older_than ?? '' });
 
-const instant = (time) => h('time', { title: time }, new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' }));
+const instant = (time) => h('time', stamp(time));
 
 // describe returns a sentence for each part of a filter. listedIDs is the server's description of its list.
 export function describe({ search, newer_than: from, older_than: until, ids, id_list: list, keys }, listedIDs) {
@@ -50,9 +50,12 @@ export function idField(s) {
   return area;
 }
 
-export function timeFields(s, onkeydown) {
+// timeFields shows beside each field the instant that it stood for in the filter of the shown result, if there is one.
+export function timeFields(s, onkeydown, shown) {
   const title = `An age, or a pasted time. A time without a zone is in ${zone}.`;
-  return h('div.times',
-    h('label.muted', { for: 'newer_than' }, 'Failed from'), field(s, 'newer_than', onkeydown, { title, placeholder: '2h, or today 04:10' }),
-    h('label.muted', { for: 'older_than' }, 'until'), field(s, 'older_than', onkeydown, { title, placeholder: 'now' }));
+  const timeField = (key, text, placeholder) => [
+    h('label.muted', { for: key }, text),
+    h('span', field(s, key, onkeydown, { title, placeholder }), shown?.[key] && h('small.muted.block', instant(shown[key]))),
+  ];
+  return h('div.times', timeField('newer_than', 'Failed from', '2h, or today 04:10'), timeField('older_than', 'until', 'now'));
 }

@@ -64,7 +64,9 @@ export function groupTable(s, running, checkbox, peek) {
     : [ago(first), ago(last)]);
   return listing('groups', view, columns, groups, (g) => h('tr', { 'data-key': g.id, class: g.id === s.list?.group?.id && 'current' },
     checkbox(g),
-    h('td.num', h('strong', number(g.count)), h('progress', { value: g.count, max: matched, 'aria-hidden': 'true' })),
+    h('td.num', g.count > 0
+      ? [h('strong', number(g.count)), h('progress', { value: g.count, max: matched, 'aria-hidden': 'true' })]
+      : h('span.muted', 'handled')),
     h('td.wide.peeks', { onclick: () => getSelection().isCollapsed && peek(g) },
       main[1](g) ? h('bdi', { title: g.example }, main[1](g)) : h('span.muted', field ? 'None' : 'No error recorded')),
     !field && [

@@ -19,16 +19,25 @@ export const signed = (n) => (n > 0 ? '+' : '−') + number(Math.abs(n));
 export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 export const clock = (time) => new Date(time).toLocaleTimeString('en-GB');
 
+// stamp is a time with its date, in the browser's zone. The time fields accept it.
+export function stamp(time) {
+  const at = new Date(time);
+  const minutes = -at.getTimezoneOffset();
+  const wall = new Date(at.getTime() + minutes * 60_000).toISOString();
+  const offset = new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);
+  return `${wall.replace('T', ' ').replace(/(\.000)?Z$/, '')} ${minutes < 0 ? '-' : '+'}${offset}`;
+}
+
 export function duration(seconds) {
   const [size, unit] = [[86400, 'd'], [3600, 'h'], [60, 'm']].find(([n]) => seconds >= n) ?? [1, 's'];
   return Math.floor(Math.max(0, seconds) / size) + unit;
 }
 
-export const ago = (time) => (time ? h('time', { title: time }, duration((Date.now() - new Date(time)) / 1000), ' ago') : '–');
+export const ago = (time) => (time ? h('time', { title: stamp(time) }, duration((Date.now() - new Date(time)) / 1000), ' ago') : '–');
 
 export function due(time) {
   const seconds = (new Date(time) - Date.now()) / 1000;
-  return time ? h('time', { title: time }, seconds >= 1 ? 'in ' + duration(seconds) : 'now') : '–';
+  return time ? h('time', { title: stamp(time) }, seconds >= 1 ? 'in ' + duration(seconds) : 'now') : '–';
 }
 
 // splitProblem splits "problem: fix" at the first colon outside quotes.

@@ -2,18 +2,19 @@
 // or Enter starts a scan.
 
 import { outcome, preview, progress, track, verbs } from './action.js';
+import { linkTo, settingsOf, showsLink, updateAddress } from './address.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, idField, isEdited, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
 import { fieldOf, groupingFields, groupTable, label, timeOf } from './groups.js';
-import { message } from './message.js';
+import { knownID, message } from './message.js';
 import { ago, clock, count, due, empty, gaps, name, notes, notice, number, panel, sentence } from './parts.js';
-import { listing, pageOf } from './table.js';
+import { listing, pageOf, pageStart } from './table.js';
 
 // What was scanned stays in memory, so that navigation never needs another scan. The groups, the list and every action
 // cover only the messages that match filter. submitted has the fields as they were when that filter was read from them.
 const states = new Map();
-const blank = () => ({ scan: null, filter: {}, submitted: untyped(), summary: null, list: null, groups: new Set(), keys: new Set() });
+const blank = () => ({ scan: null, filter: {}, submitted: untyped(), summary: null, list: null, groups: new Set(), keys: new Set(), linked: null });
 
 export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) {
   const waiting = role === 'waiting';
@@ -21,9 +22,11 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
   if (!q) return empty('This topic has no such queue');
   const key = `${t.id}/${role}`;
   if (!states.has(key)) {
-    states.set(key, { ...blank(), own: new Set(), target: { topic: t.id, role }, waiting, typed: untyped(), by: '', header: '' });
+    states.set(key, { ...blank(), own: new Set(), target: { topic: t.id, role }, waiting, typed: untyped(), by: '', header: '', links: 0 });
   }
   const s = states.get(key);
+  follow(s, link);
+
   // The server reports jobs of other tabs, and those from before a reload.
   const job = t.jobs[role];
   const foreign = job?.state === 'running' && !s.own.has(job.id);
@@ -38,9 +41,7 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
     tools(s, running),
     isSet(s.filter) && h('p.muted', describeShown(s).map((text) => [text, ' · ']),
       h('button.link', { id: 'clear', disabled: Boolean(running), onclick: () => clearFilter(s) }, 'Clear the filter')),
-    (link?.id || link?.key) && h('div.notice', h('div.actions',
-      h('span.grow', 'This link leads to ', link.id ? ['message ', name(link.id)] : 'one message', '. Finding it scans the queue.'),
-      h('button.primary', { id: 'linked', disabled: Boolean(running), onclick: () => openLink(s, link) }, 'Show the message'))),
+    s.linked && linkNotice(s, running),
     running && h('div.notice', progress(running)),
     job && job.state !== 'running' && !scanned && outcome(job),
     s.scan && scanProblems(s.scan, acceptLoss),
@@ -48,6 +49,29 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
     s.list && messages(t, s, running),
     !scanned && h('section.panel', waiting ? unscannedRetries(q) : unscanned(q)),
   ];
+}
+
+// follow takes the view from the address when the user arrives, and afterwards keeps the address up to date.
+function follow(s, link) {
+  const hasArrived = link !== s.link;
+  s.link = link;
+
+  if (hasArrived && !showsLink(s, link)) {
+    Object.assign(s, blank(), settingsOf(link, s.target));
+    s.links++; // new fields replace those that the user has typed in
+  }
+  updateAddress(s, hasArrived);
+}
+
+function linkNotice(s, running) {
+  const id = s.linked.get('id');
+  const hasMessage = id || s.linked.has('key');
+  const text = hasMessage
+    ? ['This link leads to ', id ? ['message ', name(id)] : 'one message', '. Finding it scans the queue.']
+    : 'This link leads to the result of a scan. Showing it scans the queue again.';
+  return h('div.notice', h('div.actions', h('span.grow', text),
+    h('button.primary', { id: 'linked', disabled: Boolean(running), onclick: () => openLink(s, s.linked) },
+      hasMessage ? 'Show the message' : 'Show the result')));
 }
 
 const describeShown = (s) => describe(s.filter, s.listedIDs);
@@ -106,12 +130,12 @@ function tools(s, running) {
     if (event.key === 'Enter' && !event.isComposing) run();
   };
   const hint = s.waiting ? 'Search IDs and errors' : 'Search bodies and headers';
-  return h('div.tools', { 'data-key': 'tools' },
+  return h('div.tools', { 'data-key': `tools ${s.links}` },
     h('div',
       field(s, 'search', onEnter(search), { id: 'text', type: 'search', placeholder: hint, 'aria-label': hint }),
       idField(s),
       h('button', { id: 'search', onclick: search, 'aria-disabled': running && 'true' }, isSet(typedFilter(s)) ? 'Search' : 'List all')),
-    timeFields(s, onEnter(group)),
+    timeFields(s, onEnter(group), !isEdited(s) && s.filter),
     h('div', groupingFields(s, onEnter(group)),
       h('button', { id: 'scan', class: !s.summary && 'primary', onclick: group, 'aria-disabled': (running || unnamed) && 'true' },
         s.summary ? 'Scan again' : 'Scan')));
@@ -156,19 +180,38 @@ async function list(s, given, submitted, group) {
   if (!job) return;
   const filter = resolved(given, job);
   if (JSON.stringify(filter) !== JSON.stringify(s.filter)) Object.assign(s, blank(), { scan: job, filter });
-  Object.assign(s, { submitted, listedIDs: job.listed_ids });
+  Object.assign(s, { submitted, listedIDs: job.listed_ids, linked: null });
   Object.assign(s, { list: { ...job, messages: job.messages ?? [], group, view: { start: 0 } }, keys: new Set() });
   redraw();
   if (group) document.querySelector('.messages [data-row]')?.focus();
 }
 
-// openLink lists the messages with a link's ID, and opens the one with its key.
-async function openLink(s, { id, key }) {
-  clearFields(s);
-  await list(s, id ? { ids: [id] } : { keys: [key] }, untyped());
-  if (s.scan.state !== 'done') return;
-  s.list.opened = s.list.messages.find((m) => m.key === key);
-  location.replace(location.hash.split('?')[0]);
+// openLink repeats the scans that led to a link's view, and opens its message.
+async function openLink(s, link) {
+  if (link.has('by')) {
+    await summarize(s);
+    if (s.scan.state !== 'done') return;
+  }
+
+  const group = s.summary?.groups?.find((g) => g.id === link.get('list'));
+  if (group) await list(s, s.filter, s.submitted, group);
+  else if (link.get('list') === 'all') await list(s, s.summary ? s.filter : typedFilter(s), typedFilter(s));
+
+  const [id, key] = [link.get('id'), link.get('key')];
+  if (!id && !key) return;
+  if (s.scan && s.scan.state !== 'done') return;
+
+  // The message may be further back, or may have failed again with another error.
+  if (!s.list?.messages.some((m) => m.key === key)) {
+    clearFields(s);
+    await list(s, id ? { ids: [id] } : { keys: [key] }, untyped());
+    if (s.scan.state !== 'done') return;
+  }
+
+  const index = s.list.messages.findIndex((m) => m.key === key);
+  s.list.opened = s.list.messages[index];
+  s.list.view.start = pageStart(Math.max(0, index));
+  redraw();
 }
 
 async function loadMore(s) {
@@ -181,26 +224,42 @@ async function loadMore(s) {
 // forget takes the messages of an action out of the scan, and keeps the rest. Groups that it cannot correct are marked.
 function forget(s, job, previewed) {
   const { summary, list: listed, groups: ids, keys } = s;
-  const complete = job.state === 'done' && job.count === job.total && !job.lost && !previewed.missed && !previewed.incomplete
-    && !previewed.more;
-  if (complete && ids.size + keys.size === 0) {
+  const hasHandledPreview = job.state === 'done' && job.count === job.total && !job.lost;
+  const isPreviewWhole = !previewed.missed && !previewed.incomplete && !previewed.more;
+  if (summary) summary.handled = (summary.handled ?? 0) + (job.count ?? 0);
+
+  // The selection stays while some of its messages may remain, or the same button would act on all messages.
+  if (!hasHandledPreview || !isPreviewWhole) {
+    if (summary) summary.outdated = true;
+    if (keys.size > 0) listed.outdated = true;
+    else s.list = null;
+    return;
+  }
+
+  if (ids.size + keys.size === 0) {
     Object.assign(s, blank());
     return;
   }
-  const kept = complete && listed && (keys.size > 0 || (listed.group && !ids.has(listed.group.id)));
-  Object.assign(s, { list: kept ? listed : null, groups: new Set(), keys: new Set() });
-  if (kept) listed.messages = listed.messages.filter((m) => !keys.has(m.key));
-  if (kept && listed.group && keys.size > 0) listed.group.count -= job.count;
-  if (!summary?.groups) return;
-  summary.groups = summary.groups.filter((g) => g.count > 0 && !(complete && ids.has(g.id)));
-  summary.handled = (summary.handled ?? 0) + (job.count ?? 0);
-  summary.outdated ||= !complete || (keys.size > 0 && !listed.group);
+
+  if (keys.size > 0) {
+    listed.messages = listed.messages.filter((m) => !keys.has(m.key));
+    if (listed.group) listed.group.count -= job.count;
+    else if (summary) summary.outdated = true;
+  } else if (!listed?.group || ids.has(listed.group.id)) {
+    s.list = null;
+  }
+
+  // A handled group keeps its row, because later arrivals may be in it.
+  for (const group of summary?.groups ?? []) {
+    if (ids.has(group.id)) group.count = 0;
+  }
+  Object.assign(s, { groups: new Set(), keys: new Set() });
 }
 
 function actions(t, q, s, writable, running) {
   const chosen = s.keys.size > 0 ? count(s.keys.size) : s.groups.size > 0 && count(s.groups.size, 'group');
   const labels = () => (s.keys.size > 0
-    ? s.list.messages.filter((m) => s.keys.has(m.key)).map((m) => m.id || 'A message without an ID')
+    ? s.list.messages.filter((m) => s.keys.has(m.key)).map((m) => knownID(m) || 'A message without an ID')
     : (s.summary?.groups ?? []).filter((g) => s.groups.has(g.id)).map((g) => label(s.summary.field, g)));
   const button = (action) => h('button', {
     id: action,
@@ -232,17 +291,25 @@ function checkbox(set, other, id, text, running, tabindex) {
 }
 
 function groups(s, running) {
-  const { groups: all, field: by, found, scanned, ended, handled, outdated } = s.summary;
+  const { groups: all, field: by, found, scanned, count: matched, ended, handled, outdated } = s.summary;
   const select = (g) => checkbox(s.groups, s.keys, g.id, label(by, g), running);
   const peek = (g) => running || list(s, s.filter, s.submitted, g);
-  return panel('Groups', `Scanned ${number(scanned)} of ${count(found)} at ${clock(ended)}${handled ? `; ${number(handled)} handled since` : ''}`,
+  const extent = [
+    `Scanned ${number(scanned)} of ${count(found)} at ${clock(ended)}`,
+    isSet(s.filter) && `${number(matched)} ${matched === 1 ? 'matches' : 'match'}`,
+    handled > 0 && `${number(handled)} handled since`,
+  ];
+  const hasHandledGroup = all?.some((g) => g.count <= 0);
+  return panel('Groups', extent.filter(Boolean).join('; '),
     outdated && notice('warn', 'These counts are from before the last action: scan again to update them'),
-    all?.length > 0 ? groupTable(s, running, select, peek) : empty(all ? 'No groups are left from this scan' : 'No messages found'), notes(s.summary.notes));
+    all?.length > 0 ? groupTable(s, running, select, peek) : empty('No messages found'),
+    hasHandledGroup && h('p.muted', 'A handled group can have later arrivals: scan again to count them.'),
+    notes(s.summary.notes));
 }
 
 function messages(t, s, running) {
   const messageColumns = [
-    [''], ['Message ID', (m) => m.id], ['>Attempts', (m) => m.attempts],
+    [''], ['Message ID', knownID], ['>Attempts', (m) => m.attempts],
     s.waiting ? ['>Due', (m) => timeOf(m.waiting.due_at)] : ['>Replays', (m) => m.replays], ['>Failed', (m) => timeOf(m.set_aside_at)],
   ];
   const { messages: all, group, more, view } = s.list;
@@ -255,8 +322,8 @@ function messages(t, s, running) {
   // Tab stops only at the open row, and goes on to its message. The arrow keys reach the other rows.
   const tabindex = (m) => m !== opened && -1;
   const row = (m) => h('tr', { class: m === opened && 'current' },
-    checkbox(s.keys, s.groups, m.key, m.id || 'message', running, tabindex(m)),
-    h('td.wide', h('button.link', { 'data-row': true, tabindex: tabindex(m), onclick: open(m), 'aria-current': m === opened && 'true' }, name(m.id || '(no ID)')),
+    checkbox(s.keys, s.groups, m.key, knownID(m) || 'message', running, tabindex(m)),
+    h('td.wide', h('button.link', { 'data-row': true, tabindex: tabindex(m), onclick: open(m), 'aria-current': m === opened && 'true' }, name(knownID(m) || '(no ID)')),
       !group && h('small.muted.block', h('bdi', (m.error || m.reason).slice(0, 100)))),
     h('td.num', m.attempts ?? '–'),
     s.waiting ? h('td.num', due(m.waiting.due_at)) : h('td.num', { class: !m.replays && 'muted' }, number(m.replays)),
@@ -265,11 +332,12 @@ function messages(t, s, running) {
     ? [`${number(all.length)} of ${number(Math.max(all.length, group.count))}: `, h('bdi', label(s.summary.field, group))]
     : (more ? 'The first ' : '') + count(all.length);
   return panel('Messages', extent,
+    s.list.outdated && notice('warn', 'This list is from before the last action: some of these messages have left'),
     all.length === 0
       ? empty(group || s.filter.ids || s.filter.keys ? 'These messages are no longer here' : 'No messages found')
-      : h('div.split', listing('messages', view, messageColumns, all, row), message(opened, t.group_title)),
+      : h('div.split', listing('messages', view, messageColumns, all, row), message(opened, t.group_title, linkTo(s, opened))),
     more && h('p.actions.pager',
       h('button', { id: 'more', 'aria-disabled': running && 'true', onclick: () => running || loadMore(s) }, 'Load more'),
-      h('span.muted', 'More messages match. Loading them scans the queue again.')),
+      h('span.muted', 'More messages match. Loading them scans the queue again, and Scan counts them.')),
     notes(s.list.notes));
 }

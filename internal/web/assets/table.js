@@ -53,6 +53,8 @@ function pager(kind, view, total) {
     h('span.muted', `${number(view.start + 1)} to ${number(Math.min(total, view.start + pageSize))} of ${number(total)}`));
 }
 
+export const pageStart = (index) => index - (index % pageSize);
+
 export function pageOf(view, columns, items) {
   if (view.start >= items.length) view.start = 0;
   return sorted(view, columns, items).slice(view.start, view.start + pageSize);

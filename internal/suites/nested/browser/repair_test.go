@@ -65,9 +65,9 @@ func TestUIRepairInBrowser(t *testing.T) {
 	page.shows("This link leads to message order/3", "This queue has not been scanned")
 	page.fits("link")
 	page.click("#linked")
-	page.shows("Only messages with the ID order/3", "ledger is closed", "1 message")
+	page.has(".messages [aria-current]", "order/3")
+	page.shows("ledger is closed", "5 messages")
 	page.fits("linked")
-	page.click("#clear")
 
 	// A patched replay of one group leaves the others on the page.
 	page.click("#scan")
@@ -84,7 +84,7 @@ func TestUIRepairInBrowser(t *testing.T) {
 	page.click("#confirm")
 	page.click("dialog:has(.notice.good) #close")
 	page.shows("3 handled since", "ledger is closed")
-	page.waitFor("!document.body.textContent.includes('unknown currency')")
+	page.has(".groups td.num", "handled")
 	page.fits("kept")
 	for _, d := range b.drain("orders", "order/0", "order/1", "order/2") {
 		if string(d.Body) != `{"id":1234567890123456789,"currency":"EUR"}` {
