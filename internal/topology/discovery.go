@@ -9,6 +9,10 @@ import "slices"
 type Discovery struct {
 	// ByName lists the dead-letter and parked queues that are linked to the topic only by their names.
 	ByName []string
+	// Shared lists the dead-letter and parked queues that other discovered topics have too.
+	Shared []string
+	// Drift has a sentence for each hold queue that has the convention's name, but not its settings.
+	Drift []string
 	// InUse is true if the work queue has consumers, has a dead-letter route, is exclusive or is a stream. Such a queue
 	// is evidently a work queue, and is never scanned for dead letters. A WholeQueue manifest has no work queue. There,
 	// InUse says that the queue listed in ByName is in use, so it may be a work queue that is only named like a

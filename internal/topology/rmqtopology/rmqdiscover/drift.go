@@ -1,7 +1,6 @@
 package rmqdiscover
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,14 +11,19 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
+// omittedHold is a queue that is named like one of a topic's hold queues, but is not in its ladder.
+type omittedHold struct {
+	name string
+	// drift says how the queue differs from the convention. It is "" if the queue is left out only because the ladder
+	// has a gap.
+	drift string
+}
+
 // omittedHoldQueues examines the queues that are named like the topic's hold queues but are not in its ladder (the
-// recognised hold queues, refs). driftNotes has a sentence for each queue that differs from the convention.
-// afterGap names the queues that match the convention, but are left out because the ladder has a gap.
-func (v *Index) omittedHoldQueues(
-	r rmqtopology.Recognised, refs []rmqtopology.HoldRef,
-) (driftNotes, afterGap []string) {
+// recognised hold queues, refs).
+func (v *Index) omittedHoldQueues(r rmqtopology.Recognised, refs []rmqtopology.HoldRef) (omitted []omittedHold) {
 	if _, err := (rmqtopology.Spec{Identity: r.Identity, HoldDelays: []time.Duration{time.Second}}).BuildLadder(); err != nil {
-		return nil, nil // the convention's applications make and remove their hold queues themselves
+		return nil // the convention's applications make and remove their hold queues themselves
 	}
 	for _, q := range v.withPrefix(r.Topic) {
 		if slices.ContainsFunc(refs, func(ref rmqtopology.HoldRef) bool { return ref.Name == q.Name }) {
@@ -43,15 +47,9 @@ func (v *Index) omittedHoldQueues(
 		if !nameHasDelay && !hasTTL {
 			reasons = append(reasons, "It has no "+rmqtopology.ArgMessageTTL+".")
 		}
-		if len(reasons) == 0 {
-			afterGap = append(afterGap, q.Name)
-			continue
-		}
-		driftNotes = append(driftNotes,
-			fmt.Sprintf("hold queue %q is omitted from the ladder, because it differs from the convention. %s",
-				q.Name, strings.TrimSuffix(strings.Join(reasons, " "), ".")))
+		omitted = append(omitted, omittedHold{q.Name, strings.TrimSuffix(strings.Join(reasons, " "), ".")})
 	}
-	return driftNotes, afterGap
+	return omitted
 }
 
 // shardSuffix matches the suffix of a tier's shard queues. The first shard has no suffix.

@@ -301,6 +301,7 @@ func (v *Index) Merged(queues []rmqtopology.Queue) bool {
 type Topic struct {
 	rmqtopology.Recognised
 	refs           []rmqtopology.HoldRef // of the ladder
+	omitted        []omittedHold
 	sequenceShards int
 	Spec           rmqtopology.Spec
 	// DefaultRetry is true if the default retry policy is valid for the topic.
@@ -313,8 +314,18 @@ type Topic struct {
 func (v *Index) deriveTopic(r rmqtopology.Recognised) Topic {
 	t := Topic{Recognised: r}
 	refs, shards := r.RecogniseLadder(v.holdsOf(r))
-	driftNotes, afterGap := v.omittedHoldQueues(r, refs)
-	t.Notes = driftNotes
+
+	t.omitted = v.omittedHoldQueues(r, refs)
+	var afterGap []string
+	for _, hold := range t.omitted {
+		if hold.drift == "" {
+			afterGap = append(afterGap, hold.name)
+			continue
+		}
+		t.Notes = append(t.Notes, fmt.Sprintf(
+			"hold queue %q is omitted from the ladder, because it differs from the convention. %s", hold.name, hold.drift))
+	}
+
 	if r.Ladder {
 		t.refs, t.sequenceShards = refs, shards
 		if _, err := t.LadderSpec().BuildLadder(); err != nil {

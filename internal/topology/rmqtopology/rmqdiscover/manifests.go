@@ -4,6 +4,8 @@
 package rmqdiscover
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -66,9 +68,33 @@ func (f *finder) conventionTopics() []topology.Manifest {
 				f.roles[q.Name] = q.Role
 			}
 		}
+		f.addOmittedHolds(&m, t.omitted)
 		topics = append(topics, m)
 	}
 	return topics
+}
+
+// addOmittedHolds gives a topic the hold queues that an import leaves out. Its consumers still send retries to them.
+func (f *finder) addOmittedHolds(m *topology.Manifest, omitted []omittedHold) {
+	for _, hold := range omitted {
+		// A queue that has consumers and no route back may be a work queue with an unlucky name.
+		if f.role(hold.name) != topology.RoleHold && f.inUse(hold.name) {
+			continue
+		}
+
+		f.roles[hold.name] = topology.RoleHold
+		delay := topology.Duration(f.custom.Queue(topology.RoleHold, hold.name).Delay)
+		m.HoldQueues = append(m.HoldQueues, topology.ManifestHoldQueue{ManifestQueue: f.queue(hold.name), Delay: delay})
+
+		if hold.drift != "" {
+			m.Discovery.Drift = append(m.Discovery.Drift,
+				fmt.Sprintf("Hold queue %q differs from its naming convention. %s.", hold.name, hold.drift))
+		}
+	}
+
+	if len(omitted) > 0 {
+		slices.SortStableFunc(m.HoldQueues, func(a, b topology.ManifestHoldQueue) int { return cmp.Compare(a.Delay, b.Delay) })
+	}
 }
 
 // role returns a queue's role. Unlike an import, it treats an apparent dead-letter queue as a work queue if the queue

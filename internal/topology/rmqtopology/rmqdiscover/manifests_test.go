@@ -98,6 +98,27 @@ func TestDriftKeepsTheConvention(t *testing.T) {
 	}
 }
 
+func TestDriftedHoldQueueStaysInItsTopic(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(topology.Arguments){
+		"another TTL": func(a topology.Arguments) { a[rmqtopology.ArgMessageTTL] = int64(7000) },
+		"no TTL":      func(a topology.Arguments) { delete(a, rmqtopology.ArgMessageTTL) },
+		"another key": func(a topology.Arguments) { a[rmqtopology.ArgDeadLetterKey] = "elsewhere" },
+	} {
+		s := vhost(t, 1)
+		const hold = "topic0000-hold-5s"
+		change(s.Queues[slices.IndexFunc(s.Queues, func(q definitions.Queue) bool { return q.Name == hold })].Arguments)
+
+		got := rmqdiscover.Manifests(s)
+		if len(got) != 1 || len(got[0].HoldQueues) != 3 || got[0].HoldQueues[0].Name != hold {
+			t.Fatalf("%s: got %+v", name, got)
+		}
+		if drift := got[0].Discovery.Drift; len(drift) != 1 || !strings.Contains(drift[0], hold) {
+			t.Errorf("%s: the reasons are %q", name, drift)
+		}
+	}
+}
+
 func BenchmarkManifests(b *testing.B) {
 	for _, n := range []int{100, 1000} {
 		s := vhost(b, n)
