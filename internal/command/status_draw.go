@@ -95,6 +95,9 @@ func (a *app) drawStatus(v ops.Status) string {
 		messages := cell{text: countText(q.Messages)}
 		if q.Messages != nil && *q.Messages > 0 && (q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked) {
 			messages.style = red
+			if q.Shared {
+				messages.text = sharedMark + messages.text
+			}
 		}
 		var delayed, consumers cell
 		if q.Delayed != nil {

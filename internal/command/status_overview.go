@@ -12,6 +12,9 @@ import (
 // maxProblems is the number of problems that an overview lists.
 const maxProblems = 10
 
+// sharedMark precedes a count that includes the messages of other topics.
+const sharedMark = "(shared) "
+
 // drawOverview draws one line for each topic, followed by the worst problems.
 func (a *app) drawOverview(statuses []ops.Status) string {
 	t := table{
@@ -85,6 +88,8 @@ func depthCell(v ops.Status, role topology.Role, nonzeroStyle style) cell {
 		return cell{"missing", red}
 	case slices.ContainsFunc(queues, func(q ops.Queue) bool { return q.Messages == nil }):
 		return cell{text: "?"}
+	case n > 0 && queues[0].Shared:
+		return cell{sharedMark + ops.FormatCount(n), nonzeroStyle}
 	case n > 0:
 		return cell{ops.FormatCount(n), nonzeroStyle}
 	}

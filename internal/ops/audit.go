@@ -20,6 +20,8 @@ type Audit struct {
 	Notes []string `json:"notes"`
 	// Unchecked has an error message for each vhost or queue that could not be read.
 	Unchecked []string `json:"unchecked"`
+	// Unreadable has the entries of Unchecked that are about queues which discovery still finds.
+	Unreadable []UnreadableStream `json:"-"`
 }
 
 // Finding is a finding with the JSON form of an audit.

@@ -58,6 +58,8 @@ type Queue struct {
 	// Missing says that the queue does not exist. State describes a queue that exists and is broken.
 	Missing bool   `json:"missing,omitempty"`
 	State   string `json:"state,omitempty"`
+	// Shared says that other topics use this dead-letter or parked queue too. The counts include their messages.
+	Shared bool `json:"shared,omitempty"`
 	// Messages is the total: Ready, Unacked, and messages in any other state.
 	Messages *int64 `json:"messages"`
 	Ready    *int64 `json:"ready"`
@@ -81,6 +83,8 @@ type Queue struct {
 	Manifest topology.ManifestQueue `json:"-"`
 	// Objects are further names under which an audit reports the queue.
 	Objects []string `json:"-"`
+	// SharesConsumers says that Consumers are those of the topic's first work queue, as on a replay topic of Kafka.
+	SharesConsumers bool `json:"-"`
 	// Redelivered counts the unacked messages that were delivered before.
 	Redelivered int64 `json:"-"`
 	// DelaysRetries says that the broker delays retries inside this queue. Ready and Unacked omit them.
@@ -121,6 +125,9 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		VHost: m.VHost, Topic: m.Topic, Queues: queues, NeedsAttention: listProblems(m, queues), Unchecked: []string{},
 		Notes:    append([]string{}, notes...),
 		Location: brokers.All.Location(m), Policy: PolicyText(m), Paused: m.Paused, ConsumerUnit: "consumer",
+	}
+	if m.Discovery != nil {
+		s.Notes = append(s.Notes, m.Discovery.Drift...)
 	}
 	for i := range queues {
 		q := &queues[i]

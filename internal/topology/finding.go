@@ -61,6 +61,8 @@ type Finding struct {
 	// Related lists the other names in the sentences that differ from topic to topic. Findings that differ only in the
 	// names of their subjects are printed once.
 	Related []string
+	// Affected lists the queues that lose messages, if Object is a policy.
+	Affected []string
 
 	// Effect says what happens to messages, Cause says why, and Fix says what to do. Each has whole sentences. Cause is
 	// "" if the effect includes it.

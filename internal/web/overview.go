@@ -1,7 +1,9 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
@@ -41,17 +43,20 @@ type overviewView struct {
 	AllTopicsJob *jobView `json:"all_topics_job,omitempty"`
 }
 
-// topicRow is one topic in the overview. Unseen lists the checks that could not be made.
+// topicRow is one topic in the overview. Problems and Unseen are those of its status.
 type topicRow struct {
-	ID        string   `json:"id"`
-	Name      string   `json:"name"`
-	Location  string   `json:"location"`
-	Queues    []string `json:"queues"`
-	Problems  []string `json:"problems"`
-	Unseen    []string `json:"unseen"`
-	Paused    bool     `json:"paused,omitempty"`
-	Consumers *int     `json:"consumers"`
-	Acked     *float64 `json:"acked_per_second"`
+	ID       string   `json:"id"`
+	Name     string   `json:"name"`
+	Location string   `json:"location"`
+	Queues   []string `json:"queues"`
+	Problems []string `json:"problems"`
+	Unseen   []string `json:"unseen"`
+	Verdict  verdict  `json:"verdict"`
+	// Shared has the roles of the queues whose counts include other topics' messages.
+	Shared    []topology.Role `json:"shared,omitempty"`
+	Paused    bool            `json:"paused,omitempty"`
+	Consumers *int            `json:"consumers"`
+	Acked     *float64        `json:"acked_per_second"`
 	// These are as in [ops.Status].
 	Retrying      int64  `json:"retrying"`
 	MaybeRetrying int64  `json:"maybe_retrying"`
@@ -70,21 +75,53 @@ func (s *Server) overview(r *http.Request) (overviewView, *apiError) {
 	if job, found := s.jobs.latest(queueID{}); found {
 		v.AllTopicsJob = &job
 	}
-	v.Notes = lastPoll.Value.notes
-	for _, t := range lastPoll.Value.topics {
+
+	checks := s.checks(lastPoll.Value)
+	v.Notes = slices.Concat(lastPoll.Value.notes, checks.notes)
+	for _, t := range byUrgency(lastPoll.Value.topics, checks) {
 		row := topicRow{
-			ID: t.id, Name: t.manifest.Topic, Location: t.status.Location, Problems: t.status.NeedsAttention,
+			ID: t.id, Name: t.status.Topic, Location: t.status.Location, Problems: t.status.NeedsAttention,
 			Unseen: t.status.Unchecked, Paused: t.status.Paused, ConsumerUnit: t.status.ConsumerUnit,
-			Retrying: t.status.Retrying, MaybeRetrying: t.status.MaybeRetrying,
-			Consumers: sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *int { return q.Consumers }),
+			Retrying: t.status.Retrying, MaybeRetrying: t.status.MaybeRetrying, Verdict: checks.of(t).verdict,
+			Consumers: sumByRole(t.status, topology.RoleWork, ownConsumers),
 			Acked:     sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),
 			First:     t.history[0], Last: t.history[len(t.history)-1],
 		}
 		for _, q := range t.status.Queues {
 			row.Queues = append(row.Queues, q.Name)
+			if q.Shared {
+				row.Shared = append(row.Shared, q.Role)
+			}
 		}
 		v.Discovered = v.Discovered || t.manifest.Discovery != nil
 		v.Topics = append(v.Topics, row)
 	}
 	return v, nil
+}
+
+// ownConsumers returns nil for a queue whose consumers another queue counts.
+func ownConsumers(q ops.Queue) *int {
+	if q.SharesConsumers {
+		return nil
+	}
+	return q.Consumers
+}
+
+// byUrgency returns the topics worst first: broken or blocked, with failed messages, in doubt, then the rest. Within
+// each class they keep the order of their statuses.
+func byUrgency(topics []*topicState, c checks) []*topicState {
+	class := func(t *topicState) int {
+		switch v := c.of(t).verdict; {
+		case len(v.Errors) > 0 || t.status.Problems() > 0:
+			return 0
+		case len(t.status.NeedsAttention) > 0:
+			return 1
+		case len(v.Warnings)+len(v.Unchecked)+len(t.status.Unchecked) > 0:
+			return 2
+		}
+		return 3
+	}
+	return slices.SortedStableFunc(slices.Values(topics), func(a, b *topicState) int {
+		return cmp.Compare(class(a), class(b))
+	})
 }

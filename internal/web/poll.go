@@ -28,6 +28,8 @@ type poller struct {
 	topics       Topics
 	staleNotes   []string // a note, if the last discovery failed
 	discoveredAt time.Time
+	// checks loads beside the polls, so that a slow check delays no count.
+	checks cache[checks]
 }
 
 // snapshot is the result of one poll. It is never modified.
@@ -36,6 +38,8 @@ type snapshot struct {
 	byID   map[string]*topicState
 	notes  []string
 	places map[ops.Place]ops.Discovered
+	// discoveredAt is when the topics were listed.
+	discoveredAt time.Time
 }
 
 type topicState struct {
@@ -119,7 +123,7 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 	previous, now := p.current().Value, time.Now()
 	next := snapshot{
 		byID: map[string]*topicState{}, notes: redactAll(slices.Concat(p.staleNotes, p.topics.Notes)),
-		places: p.topics.Places,
+		places: p.topics.Places, discoveredAt: p.discoveredAt,
 	}
 	ids := topicIDs(manifests)
 	for i, m := range manifests {

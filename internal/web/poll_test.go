@@ -20,7 +20,7 @@ func TestTabsShareOnePollerThatIdlesAndNeverPeeks(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		time.Sleep(time.Hour)
-		if got, want := [...]int{p.polls, p.discoveries, p.audits, p.verifies, p.scans}, [...]int{12, 1, 1, 1, 0}; got != want {
+		if got, want := [...]int{p.polls, p.discoveries, p.audits, p.verifies, p.scans}, [...]int{12, 1, 1, 2, 0}; got != want {
 			t.Errorf("polls, discoveries, audits, drift checks and scans in a minute: %v, want %v", got, want)
 		}
 	})
@@ -33,7 +33,7 @@ func TestThousandTopics(t *testing.T) {
 			t.Error("the first answer waited for the broker")
 		}
 		v := p.overview()
-		if len(v.Topics) != 1000 || v.Topics[0].Name != "topic-0999" || len(v.Topics[0].Problems) != 1 || p.polls != 1 || p.audits+p.verifies > 0 {
+		if len(v.Topics) != 1000 || v.Topics[0].Name != "topic-0999" || len(v.Topics[0].Problems) != 1 || p.polls != 1 || p.audits != 1 {
 			t.Errorf("%d topics after %d polls; the first is %+v", len(v.Topics), p.polls, v.Topics[0])
 		}
 	})
@@ -54,6 +54,7 @@ func TestBrokerDownKeepsTheLastNumbers(t *testing.T) {
 
 func TestTopicHasBoundedHistoryAndItsOwnFindings(t *testing.T) {
 	withPage(t, 2, Config{}, func(t *testing.T, p *page) {
+		p.manifests[0].Discovery = &topology.Discovery{}
 		p.manifests[1].Discovery = &topology.Discovery{}
 		p.overview()
 		for range 20 {

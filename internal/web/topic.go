@@ -1,14 +1,11 @@
 package web
 
 import (
-	"context"
 	"net/http"
-	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // maxShownRetries is how many retries the schedule shows. topic.js has the same number.
@@ -32,6 +29,7 @@ type topicDetail struct {
 	Schedule   []ops.Retry                `json:"schedule,omitempty"`
 	Drift      loadResult[ops.VerifyView] `json:"drift"`
 	Audit      loadResult[ops.Audit]      `json:"audit"`
+	Verdict    verdict                    `json:"verdict"`
 	// GroupTitle labels a message's group, which is a record's key on Kafka.
 	GroupTitle string `json:"group_title,omitempty"`
 	// Retries is nil if there is no topic that could have waiting retries.
@@ -59,14 +57,16 @@ func (s *Server) topic(r *http.Request) (topicView, *apiError) {
 	if apiErr != nil {
 		return v, apiErr
 	}
+	check := s.checks(lastPoll.Value).of(t)
 	v.Topic = &topicDetail{
 		Status: t.status, ID: t.id, Location: t.status.Location, History: t.history, Discovered: t.manifest.Discovery != nil,
-		Audit: s.audit(t), Jobs: map[topology.Role]jobView{}, Whole: map[topology.Role]bool{},
+		Verdict: check.verdict, Audit: check.audit,
+		Jobs: map[topology.Role]jobView{}, Whole: map[topology.Role]bool{},
 	}
 	if !v.Topic.Discovered {
 		m := t.manifest
 		m.Retry.MaxRetries = min(m.Retry.MaxRetries, maxShownRetries)
-		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(m, 0), s.verify(t)
+		v.Topic.Policy, v.Topic.Schedule, v.Topic.Drift = t.status.Policy, ops.Schedule(m, 0), check.drift
 	}
 	if broker, err := brokers.All.Find(t.manifest.Broker); err == nil {
 		v.Topic.GroupTitle = broker.GroupTitle
@@ -84,41 +84,4 @@ func (s *Server) topic(r *http.Request) (topicView, *apiError) {
 		}
 	}
 	return v, nil
-}
-
-func (s *Server) verify(t *topicState) loadResult[ops.VerifyView] {
-	return s.drift.forKey(t.id).get(s, slowPollInterval, func(ctx context.Context) (ops.VerifyView, error) {
-		topic, err := s.cfg.Source.Open(ctx, t.manifest)
-		if err != nil {
-			return ops.VerifyView{}, err
-		}
-		report, err := topic.Verify(ctx)
-		report.Unseen, report.Notes = redactAll(report.Unseen), redactAll(report.Notes)
-		return ops.NewVerifyView(report), err
-	})
-}
-
-// audit returns the findings about a topic's queues. All topics of a vhost or region share one audit.
-func (s *Server) audit(t *topicState) loadResult[ops.Audit] {
-	place := ops.PlaceOf(t.manifest)
-	r := s.audits.forKey(place).get(s, slowPollInterval, func(ctx context.Context) (ops.Audit, error) {
-		return s.cfg.Source.Audit(ctx, place)
-	})
-	if r.Value == nil {
-		return r
-	}
-	topicAudit := ops.Audit{
-		Findings: []ops.Finding{}, Notes: redactAll(r.Value.Notes), Unchecked: redactAll(r.Value.Unchecked),
-	}
-	for _, f := range r.Value.Findings {
-		if slices.ContainsFunc(t.status.Queues, func(q ops.Queue) bool { return q.Name == f.Object || slices.Contains(q.Objects, f.Object) }) {
-			topicAudit.Findings = append(topicAudit.Findings, f)
-		}
-	}
-	if n := len(r.Value.Findings) - len(topicAudit.Findings); n > 0 {
-		topicAudit.Notes = append(topicAudit.Notes,
-			"Other queues and policies have "+ops.FormatCount(n)+plural.Of(n, " finding", " findings")+": run redeliver audit.")
-	}
-	r.Value = &topicAudit
-	return r
 }

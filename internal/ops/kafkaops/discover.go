@@ -78,5 +78,9 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 	}
 	notes := []string{"Kafka lists only the topics and groups that the user may describe."}
 	notes = append(notes, discovery.AuditNotes()...)
-	return ops.NewAudit(len(topics), findings, notes, ops.UnreadableNotes(slices.Compact(unreadable))), nil
+
+	unreadable = slices.Compact(unreadable)
+	audit := ops.NewAudit(len(topics), findings, notes, ops.UnreadableNotes(unreadable))
+	audit.Unreadable = unreadable
+	return audit, nil
 }

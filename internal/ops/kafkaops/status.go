@@ -191,6 +191,8 @@ func (r measurement) queueStatus(m topology.Manifest, b *backlog) ops.Queue {
 	q := ops.Queue{Role: b.Role, Name: b.Topic, Objects: []string{b.Topic, kafkatopology.GroupObject(b.Topic, b.Group)}}
 	if work := m.WorkQueue.Kafka; work != nil && work.Topic == b.Topic {
 		q.Name = m.WorkQueue.Name
+	} else {
+		q.SharesConsumers = b.Role == topology.RoleWork
 	}
 	q.Manifest = topology.ManifestQueue{Name: q.Name, Kafka: &b.KafkaQueue}
 	if b.Role == topology.RoleHold {

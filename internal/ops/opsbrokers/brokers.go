@@ -20,6 +20,7 @@ type Broker interface {
 	Discover(ctx context.Context, scope string) (ops.Discovered, error)
 	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)
 	AuditScope(ctx context.Context, scope string) (ops.Audit, error)
+	Check(ctx context.Context, scope string, manifests []topology.Manifest) []ops.Check
 	Close()
 }
 

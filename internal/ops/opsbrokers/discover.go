@@ -26,6 +26,7 @@ func (b Brokers) Discover(ctx context.Context, place ops.Place) (ops.Discovered,
 		return ops.Discovered{}, err
 	}
 	discovery, err := broker.Discover(ctx, place.Scope)
+	discovery.RecordShared()
 	return discovery, MarkStarting(broker, err)
 }
 
@@ -68,6 +69,11 @@ func (b Brokers) Statuses(ctx context.Context, manifests []topology.Manifest) ([
 	}
 
 	out, err := ops.WithErrors(manifests, out, errs)
+	if err != nil {
+		return nil, err
+	}
+
 	ops.NameGroups(manifests, out)
-	return out, err
+	ops.MarkShared(manifests, out)
+	return out, nil
 }

@@ -7,6 +7,7 @@
 //	advice.go    what to do about an error
 //	discover.go  the topics of a vhost
 //	audit.go     Audit, of a live broker or a definitions file
+//	check.go     Verify and Audit for the web page
 package rmqops
 
 import (

@@ -7,6 +7,7 @@
 //	read.go      the queues of a region
 //	discover.go  the topics of a region
 //	audit.go     Audit
+//	check.go     Verify and Audit for the web page
 package sqsops
 
 import (
@@ -15,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -55,6 +57,9 @@ type Broker struct {
 
 	mu      sync.Mutex
 	regions map[string]*Region
+
+	// lastPoll has the queues that the last call of Statuses read.
+	lastPoll atomic.Pointer[queueReads]
 }
 
 // Region is Amazon SQS in one region.

@@ -26,18 +26,35 @@ func (t *topic) Verify(ctx context.Context) (verify.Report, error) {
 // Statuses returns the status of each topic. SQS has no bulk read, so it takes two requests for each queue, however
 // many topics share that queue.
 func (b *Broker) Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error) {
-	var reads sync.Map // a function that reads only once, by region and queue
+	reads := &queueReads{}
+	defer b.lastPoll.Store(reads)
+
 	return ops.ReadStatuses(ctx, manifests, func(ctx context.Context, m topology.Manifest) (ops.Status, error) {
 		r, err := b.Region(ctx, cmp.Or(b.access.Region, ops.PlaceOf(m).Scope))
 		if err != nil {
 			return ops.Status{}, err
 		}
 		return newTopic(r, m).status(ctx, func(ctx context.Context, q topology.ManifestQueue) (queueState, error) {
-			readOnce := sync.OnceValues(func() (queueState, error) { return r.readState(ctx, q) })
-			read, _ := reads.LoadOrStore(r.Name+" "+q.URL, readOnce)
-			return read.(func() (queueState, error))()
+			return reads.once(r, q, func() (queueState, error) { return r.readState(ctx, q) })
 		})
 	})
+}
+
+// queueReads lets topics share the read of a queue. It is safe for concurrent use.
+type queueReads struct{ byQueue sync.Map }
+
+type queueRead = func() (queueState, error)
+
+// once calls read, unless the queue was read before.
+func (s *queueReads) once(r *Region, q topology.ManifestQueue, read queueRead) (queueState, error) {
+	first, _ := s.byQueue.LoadOrStore(r.Name+" "+q.URL, sync.OnceValues(read))
+	return first.(queueRead)()
+}
+
+func (s *queueReads) find(r *Region, q topology.ManifestQueue) (read queueRead, found bool) {
+	stored, _ := s.byQueue.Load(r.Name + " " + q.URL)
+	read, found = stored.(queueRead)
+	return read, found
 }
 
 // queueState is what a status reads of one queue.

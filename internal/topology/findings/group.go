@@ -22,7 +22,7 @@ func Fold(list []topology.Finding) []Group {
 	var groups []Group
 	byCause, byEffect := map[string]int{}, map[string]place{}
 
-	for _, f := range slices.SortedStableFunc(slices.Values(list), byRank) {
+	for _, f := range WorstFirst(list) {
 		cause := anonymous(f, string(f.Rule), f.Cause, f.Fix)
 		effect := cause + anonymous(f, string(f.Severity), string(f.Loss), f.Effect)
 		if f.Cause == "" {
@@ -44,6 +44,11 @@ func Fold(list []topology.Finding) []Group {
 		groups[group] = append(groups[group], Effect{f})
 	}
 	return groups
+}
+
+// WorstFirst returns the findings in the order of a report. Findings of equal rank keep their order.
+func WorstFirst(list []topology.Finding) []topology.Finding {
+	return slices.SortedStableFunc(slices.Values(list), byRank)
 }
 
 func byRank(a, b topology.Finding) int { return cmp.Compare(rank(a), rank(b)) }

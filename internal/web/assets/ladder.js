@@ -1,7 +1,7 @@
 // A topic's queues with live depths: the ladder of hold queues, the work queue, and the queues for failed messages.
 
 import { h } from './dom.js';
-import { count, duration, name, number, roles } from './parts.js';
+import { count, duration, name, number, roles, sharedBadge } from './parts.js';
 
 export function ladder(t) {
   const of = (...wanted) => t.queues.filter((q) => wanted.includes(q.role));
@@ -38,7 +38,7 @@ function card(tag, attributes, q, unit) {
     q.oldest_seconds != null && `oldest ${duration(q.oldest_seconds)}`,
   ].filter(Boolean);
   return h(tag + '.card', attributes,
-    h('div', h('small.muted.block', roles[q.role]), name(q.name), (q.missing || q.state) && [' ', trouble(q)]),
+    h('div', h('small.muted.block', roles[q.role]), name(q.name), (q.missing || q.state) && [' ', trouble(q)], q.shared && [' ', sharedBadge()]),
     h('span.depth', number(q.messages)),
     facts.length > 0 && h('small.facts.muted', facts.map((fact) => h('span', fact))));
 }

@@ -37,6 +37,11 @@ export function splitProblem(text) {
   return [sentence(problem), sentence(fix)];
 }
 
+// needsAttention judges a row of the overview.
+export const needsAttention = (t) => t.problems.length > 0 || Boolean(t.verdict.errors);
+
+export const sharedBadge = () => h('span.badge', { title: 'Other topics use this queue too. The count includes their messages.' }, 'shared');
+
 export const name = (text) => h('bdi.name', text);
 export const notes = (list) => list?.length > 0 && h('ul.notes', list.map((text) => h('li', sentence(text))));
 export const notice = (tone, title, ...rest) => h(`div.notice.${tone}`, { role: tone === 'bad' ? 'alert' : 'status' }, h('strong', title), rest);

@@ -7,13 +7,24 @@ import { clock, count, loading, name, notes, notice, panel, sentence, splitProbl
 import { table } from './table.js';
 
 export function topic(t) {
+  const { errors = [], warnings = [], unchecked = [] } = t.verdict;
+  const problems = [...errors.map((f) => finding('bad', f)), ...t.needs_a_human.map((text) => problem(t, text))];
+  const doubts = [
+    ...warnings.map((f) => finding('warn', f)),
+    ...unchecked.map((text) => h('li', h('strong.dot.warn', 'Not fully checked'), ' ', h('span.muted', sentence(text)))),
+  ];
+  const remarks = t.notes.filter((text) => !warnings.some((f) => f.problem === text));
   return [
-    t.needs_a_human.length > 0 && h('ul.problems', t.needs_a_human.map((text) => problem(t, text))),
-    panel('Queues', sentence((t.policy ?? '').replaceAll('_', ' ')), ladder(t), notes([...t.unseen.map((text) => 'Not available: ' + text), ...t.notes])),
+    problems.length > 0 && h('ul.problems', problems),
+    doubts.length > 0 && h('ul.notice.warn', doubts),
+    panel('Queues', sentence((t.policy ?? '').replaceAll('_', ' ')), ladder(t), notes([...t.unseen.map((text) => 'Not available: ' + text), ...remarks])),
     history(t.history),
     h('div.columns', schedule(t), h('div', drift(t), audit(t))),
   ];
 }
+
+const finding = (tone, f) => h('li',
+  h(`strong.dot.${tone}`, f.source, f.object && [' of ', name(f.object)]), ' ', f.problem, ' ', h('span.muted', f.fix));
 
 function problem(t, text) {
   const [what, fix] = splitProblem(text);

@@ -20,11 +20,15 @@ const KindTopic verify.Kind = "topic"
 // Verify reads each Kafka topic of a manifest. A topic that the user may not read is reported as unknown, and causes no
 // error.
 func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verify.Report, error) {
+	return Listing{client: client}.Verify(ctx, m)
+}
+
+// Verify is like the function [Verify], for one of the listing's manifests.
+func (l Listing) Verify(ctx context.Context, m topology.Manifest) (verify.Report, error) {
 	v := verifier{Report: verify.Report{Topic: m.Topic}, manifest: m}
 	for _, q := range kafkatopology.Parts(m) {
 		o := verify.Object{Kind: KindTopic, Name: q.Topic, Role: q.Role, Status: verify.Missing}
-		topics, err := ReadTopics(ctx, client, q.Topic)
-		switch live, found := topics[q.Topic]; {
+		switch live, found, err := l.topic(ctx, q.Topic); {
 		case kafkaapi.IsDenied(err):
 			o.Status, v.Unseen = verify.Unknown, append(v.Unseen, err.Error())
 		case err != nil:
@@ -33,13 +37,13 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 			o.Status, v.Unseen = verify.Unknown, append(v.Unseen, ConfigsDenied(q.Topic).Error())
 		case found:
 			o.Status, o.Differences = verify.Present, v.compare(q, live)
-			if live.ReplicationFactor == 1 && isSingleBroker(client) {
+			if live.ReplicationFactor == 1 && isSingleBroker(l.client) {
 				v.AcceptOneReplica(&o, kafkatopology.KeyReplicationFactor, kafkatopology.MinInSync)
 			}
 			if topology.Breaking(o.Differences) {
 				o.Status = verify.Drifted
 			}
-			if o.Messages, err = unreadFailures(ctx, client, q, live); err != nil {
+			if o.Messages, err = l.unreadFailures(ctx, q, live); err != nil {
 				return verify.Report{}, err
 			}
 		default:
@@ -52,7 +56,7 @@ func Verify(ctx context.Context, client *kgo.Client, m topology.Manifest) (verif
 		v.Objects = append(v.Objects, o)
 	}
 
-	if err := v.judgeGroup(ctx, client); err != nil {
+	if err := v.judgeGroup(ctx, l); err != nil {
 		return verify.Report{}, err
 	}
 	return v.Report, nil
@@ -66,17 +70,17 @@ func ConfigsDenied(topic string) error {
 
 // unreadFailures counts the records of a dead-letter or parked queue. It is nil for other queues, and if an ACL denies
 // reading the group.
-func unreadFailures(
-	ctx context.Context, client *kgo.Client, q kafkatopology.Part, live kafkatopology.Topic,
+func (l Listing) unreadFailures(
+	ctx context.Context, q kafkatopology.Part, live kafkatopology.Topic,
 ) (*verify.Depth, error) {
 	if !q.IsFailureQueue() {
 		return nil, nil //nolint:nilnil // a report has nil for a count that is not known
 	}
-	groups, err := ReadGroups(ctx, client, q.Group)
+	group, err := l.group(ctx, q.Group)
 	if kafkaapi.IsDenied(err) {
 		return nil, nil //nolint:nilnil // as above
 	}
-	unreadCount := countUnsettled(groups[q.Group], live, live.End)
+	unreadCount := countUnsettled(group, live, live.End)
 	return &verify.Depth{Queue: q.Topic, Total: unreadCount, Ready: unreadCount, Exists: true, Known: true}, err
 }
 
@@ -127,13 +131,12 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 }
 
 // judgeGroup adds the notes on the work topic's group, if the user may read it.
-func (v *verifier) judgeGroup(ctx context.Context, client *kgo.Client) error {
+func (v *verifier) judgeGroup(ctx context.Context, l Listing) error {
 	if !v.work.HasRecords() || v.manifest.Discovery != nil {
 		return nil
 	}
 
-	name := v.manifest.WorkQueue.Kafka.Group
-	groups, err := ReadGroups(ctx, client, name)
+	group, err := l.group(ctx, v.manifest.WorkQueue.Kafka.Group)
 	if kafkaapi.IsDenied(err) {
 		return nil
 	}
@@ -141,6 +144,6 @@ func (v *verifier) judgeGroup(ctx context.Context, client *kgo.Client) error {
 		return err
 	}
 
-	v.Tolerated = append(v.Tolerated, kafkatopology.JudgeGroup(v.work, groups[name])...)
+	v.Tolerated = append(v.Tolerated, kafkatopology.JudgeGroup(v.work, group)...)
 	return nil
 }

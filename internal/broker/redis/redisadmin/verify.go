@@ -21,13 +21,31 @@ const (
 // Verify reads each stream and group of a topic. An object that the user may not read is reported as unknown, and
 // causes no error.
 func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (verify.Report, error) {
-	r := verify.Report{Topic: m.Topic}
-	findings, unreadableServers, err := AuditServers(ctx, conn)
+	v, err := NewVerifier(ctx, conn)
 	if err != nil {
-		return r, err
+		return verify.Report{}, err
 	}
-	r.AddHazards(redistopology.HazardsOf(findings)...)
-	if len(unreadableServers) > 0 {
+	return v.Verify(ctx, m)
+}
+
+// Verifier verifies several topics with one reading of the servers' settings.
+type Verifier struct {
+	conn              *redisapi.Conn
+	serverFindings    []topology.Finding
+	unreadableServers []string
+}
+
+// NewVerifier reads the servers' settings.
+func NewVerifier(ctx context.Context, conn *redisapi.Conn) (Verifier, error) {
+	findings, unreadableServers, err := AuditServers(ctx, conn)
+	return Verifier{conn, findings, unreadableServers}, err
+}
+
+// Verify is like the function [Verify].
+func (v Verifier) Verify(ctx context.Context, m topology.Manifest) (verify.Report, error) {
+	r := verify.Report{Topic: m.Topic}
+	r.AddHazards(redistopology.HazardsOf(v.serverFindings)...)
+	if len(v.unreadableServers) > 0 {
 		r.Notes = append(r.Notes, "Eviction and persistence were not checked, because the server refuses CONFIG GET and INFO; allow +info.")
 	}
 	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
@@ -37,13 +55,13 @@ func Verify(ctx context.Context, conn *redisapi.Conn, m topology.Manifest) (veri
 		}
 		stream := verify.Object{Kind: Stream, Name: q.Stream, Role: role, Status: verify.Missing}
 		group := verify.Object{Kind: Group, Name: redistopology.GroupObject(q.Stream, q.Group), Role: role, Status: verify.Missing}
-		switch live, keyType, err := Read(ctx, conn, q.Stream); {
+		switch live, keyType, err := Read(ctx, v.conn, q.Stream); {
 		case redisapi.IsDenied(err):
 			stream.Status, group.Status, r.Unseen = verify.Unknown, verify.Unknown, append(r.Unseen, err.Error())
 		case err != nil:
 			return verify.Report{}, err
 		case keyType != redisapi.TypeNone:
-			stream.Status, stream.Differences = verify.Present, streamDrift(conn, m, role, live, keyType)
+			stream.Status, stream.Differences = verify.Present, streamDrift(v.conn, m, role, live, keyType)
 			if stream.Differences != nil {
 				stream.Status = verify.Drifted
 			}

@@ -170,6 +170,7 @@ func (q *queue) lacks(key string) bool {
 // one of their settings.
 func (v *vhost) checkNotApplied() {
 	skippedByName := map[string]ineffectiveMatches{}
+	queuesByName := map[string][]string{}
 	for _, q := range v.queues {
 		if q.hasRoute || q.isDLQ || q.isStream() {
 			continue
@@ -180,6 +181,7 @@ func (v *vhost) checkNotApplied() {
 			}
 			if keys := unsupportedKeys(p, q.Topology()); len(keys) > 0 {
 				skippedByName[p.Name] = skippedByName[p.Name].with(fmt.Sprintf("%s %s", q.Type, q), p, keys)
+				queuesByName[p.Name] = append(queuesByName[p.Name], q.Name)
 			}
 		}
 	}
@@ -188,6 +190,7 @@ func (v *vhost) checkNotApplied() {
 			v.report(RulePolicyNotApplied, topology.SeverityError, p.Name,
 				fmt.Sprintf("Rejected messages of %s are discarded, because RabbitMQ skips %s for a queue type that does not support %s.", s.objects, p, s.settings()),
 				"Write one policy for each queue type, with only the settings that the type supports.")
+			v.findings[len(v.findings)-1].Affected = queuesByName[p.Name]
 		}
 	}
 }
