@@ -33,6 +33,8 @@ type topicCheck struct {
 	verdict verdict
 	drift   loadResult[ops.VerifyView]
 	audit   loadResult[ops.Audit]
+	// isAuditDenied says that the audit's error is no failure.
+	isAuditDenied bool
 }
 
 // checks returns the last checks, and starts new checks after each discovery.
@@ -84,6 +86,7 @@ func newChecks(snap *snapshot, results []ops.Check) checks {
 			note := "The audit is skipped, because these credentials may not list the queues: " + errorText(result.AuditErr)
 			c.notes = topology.Union(c.notes, []string{note})
 			check.audit.Error = note
+			check.isAuditDenied = true
 		default:
 			check.audit.Error = errorText(result.AuditErr)
 		}

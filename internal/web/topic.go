@@ -30,6 +30,8 @@ type topicDetail struct {
 	Drift      loadResult[ops.VerifyView] `json:"drift"`
 	Audit      loadResult[ops.Audit]      `json:"audit"`
 	Verdict    verdict                    `json:"verdict"`
+	// IsAuditDenied says that the credentials may not audit, which is normal for the role operator.
+	IsAuditDenied bool `json:"audit_denied,omitempty"`
 	// GroupTitle labels a message's group, which is a record's key on Kafka.
 	GroupTitle string `json:"group_title,omitempty"`
 	// Retries is nil if there is no topic that could have waiting retries.
@@ -60,7 +62,7 @@ func (s *Server) topic(r *http.Request) (topicView, *apiError) {
 	check := s.checks(lastPoll.Value).of(t)
 	v.Topic = &topicDetail{
 		Status: t.status, ID: t.id, Location: t.status.Location, History: t.history, Discovered: t.manifest.Discovery != nil,
-		Verdict: check.verdict, Audit: check.audit,
+		Verdict: check.verdict, Audit: check.audit, IsAuditDenied: check.isAuditDenied,
 		Jobs: map[topology.Role]jobView{}, Whole: map[topology.Role]bool{},
 	}
 	if !v.Topic.Discovered {

@@ -71,6 +71,7 @@ function drift(t) {
 }
 
 function audit(t) {
+  if (t.audit_denied) return panel('Audit', '', h('p.muted', t.audit.error));
   return check('Audit', t.audit, ({ findings, unchecked, notes: remarks }) => [
     findings.length === 0 && h('p', h('span.dot', { class: unchecked.length > 0 ? 'warn' : 'good' }, 'No findings for this topic’s queues')),
     h('ul.findings', findings.map((f) => h('li',
