@@ -20,7 +20,8 @@ func TestTabsShareOnePollerThatIdlesAndNeverPeeks(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		time.Sleep(time.Hour)
-		if got, want := [...]int{p.polls, p.discoveries, p.audits, p.verifies, p.scans}, [...]int{12, 1, 1, 2, 0}; got != want {
+		got := [...]int{p.polls, p.discoveries, p.audits, p.verifies, p.scans}
+		if want := [...]int{12, 1, 1, 2, 0}; got != want {
 			t.Errorf("polls, discoveries, audits, drift checks and scans in a minute: %v, want %v", got, want)
 		}
 	})
@@ -33,7 +34,8 @@ func TestThousandTopics(t *testing.T) {
 			t.Error("the first answer waited for the broker")
 		}
 		v := p.overview()
-		if len(v.Topics) != 1000 || v.Topics[0].Name != "topic-0999" || len(v.Topics[0].Problems) != 1 || p.polls != 1 || p.audits != 1 {
+		if len(v.Topics) != 1000 || v.Topics[0].Name != "topic-0999" || len(v.Topics[0].Problems) != 1 ||
+			p.polls != 1 || p.audits != 1 {
 			t.Errorf("%d topics after %d polls; the first is %+v", len(v.Topics), p.polls, v.Topics[0])
 		}
 	})

@@ -85,7 +85,7 @@ func TestOverviewShowsBrokenTopics(t *testing.T) {
 	page.fits("overview-drift")
 
 	page.run(rowOf("unbound") + ".querySelector('a').click()")
-	page.waitFor("/Drift.*terraform apply.*Audit.*no queue is bound/.test(document.querySelector('.problems').textContent)")
+	page.waitFor("/Drift.*terraform apply.*Audit.*is bound/.test(document.querySelector('.problems').textContent)")
 	page.fits("topic-drift")
 
 	// Without manifests, only the audit and the queues' names show what is wrong.

@@ -93,7 +93,9 @@ func (f *finder) addOmittedHolds(m *topology.Manifest, omitted []omittedHold) {
 	}
 
 	if len(omitted) > 0 {
-		slices.SortStableFunc(m.HoldQueues, func(a, b topology.ManifestHoldQueue) int { return cmp.Compare(a.Delay, b.Delay) })
+		slices.SortStableFunc(m.HoldQueues, func(a, b topology.ManifestHoldQueue) int {
+			return cmp.Compare(a.Delay, b.Delay)
+		})
 	}
 }
 
