@@ -56,21 +56,3 @@ func (c *cache[T]) get(s *Server, pause time.Duration, load func(context.Context
 	}()
 	return c.last
 }
-
-// cacheMap has one cache per key.
-type cacheMap[K comparable, T any] struct {
-	mu     sync.Mutex
-	caches map[K]*cache[T]
-}
-
-func (m *cacheMap[K, T]) forKey(key K) *cache[T] {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.caches == nil {
-		m.caches = map[K]*cache[T]{}
-	}
-	if m.caches[key] == nil {
-		m.caches[key] = &cache[T]{}
-	}
-	return m.caches[key]
-}

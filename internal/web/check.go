@@ -16,11 +16,6 @@ import (
 // no tab was visible.
 const maxCheckAge = slowPollInterval + loadTimeout
 
-// checker is the part of a [Source] that verifies and audits topics.
-type checker interface {
-	Check(ctx context.Context, manifests []topology.Manifest) []ops.Check
-}
-
 // checks is the result of verifying and auditing all topics of a snapshot. It is never modified.
 type checks struct {
 	discoveredAt time.Time // as in the snapshot
@@ -43,7 +38,7 @@ func (s *Server) checks(snap *snapshot) checks {
 	if last.Value == nil || last.Value.discoveredAt.Before(snap.discoveredAt) {
 		last = s.poller.checks.get(s, 0, func(ctx context.Context) (checks, error) {
 			manifests := each.Map(snap.topics, func(t *topicState) topology.Manifest { return t.manifest })
-			return newChecks(snap, s.cfg.Source.(checker).Check(ctx, manifests)), nil
+			return newChecks(snap, s.cfg.Source.Check(ctx, manifests)), nil
 		})
 	}
 

@@ -26,7 +26,7 @@ var assets embed.FS
 type Source interface {
 	Open(ctx context.Context, m topology.Manifest) (ops.Topic, error)
 	Statuses(ctx context.Context, manifests []topology.Manifest) ([]ops.Status, error)
-	Audit(ctx context.Context, place ops.Place) (ops.Audit, error)
+	Check(ctx context.Context, manifests []topology.Manifest) []ops.Check
 }
 
 // Topics holds the topics that the page lists.
@@ -75,8 +75,6 @@ type Server struct {
 	stop context.CancelCauseFunc
 
 	poller poller
-	drift  cacheMap[string, ops.VerifyView]
-	audits cacheMap[ops.Place, ops.Audit]
 	jobs   jobs
 }
 

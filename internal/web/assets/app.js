@@ -6,7 +6,7 @@ import { allTopics } from './all.js';
 import { h, patch, plain } from './dom.js';
 import { log } from './log.js';
 import { overview } from './overview.js';
-import { clock, empty, loading, name, notice, number, retrying, roles, sentence } from './parts.js';
+import { clock, empty, loading, name, needsAttention, notice, number, retrying, roles, sentence } from './parts.js';
 import { queue } from './queue.js';
 import { topic } from './topic.js';
 
@@ -92,7 +92,7 @@ function draw() {
   const modal = document.querySelector('dialog');
   if (modal && !modal.open) modal.showModal();
   if (modal && !modal.contains(document.activeElement)) modal.querySelector('button')?.focus();
-  const problems = data?.topics?.filter((t) => t.problems.length > 0).length;
+  const problems = data?.topics?.filter(needsAttention).length;
   document.title = plain((problems ? `(${problems}) ` : '') + (data?.topic ? data.topic.topic + ' · ' : '') + 'redeliver');
 }
 
