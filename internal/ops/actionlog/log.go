@@ -45,6 +45,8 @@ type Line struct {
 	Result string  `json:"result,omitempty"`
 	Counts *Counts `json:"counts,omitempty"`
 	Error  string  `json:"error,omitempty"`
+	// CancelledBy is the user who cancelled the run on the web page, if known.
+	CancelledBy string `json:"cancelled_by,omitempty"`
 }
 
 // Request identifies the user who asks for an action, and the selected messages.
@@ -58,6 +60,8 @@ type Request struct {
 	Queue  string `json:"queue"`
 	// Options are the filters and options, by the names of the command's flags.
 	Options map[string][]string `json:"options,omitempty"`
+	// Confirmed is how many messages the user confirmed, or 0 without a preview. A run that does fewer is partial.
+	Confirmed int `json:"confirmed,omitempty"`
 }
 
 // Counts sums up a run. The fields correspond to the counts of [transfer.Report].

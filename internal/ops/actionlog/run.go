@@ -60,6 +60,7 @@ func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOpt
 		return t.Topic.Move(ctx, role, o)
 	}
 	line := Line{Action: "move", Request: t.req, Target: o.Queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey}
+	line.Confirmed = o.Confirmed
 	switch {
 	case o.DeadLetter:
 		line.Action = "dead-letter"
@@ -88,6 +89,7 @@ func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeO
 			if err := confirm(p); err != nil {
 				return err
 			}
+			r.line.Confirmed = p.Messages
 			return r.start()
 		}
 	} else if err := r.start(); err != nil {
@@ -113,6 +115,29 @@ func (l *Log) Import(ctx context.Context, req Request, target string, o ops.Impo
 	return result, r.end(err)
 }
 
+// Stopped records an action that ended with cause before its first message. It returns cause with the log's error.
+func (l *Log) Stopped(ctx context.Context, action string, req Request, cause error) error {
+	if l == nil {
+		return cause
+	}
+	_, r := l.newRun(ctx, Line{Action: action, Request: req})
+	if err := r.start(); err != nil {
+		return r.end(errors.Join(cause, err))
+	}
+	return r.end(cause)
+}
+
+// CancelledError is the cause with which a user cancels the context of an action. User is "" if it is not known.
+type CancelledError struct{ User string }
+
+func (CancelledError) Error() string { return "cancelled" }
+
+// CancelledBy returns the user who has cancelled a context with a [CancelledError], or "".
+func CancelledBy(ctx context.Context) string {
+	cancelled, _ := errors.AsType[CancelledError](context.Cause(ctx))
+	return cancelled.User
+}
+
 // run is one recorded action. The first failed write sets err, and cancels the action's context.
 type run struct {
 	log           *Log
@@ -120,7 +145,8 @@ type run struct {
 	counts        transfer.Report
 	file          *os.File
 	isRegularFile bool
-	isPartial     bool // a replica did not answer
+	isPartial     bool            // a replica did not answer
+	ctx           context.Context // the action's
 	stop          context.CancelCauseFunc
 	err           error
 }
@@ -128,7 +154,7 @@ type run struct {
 func (l *Log) newRun(ctx context.Context, line Line) (context.Context, *run) {
 	line.Run = rand.Text()
 	ctx, stop := context.WithCancelCause(ctx)
-	return ctx, &run{log: l, line: line, stop: stop}
+	return ctx, &run{log: l, line: line, ctx: ctx, stop: stop}
 }
 
 // noteGroups returns the filter, extended to record the errors of the selected groups.
@@ -187,9 +213,11 @@ func (r *run) end(err error) error {
 	}
 	line := r.line
 	line.Result, line.Counts = "done", new(countsOf(r.counts))
+	isShort := line.Counts.Done < line.Confirmed
 	if stopErr := cmp.Or(err, r.err); stopErr != nil {
 		line.Result, line.Error = "stopped", connerr.Redact(stopErr.Error())
-	} else if r.isPartial || *line.Counts != (Counts{Done: line.Counts.Done}) {
+		line.CancelledBy = CancelledBy(r.ctx)
+	} else if r.isPartial || isShort || *line.Counts != (Counts{Done: line.Counts.Done}) {
 		line.Result = "partial"
 	}
 	r.write(eventEnd, line)
