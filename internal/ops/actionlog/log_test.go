@@ -86,3 +86,31 @@ func FuzzRecent(f *testing.F) {
 		testkit.Must(t, err)
 	})
 }
+
+// shrunk is a topic that offers the user so many messages, and then purges 30.
+type shrunk struct {
+	topic
+	offered int
+}
+
+func (s shrunk) Purge(ctx context.Context, role topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
+	if err := o.Confirm(ops.PurgeResult{Messages: s.offered}); err != nil {
+		return ops.PurgeResult{}, err
+	}
+	o.Confirm = nil
+	return s.topic.Purge(ctx, role, o)
+}
+
+func TestAPurgeOfFewerThanItsPromptIsPartial(t *testing.T) {
+	t.Parallel()
+	for offered, want := range map[int]string{30: "done", 31: "partial"} {
+		l := newLog(t, "")
+		o := ops.PurgeOptions{Confirm: func(ops.PurgeResult) error { return nil }}
+		_, err := l.Topic(shrunk{offered: offered}, Request{}).Purge(t.Context(), "", o)
+		testkit.Must(t, err)
+
+		if got, _, _ := l.Recent(); got[0].Result != want || got[0].Confirmed != offered {
+			t.Errorf("30 of %d: %+v", offered, got[0].Line)
+		}
+	}
+}
