@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/web"
@@ -51,8 +52,19 @@ func readSharingFlags(cmd *cobra.Command, cfg *web.Config) (err error) {
 	if err != nil {
 		return err
 	}
+	cfg.CommandFlags = advisedFlags(cmd)
 	cfg.Actions, err = openActionLog(cmd)
 	return err
+}
+
+// advisedFlags returns the flags that make a command that the page advises reach the same account and the same log.
+func advisedFlags(cmd *cobra.Command) (words []string) {
+	for _, name := range []string{"region", "profile", "endpoint", "action-log"} {
+		if f := cmd.Flag(name); f.Changed {
+			words = append(words, "--"+name, ops.ShellQuote(connerr.Redact(f.Value.String())))
+		}
+	}
+	return words
 }
 
 // watchSecrets makes the page follow the files of its token and of the proxy's secret.

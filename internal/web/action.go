@@ -10,19 +10,14 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
-
-// previewTTL is how long a preview can be confirmed.
-const previewTTL = 10 * time.Minute
 
 // confirmation is the optional body of a confirmation. It cannot change the preview's selection or target.
 type confirmation struct {
@@ -64,8 +59,11 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 		return badRequest(err)
 	}
 	snap := s.poller.current().Value
+	if snap == nil {
+		return jobView{}, &apiError{http.StatusConflict, "the topics have not been read yet: try again in a moment"}
+	}
 	if req.AllTopics {
-		return s.startAllTopics(snap, req, filter)
+		return s.startAllTopics(s.tab(r), snap, req, filter)
 	}
 	topic, apiErr := snap.find(req.Topic)
 	if apiErr != nil {
@@ -87,7 +85,7 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	case actionSummary:
 		run = s.summarize(t, filter, req.By)
 	case actionMessages:
-		listedKeys, apiErr := s.jobs.keysListedBy(req.After, t.queueID)
+		listedKeys, apiErr := s.jobs.keysListedBy(req.After, s.tab(r), t.queueID)
 		if apiErr != nil {
 			return jobView{}, apiErr
 		}
@@ -95,7 +93,7 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	default:
 		run, view.Preview = s.preview(t, req, filter), true
 	}
-	return s.start(t, view, run)
+	return s.start(s.tab(r), t, view, run)
 }
 
 // preview returns a job that does a dry run of the action, and records the keys of the selected messages. The confirmed
@@ -122,9 +120,7 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 			dryRun.DryRun = true
 			r, err = move(ctx, topic, t.role, o, dryRun)
 		case req.Action == actionPurge:
-			r, err = previewPurge(ctx, topic, t.role, o, len(req.Keys) > 0)
-			selectedKeys = r.selectedKeys // without the messages that may have arrived during the scan
-			r.selectedKeys = nil
+			r, selectedKeys, err = previewPurge(ctx, topic, t.role, o, len(req.Keys) > 0)
 		default:
 			o.Each = func(*ops.Message) error { return nil }
 			var report ops.PeekResult
@@ -133,8 +129,11 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 		}
 
 		r.More = isFull()
+		if req.Action == actionReplay && filter == nil && r.Missed > 0 && !r.More {
+			r.FurtherCommand = s.furtherCommand(t, req)
+		}
 		if err == nil && r.Count > 0 {
-			r.selectedKeys = selectedKeys
+			r.selection = &selection{keys: selectedKeys, gone: keysByQueue{}}
 		}
 		return r, err
 	}
@@ -143,10 +142,11 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 var errPreview = errors.New("only a preview")
 
 // previewPurge starts a purge and declines its confirmation. A purge that would be refused thus fails here too, before
-// the scan. isByKey says that the user has picked single messages, so that no late arrival can be selected.
+// the scan. isByKey says that the user has picked single messages, so that no late arrival can be selected. The keys
+// leave out the messages that may have arrived during the scan.
 func previewPurge(
 	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, isByKey bool,
-) (result, error) {
+) (result, ops.KeyCounts, error) {
 	var dryRun ops.PurgeResult
 	scanCount := 0
 	report, err := topic.Purge(ctx, role, ops.PurgeOptions{
@@ -158,9 +158,8 @@ func previewPurge(
 		report, err = dryRun, nil
 	}
 	r := purgeResult(report)
-	r.selectedKeys = report.Keys
 	r.Found, r.Scanned = scanCount+report.Others+report.Missed, scanCount+report.Others
-	return r, err
+	return r, report.Keys, err
 }
 
 func purgeResult(p ops.PurgeResult) result {
@@ -179,65 +178,65 @@ func (s *Server) confirm(r *http.Request) (jobView, *apiError) {
 	if err := cmp.Or(err, transfer.ValidatePace(0, c.Rate)); err != nil {
 		return badRequest(err)
 	}
-	return s.withJob(r, func(j *job) (jobView, *apiError) {
-		if j.view.setSelection != nil {
-			return s.replaySet(j, s.user(r), c.Rate)
+	return s.withResult(r, func(j *job) (jobView, *apiError) {
+		switch v := j.view; {
+		case !v.Preview:
+			return jobView{}, &apiError{http.StatusGone, "this job is not a preview: preview the action first"}
+		case v.selection == nil:
+			return jobView{}, j.refusal(http.StatusGone, "selected no messages")
+		case v.selection.set != nil:
+			return s.replaySet(j, c.Rate)
 		}
-		if !j.view.Preview || j.view.selectedKeys == nil {
-			const text = "this preview is incomplete, expired or already used: preview the action again"
-			return jobView{}, &apiError{http.StatusConflict, text}
-		}
-		return s.startAction(j, s.user(r), j.view.Action, c)
+		return s.startAction(j, j.view.Action, c)
 	})
 }
 
-// purgeExported purges the messages of a saved export, once.
-func (s *Server) purgeExported(r *http.Request) (jobView, *apiError) {
-	if !s.cfg.AllowWrites {
-		return jobView{}, readOnlyError(actionPurge)
-	}
-	return s.withJob(r, func(j *job) (jobView, *apiError) {
-		if v := j.view; !v.isConfirmed || v.selectedKeys == nil || v.file != nil {
-			const text = "this export is CSV, was not saved or has expired: export again as JSON Lines"
-			return jobView{}, &apiError{http.StatusConflict, text}
-		}
-		return s.startAction(j, s.user(r), actionPurge, confirmation{})
-	})
-}
-
-// startAction starts an action on the selection of a job, and clears that selection, so that it is used only once. The
-// caller holds s.jobs.mu.
-func (s *Server) startAction(j *job, user string, a action, c confirmation) (jobView, *apiError) {
-	selectedKeys, to := j.view.selectedKeys, j.view.To
+// startAction starts an action on the selection of a job. The caller holds s.jobs.mu.
+func (s *Server) startAction(j *job, a action, c confirmation) (jobView, *apiError) {
+	t, user, selected := j.target, j.owner.user, j.view.selection
 	// total becomes the action's limit. It includes the messages that failed in the dry run, because failed messages
 	// use up the limit too.
-	total := selectedKeys.Size()
-	next := jobView{Action: a, To: to, Total: total, isConfirmed: true, request: j.view.request, user: user}
-	view, apiErr := s.start(j.target, next,
-		func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
-			o := s.peekOptions(maps.Clone(selectedKeys).Take, progress)
-			o.Limit = total
-			topic = s.cfg.Actions.Topic(topic, s.actionLogRequest(j.target, next))
-			switch {
-			case a.moves():
-				options := next.request.moveOptions()
-				options.Rate, options.Confirmed = c.Rate, total
-				return move(ctx, topic, j.role, o, options)
-			case a == actionPurge:
-				report, err := topic.Purge(ctx, j.role, ops.PurgeOptions{
-					Filter: o.Filter, Counted: true, AcceptLoss: o.AcceptLoss, Progress: progress,
-				})
-				return purgeResult(report), err
-			default:
-				r, err := export(ctx, topic, j.role, o, c.Format)
-				if err == nil && c.Format == ops.FormatJSONL { // only a backup allows a purge
-					r.selectedKeys = selectedKeys
-				}
-				return r, err
+	total := selected.keys.Size()
+	next := jobView{Action: a, To: j.view.To, Total: total, isConfirmed: true, request: j.view.request}
+
+	run := func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
+		o := s.peekOptions(maps.Clone(selected.keys).Take, progress)
+		o.Limit = total
+		if a == actionExport {
+			r, err = export(ctx, topic, t.role, o, c.Format)
+			if err == nil && c.Format == ops.FormatJSONL { // only a backup allows a purge
+				r.selection = selected
 			}
-		})
+			return r, err
+		}
+
+		tracker := selected.track()
+		logged := s.actionLogRequest(user, t, next.request)
+		logged.Confirmed = total
+		topic = s.cfg.Actions.Topic(trackedTopic{topic, tracker, t.queueID}, logged)
+		if a.moves() {
+			options := next.request.moveOptions()
+			options.Rate, options.Confirmed = c.Rate, total
+			r, err = move(ctx, topic, t.role, o, options)
+		} else {
+			var report ops.PurgeResult
+			report, err = topic.Purge(ctx, t.role, ops.PurgeOptions{
+				Filter: o.Filter, Counted: true, AcceptLoss: o.AcceptLoss, Progress: progress,
+			})
+			r = purgeResult(report)
+		}
+		r.removed = tracker.removed
+		return r, err
+	}
+	return s.startOnce(j, next, run)
+}
+
+// startOnce starts the job that uses the selection of j. If that job is refused, the selection stays usable. The caller
+// holds s.jobs.mu.
+func (s *Server) startOnce(j *job, next jobView, run jobFunc) (jobView, *apiError) {
+	view, apiErr := s.start(j.owner, j.target, next, run)
 	if apiErr == nil {
-		j.clearResults()
+		j.release(releaseUsed)
 	}
 	return view, apiErr
 }
@@ -291,75 +290,4 @@ func shortened(changes []mergepatch.Change) []mergepatch.Change {
 		}
 	}
 	return changes
-}
-
-// spool is a temporary file. It is unlinked at once if the system allows that, so that even a crash leaves nothing behind.
-type spool struct {
-	*os.File
-	format      string
-	size        int64
-	needsRemove bool
-}
-
-func (f *spool) discard() {
-	_ = f.Close() // its content is no longer needed
-	if f.needsRemove {
-		_ = os.Remove(f.Name()) // the system clears its temporary directory eventually
-	}
-}
-
-// export writes to a spool, and keeps it only if it has all previewed messages.
-func export(
-	ctx context.Context, topic ops.Topic, role topology.Role, o ops.PeekOptions, format string,
-) (result, error) {
-	write, err := ops.ExportAs(format)
-	if err != nil {
-		return result{}, err
-	}
-	temp, err := os.CreateTemp("", "redeliver-export-")
-	if err != nil {
-		return result{}, fmt.Errorf("%w: set TMPDIR to a writable directory", err)
-	}
-	file := &spool{File: temp, format: format, needsRemove: os.Remove(temp.Name()) != nil}
-	report, err := write(ctx, topic, role, o, file)
-	if err == nil && report.Matched < o.Limit {
-		err = fmt.Errorf("only %s of the %s in the preview could be read: export again", ops.FormatCount(report.Matched),
-			ops.MessageCount(o.Limit))
-	}
-	if err == nil {
-		file.size, err = file.Seek(0, io.SeekCurrent)
-	}
-	r := result{Missed: report.Missed, Lost: report.Lost, Notes: report.Notes}
-	if err != nil {
-		file.discard()
-		return r, err
-	}
-	r.Count, r.file = report.Matched, file
-	return r, nil
-}
-
-// download serves a complete export until the browser reports that it has saved the file. Its Content-Length makes the
-// browser reject a transfer that breaks off.
-func (s *Server) download(w http.ResponseWriter, r *http.Request) {
-	job, apiErr := s.showJob(r)
-	if apiErr == nil && job.file == nil {
-		apiErr = &apiError{http.StatusConflict, "this job has no complete export, or it was already saved: export again"}
-	}
-	if apiErr != nil {
-		apiErr.write(w)
-		return
-	}
-	w.Header().Set("Content-Type", "application/jsonl")
-	if job.file.format == ops.FormatCSV {
-		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-	}
-	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(job.file, 0, job.file.size))
-}
-
-// markSaved records that the browser has the whole file of an export.
-func (s *Server) markSaved(r *http.Request) (jobView, *apiError) {
-	return s.withJob(r, func(j *job) (jobView, *apiError) {
-		j.removeFile()
-		return j.view, nil
-	})
 }

@@ -27,7 +27,7 @@ func TestReadOnlyByDefault(t *testing.T) {
 		p.add("rejected", "a")
 		p.refused(p.request(0, jobRequest{Action: actionReplay}), http.StatusForbidden)
 		p.refused(p.request(0, jobRequest{Action: actionPurge}), http.StatusForbidden)
-		p.refused(p.post(p.job(p.request(0, jobRequest{Action: actionSummary})), "confirm"), http.StatusConflict)
+		p.refused(p.post(p.job(p.request(0, jobRequest{Action: actionSummary})), "confirm"), http.StatusGone)
 		if ids(p.dead) != "a" {
 			t.Errorf("the queue has %q", ids(p.dead))
 		}
@@ -75,13 +75,13 @@ func TestActionTouchesOnlyWhatItsPreviewShowed(t *testing.T) {
 				if job.Count != 2 || job.Total != 3 || ids(p.dead) != "xda" || ids(p.replayed) != replayed || len(p.log) != 1 {
 					t.Errorf("%+v left %q, replayed %q and logged %q", job, ids(p.dead), ids(p.replayed), p.log)
 				}
-				p.refused(p.post(preview, "confirm"), http.StatusConflict)
+				p.refused(p.post(preview, "confirm"), http.StatusGone)
 
 				expired := p.job(p.request(0, jobRequest{Action: a}))
 				time.Sleep(previewTTL + time.Second)
-				p.refused(p.post(expired, "confirm"), http.StatusConflict)
+				p.refused(p.post(expired, "confirm"), http.StatusGone)
 				only := ops.Filters{Keys: []string{strings.Repeat("0", 32)}}
-				p.refused(p.post(p.job(p.request(0, jobRequest{Action: a, Filters: only})), "confirm"), http.StatusConflict)
+				p.refused(p.post(p.job(p.request(0, jobRequest{Action: a, Filters: only})), "confirm"), http.StatusGone)
 			})
 		})
 	}
@@ -103,7 +103,7 @@ func TestOneJobPerQueueAndCancel(t *testing.T) {
 
 		p.add("rejected", "d", "e")
 		cancelled := p.job(p.post(p.job(p.request(0, jobRequest{Action: actionPurge})), "cancel"))
-		p.refused(p.post(cancelled, "confirm"), http.StatusConflict)
+		p.refused(p.post(cancelled, "confirm"), http.StatusGone)
 	})
 }
 
@@ -123,7 +123,7 @@ func TestOnlyACompleteExportIsDelivered(t *testing.T) {
 				t.Errorf("%v %s", w.Header(), w.Body)
 			}
 		}
-		p.refused(p.send(http.MethodGet, file(p.job(p.post(job, "saved"))), nil), http.StatusConflict)
+		p.refused(p.send(http.MethodGet, file(p.job(p.post(job, "saved"))), nil), http.StatusGone)
 		p.refused(p.post(job, "purge"), http.StatusForbidden)
 		for name, meanwhile := range map[string]func(){
 			"cancelled": func() { p.stallAfter = 1 },
@@ -131,7 +131,7 @@ func TestOnlyACompleteExportIsDelivered(t *testing.T) {
 			"short":     func() { p.dead = p.dead[1:] },
 		} {
 			job := export(meanwhile)
-			if p.refused(p.send(http.MethodGet, file(job), nil), http.StatusConflict); job.State == stateDone {
+			if p.refused(p.send(http.MethodGet, file(job), nil), http.StatusGone); job.State == stateDone {
 				t.Errorf("%s: %+v", name, job)
 			}
 		}
@@ -151,16 +151,16 @@ func TestPurgeOfAnExportDeletesOnlyWhatWasSaved(t *testing.T) {
 	withPage(t, 1, Config{AllowWrites: true}, func(t *testing.T, p *page) {
 		p.add("rejected", "a", "b")
 		preview := p.job(p.request(0, jobRequest{Action: actionExport}))
-		p.refused(p.post(preview, "purge"), http.StatusConflict)
+		p.refused(p.post(preview, "purge"), http.StatusGone)
 		export := p.job(p.post(preview, "confirm"))
-		p.refused(p.post(export, "purge"), http.StatusConflict)
+		p.refused(p.post(export, "purge"), http.StatusGone)
 		p.post(export, "saved")
-		p.refused(p.post(export, "confirm"), http.StatusConflict)
+		p.refused(p.post(export, "confirm"), http.StatusGone)
 		p.add("rejected", "c", "a")
 		if job := p.job(p.post(export, "purge")); job.Count != 2 || ids(p.dead) != "ca" {
 			t.Errorf("%+v left %q", job, ids(p.dead))
 		}
-		p.refused(p.post(export, "purge"), http.StatusConflict)
+		p.refused(p.post(export, "purge"), http.StatusGone)
 	})
 }
 
@@ -174,7 +174,7 @@ func TestReplayGetsPastRefusedMessages(t *testing.T) {
 	})
 }
 
-func TestQueueKeepsOnePreviewAndOneListUntilTheyExpire(t *testing.T) {
+func TestTabKeepsOnePreviewAndOneListOfAQueueUntilTheyExpire(t *testing.T) {
 	withPage(t, 1, Config{}, func(t *testing.T, p *page) {
 		p.add("rejected", "a")
 		for range 3 {
@@ -185,7 +185,10 @@ func TestQueueKeepsOnePreviewAndOneListUntilTheyExpire(t *testing.T) {
 			keys, messages := 0, 0
 			p.server.jobs.mu.Lock()
 			for _, j := range p.server.jobs.all {
-				keys, messages = keys+len(j.view.selectedKeys), messages+len(j.view.Messages)
+				messages += len(j.view.Messages)
+				if j.view.selection != nil {
+					keys += j.view.selection.keyCount()
+				}
 			}
 			p.server.jobs.mu.Unlock()
 			if keys != want || messages != want {

@@ -2,8 +2,13 @@ package web
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
 // spelling words advice for the page, which has form fields instead of the command's flags.
@@ -30,4 +35,39 @@ func (t target) spelling() transfer.Spelling {
 		s[transfer.SeeOtherTopics] = "run redeliver ui with the queue's name"
 	}
 	return s
+}
+
+// furtherCommand returns the command line for an unfiltered replay of a FIFO queue, or "" for another queue. The page
+// replays only what a scan has seen, which is the head of each group. The command needs no scan first.
+func (s *Server) furtherCommand(t target, req jobRequest) string {
+	queue, err := ops.FailedQueue(t.manifest, t.role)
+	if err != nil || queue.Type != sqstopology.FIFO || req.Patch != "" {
+		return ""
+	}
+
+	words := []string{"redeliver dlq replay"}
+	if t.role == topology.RoleParked {
+		words[0] = "redeliver parked replay"
+	}
+
+	// The queue's ARN alone selects the messages of every topic that shares the queue.
+	switch m := t.manifest; {
+	case t.isWholeQueue:
+		words = append(words, ops.ShellQuote(queue.ARN))
+	case m.FileArgs != "":
+		words = append(words, m.FileArgs)
+	default:
+		words = append(words, ops.ShellQuote(queue.ARN), "--topic", ops.ShellQuote(m.Topic))
+		if m.ConsumerGroup != "" {
+			words = append(words, "--consumer-group", ops.ShellQuote(m.ConsumerGroup))
+		}
+	}
+
+	if req.To != "" {
+		words = append(words, "--to", ops.ShellQuote(req.To))
+	}
+	if req.Limit > 0 {
+		words = append(words, "--limit", strconv.Itoa(req.Limit))
+	}
+	return strings.Join(append(words, s.cfg.CommandFlags...), " ")
 }

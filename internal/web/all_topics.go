@@ -4,25 +4,23 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // startAllTopics starts a summary, or the preview of a replay, across all topics of the page.
-func (s *Server) startAllTopics(snap *snapshot, req jobRequest, filter ops.Filter) (jobView, *apiError) {
+func (s *Server) startAllTopics(owner tab, snap *snapshot, req jobRequest, filter ops.Filter) (jobView, *apiError) {
 	switch {
 	case req.Role == ops.RoleWaiting, req.Action != actionSummary && req.Action != actionReplay:
 		return badRequest(errors.New("all_topics only summarizes and replays dead or parked messages: name one topic"))
 	case req.Topic != "", req.To != "", req.Patch != "", req.Whole:
 		return badRequest(errors.New("topic, to, patch and whole are for one queue: remove them, or all_topics"))
-	case snap == nil:
-		return jobView{}, &apiError{http.StatusConflict, "the topics have not been read yet: open the overview first"}
 	}
 
 	var manifests []topology.Manifest
@@ -34,7 +32,7 @@ func (s *Server) startAllTopics(snap *snapshot, req jobRequest, filter ops.Filte
 		return badRequest(err)
 	}
 
-	t := target{role: req.Role, set: set}
+	t := target{role: req.Role, set: set, members: manifests}
 	view := jobView{
 		Action: req.Action, Preview: req.Action == actionReplay, NewerThan: req.NewerThan, OlderThan: req.OlderThan,
 		request: req,
@@ -46,7 +44,7 @@ func (s *Server) startAllTopics(snap *snapshot, req jobRequest, filter ops.Filte
 
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
-	return s.start(t, view, func(ctx context.Context, _ ops.Topic, progress func(transfer.Report)) (result, error) {
+	return s.start(owner, t, view, func(ctx context.Context, _ ops.Topic, progress func(transfer.Report)) (result, error) {
 		r, err := scan(ctx, t, req, filter, cumulative(progress))
 		r.Notes = append(r.Notes, snap.notes...)
 		r.IsIncomplete = r.IsIncomplete || len(snap.notes) > 0
@@ -61,48 +59,70 @@ func summarizeSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p
 }
 
 func previewSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p ops.SetProgress) (result, error) {
-	selection, err := t.set.Select(ctx, f, req.Limit, p)
+	selected, err := t.set.Select(ctx, f, req.Limit, p)
 	if err == nil {
-		err = selection.NoteSideEffects(ctx, false)
+		err = selected.NoteSideEffects(ctx, false)
 	}
 
-	r := t.setResult(selection.SetReport, selection.Selected)
-	if err != nil || selection.Selected == 0 {
+	r := t.setResult(selected.SetReport, selected.Selected)
+	if err != nil || selected.Selected == 0 {
 		return r, err
 	}
 
-	r.setSelection = selection
+	r.selection = &selection{set: selected, gone: keysByQueue{}}
 	return r, nil
 }
 
 // replaySet replays the selection of a preview, once. The caller holds s.jobs.mu.
-func (s *Server) replaySet(preview *job, user string, rate float64) (jobView, *apiError) {
-	selection := preview.view.setSelection
-	next := jobView{
-		Action: actionReplay, Total: selection.Selected, isConfirmed: true, request: preview.view.request, user: user,
-	}
+func (s *Server) replaySet(preview *job, rate float64) (jobView, *apiError) {
+	t, user, selected := preview.target, preview.owner.user, preview.view.selection
+	next := jobView{Action: actionReplay, Total: selected.set.Selected, isConfirmed: true, request: preview.view.request}
 
-	logged := func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
-		req := s.actionLogRequest(target{queueID: queueID{name: queue}, manifest: m}, next)
+	logRequest := func(m topology.Manifest, queue string) actionlog.Request {
+		req := s.actionLogRequest(user, target{queueID: queueID{name: queue}, manifest: m}, next.request)
 		req.Options["all-topics"] = []string{"true"}
 		delete(req.Options, "accept-loss") // it does not apply across topics
-		return s.cfg.Actions.Topic(topic, req)
+		return req
 	}
 	run := func(ctx context.Context, _ ops.Topic, progress func(transfer.Report)) (result, error) {
-		report, err := selection.Replay(ctx, ops.SetReplayOptions{
+		tracker := selected.track()
+		logged := func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
+			tracked := trackedTopic{topic, tracker, queueID{ops.PlaceOf(m), queue}}
+			return s.cfg.Actions.Topic(tracked, logRequest(m, queue))
+		}
+		report, err := selected.set.Replay(ctx, ops.SetReplayOptions{
 			Rate: rate, Progress: cumulative(progress), Logged: logged,
 		})
+
+		// A replay can be cancelled between two topics, so the next topic's run records that it did not start.
+		if i := slices.IndexFunc(report.Topics, isWaiting); i >= 0 && err != nil {
+			c := report.Topics[i]
+			err = s.cfg.Actions.Stopped(ctx, string(actionReplay), logRequest(t.manifestOf(c), c.Queue), err)
+		}
 		if err == nil {
 			err = report.TopicsError()
 		}
-		return preview.setResult(report, report.Moved), err
-	}
 
-	view, apiErr := s.start(preview.target, next, run)
-	if apiErr == nil {
-		preview.view.setSelection = nil
+		r := t.setResult(report, report.Moved)
+		r.removed = tracker.removed
+		return r, err
 	}
-	return view, apiErr
+	return s.startOnce(preview, next, run)
+}
+
+// isWaiting reports whether a topic of a stopped replay had messages left to replay, and no error of its own.
+func isWaiting(c ops.TopicCount) bool {
+	return c.Error == "" && c.Moved+c.Failed+c.Unconfirmed < c.Selected
+}
+
+// manifestOf returns the manifest of one of a set's topics. A topic that the page does not list has only its name.
+func (t target) manifestOf(c ops.TopicCount) topology.Manifest {
+	for _, m := range t.members {
+		if m.Topic == c.Topic && ops.PlaceOf(m).Scope == c.Scope {
+			return m
+		}
+	}
+	return topology.Manifest{Topic: c.Topic}
 }
 
 func (t target) setResult(report ops.SetReport, count int) result {

@@ -32,7 +32,7 @@ func TestAllTopicsReplayTheirPreviewOnce(t *testing.T) {
 		if done := p.job(p.post(preview, "confirm")); done.Count != 2 || len(p.dead) != 3 || len(done.Notes) != 1 {
 			t.Errorf("%d are left: %+v", len(p.dead), done)
 		}
-		p.refused(p.post(preview, "confirm"), http.StatusConflict)
+		p.refused(p.post(preview, "confirm"), http.StatusGone)
 
 		p.refused(p.requestAll(`"action":"purge"`), http.StatusBadRequest)
 		p.refused(p.requestAll(`"action":"replay","to":"review"`), http.StatusBadRequest)

@@ -9,8 +9,11 @@
 //	overview.go  the list of topics
 //	topic.go     one topic, with its drift and audit findings
 //	job.go       background work on a queue: progress, cancel, and one job per queue
+//	retention.go which tab owns a job's result, and how long and within what memory it is kept
 //	scan.go      the jobs that only read: groups and messages
 //	action.go    replay, export and purge, each after its preview
+//	selection.go the messages of a preview, without those that other actions have removed
+//	export.go    the file of an export, and the purge of its messages
 //	advice.go    the command's advice, reworded for the page
 //	redact.go    credentials in error messages
 //	assets/      plain ES modules and CSS; start with app.js

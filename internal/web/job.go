@@ -12,12 +12,10 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
 )
-
-// maxJobs is how many jobs are remembered.
-const maxJobs = 32
 
 var errCancelled = errors.New("cancelled")
 
@@ -34,6 +32,8 @@ const (
 	actionRetry      action = "retry"
 	actionDeadLetter action = "dead-letter"
 )
+
+func (a action) onlyShows() bool { return a == actionSummary || a == actionMessages }
 
 func (a action) moves() bool  { return a == actionReplay || a == actionRetry || a == actionDeadLetter }
 func (a action) writes() bool { return a.moves() || a == actionPurge }
@@ -61,19 +61,24 @@ type target struct {
 	role         topology.Role
 	isWholeQueue bool // all messages of the queue, and not only the topic's
 	// set is the queues of a job across all topics. Such a job has no queueID and no manifest.
-	set *ops.TopicSet
+	set     *ops.TopicSet
+	members []topology.Manifest // the topics of set
 }
 
 // jobView is a job's state as the API returns it. A job is a background scan, replay, export or purge of one queue. The
 // last three start with a preview: a dry run that selects messages, which the user then confirms.
 type jobView struct {
-	ID      string    `json:"id"`
-	Action  action    `json:"action"`
-	Preview bool      `json:"preview"`
-	Whole   bool      `json:"whole"`
-	State   jobState  `json:"state"`
-	Error   string    `json:"error,omitempty"`
-	Ended   time.Time `json:"ended,omitzero"`
+	ID      string        `json:"id"`
+	Action  action        `json:"action"`
+	Role    topology.Role `json:"role"`
+	Preview bool          `json:"preview"`
+	Whole   bool          `json:"whole"`
+	State   jobState      `json:"state"`
+	Error   string        `json:"error,omitempty"`
+	Ended   time.Time     `json:"ended,omitzero"`
+	// User started the job, and CancelledBy cancelled it. Each is empty unless a proxy names the users.
+	User        string `json:"user,omitempty"`
+	CancelledBy string `json:"cancelled_by,omitempty"`
 	// To is the target queue of a replay, or empty for the topic's work queue.
 	To string `json:"to,omitempty"`
 	// NewerThan and OlderThan are the instants that the request's times stand for.
@@ -93,7 +98,6 @@ type jobView struct {
 
 	isConfirmed bool       // a replay, export or purge, and not its preview
 	request     jobRequest // the request of its preview
-	user        string     // the user who confirmed the action, if known
 }
 
 // result holds the counts and findings of a job, even if the job was cancelled or failed.
@@ -120,15 +124,16 @@ type result struct {
 	// More says that further messages match. A request with After set to this job's id lists them. In a preview,
 	// it says that the limit was reached, so that further messages may match.
 	More bool `json:"more,omitempty"`
+	// FurtherCommand is a command line that replays the messages that a preview could not reach, and its own.
+	FurtherCommand string `json:"further_command,omitempty"`
 	// Missed is how many messages the job should have read and did not. Lost is how many it made the broker drop.
 	Missed int `json:"missed"`
 	Lost   int `json:"lost"`
 
-	listedKeys   ops.KeyCounts // the messages of this and earlier pages, until the list is replaced or expires
-	selectedKeys ops.KeyCounts // the selection of a preview or an export, until it is used, replaced or expired
-	file         *spool        // the file of a complete export, until it is saved
-
-	setSelection *ops.SetSelection // as selectedKeys, for a preview across all topics
+	listedKeys ops.KeyCounts // the messages of this and earlier pages
+	selection  *selection    // the messages of a preview, or of an export that allows a purge
+	file       *spool        // the file of a complete export, until it is saved
+	removed    keysByQueue   // the messages that a confirmed action has removed, until the other selections know them
 }
 
 // with adds what the job could not see.
@@ -140,47 +145,47 @@ func (r result) with(u ops.Unknown) result {
 // jobFunc is the body of a job. topic is nil in a job across all topics.
 type jobFunc func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error)
 
+// job is guarded by jobs.mu.
 type job struct {
 	target
+	owner  tab
 	cancel context.CancelCauseFunc
-	view   jobView // guarded by jobs.mu
+	view   jobView
+
+	// These are set after the job has ended: see retention.go.
+	measuredBytes int
+	expiry        *time.Timer
+	released      release
 }
 
 type jobs struct {
-	mu      sync.Mutex
-	all     []*job // oldest first
-	running sync.WaitGroup
+	mu       sync.Mutex
+	all      []*job // oldest first
+	running  sync.WaitGroup
+	maxBytes int // of the kept results
 }
 
 // start runs a job in the background. It refuses if another job is running on the same queue, because each scan would
 // hide the messages that it has received from the other. The caller holds s.jobs.mu.
-func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError) {
+func (s *Server) start(owner tab, t target, view jobView, run jobFunc) (jobView, *apiError) {
 	js := &s.jobs
 	if s.ctx.Err() != nil {
 		return view, &apiError{http.StatusServiceUnavailable, "redeliver ui is stopping: start it again"}
 	}
 	for _, j := range js.all {
-		if j.view.State != stateRunning || !j.overlaps(t) {
-			continue
+		if j.view.State == stateRunning && j.overlaps(t) {
+			return view, j.busyError()
 		}
-		problem := j.title() + " already has a running job"
-		if j.set != nil {
-			problem = `"Recover all topics" already has a running job`
-		}
-		return view, &apiError{http.StatusConflict, problem + ": wait for it or cancel it"}
 	}
-	i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.State != stateRunning })
-	if i >= 0 && len(js.all) >= maxJobs {
-		js.all[i].removeFile()
-		js.all[i].clearResults()
-		js.all = slices.Delete(js.all, i, i+1)
-	}
+
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	view.ID, view.State, view.Whole = rand.Text(), stateRunning, t.isWholeQueue
+	view.Role = t.role
+	view.User = owner.user
 	if broker, err := brokers.All.Find(t.manifest.Broker); err == nil {
 		view.MarksDone = broker.MarksDone
 	}
-	j := &job{t, cancel, view}
+	j := &job{target: t, owner: owner, cancel: cancel, view: view}
 	js.all = append(js.all, j)
 	js.running.Go(func() {
 		defer cancel(nil)
@@ -202,12 +207,26 @@ func (s *Server) start(t target, view jobView, run jobFunc) (jobView, *apiError)
 				}
 			})
 		}
-		s.finish(j, r, err, ctx.Err() != nil)
+		s.finish(ctx, j, r, err)
 	})
 	return view, nil
 }
 
-func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
+func (j *job) busyError() *apiError {
+	problem := j.title() + " already has a running job"
+	if j.set != nil {
+		problem = `"Recover all topics" already has a running job on dead letters`
+		if j.role == topology.RoleParked {
+			problem = `"Recover all topics" already has a running job on parked messages`
+		}
+	}
+	if j.view.User != "" {
+		problem += fmt.Sprintf(", started by %q", j.view.User)
+	}
+	return &apiError{http.StatusConflict, problem + ": wait for it or cancel it"}
+}
+
+func (s *Server) finish(ctx context.Context, j *job, r result, err error) {
 	s.jobs.mu.Lock()
 	if unseen := j.view.request.UnseenIDs(); len(unseen) > 0 && err == nil && !r.More && !j.view.isConfirmed {
 		r.Notes = append(r.Notes, "No scanned message has these IDs: "+describeIDs(unseen)+".")
@@ -216,95 +235,96 @@ func (s *Server) finish(j *job, r result, err error, wasCancelled bool) {
 	for i, note := range r.Notes {
 		r.Notes[i] = j.spelling().Text(note)
 	}
-	s.jobs.limitRetainedResults(j, r)
+
+	for _, other := range s.jobs.all {
+		other.noteRemoved(r.removed)
+	}
+	r.removed = nil
+
 	j.view.result, j.view.Error, j.view.Ended = r, j.spelling().Text(errorText(err)), time.Now()
 	switch {
 	case err == nil:
 		j.view.State = stateDone
-	case wasCancelled:
+	case ctx.Err() != nil:
 		j.view.State = stateCancelled
+		j.view.CancelledBy = actionlog.CancelledBy(ctx)
 	default:
 		j.view.State = stateFailed
 	}
-	v := j.view
+	j.measuredBytes = measure(j.view.request, r)
+	s.jobs.keep(j)
+
+	v, title := j.view, j.title()
 	s.jobs.mu.Unlock()
 	if v.isConfirmed {
-		line := fmt.Sprintf("%s of %s %s: %s of %s, %d failed, %d unconfirmed",
-			v.Action, j.title(), v.State, ops.FormatCount(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
-		if v.Lost > 0 {
-			line += fmt.Sprintf(", %d lost", v.Lost)
-		}
-		if v.user != "" {
-			line += fmt.Sprintf(", user %q", v.user)
-		}
-		if v.To != "" {
-			line += fmt.Sprintf(", target %q", v.To)
-		}
-		if err != nil {
-			line += fmt.Sprintf(": %q", v.Error)
-		}
-		s.cfg.Log(line)
+		s.cfg.Log(v.logLine(title))
 	}
 }
 
-// limitRetainedResults bounds memory, so that a queue keeps at most one selection and one message list. If r has
-// either, it clears the queue's earlier result of that kind, and schedules j's result to be cleared after previewTTL.
-// The caller holds js.mu.
-func (js *jobs) limitRetainedResults(j *job, r result) {
-	if r.selectedKeys == nil && r.setSelection == nil && r.Messages == nil {
-		return
+// find returns the job with this id. The caller holds js.mu.
+func (js *jobs) find(id string) (*job, *apiError) {
+	i := slices.IndexFunc(js.all, func(j *job) bool { return j.view.ID == id })
+	if i < 0 {
+		const text = "this job is too old, or from before a restart of redeliver ui: start it again"
+		return nil, &apiError{http.StatusGone, text}
 	}
-	for _, old := range js.all {
-		if old.queueID == j.queueID && (old.view.Action == actionMessages) == (j.view.Action == actionMessages) {
-			old.clearResults()
-		}
-	}
-	time.AfterFunc(previewTTL, func() {
-		js.mu.Lock()
-		defer js.mu.Unlock()
-		j.clearResults()
-	})
-}
-
-func (j *job) clearResults() {
-	j.view.setSelection = nil
-	j.view.selectedKeys = nil
-	j.view.listedKeys = nil
-	j.view.Messages = nil
+	return js.all[i], nil
 }
 
 // keysListedBy returns the keys of the messages that the job with this id, and the pages before it, have listed. It
 // returns no keys if id is "". The caller holds js.mu.
-func (js *jobs) keysListedBy(id string, queue queueID) (ops.KeyCounts, *apiError) {
+func (js *jobs) keysListedBy(id string, asker tab, queue queueID) (ops.KeyCounts, *apiError) {
 	if id == "" {
 		return ops.KeyCounts{}, nil
 	}
-	for _, j := range js.all {
-		if j.view.ID == id && j.queueID == queue && j.view.listedKeys != nil {
-			return j.view.listedKeys, nil
-		}
+	j, apiErr := js.find(id)
+	if apiErr != nil {
+		return nil, apiErr
 	}
-	return nil, &apiError{http.StatusConflict, "this list has expired: list the messages again"}
+	if apiErr := j.checkResult(asker); apiErr != nil {
+		return nil, apiErr
+	}
+	if j.queueID != queue || j.view.listedKeys == nil {
+		return nil, &apiError{http.StatusBadRequest, "the job in after has listed no messages of this queue: remove after"}
+	}
+	return j.view.listedKeys, nil
 }
 
 // withJob calls use with the job that a request names, holding s.jobs.mu.
 func (s *Server) withJob(r *http.Request, use func(*job) (jobView, *apiError)) (jobView, *apiError) {
 	s.jobs.mu.Lock()
 	defer s.jobs.mu.Unlock()
-	i := slices.IndexFunc(s.jobs.all, func(j *job) bool { return j.view.ID == r.PathValue("id") })
-	if i < 0 {
-		return jobView{}, &apiError{http.StatusNotFound, "this job has expired: start it again"}
+	j, apiErr := s.jobs.find(r.PathValue("id"))
+	if apiErr != nil {
+		return jobView{}, apiErr
 	}
-	return use(s.jobs.all[i])
+	return use(j)
+}
+
+// withResult is [Server.withJob] for a request that uses the result of one of its own tab's jobs.
+func (s *Server) withResult(r *http.Request, use func(*job) (jobView, *apiError)) (jobView, *apiError) {
+	return s.withJob(r, func(j *job) (jobView, *apiError) {
+		if apiErr := j.checkResult(s.tab(r)); apiErr != nil {
+			return jobView{}, apiErr
+		}
+		return use(j)
+	})
 }
 
 func (s *Server) showJob(r *http.Request) (jobView, *apiError) {
-	return s.withJob(r, func(j *job) (jobView, *apiError) { return j.view, nil })
+	return s.withJob(r, func(j *job) (jobView, *apiError) {
+		// Without its groups or messages, a scan would look as if it had found none (O7).
+		if j.released != "" && !j.view.isConfirmed {
+			return jobView{}, j.refusal(http.StatusGone, string(j.released))
+		}
+		return j.view, nil
+	})
 }
 
+// cancelJob cancels the job of any tab, because a job blocks its queue for all.
 func (s *Server) cancelJob(r *http.Request) (jobView, *apiError) {
 	return s.withJob(r, func(j *job) (jobView, *apiError) {
-		j.cancel(errCancelled)
+		j.cancel(actionlog.CancelledError{User: s.user(r)})
 		return j.view, nil
 	})
 }
@@ -331,14 +351,13 @@ func (js *jobs) close() {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	for _, j := range all {
-		j.removeFile()
-		j.clearResults()
+		j.release(releaseExpired)
 	}
 }
 
 func (j *job) removeFile() {
 	if j.view.file != nil {
-		j.view.file.discard()
+		j.view.file.release()
 		j.view.file = nil
 	}
 }

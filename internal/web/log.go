@@ -1,24 +1,53 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 )
 
 // actionLogRequest describes an action that the user has confirmed, for the action log.
-func (s *Server) actionLogRequest(t target, v jobView) actionlog.Request {
+func (s *Server) actionLogRequest(user string, t target, request jobRequest) actionlog.Request {
 	options := map[string][]string{}
 	if s.cfg.AcceptLoss {
 		options["accept-loss"] = []string{"true"}
 	}
-	if v.request.Limit > 0 {
-		options["limit"] = []string{strconv.Itoa(v.request.Limit)}
+	if request.Limit > 0 {
+		options["limit"] = []string{strconv.Itoa(request.Limit)}
 	}
-	req := actionlog.Request{User: v.user, Via: "page", Options: options}
-	return req.WithQueue(t.manifest, t.name).WithFilters(&v.request.Filters)
+	req := actionlog.Request{User: user, Via: "page", Options: options}
+	return req.WithQueue(t.manifest, t.name).WithFilters(&request.Filters)
+}
+
+// logLine describes a confirmed action that has ended, for the terminal. title names its queue.
+func (v jobView) logLine(title string) string {
+	ending := string(v.State)
+	switch {
+	case v.CancelledBy != "":
+		ending += fmt.Sprintf(" by %q", v.CancelledBy)
+	case v.State == stateDone && v.Count < v.Total:
+		ending = "partial"
+	}
+
+	line := fmt.Sprintf("%s of %s %s: %s of %s, %d failed, %d unconfirmed",
+		v.Action, title, ending, ops.FormatCount(v.Count), ops.MessageCount(v.Total), v.Failed, v.Unconfirmed)
+	if v.Lost > 0 {
+		line += fmt.Sprintf(", %d lost", v.Lost)
+	}
+	if v.User != "" {
+		line += fmt.Sprintf(", user %q", v.User)
+	}
+	if v.To != "" {
+		line += fmt.Sprintf(", target %q", v.To)
+	}
+	if v.Error != "" {
+		line += fmt.Sprintf(": %q", v.Error)
+	}
+	return line
 }
 
 // actionsView is the API's list of recent actions. Skipped counts the log's lines that are damaged or have another

@@ -78,9 +78,8 @@ func (req *jobRequest) parse(ctx context.Context, body []byte) (_ ops.Filter, er
 		return nil, err
 	}
 
-	onlyShows := req.Action == actionSummary || req.Action == actionMessages
 	for _, field := range req.Fields() {
-		if !onlyShows && given[field.Key] != nil && len(field.Values()) == 0 {
+		if !req.Action.onlyShows() && given[field.Key] != nil && len(field.Values()) == 0 {
 			return nil, fmt.Errorf("the filter %q is empty: give it a value", field.Key)
 		}
 	}

@@ -46,7 +46,7 @@ func TestCSVAllowsNoPurge(t *testing.T) {
 			t.Errorf("the file has %q", file)
 		}
 		p.post(job, "saved")
-		p.refused(p.post(job, "purge"), http.StatusConflict)
+		p.refused(p.post(job, "purge"), http.StatusGone)
 	})
 }
 

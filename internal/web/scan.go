@@ -47,6 +47,16 @@ func (v *messageView) textSize() int {
 	return n
 }
 
+// memorySize is about how many bytes the view takes, with its fields and its two maps of headers.
+func (v *messageView) memorySize() int {
+	const fieldBytes = 1 << 10
+	n := v.textSize() + fieldBytes
+	for _, value := range v.Headers {
+		n += len(value) + keyBytes
+	}
+	return n
+}
+
 func newMessageView(msg *ops.Message) messageView {
 	v := messageView{MessageView: ops.NewMessageView(msg, false), Headers: map[string]string{}}
 	for name, value := range v.MessageView.Headers {

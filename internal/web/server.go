@@ -61,6 +61,8 @@ type Config struct {
 	ProxySecret func() string
 	// Actions, if set, records the actions that change messages.
 	Actions *actionlog.Log
+	// CommandFlags are quoted for a shell, and follow each command line that the page advises. They have no secret.
+	CommandFlags []string
 	// Log receives one line for each finished replay, export and purge.
 	Log func(line string)
 }
@@ -82,7 +84,7 @@ type Server struct {
 
 // New returns a server. It sends no request to the broker until a page asks. Call Close when done.
 func New(ctx context.Context, cfg Config) *Server {
-	s := &Server{cfg: cfg, token: cfg.Token, poller: poller{cfg: cfg}}
+	s := &Server{cfg: cfg, token: cfg.Token, poller: poller{cfg: cfg}, jobs: jobs{maxBytes: maxKeptBytes}}
 	if s.token == nil {
 		s.token = sync.OnceValue(rand.Text)
 	}

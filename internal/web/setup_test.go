@@ -125,11 +125,15 @@ func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions)
 			return false
 		}
 		chosen++
+		if msg.ID == t.unmovable {
+			o.Observer.Notify(msg.ID, transfer.Failed)
+		}
 		return msg.ID != t.unmovable
 	}
 	r, err := t.scan(ctx, filter, !o.DryRun, func(msg *ops.Message) error {
 		if !o.DryRun {
 			t.replayed = append(t.replayed, *msg)
+			o.Observer.Notify(msg.ID, transfer.Done)
 		}
 		return nil
 	})
@@ -137,8 +141,13 @@ func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions)
 }
 
 func (t fakeTopic) Purge(ctx context.Context, _ topology.Role, o ops.PurgeOptions) (ops.PurgeResult, error) {
-	return o.PurgeMatching(func(o ops.PeekOptions, discard bool) (ops.PeekResult, error) {
-		r, err := t.scan(ctx, o.Filter, discard, o.Each)
+	return o.PurgeMatching(func(peek ops.PeekOptions, discard bool) (ops.PeekResult, error) {
+		r, err := t.scan(ctx, peek.Filter, discard, func(msg *ops.Message) error {
+			if discard {
+				o.Observer.Notify(msg.ID, transfer.Done)
+			}
+			return peek.Each(msg)
+		})
 		return ops.PeekResult{Matched: r.Moved, Missed: r.Missed, Lost: r.Lost}, err
 	})
 }
@@ -149,6 +158,8 @@ type page struct {
 	t      *testing.T
 	server *Server
 	log    []string
+	// headers are sent with every request.
+	headers map[string]string
 }
 
 // withPage runs a test against a server with so many topics, which has not been asked anything yet.
@@ -179,6 +190,9 @@ func withPage(t *testing.T, topics int, cfg Config, test func(t *testing.T, p *p
 func (p *page) send(method, path string, body []byte, change ...func(*http.Request)) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, "http://127.0.0.1:8080"+path, bytes.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+p.server.token())
+	for name, value := range p.headers {
+		r.Header.Set(name, value)
+	}
 	for _, f := range change {
 		f(r)
 	}

@@ -59,9 +59,9 @@ func TestListsShowEachMessageOnceInAnyOrder(t *testing.T) {
 		if slices.Sort(got); !slices.Equal(got, want) || len(first.Messages) >= maxMessages {
 			t.Errorf("%d messages were listed, %d of them first", len(got), len(first.Messages))
 		}
-		p.refused(p.request(0, jobRequest{Action: actionMessages, After: first.ID}), http.StatusConflict)
+		p.refused(p.request(0, jobRequest{Action: actionMessages, After: first.ID}), http.StatusGone)
 		time.Sleep(previewTTL + time.Second)
-		p.refused(p.request(0, jobRequest{Action: actionMessages, After: last.ID}), http.StatusConflict)
+		p.refused(p.request(0, jobRequest{Action: actionMessages, After: last.ID}), http.StatusGone)
 	})
 }
 

@@ -96,12 +96,14 @@ func (w *sqsWorld) client() *sqs.Client {
 func (w *sqsWorld) store(letters []letter) {
 	client := w.service.Client()
 	for _, l := range letters {
+		attributes := map[string]types.MessageAttributeValue{
+			topology.HeaderFailedIn: {DataType: new("String"), StringValue: &l.topic},
+		}
+		if l.ID != "" { // SQS refuses an empty attribute
+			attributes[topology.HeaderMessageID] = types.MessageAttributeValue{DataType: new("String"), StringValue: &l.ID}
+		}
 		_, err := client.SendMessage(w.t.Context(), &sqs.SendMessageInput{
-			QueueUrl: &w.m.DeadLetter.URL, MessageBody: new(l.body()),
-			MessageAttributes: map[string]types.MessageAttributeValue{
-				topology.HeaderFailedIn:  {DataType: new("String"), StringValue: &l.topic},
-				topology.HeaderMessageID: {DataType: new("String"), StringValue: &l.ID},
-			},
+			QueueUrl: &w.m.DeadLetter.URL, MessageBody: new(l.body()), MessageAttributes: attributes,
 		})
 		testkit.Must(w.t, err)
 	}

@@ -21,8 +21,16 @@ let current = null; // the open dialog
 export const track = (own, job) => (job.state === 'unknown' ? own.delete(job.id) : own.add(job.id));
 
 const report = (d) => (job) => {
-  d.job = job;
+  // A refused confirmation is no job, so the dialog returns to its preview.
+  if (d.confirmed && job.state === 'refused') {
+    Object.assign(d, { confirmed: false, refusal: job, job: d.preview });
+  } else {
+    d.job = job;
+  }
   track(d.own, job);
+
+  const isAbandoned = d !== current && job.preview && job.state === 'running';
+  if (isAbandoned) cancelJob(job);
   redraw();
 };
 
@@ -38,6 +46,8 @@ export const limitOf = ({ limit }) => (limit.trim() === '' ? 0 : /^\s*\d{1,9}\s*
 const previewable = (d) => ({ to: d.to.trim(), patch: d.patch.trim(), limit: limitOf(d) });
 
 async function runPreview(d) {
+  // The purge of an export starts again with the export, because only a backup allows it.
+  Object.assign(d, { action: d.request.action, exported: null, file: null, unsaved: null, confirmed: false });
   Object.assign(d, { previewed: JSON.stringify(previewable(d)), preview: null, refusal: null });
   d.preview = await runJob('jobs', withoutUnset({ ...d.request, ...previewable(d) }), report(d));
   redraw();
@@ -50,9 +60,9 @@ async function confirm(d) {
   Object.assign(d, { confirmed: true, refusal: null });
   const path = d.exported ? `jobs/${d.exported.id}/purge` : `jobs/${d.preview.id}/confirm`;
   const job = await runJob(path, { rate: rateOf(d), format: d.format }, report(d));
-  if (job.state === 'refused') {
-    Object.assign(d, { confirmed: false, refusal: job.error, job: d.preview });
-  } else if (d.action !== 'export') {
+  if (job.state === 'refused') return;
+
+  if (d.action !== 'export') {
     d.changed(job, d.preview);
   } else if (job.state === 'done') {
     await save(d);
@@ -74,7 +84,7 @@ async function save(d) {
     await post(`jobs/${job.id}/saved`).catch(() => {}); // without it, the server refuses a purge
     d.file = file;
   } catch (error) {
-    d.unsaved = error.message;
+    d.unsaved = error;
   }
   redraw();
 }
@@ -91,25 +101,38 @@ function close() {
   (opener?.isConnected ? opener : document.querySelector('main')).focus();
 }
 
+// The browser's Back button leaves the view that the dialog belongs to. Only a confirmed action stays until it has ended.
+addEventListener('hashchange', () => {
+  if (current?.confirmed && isRunning(current)) return;
+  current = null;
+  redraw();
+});
+
 export function progress(job) {
   const doing = (!job.preview && verbs[job.action]?.doing) || (job.id ? 'Scanning' : 'Starting');
   return h('div.actions.running',
     h('span', { role: 'status' }, doing, job.total ? ` ${number(job.done)} of ${number(job.total)}` : '…', job.misses && ' (reconnecting)',
+      job.user && [' (started by ', name(job.user), ')'],
       job.blocked_by && ` (waiting for the end of an alarm: ${job.blocked_by})`),
     h('progress.grow', job.total ? { value: job.done, max: job.total } : {}),
     h('button', { 'data-key': 'cancel', onclick: () => job.id && cancelJob(job) }, 'Cancel'));
 }
 
+// actors names the users of a job, if a proxy has named them.
+export const actors = ({ user, cancelled_by: canceller }) => (user || canceller) && h('p',
+  user && ['Started by ', name(user), '. '], canceller && ['Cancelled by ', name(canceller), '.']);
+
 // outcome reports an action that has ended, however far it got.
 export function outcome(job) {
   const error = job.error && !job.error.endsWith('cancelled') && h('p', sentence(job.error));
   if (job.state === 'unknown') return notice('bad', 'The result is unknown, and the job may still be running: check the terminal', error);
-  if (job.action === 'export' && job.state !== 'done') return notice('bad', `The export ${job.state === 'failed' ? 'failed' : 'was cancelled'}: no file was saved`, error, gaps(job), notes(job.notes));
+  if (job.action === 'export' && job.state !== 'done') return notice('bad', `The export ${job.state === 'failed' ? 'failed' : 'was cancelled'}: no file was saved`, actors(job), error, gaps(job), notes(job.notes));
   const rest = job.total - job.count - job.failed - job.unconfirmed;
   const waiting = isForRetries(job.action);
   const complete = job.state === 'done' && job.count === job.total;
   return notice(job.state === 'failed' || job.lost > 0 ? 'bad' : complete ? 'good' : 'warn',
     [{ cancelled: 'Cancelled. ', failed: 'Failed. ' }[job.state], `${verbs[job.action].done} ${complete ? '' : number(job.count) + ' of '}${count(job.total)} at ${clock(job.ended)}`],
+    actors(job),
     job.to && h('p', 'The target was queue ', name(job.to), '.'),
     gaps(job),
     job.failed > 0 && h('p', `${count(job.failed)} failed and stayed in the queue.`),
@@ -125,6 +148,8 @@ function question(d) {
   const origin = whole ? 'their source queues' : ['topic ', name(d.topic.topic)];
   const destination = to ? ['to queue ', name(to)] : ['back to ', origin];
   const more = d.labels.length - 5;
+  const isUnfiltered = d.labels.length === 0 && d.only.length === 0;
+  const isShort = scanned < found && !d.job.more;
   return [
     (n > 0 || !failed) && h('p.lead', n === 0 ? `${d.job.incomplete ? 'The preview found' : 'There are'} no messages to ${action}.` : {
       replay: [messages, ' will go ', destination, ' with a new retry count.'],
@@ -136,15 +161,17 @@ function question(d) {
         : 'To keep a copy, export them and purge from the saved export.'],
     }[action]),
     h('ul.selection',
-      d.labels.length === 0 && d.only.length === 0 && !d.job.more && h('li', whole ? 'All messages in this queue, from any topic' : `All ${isForRetries(action) ? 'waiting retries' : 'messages'} of this topic`),
+      isUnfiltered && !isShort && !d.job.more && h('li', whole ? 'All messages in this queue, from any topic' : `All ${isForRetries(action) ? 'waiting retries' : 'messages'} of this topic`),
       d.only.map((text) => h('li', text)),
       d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`),
-      d.job.more && h('li', `Only the first ${number(n + failed)}: any others stay in the queue`)),
-    d.refusal && notice('warn', 'The action did not start', h('p', sentence(d.refusal))),
+      d.job.more && h('li', `Only the first ${number(n + failed)}: any others stay in the queue`),
+      isShort && h('li', `Only what the preview could reach, which leaves out ${number(found - scanned)} of ${count(found)}`)),
+    d.job.further_command && h('p', 'A scan reaches only the head of each FIFO group. To replay the rest too, run: ', h('code', d.job.further_command)),
+    d.refusal && notice('warn', 'The action did not start', h('p', sentence(d.refusal.error))),
     failed > 0 && notice('warn', `${count(failed)} cannot be ${verbs[action].done.toLowerCase()}`),
     d.job.patch && patchPreview(d.job.patch),
     gaps(d.job),
-    scanned < found && !missed && !d.job.more && notice('warn', `The preview reached only ${number(scanned)} of ${count(found)}`),
+    isShort && !missed && notice('warn', `The preview reached only ${number(scanned)} of ${count(found)}`),
     notes([`Scanned ${number(scanned)} of ${count(found)}. Messages that arrive later are not included.`, ...d.job.notes]),
   ];
 }
@@ -182,25 +209,36 @@ function replayFields(d) {
     field('rate', 'Messages per second', { placeholder: 'No limit', inputmode: 'decimal', 'aria-invalid': invalid && 'true' }),
     invalid && h('small.invalid', { role: 'alert' }, 'Enter a rate above 0, such as 50, or leave it empty.'),
     field('patch', 'JSON merge patch', { placeholder: 'No changes. Example: {"currency": "EUR"}' }),
-    field('limit', 'Limit', { placeholder: 'All messages', inputmode: 'numeric', 'aria-invalid': invalidLimit && 'true' }),
+    field('limit', 'Limit', { placeholder: 'No limit', inputmode: 'numeric', 'aria-invalid': invalidLimit && 'true' }),
     invalidLimit && h('small.invalid', { role: 'alert' }, 'Enter a whole number above 0, such as 10, or leave it empty.'));
+}
+
+const isExported = (d) => d.confirmed && d.action === 'export' && d.job.state === 'done';
+const isSaving = (d) => isExported(d) && !d.file && !d.unsaved;
+const isRunning = (d) => d.job.state === 'running' || isSaving(d);
+
+// needsPreview says that the dialog has nothing to confirm or to save, and that another preview would mend that.
+function needsPreview(d) {
+  if (d.confirmed) return Boolean(d.unsaved?.isGone);
+  if (d.job.state === 'unknown') return false;
+  return d.preview?.state !== 'done' || Boolean(d.refusal?.isGone) || JSON.stringify(previewable(d)) !== d.previewed;
 }
 
 export function dialog() {
   const d = current;
   if (!d) return null;
   const { job, action } = d;
-  const exported = d.confirmed && action === 'export' && job.state === 'done';
-  const saving = exported && !d.file && !d.unsaved;
-  const running = job.state === 'running' || saving;
+  const exported = isExported(d);
+  const saving = isSaving(d);
+  const running = isRunning(d);
   const asking = !d.confirmed && d.preview?.state === 'done';
   const editable = action === 'replay' && !d.confirmed && job.state !== 'unknown';
-  const outdated = editable && (!asking || JSON.stringify(previewable(d)) !== d.previewed);
+  const outdated = needsPreview(d);
   const result = () => {
-    if (d.unsaved) return notice('bad', 'The file was not saved', h('p', sentence(d.unsaved)));
+    if (d.unsaved) return notice('bad', 'The file was not saved', h('p', sentence(d.unsaved.message)));
     if (d.confirmed) return [outcome(job), d.file && h('p', 'Saved as ', name(d.file))];
     if (asking) return question(d);
-    if (job.state === 'cancelled') return [notice('warn', 'The preview was cancelled'), gaps(job), notes(job.notes)];
+    if (job.state === 'cancelled') return [notice('warn', 'The preview was cancelled', actors(job)), gaps(job), notes(job.notes)];
     const title = job.state === 'unknown' ? 'The preview may still be running' : 'The preview failed';
     return [job.error && notice('warn', title, h('p', sentence(job.error))), gaps(job), notes(job.notes)];
   };
@@ -212,12 +250,12 @@ export function dialog() {
     h('h2', { id: 'dialog-title' }, sentence(action), isForRetries(action) ? ' now: ' : ' from ', name(d.queue)),
     h('small.muted.block', job.whole ? 'Whole queue' : ['Topic ', name(d.topic.topic)], ' ', d.topic.location),
     saving ? loading('Saving…') : running ? progress(job) : [result(), editable && replayFields(d), asking && action === 'export' && formatField(d), h('div.actions', { 'data-key': 'end ' + action },
-      d.unsaved && h('button', { onclick: () => save(d) }, 'Save again'),
+      d.unsaved && !outdated && h('button', { onclick: () => save(d) }, 'Save again'),
       h('span.grow'),
       h('button', { id: 'close', onclick: close }, asking ? 'Cancel' : 'Close'),
       outdated && h('button.primary', {
         id: 'preview', 'data-key': 'preview', disabled: Number.isNaN(limitOf(d)), onclick: () => runPreview(d),
-      }, 'Preview again'),
+      }, d.exported || d.unsaved ? 'Export again' : 'Preview again'),
       asking && !outdated && job.count > 0 && h('button.primary', {
         id: 'confirm', class: verbs[action].danger && 'danger', disabled: Number.isNaN(rateOf(d)), onclick: () => confirm(d),
       }, `${sentence(action)} ${count(job.count)}`)),

@@ -1,6 +1,6 @@
 // The failed messages of all topics: their causes, and a replay of some causes or a range of times.
 
-import { limitOf, outcome, progress, rateOf, track } from './action.js';
+import { actors, limitOf, outcome, progress, rateOf, track } from './action.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, resolved, timeFields, typedFilter } from './filter.js';
@@ -48,23 +48,34 @@ async function preview(s) {
 
   const job = await start(s, 'replay', { ...s.summary.filter, groups: [...s.checked.keys()], limit: limitOf(s.pace.typed) });
   if (job.state === 'done') s.preview = { ...job, fields };
+  showQuestion();
+}
+
+function showQuestion() {
   redraw();
   document.querySelector('#question')?.scrollIntoView({ block: 'nearest' });
 }
 
 async function replay(s) {
-  const { id } = s.preview;
+  const previewed = s.preview;
   s.preview = null;
 
-  const job = await run(s, `jobs/${id}/confirm`, { rate: rateOf(s.pace.typed) });
-  if (job.state !== 'refused') s.summary = null;
+  const job = await run(s, `jobs/${previewed.id}/confirm`, { rate: rateOf(s.pace.typed) });
+  if (job.state === 'refused') {
+    s.preview = { ...previewed, refusal: job };
+    s.job = previewed;
+    showQuestion();
+    return;
+  }
+
+  s.summary = null;
   redraw();
   document.querySelector('main h1')?.scrollIntoView({ block: 'nearest' });
 }
 
 export function allTopics(role, { topics, writable, all_topics_job: latest }) {
   const s = states[role] ??= blank(role);
-  const foreign = latest && !own.has(latest.id) && latest; // from another tab, or from before a reload
+  const foreign = latest?.role === role && !own.has(latest.id) && latest; // from another tab, or from before a reload
   const job = foreign?.state === 'running' ? foreign : s.job ?? foreign;
   const running = job?.state === 'running';
   const onEnter = (event) => {
@@ -93,7 +104,7 @@ function ending(s, job) {
   if (job.action === 'replay' && !job.preview) return [outcome(job), topicTable(s, job, ['selected', 'moved'])];
 
   const title = { refused: 'The job did not start', cancelled: 'The scan was cancelled', failed: 'The scan failed' }[job.state];
-  return title && [notice('warn', title, job.state !== 'cancelled' && h('p', sentence(job.error))), gaps(job), notes(job.notes)];
+  return title && [notice('warn', title, job.state === 'cancelled' ? actors(job) : h('p', sentence(job.error))), gaps(job), notes(job.notes)];
 }
 
 function summary(s, writable, running) {
@@ -186,9 +197,13 @@ function question(s) {
   const n = s.preview.count;
   if (n === 0) return notice('warn', 'The preview found no messages to replay');
 
+  const { refusal } = s.preview;
   const topics = s.preview.topics.filter((t) => t.selected > 0).length;
   return h('div.actions', { id: 'question', 'data-key': 'question' },
-    h('p.grow', { role: 'status' }, h('strong', count(n)),
-      ` will go back to ${count(topics, 'topic')} with a new retry count. Messages that arrive later are not included.`),
-    h('button.primary', { id: 'confirm', disabled: Number.isNaN(rateOf(s.pace.typed)), onclick: () => replay(s) }, `Replay ${count(n)}`));
+    refusal && notice('warn', 'The replay did not start', h('p', sentence(refusal.error))),
+    refusal?.isGone ? h('button.primary', { id: 'preview-again', onclick: () => preview(s) }, 'Preview again') : [
+      h('p.grow', { role: 'status' }, h('strong', count(n)),
+        ` will go back to ${count(topics, 'topic')} with a new retry count. Messages that arrive later are not included.`),
+      h('button.primary', { id: 'confirm', disabled: Number.isNaN(rateOf(s.pace.typed)), onclick: () => replay(s) }, `Replay ${count(n)}`),
+    ]);
 }

@@ -3,6 +3,9 @@
 const key = 'redeliver-token:' + location.pathname; // a proxy may serve several pages
 let token = '';
 
+// The server keeps previews, lists and exports for each tab. They are in this page's memory, so a reload is a new tab.
+const tab = crypto.getRandomValues(new Uint32Array(4)).join('-');
+
 function withStorage(use) {
   try {
     return use(localStorage);
@@ -18,14 +21,15 @@ export function takeToken() {
   token = given || token;
 }
 
-// request throws an error that has an HTTP status only if the server itself refused.
+// request throws an error that has an HTTP status only if the server itself refused. With isGone, the request needs a
+// preview, a list or an export that the server no longer has, so it can never succeed.
 export async function request(method, path, body) {
   const sent = token || withStorage((storage) => storage.getItem(key));
   let response;
   try {
     response = await fetch('api/' + path, {
       method,
-      headers: { 'X-Redeliver-Token': sent || 'none' },
+      headers: { 'X-Redeliver-Token': sent || 'none', 'X-Redeliver-Tab': tab },
       body: body && JSON.stringify(body),
       referrerPolicy: 'same-origin', // under no-referrer, some browsers send "Origin: null"
     });
@@ -40,7 +44,7 @@ export async function request(method, path, body) {
   if (!answer?.error) throw new Error(`the request failed with status ${response.status}`);
   const needsToken = answer.error.startsWith('the token is missing');
   if (needsToken && sent === token) token = ''; // another tab may store a newer token
-  throw Object.assign(new Error(answer.error), { status: response.status, needsToken });
+  throw Object.assign(new Error(answer.error), { status: response.status, needsToken, isGone: response.status === 410 });
 }
 
 export const get = async (path) => (await request('GET', path)).json();
@@ -48,6 +52,14 @@ export const post = async (path, body) => (await request('POST', path, body)).js
 
 // maxMisses is how many polls of a job may fail in a row, a second apart.
 const maxMisses = 30;
+
+function stateAfter(error, path, job) {
+  if (error.status && !job.id) return 'refused';
+
+  // A scan changes nothing, so one that the server no longer has can simply be repeated.
+  const isScan = path === 'jobs';
+  return isScan && error.isGone ? 'failed' : 'unknown';
+}
 
 // runJob starts a job and reports each state of it until it ends. It returns the last state, and never throws. That
 // state is "refused" if the server said that the job did not start, and "unknown" if the job may still run.
@@ -65,7 +77,7 @@ export async function runJob(path, body, report) {
       });
     }
   } catch (error) {
-    job = { ...job, state: error.status && !job.id ? 'refused' : 'unknown', error: error.message };
+    job = { ...job, state: stateAfter(error, path, job), error: error.message, isGone: error.isGone };
   }
   report(job);
   return job;

@@ -29,9 +29,16 @@ function option({ groups }, flag, values) {
   ];
 }
 
+// counts leaves out each zero, except the done messages of a run that did fewer than were confirmed.
+function counts({ counts: all = {}, confirmed }) {
+  const isShort = all.done < confirmed;
+  return Object.entries(all)
+    .map(([what, n]) => (what === 'done' && isShort ? `${number(n)} of ${number(confirmed)} done` : n > 0 && `${number(n)} ${what}`))
+    .filter(Boolean).join(', ');
+}
+
 function row(a) {
   const target = a.target ?? a.exchange ?? a.routing_key;
-  const counts = Object.entries(a.counts ?? {}).filter(([, n]) => n > 0).map(([what, n]) => `${number(n)} ${what}`);
   const messages = a.messages ?? [];
   return h('tr', { 'data-key': a.run },
     h('td', ago(a.time)),
@@ -40,7 +47,7 @@ function row(a) {
       Object.entries(a.options ?? {}).map(([flag, values]) => option(a, flag, values ?? []))),
     h('td', name(a.queue), small(a.scope)),
     h('td', h('span.dot', { class: { done: 'good', stopped: 'bad' }[a.result] ?? 'warn' }, sentence(a.result ?? 'running or killed')),
-      small(counts.join(', ')), small(a.error)),
+      small(counts(a)), a.cancelled_by ? small('cancelled by ', name(a.cancelled_by)) : small(a.error)),
     h('td', messages.length > 0 && h('details', h('summary', count(a.recorded)),
       messages.map((m) => small(name(m.id || '(no id)'), m.result !== 'done' && ` (${m.result})`)),
       a.recorded > messages.length && small('The file has the others, under run ', a.run))));

@@ -1,7 +1,7 @@
 // A dead-letter or parked queue, or a topic's waiting retries: the groups, the messages and the selection. Only a button
 // or Enter starts a scan.
 
-import { outcome, preview, progress, track, verbs } from './action.js';
+import { actors, outcome, preview, progress, track, verbs } from './action.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, idField, isEdited, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
@@ -70,7 +70,7 @@ function scanProblems(job, acceptLoss) {
   return [
     ['failed', 'refused'].includes(job.state) && notice('bad', 'The scan failed', error, notes(job.notes)),
     job.state === 'unknown' && notice('bad', 'The scan may still be running', error),
-    job.state === 'cancelled' && notice('warn', 'The scan was cancelled',
+    job.state === 'cancelled' && notice('warn', 'The scan was cancelled', actors(job),
       h('p', acceptLoss ? 'With --accept-loss, the broker may have dropped messages that were read.' : 'All messages are still in the queue.'),
       notes(job.notes)),
     gaps(job),
@@ -174,6 +174,9 @@ async function openLink(s, { id, key }) {
 async function loadMore(s) {
   const old = s.list;
   const job = await scan(s, s.filter, { ...listRequest(old.group), after: old.id });
+  // A refusal is drawn beside the button, because the top of the page is out of sight.
+  old.refusal = s.scan.state === 'refused' && s.scan;
+  if (old.refusal) s.scan = null;
   if (job) Object.assign(old, { id: job.id, more: job.more, notes: job.notes, messages: old.messages.concat(job.messages ?? []) });
   redraw();
 }
@@ -245,7 +248,7 @@ function messages(t, s, running) {
     [''], ['Message ID', (m) => m.id], ['>Attempts', (m) => m.attempts],
     s.waiting ? ['>Due', (m) => timeOf(m.waiting.due_at)] : ['>Replays', (m) => m.replays], ['>Failed', (m) => timeOf(m.set_aside_at)],
   ];
-  const { messages: all, group, more, view } = s.list;
+  const { messages: all, group, more, view, refusal } = s.list;
   const shown = pageOf(view, messageColumns, all);
   const opened = shown.includes(s.list.opened) ? s.list.opened : shown[0];
   const open = (m) => () => {
@@ -268,7 +271,9 @@ function messages(t, s, running) {
     all.length === 0
       ? empty(group || s.filter.ids || s.filter.keys ? 'These messages are no longer here' : 'No messages found')
       : h('div.split', listing('messages', view, messageColumns, all, row), message(opened, t.group_title)),
-    more && h('p.actions.pager',
+    refusal && notice('warn', 'No more messages were loaded', h('p', sentence(refusal.error)),
+      refusal.isGone && h('button', { id: 'list-again', disabled: Boolean(running), onclick: () => list(s, s.filter, s.submitted, group) }, 'List again')),
+    more && !refusal?.isGone && h('p.actions.pager',
       h('button', { id: 'more', 'aria-disabled': running && 'true', onclick: () => running || loadMore(s) }, 'Load more'),
       h('span.muted', 'More messages match. Loading them scans the queue again.')),
     notes(s.list.notes));
