@@ -121,7 +121,7 @@ type MoveOptions struct {
 	Patched func(id string, changes []mergepatch.Change)
 	// Observer is passed on as [transfer.Selection.Observer].
 	Observer transfer.Observer
-	// Confirmed is how many retries the user has confirmed, or 0 if there was no preview.
+	// Confirmed is how many messages the user has confirmed, or 0 if there was no preview.
 	Confirmed int
 }
 

@@ -205,7 +205,7 @@ func (s *SetSelection) replayTurn(ctx context.Context, c TopicCount, t turn, o S
 	progress := o.Progress(c.Queue, t.size)
 	result, err := o.Logged(topic, *t.topic, c.Queue).Move(ctx, role, MoveOptions{
 		Replay: true, KeepCount: o.KeepCount, AllGroups: o.AllGroups, DryRun: o.DryRun, Rate: o.Rate,
-		Filter: t.keys.Take, Limit: t.size, Progress: progress,
+		Filter: t.keys.Take, Limit: t.size, Confirmed: t.size, Progress: progress,
 		OtherTopics: t.topic.Discovery != nil, // as in the replay of a whole queue
 	})
 	progress(result.Report)

@@ -54,3 +54,18 @@ func TestAllTopicsKeepTheRulesOfJobs(t *testing.T) {
 		p.refused(p.requestAll(`"action":"summary"`), http.StatusConflict)
 	})
 }
+
+func TestTheLogCallsAShortReplayOfAllTopicsPartial(t *testing.T) {
+	cfg, _ := teamWithLog(t)
+	withPage(t, 2, cfg, func(t *testing.T, p *page) {
+		p.failInEachTopic("")
+		preview := p.job(p.requestAll(`"action":"replay"`))
+		p.dead = p.dead[1:]
+		p.post(preview, "confirm")
+
+		actions := decode[actionsView](t, p.send(http.MethodGet, "/api/actions", nil)).Actions
+		if len(actions) != 2 || actions[0].Result != "done" || actions[1].Result != "partial" {
+			t.Errorf("%+v", actions)
+		}
+	})
+}
