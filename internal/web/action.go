@@ -93,6 +93,11 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 	default:
 		run, view.Preview = s.preview(t, req, filter), true
 	}
+
+	// The command takes no filter along, so it would widen a filtered selection.
+	if filter == nil && slices.Contains([]action{actionSummary, actionMessages, actionReplay}, req.Action) {
+		run = withFurtherCommand(run, s.furtherCommand(t, req))
+	}
 	return s.start(s.tab(r), t, view, run)
 }
 
@@ -129,9 +134,6 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 		}
 
 		r.More = isFull()
-		if req.Action == actionReplay && filter == nil && r.Missed > 0 && !r.More {
-			r.FurtherCommand = s.furtherCommand(t, req)
-		}
 		if err == nil && r.Count > 0 {
 			r.selection = &selection{keys: selectedKeys, gone: keysByQueue{}}
 		}

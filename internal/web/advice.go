@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -70,4 +71,15 @@ func (s *Server) furtherCommand(t target, req jobRequest) string {
 		words = append(words, "--limit", strconv.Itoa(req.Limit))
 	}
 	return strings.Join(append(words, s.cfg.CommandFlags...), " ")
+}
+
+// withFurtherCommand makes a job name the command if its scan has missed messages.
+func withFurtherCommand(run jobFunc, command string) jobFunc {
+	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
+		r, err := run(ctx, topic, progress)
+		if r.Missed > 0 && !r.More {
+			r.FurtherCommand = command
+		}
+		return r, err
+	}
 }

@@ -141,6 +141,9 @@ export function outcome(job) {
     error, notes(job.notes));
 }
 
+export const furtherCommand = ({ further_command: command }) => command
+  && h('p', 'A scan reaches only the head of each FIFO group. To replay the rest too, run: ', h('code', command));
+
 function question(d) {
   const { action } = d;
   const { count: n, found, scanned, whole, to, failed, missed } = d.job;
@@ -166,7 +169,7 @@ function question(d) {
       d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`),
       d.job.more && h('li', `Only the first ${number(n + failed)}: any others stay in the queue`),
       isShort && h('li', `Only what the preview could reach, which leaves out ${number(found - scanned)} of ${count(found)}`)),
-    d.job.further_command && h('p', 'A scan reaches only the head of each FIFO group. To replay the rest too, run: ', h('code', d.job.further_command)),
+    furtherCommand(d.job),
     d.refusal && notice('warn', 'The action did not start', h('p', sentence(d.refusal.error))),
     failed > 0 && notice('warn', `${count(failed)} cannot be ${verbs[action].done.toLowerCase()}`),
     d.job.patch && patchPreview(d.job.patch),

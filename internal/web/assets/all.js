@@ -89,7 +89,7 @@ export function allTopics(role, { topics, writable, all_topics_job: latest }) {
       .map((other) => h('a', { href: '#/all/' + other, 'aria-current': other === role && 'page' }, roles[other]))),
     h('div.tools', { 'data-key': 'tools' },
       h('div', field(s, 'search', onEnter, { type: 'search', placeholder: hint, 'aria-label': hint })),
-      timeFields(s, onEnter),
+      timeFields(s, onEnter, s.summary?.fields === scanFields(s) && s.summary.filter),
       h('button', { id: 'scan', class: !s.summary && 'primary', disabled: running, onclick: () => scan(s) },
         s.summary ? 'Scan again' : 'Scan')),
     !job && empty('Find a common cause', h('p', 'A scan groups the messages of every topic, and leaves them in their queues.')),
