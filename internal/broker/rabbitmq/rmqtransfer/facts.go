@@ -76,7 +76,7 @@ func (f vhostInfo) countUnacked(ctx context.Context, q topology.ManifestQueue, c
 	}
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	n := f.api.Unacked(ctx, f.vhost, q.Name)
+	n := f.api.Unacked(ctx, f.vhost, q.Name, consumers > 0)
 	if n == nil || *n == 0 || consumers > 0 {
 		return n
 	}

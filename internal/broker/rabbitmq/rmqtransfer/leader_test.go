@@ -143,7 +143,7 @@ func TestATestReadLeavesANewMessageInPlace(t *testing.T) {
 // slowAPI is a management API that connects, but does not show a queue's settings in time.
 type slowAPI struct{ laggingStatistics }
 
-func (*slowAPI) Unacked(context.Context, string, string) *int64 { return nil }
+func (*slowAPI) Unacked(context.Context, string, string, bool) *int64 { return nil }
 
 func (*slowAPI) IsMigrating(context.Context, string, string) (bool, error) { return false, nil }
 

@@ -25,7 +25,7 @@ type Management interface {
 	// IsMigrating reports whether a queue has an unfinished migration.
 	IsMigrating(ctx context.Context, vhost, queue string) (bool, error)
 	// Unacked counts a queue's unacked messages. It returns nil if the count is unknown.
-	Unacked(ctx context.Context, vhost, queue string) *int64
+	Unacked(ctx context.Context, vhost, queue string, hasConsumers bool) *int64
 	// IsEmpty reports whether a queue is known to have most of its replicas, and no ready message.
 	IsEmpty(ctx context.Context, vhost, queue string) bool
 	// HasAMQP10Clients reports whether a vhost is known to have a client of AMQP 1.0.

@@ -75,6 +75,8 @@ type source struct {
 	heldTags []uint64
 	// expectedReady is how many messages should be ready after they were requeued.
 	expectedReady int
+	// hasAcked says that the run has sent an ack, whose arrival no count shows.
+	hasAcked bool
 }
 
 func openSource(ctx context.Context, o Options) (*source, error) {
@@ -250,6 +252,7 @@ func (s *source) ack(tag uint64) error {
 	if tag > s.earlierLastTag {
 		s.ackedCount++
 	}
+	s.hasAcked = true
 	return s.ch.Ack(tag, false)
 }
 
@@ -263,6 +266,7 @@ func (s *source) ackLast(tags []uint64) int {
 		beforeHeldCount, _ = slices.BinarySearch(tags, slices.Min(s.heldTags))
 	}
 	for i := max(0, beforeHeldCount-1); i < len(tags); i++ {
+		s.hasAcked = true
 		if multiple := i < beforeHeldCount; s.ch.Ack(tags[i], multiple) != nil {
 			if multiple {
 				return 0
@@ -352,14 +356,16 @@ func (s *source) close(ctx context.Context) int {
 }
 
 // awaitStableCount gives the queue time to process the last acks and nacks. It waits until the ready count stops
-// changing, or for a limited time if other clients keep publishing.
+// changing, or for a limited time if other clients keep publishing. A run without acks need not wait, if the count shows
+// that all its requeues have arrived.
 func (s *source) awaitStableCount(ctx context.Context) int {
 	for polls, previousCount := 0, -1; ; polls++ {
 		readyCount, err := s.countReady()
 		if err != nil {
 			return -1
 		}
-		if readyCount == previousCount || polls == maxStableCountPolls {
+		isSettled := !s.hasAcked && readyCount == s.expectedReady
+		if isSettled || readyCount == previousCount || polls == maxStableCountPolls {
 			return readyCount
 		}
 		previousCount = readyCount
