@@ -148,26 +148,49 @@ type originIndex struct {
 }
 
 func newOriginIndex(topics []topology.Manifest, source string) originIndex {
-	o := originIndex{topics: topics, byQueue: map[string]*topology.Manifest{}}
-	var sourceTopics []*topology.Manifest
+	return indexTopics(topics, source).forSource(source)
+}
+
+// topicIndex is the part of an [originIndex] that many source queues can share.
+type topicIndex struct {
+	topics  []topology.Manifest
+	byQueue map[string]*topology.Manifest
+	// users has the topics that name a queue in any role.
+	users map[string][]*topology.Manifest
+}
+
+// indexTopics indexes the topics. The queue source is no origin, and neither is a topic that has it as its work queue.
+func indexTopics(topics []topology.Manifest, source string) topicIndex {
+	index := topicIndex{
+		topics: topics, byQueue: map[string]*topology.Manifest{}, users: map[string][]*topology.Manifest{},
+	}
 	for i := range topics {
 		m := &topics[i]
-		if len(m.WorkQueues()) == 0 || m.WorkQueue.Name == source {
+		if len(m.WorkQueues()) == 0 || source != "" && m.WorkQueue.Name == source {
 			continue
 		}
 		for _, q := range QueuesOf(*m) {
-			switch _, isShared := o.byQueue[q.Name]; {
+			index.users[q.Name] = append(index.users[q.Name], m)
+			switch _, isShared := index.byQueue[q.Name]; {
 			case q.Name == source:
-				sourceTopics = append(sourceTopics, m)
 			case q.Role == topology.RoleHold && isShared:
-				o.byQueue[q.Name] = nil
+				index.byQueue[q.Name] = nil
 			case q.Role == topology.RoleWork, q.Role == topology.RoleHold:
-				o.byQueue[q.Name] = m
+				index.byQueue[q.Name] = m
 			}
 		}
 	}
-	if len(sourceTopics) == 1 {
-		o.soleTopic = sourceTopics[0]
+	return index
+}
+
+func (index topicIndex) forSource(source string) originIndex {
+	if _, isOrigin := index.byQueue[source]; isOrigin {
+		index = indexTopics(index.topics, source)
+	}
+
+	o := originIndex{topics: index.topics, byQueue: index.byQueue}
+	if users := index.users[source]; len(users) == 1 {
+		o.soleTopic = users[0]
 	}
 	return o
 }

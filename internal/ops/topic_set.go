@@ -46,11 +46,15 @@ func NewTopicSet(open Opener, role topology.Role, topics []topology.Manifest, pl
 		return nil, fmt.Errorf("none of the topics has a %s: run redeliver status to list their queues", RoleName(role))
 	}
 
+	estates := estatesOf(places, topics)
 	for _, q := range s.queues {
-		if q.topics[0].Discovery == nil {
+		switch d := q.topics[0].Discovery; {
+		case d == nil:
 			q.useManifests()
-		} else {
-			q.useDiscovery(role, topics, places)
+		case estates[q.place] != nil:
+			q.useDiscovery(role, estates[q.place])
+		default:
+			q.useDiscovery(role, &estate{topicIndex: indexTopics(d.Topics, ""), isListed: listed(topics)})
 		}
 	}
 	return s, nil
@@ -67,7 +71,7 @@ func (s *TopicSet) add(m topology.Manifest, queue topology.ManifestQueue) {
 		return other.WorkQueue.Name == m.WorkQueue.Name && other.Group() == m.Group()
 	}
 	for _, q := range s.queues {
-		if q.place == PlaceOf(m) && q.Name == queue.Name && q.ARN == queue.ARN {
+		if q.Name == queue.Name && q.ARN == queue.ARN && q.place == PlaceOf(m) {
 			if !slices.ContainsFunc(q.topics, isSameTopic) {
 				q.topics = append(q.topics, m)
 			}
@@ -95,36 +99,55 @@ func (q *setQueue) useManifests() {
 	}
 }
 
-// useDiscovery lets the queue's messages belong to any topic of its place, because a consumer that publishes its own
-// dead letters leaves no route to discover.
-func (q *setQueue) useDiscovery(role topology.Role, selected []topology.Manifest, places []Discovered) {
-	first := q.topics[0]
-	known := first.Discovery.Topics
-	coversAll := slices.ContainsFunc(q.topics, func(m topology.Manifest) bool { return len(m.WorkQueues()) == 0 })
+// estate is the discovered topics of one place. The set's queues in that place share it.
+type estate struct {
+	topicIndex
+	// isListed has the topics of the set, and isAllListed says that it has all topics of the place.
+	isListed    map[*topology.Discovery]bool
+	isAllListed bool
+}
 
-	isListed := map[*topology.Discovery]bool{}
-	for _, m := range selected {
-		isListed[m.Discovery] = true
-	}
+func estatesOf(places []Discovered, selected []topology.Manifest) map[Place]*estate {
+	isListed := listed(selected)
 	isLeftOut := func(m topology.Manifest) bool { return !isListed[m.Discovery] }
+
+	estates := map[Place]*estate{}
 	for _, place := range places {
-		if len(place.Manifests) > 0 && PlaceOf(place.Manifests[0]) == q.place {
-			known = place.Manifests
-			if len(place.Unlisted) > 0 {
-				known = slices.Concat(known, place.Unlisted)
-			}
-			coversAll = coversAll || !slices.ContainsFunc(place.Manifests, isLeftOut)
+		if len(place.Manifests) == 0 {
+			continue
+		}
+		estates[PlaceOf(place.Manifests[0])] = &estate{
+			topicIndex:  indexTopics(slices.Concat(place.Manifests, place.Unlisted), ""),
+			isListed:    isListed,
+			isAllListed: !slices.ContainsFunc(place.Manifests, isLeftOut),
 		}
 	}
-	q.isSelected = func(m topology.Manifest) bool { return coversAll || !isLeftOut(m) }
+	return estates
+}
+
+func listed(topics []topology.Manifest) map[*topology.Discovery]bool {
+	isListed := map[*topology.Discovery]bool{}
+	for _, m := range topics {
+		isListed[m.Discovery] = true
+	}
+	return isListed
+}
+
+// useDiscovery lets the queue's messages belong to any topic of its place, because a consumer that publishes its own
+// dead letters leaves no route to discover.
+func (q *setQueue) useDiscovery(role topology.Role, e *estate) {
+	first := q.topics[0]
+	isWholeQueue := func(m topology.Manifest) bool { return len(m.WorkQueues()) == 0 }
+	coversAll := e.isAllListed || slices.ContainsFunc(q.topics, isWholeQueue)
+	q.isSelected = func(m topology.Manifest) bool { return coversAll || e.isListed[m.Discovery] }
 
 	q.reader = first.Standalone(role, q.ManifestQueue)
-	q.reader.Discovery.Topics = known
+	q.reader.Discovery.Topics = e.topics
 	if first.Discovery.WholeQueue {
 		q.reader.Discovery.ByName = first.Discovery.ByName
 	}
 
-	q.origins = newOriginIndex(known, q.Name)
+	q.origins = e.forSource(q.Name)
 	if slices.Contains(first.Discovery.ByName, q.Name) {
 		q.origins.soleTopic = nil // the queue's role is a guess, so each message must record where it failed
 	}
