@@ -64,7 +64,8 @@ type Group struct {
 	First *time.Time `json:"first,omitempty"`
 	Last  *time.Time `json:"last,omitempty"`
 
-	// parts is the error, from [splitQuotations]. template is a hash of all that the group has besides its quotations.
+	// parts is the error, from [splitQuotations], and is shared. template is a hash of all that the group has besides
+	// its quotations.
 	parts    []string
 	template string
 }
@@ -179,13 +180,13 @@ func (by grouping) groupOf(msg *Message) Group {
 				masked = innermostCause(strings.TrimPrefix(line, msg.Cause+": "))
 			}
 			g.Error, g.Example = shorten(masked), strings.Clone(topology.Shorten(line, maxGroupTextBytes))
-			parts = splitQuotations(masked)
+			parts = recentQuotations.get(masked, splitQuotations)
 		case ByQueue:
 			g.Source = truncate(msg.OriginalQueue, maxGroupTextBytes)
 		case ByKey:
 			g.RoutingKey = routingKeyOf(msg)
 			if g.RoutingKey != msg.OriginalQueue { // do not mask a queue's name
-				g.RoutingKey = maskKey(g.RoutingKey)
+				g.RoutingKey = recentKeys.get(g.RoutingKey, maskKey)
 			}
 		case ByType:
 			g.Type, extraValues = truncate(msg.Type, maxGroupTextBytes), append(extraValues, msg.Type)

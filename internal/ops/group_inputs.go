@@ -26,6 +26,8 @@ var (
 		`\b(attribute|property|reading|field|column|relation|method|function|parameter|class|module|named) @`)
 )
 
+var recentQuotations recent[[]string]
+
 // splitQuotations splits a masked error so that the odd parts are quotations. A quotation that still has a
 // digit has a code, and is left in the text around it.
 func splitQuotations(text string) (parts []string) {

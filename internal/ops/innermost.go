@@ -2,6 +2,7 @@ package ops
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,13 +16,25 @@ var (
 
 	// peers match the other end of a failed call, most specific first. A name precedes an address, because it can have
 	// several.
-	peers = []*regexp.Regexp{
-		regexp.MustCompile(`\bhttps?://(?:[^/\s"@]*@)?([\w.-]+(?::\d+)?)`),
-		regexp.MustCompile(`\blookup ([\w.-]+)(?::| on )`),
-		regexp.MustCompile(`\b(?:dial|read|write) (?:tcp|udp|unix)[46]? (?:\S+->)?(\S+): `),
-		regexp.MustCompile(`\b(?:to|ECONNREFUSED|ETIMEDOUT) ([\w.-]+:\d{2,5})\b`),
+	peers = []peerPattern{
+		{regexp.MustCompile(`\bhttps?://(?:[^/\s"@]*@)?([\w.-]+(?::\d+)?)`), []string{"://"}},
+		{regexp.MustCompile(`\blookup ([\w.-]+)(?::| on )`), []string{"lookup "}},
+		{
+			regexp.MustCompile(`\b(?:dial|read|write) (?:tcp|udp|unix)[46]? (?:\S+->)?(\S+): `),
+			[]string{" tcp", " udp", " unix"},
+		},
+		{
+			regexp.MustCompile(`\b(?:to|ECONNREFUSED|ETIMEDOUT) ([\w.-]+:\d{2,5})\b`),
+			[]string{"to ", "ECONNREFUSED ", "ETIMEDOUT "},
+		},
 	}
 )
+
+// peerPattern captures a peer. Every match has one of the hints, which spare most errors the slow search.
+type peerPattern struct {
+	*regexp.Regexp
+	hints []string
+}
 
 // innermostCause returns an error without what its callers have added, and masks it. The result names the peer of a
 // failed call, because one error from two servers is two causes.
@@ -30,7 +43,7 @@ func innermostCause(line string) string {
 	clauses := splitClauses(exception)
 
 	start := len(clauses) - 1
-	for start > 0 && !isWholeCause(clauses[start:]) {
+	for start > 0 && !recentWholeCauses.get(strings.Join(clauses[start:], " "), isWholeCause) {
 		start--
 	}
 	if start > 0 && exceptionName.MatchString(clauses[start-1]) {
@@ -39,6 +52,9 @@ func innermostCause(line string) string {
 	cause := maskError(strings.Join(clauses[start:], ": "))
 
 	for _, peer := range peers {
+		if !slices.ContainsFunc(peer.hints, func(hint string) bool { return strings.Contains(line, hint) }) {
+			continue
+		}
 		if all := peer.FindAllStringSubmatch(line, -1); all != nil {
 			return cause + " at " + all[len(all)-1][1]
 		}
@@ -46,11 +62,12 @@ func innermostCause(line string) string {
 	return cause
 }
 
+var recentWholeCauses recent[bool]
+
 // isWholeCause reports whether the last clauses of an error can be understood alone.
-func isWholeCause(clauses []string) bool {
+func isWholeCause(text string) bool {
 	const enoughWords = 2
 
-	text := strings.Join(clauses, " ")
 	if text == "EOF" {
 		return true
 	}

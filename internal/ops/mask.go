@@ -14,6 +14,8 @@ var (
 	keyID = regexp.MustCompile(`(?i)^(` + uuidPattern + `|\d+|[0-9a-f]{8,})$|\d.*\d.*\d`)
 )
 
+var recentKeys recent[string]
+
 // maskKey replaces the ids in a routing key. It keeps words such as v2 and s3, which name different routes.
 func maskKey(key string) string {
 	return keyWords.ReplaceAllStringFunc(key, func(word string) string {

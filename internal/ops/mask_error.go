@@ -1,12 +1,10 @@
 package ops
 
 import (
-	"hash/crc32"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
-	"sync/atomic"
 )
 
 // The patterns in this file mask the variable parts of an error, so that a summary can group similar errors. They
@@ -67,40 +65,82 @@ var (
 // maskError replaces the names, ids and numbers in an error. It keeps status codes, error codes, and the function of
 // a panic.
 func maskError(line string) string {
-	line = mask(line, variableWords, func(before, word, after string) bool {
+	line = mask(line, findVariableWords(line), func(before, word, after string) bool {
 		return isCode(before, word, after) || strings.Contains(after, ".go:") && afterFunction.MatchString(after)
 	})
-	slot := &recentErrors[crc32.ChecksumIEEE([]byte(line))%uint32(len(recentErrors))]
-	if recent := slot.Load(); recent != nil && recent.line == line {
-		return recent.masked
-	}
-	masked := maskedCompounds.ReplaceAllString(mask(line, nameInContext, func(before, name, _ string) bool {
-		return strings.HasSuffix(before, " ") && attributeWords.MatchString(name) || strings.Contains(name, "#")
-	}), "#")
-	slot.Store(&maskedError{line, masked})
-	return masked
+	return recentNames.get(line, maskNames)
 }
 
-// recentErrors caches the search for names, which is slow. Most errors of a queue differ only in their numbers.
-var recentErrors [256]atomic.Pointer[maskedError]
+var recentNames recent[string]
 
-type maskedError struct{ line, masked string }
+// maskNames replaces the names in an error whose numbers are masked.
+func maskNames(line string) string {
+	line = mask(line, findNames(line), func(before, name, _ string) bool {
+		return strings.HasSuffix(before, " ") && attributeWords.MatchString(name) || strings.Contains(name, "#")
+	})
+	return maskedCompounds.ReplaceAllString(line, "#")
+}
 
-// mask writes # for each match that is not kept. In a match of [nameInContext], it replaces only the name.
-func mask(line string, pattern *regexp.Regexp, keep func(before, word, after string) bool) string {
-	var out strings.Builder
-	copiedUpTo := 0
-	for _, match := range pattern.FindAllStringSubmatchIndex(line, -1) {
-		from, to := match[0], match[1]
-		for i := 2; pattern == nameInContext && i < len(match); i += 2 {
-			if match[i] >= 0 {
-				from, to = match[i], match[i+1]
+// span is a part of a line, in bytes.
+type span struct{ from, to int }
+
+// findVariableWords finds the matches of [variableWords]. None has a space, so the slow search can skip most words.
+func findVariableWords(line string) (found []span) {
+	start := 0
+	for word := range strings.SplitSeq(line, " ") {
+		if mayBeVariable(word) {
+			for _, match := range variableWords.FindAllStringIndex(word, -1) {
+				found = append(found, span{start + match[0], start + match[1]})
 			}
 		}
-		const contextBytes = 32
-		if !keep(line[max(0, from-contextBytes):from], line[from:to], line[to:]) {
-			out.WriteString(line[copiedUpTo:from] + "#")
-			copiedUpTo = to
+		start += len(word) + len(" ")
+	}
+	return found
+}
+
+// mayBeVariable reports whether a word has a digit, an @, or eight hexadecimal letters in a row.
+func mayBeVariable(word string) bool {
+	const longHex = 8
+
+	hexLetters := 0
+	for _, c := range []byte(word) {
+		switch {
+		case '0' <= c && c <= '9', c == '@':
+			return true
+		case 'a' <= c && c <= 'f', 'A' <= c && c <= 'F':
+			hexLetters++
+		default:
+			hexLetters = 0
+		}
+		if hexLetters == longHex {
+			return true
+		}
+	}
+	return false
+}
+
+// findNames finds the name in each match of [nameInContext].
+func findNames(line string) (found []span) {
+	for _, match := range nameInContext.FindAllStringSubmatchIndex(line, -1) {
+		for i := 2; i < len(match); i += 2 {
+			if match[i] >= 0 {
+				found = append(found, span{match[i], match[i+1]})
+			}
+		}
+	}
+	return found
+}
+
+// mask writes # for each span that is not kept.
+func mask(line string, spans []span, keep func(before, word, after string) bool) string {
+	const contextBytes = 32
+
+	var out strings.Builder
+	copiedUpTo := 0
+	for _, s := range spans {
+		if !keep(line[max(0, s.from-contextBytes):s.from], line[s.from:s.to], line[s.to:]) {
+			out.WriteString(line[copiedUpTo:s.from] + "#")
+			copiedUpTo = s.to
 		}
 	}
 	return out.String() + line[copiedUpTo:]

@@ -11,22 +11,22 @@ const causedBy = "\nCaused by: "
 
 var (
 	// stackFrame matches a line of a stack trace. Indented lines that follow it belong to the trace too.
-	stackFrame = regexp.MustCompile(strings.Join([]string{
-		`^\s+\pL{1,3} [\w$<>/@-]+\.[^\s(]+ ?\(|^\tat \S+$`,        // Java, and .NET in any language
-		`^\s+\.\.\. \d+ (more|common frames)|^\s*--- .* ---$`,     // their omitted frames
-		`^\s+at .*:\d+(:\d+)?\)?( \{)?$`,                          // JavaScript
-		`^Traceback \(most recent call last\):|^\s+File ".*", l`,  // Python
-		`^Stack trace:$|^#\d+ (\{main\}|\S+\(\d+\): |\[internal)`, // PHP
-		`^\s+(from )?\S+:\d+:in `,                                 // Ruby
-		`^goroutine \d+ \[`,
-	}, "|"))
+	stackFrame = regexp.MustCompile(`^(?:` + strings.Join([]string{
+		`\s+\pL{1,3} [\w$<>/@-]+\.[^\s(]+ ?\(|\tat \S+$`,        // Java, and .NET in any language
+		`\s+\.\.\. \d+ (more|common frames)|\s*--- .* ---$`,     // their omitted frames
+		`\s+at .*:\d+(:\d+)?\)?( \{)?$`,                         // JavaScript
+		`Traceback \(most recent call last\):|\s+File ".*", l`,  // Python
+		`Stack trace:$|#\d+ (\{main\}|\S+\(\d+\): |\[internal)`, // PHP
+		`\s+(from )?\S+:\d+:in `,                                // Ruby
+		`goroutine \d+ \[`,
+	}, "|") + `)`)
 	// goFile matches the second line of a frame of Go. The first line names the function.
 	goFile = regexp.MustCompile(`^\t\S+\.(go|s):\d+`)
 	// innerStart and outerStart match the text between an exception and its cause or its wrapper.
 	innerStart = regexp.MustCompile(`^Caused by: ?|^\s+\[cause\]: |; nested exception is |` +
 		` ---> (?:\(Inner Exception #\d+\) )?`)
-	outerStart = regexp.MustCompile(`^(The above exception was the direct cause|During handling of the above ` +
-		`exception).*:$|^Next (?P<type>[\w\\]+(Exception|Error)\b)`)
+	outerStart = regexp.MustCompile(`^(?:(The above exception was the direct cause|During handling of the above ` +
+		`exception).*:$|Next (?P<type>[\w\\]+(Exception|Error)\b))`)
 	// springListener matches the text that Spring puts before a listener's exception.
 	springListener = regexp.MustCompile(`(^|: )(Listener (method '[^']*' threw exception|threw exception|failed)(; |$))+`)
 	// plainWrapper matches the exceptions that say only that another exception was thrown.
@@ -43,9 +43,7 @@ func RootCause(text string) string { return oneLine.Replace(RootCauseLines(text)
 func RootCauseLines(text string) string {
 	var chain []string
 	for _, exception := range slices.Backward(exceptions(text)) {
-		if rest := springListener.ReplaceAllString(exception, "$1"); rest != exception && rest != "" {
-			exception = strings.TrimSuffix(rest, ": ")
-		}
+		exception = withoutListener(exception)
 		repeats := func(cause string) bool {
 			message := messageOf(exception)
 			return exception == cause || message == cause ||
@@ -59,6 +57,26 @@ func RootCauseLines(text string) string {
 		chain = []string{strings.TrimSpace(text)}
 	}
 	return strings.Join(chain, "; wrapped in ")
+}
+
+func withoutListener(exception string) string {
+	if !strings.Contains(exception, "Listener ") { // this spares most errors the slow search
+		return exception
+	}
+	if rest := springListener.ReplaceAllString(exception, "$1"); rest != exception && rest != "" {
+		return strings.TrimSuffix(rest, ": ")
+	}
+	return exception
+}
+
+// innerHints has a part of each form of innerStart. They spare most errors the slow search.
+var innerHints = []string{"Caused by:", "[cause]: ", "; nested exception is ", " ---> "}
+
+func splitAtCauses(line string) []string {
+	if !slices.ContainsFunc(innerHints, func(hint string) bool { return strings.Contains(line, hint) }) {
+		return []string{line}
+	}
+	return innerStart.Split(line, -1)
 }
 
 var oneLine = strings.NewReplacer(":\n", ": ", "\n", "; ")
@@ -89,7 +107,7 @@ func exceptions(text string) []string {
 			causes, chain, line = append(causes, chain...), nil, outerStart.ReplaceAllString(line, "$type")
 		}
 		inTrace = false
-		for j, part := range innerStart.Split(line, -1) {
+		for j, part := range splitAtCauses(line) {
 			if j > 0 {
 				finish()
 			}

@@ -25,13 +25,20 @@ const secretNames = `password|passwd|pwd|token|secret|(?:api|access|account|secr
 // ordinaryWords matches text such as "Basic authentication", which looks like an authorization.
 var ordinaryWords = regexp.MustCompile(`^\w+ [A-Z]?[a-z]+(tion|ials)\.?$`)
 
-// secretHints has a part of each form of secretPattern, in lower case. They spare most errors the slow search.
-var secretHints = []string{"@", "=", "basic ", "bearer ", `":`, "':", "{", "-token:", "-key:"}
+// Each form of secretPattern has one of secretHints, or one of nameHints and one of valueHints, in lower case. They
+// spare most errors the slow search.
+var (
+	secretHints = []string{"@", "basic ", "bearer "}
+	nameHints   = []string{"credential", "sig", "key", "passw", "pwd", "token", "secret"}
+	valueHints  = []string{"=", `":`, "':", "{", "-token:", "-key:"}
+)
 
 // Redact removes credentials from the text of an error.
 func Redact(text string) string {
 	lower := strings.ToLower(text)
-	if !slices.ContainsFunc(secretHints, func(hint string) bool { return strings.Contains(lower, hint) }) {
+	has := func(hint string) bool { return strings.Contains(lower, hint) }
+	maySetSecret := slices.ContainsFunc(valueHints, has) && slices.ContainsFunc(nameHints, has)
+	if !maySetSecret && !slices.ContainsFunc(secretHints, has) {
 		return text
 	}
 
