@@ -23,15 +23,16 @@ for (const [i, group] of document.querySelectorAll("svg g.node, svg g.edge").ent
 document.getElementById("boxes").textContent = JSON.stringify(boxes);
 </script>`
 
-// measured are the boxes of a picture as a browser lays it out, with the fonts that it has.
-func (b *bundle) measured(chromium, file string) []box {
+// measured are the boxes of a picture as a browser lays it out, in a font.
+func (b *bundle) measured(chromium, file, font string) []box {
 	b.t.Helper()
 	picture, err := os.ReadFile(filepath.Join(b.dir, file))
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	page := file + ".html"
-	b.write(page, []byte("<!DOCTYPE html><meta charset=\"utf-8\"><body>"+string(picture[strings.Index(string(picture), "<svg"):])+measure))
+	head := `<!DOCTYPE html><meta charset="utf-8"><style>svg { font-family: "` + font + `", monospace }</style><body>`
+	b.write(page, []byte(head+string(picture[strings.Index(string(picture), "<svg"):])+measure))
 	cmd := exec.CommandContext(b.t.Context(), chromium, "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir="+filepath.Join(b.dir, "profile"),
 		"--dump-dom", "file://"+filepath.Join(b.dir, page))
 	dom, err := cmd.Output()

@@ -291,3 +291,36 @@ func TestGraphOfEveryBroker(t *testing.T) {
 	boxes, _ := boxesOf(t, b.run(append([]string{"graph", "--format", "svg"}, files...)...).exits(0).out)
 	checkBoxes(t, boxes)
 }
+
+func TestPictureGrowsWithItsTopics(t *testing.T) {
+	b := offline(t)
+	var files []string
+	for _, topic := range numbered("topic", 80) {
+		b.manifest(b.spec(func(s *rmqtopology.Spec) {
+			s.Topic = topic
+			s.Bindings = []rmqtopology.Binding{{Source: "shop", RoutingKey: topic}}
+		}))
+		files = append(files, topic+".json")
+	}
+	draw := func(n int) string {
+		return b.run(append([]string{"graph", "--format", "svg"}, files[:n]...)...).exits(0).out
+	}
+
+	few := draw(10)
+	if all := draw(80); len(all) > 9*len(few) {
+		t.Errorf("10 topics take %d bytes, and 80 take %d", len(few), len(all))
+	}
+
+	// Edges share their lines, but each must still have its arrowhead at a node.
+	boxes, _ := boxesOf(t, few)
+	ends := regexp.MustCompile(`(\d+),\d+ V(\d+)"`).FindAllStringSubmatch(few, -1)
+	if edges := strings.Count(few, `class="edge"`); len(ends) != edges {
+		t.Errorf("%d edges have %d ends", edges, len(ends))
+	}
+	for _, end := range ends {
+		tip := box{X: must(strconv.ParseFloat(end[1], 64))(t), Y: must(strconv.ParseFloat(end[2], 64))(t)}
+		if !slices.ContainsFunc(boxes, func(b box) bool { return b.Node && b.holds(tip) }) {
+			t.Errorf("an edge ends at %v, %v, where no node is", tip.X, tip.Y)
+		}
+	}
+}

@@ -264,5 +264,8 @@ func TestPictureInABrowser(t *testing.T) {
 	b.manifest(b.spec())
 	b.write("orders.svg", []byte(b.run("graph", "--format", "svg", "orders.json").exits(0).out))
 	b.look(chromium, "orders.svg")
-	checkBoxes(t, b.measured(chromium, "orders.svg"))
+	// Noto Sans Mono has the tallest lines. A font that is not installed gives way to the machine's own.
+	for _, font := range []string{"DejaVu Sans Mono", "Noto Sans Mono"} {
+		checkBoxes(t, b.measured(chromium, "orders.svg", font))
+	}
 }

@@ -15,6 +15,8 @@ type Graph struct {
 	exchanges map[string]string // vhost and name to node
 	VHost     string            // of the topic being drawn
 
+	// edgesFrom has the edges by the id of their start.
+	edgesFrom map[string][]graphEdge
 	// failureQueues has the index in nodes of each dead-letter and parked queue.
 	failureQueues map[failureQueueKey]int
 	// publishers has the id of the node of each stream's publishers.
@@ -35,6 +37,7 @@ type streamKey struct{ place, name string }
 func (b Brokers) Draw(manifests ...Manifest) *Graph {
 	g := &Graph{
 		exchanges:     map[string]string{},
+		edgesFrom:     map[string][]graphEdge{},
 		failureQueues: map[failureQueueKey]int{},
 		publishers:    map[streamKey]string{},
 		hasManyTopics: len(manifests) > 1,
@@ -140,10 +143,14 @@ func (g *Graph) Publishers(stream string) string {
 
 // Edge adds a message route from one node to another, unless the same edge exists.
 func (g *Graph) Edge(from, to, label string) {
-	isSame := func(e graphEdge) bool { return e.from == from && e.to == to && e.label == label }
-	if !slices.ContainsFunc(g.edges, isSame) {
-		g.edges = append(g.edges, graphEdge{from, to, label, g.topic})
+	isSame := func(e graphEdge) bool { return e.to == to && e.label == label }
+	if slices.ContainsFunc(g.edgesFrom[from], isSame) {
+		return
 	}
+
+	e := graphEdge{from, to, label, g.topic}
+	g.edges = append(g.edges, e)
+	g.edgesFrom[from] = append(g.edgesFrom[from], e)
 }
 
 // DrawInPlace draws a consumer that leaves retries in the work queue, and publishes failed messages to the dead-letter

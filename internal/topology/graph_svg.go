@@ -2,7 +2,6 @@ package topology
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/flowchart"
@@ -86,16 +85,18 @@ func (g *Graph) depths() map[string]int {
 
 		depths[id] = depth
 		onRoute[id] = true
-		for _, e := range g.edges {
-			if e.from == id {
-				visit(e.to, depth+1+rungs[e.to], passedWork || isWork[id])
-			}
+		for _, e := range g.edgesFrom[id] {
+			visit(e.to, depth+1+rungs[e.to], passedWork || isWork[id])
 		}
 		onRoute[id] = false
 	}
 
+	isReached := map[string]bool{}
+	for _, e := range g.edges {
+		isReached[e.to] = true
+	}
 	for _, n := range g.nodes {
-		if !slices.ContainsFunc(g.edges, func(e graphEdge) bool { return e.to == n.id }) {
+		if !isReached[n.id] {
 			visit(n.id, 1, false)
 		}
 	}

@@ -43,8 +43,8 @@ func (g *Graph) arrows(nodes map[string]*textBox) []arrow {
 // labelKey is equal for edges that share their label, as those of shards do. They have the same topic and text, and the
 // same start or else the same end.
 func (g *Graph) labelKey(e graphEdge) graphEdge {
-	fansOut := slices.ContainsFunc(g.edges, func(other graphEdge) bool {
-		return other.from == e.from && other.label == e.label && other.to != e.to
+	fansOut := slices.ContainsFunc(g.edgesFrom[e.from], func(other graphEdge) bool {
+		return other.label == e.label && other.to != e.to
 	})
 	if fansOut {
 		e.to = ""

@@ -12,8 +12,8 @@ import (
 // The measures of a picture's text, in pixels. Its font is monospace.
 const (
 	charWidth    = 8
-	lineHeight   = 16
-	baseline     = 12 // from the top of a line
+	lineHeight   = 18 // what Noto Sans Mono needs, the tallest of the common fonts
+	baseline     = 14 // from the top of a line
 	nodePadding  = 8
 	labelPadding = 2
 	// Longer lines wrap. Two nodes or four labels fit side by side.

@@ -9,10 +9,18 @@ import (
 // arrowLength is the straight piece at the end of a link, in pixels.
 const arrowLength = 8
 
-// Path returns a link's line as SVG path data. It is vertical within rows, and bends between them.
+// Path returns a link's line as SVG path data. It is vertical within rows, and bends between them. It leaves out the
+// rows in which an earlier link draws the same line, but always ends at the link's end.
 func (c *Chart) Path(link Link) string {
+	var paths []string
+	for _, stops := range c.lines[link] {
+		paths = append(paths, c.path(stops))
+	}
+	return strings.Join(paths, " ")
+}
+
+func (c *Chart) path(stops line) string {
 	var path strings.Builder
-	stops := c.stops[link]
 	for i, next := range stops[1:] {
 		start := c.port(stops[i], next)
 		end := c.port(next, stops[i])

@@ -36,10 +36,13 @@ type Chart struct {
 	Width, Height int
 
 	rows []row
-	// stops has a box for each row that a link touches: its start, its lanes and its end. A lane is a box without a
-	// size, which keeps a place for a link in a row that it passes.
-	stops map[Link][]*Box
+	// lines has what each link draws.
+	lines map[Link][]line
 }
+
+// line has a box for each row that it touches. Between the ends of a link these are lanes. A lane is a box without a
+// size, which keeps a place for a link in a row that it passes.
+type line []*Box
 
 type row struct {
 	boxes       []*Box
@@ -70,7 +73,7 @@ func compareLevels(a, b *Box) int { return cmp.Or(a.Section-b.Section, a.Level-b
 
 // newChart divides sorted boxes into rows that are at most limit wide, and then adds the lanes.
 func newChart(boxes []*Box, links []Link, limit int) *Chart {
-	c := &Chart{stops: map[Link][]*Box{}}
+	c := &Chart{lines: map[Link][]line{}}
 	for _, b := range boxes {
 		if len(c.rows) == 0 || !c.rows[len(c.rows)-1].accepts(b, limit) {
 			c.rows = append(c.rows, row{})
@@ -105,14 +108,17 @@ func (r row) width() int {
 	return width
 }
 
-// laneKey identifies a lane. Links share it if they have the same start, or else the same end. Only one of from and to
-// is set, so a shared line suggests no link that does not exist.
-type laneKey struct {
-	from, to *Box
-	row      int
+// trunkKey identifies a line of lanes that starts at a box. Links share it if they have the same start, or else the
+// same end, so a shared line suggests no link that does not exist.
+type trunkKey struct {
+	root *Box
+	// isEnd says that the links end at the root. step is 1 if the trunk runs down from there, and -1 if it runs up.
+	isEnd bool
+	step  int
 }
 
-// addLanes leads each link through the rows between its ends.
+// addLanes leads each link through the rows between its ends. A link draws only the part of its trunk that no earlier
+// link draws, so that the picture grows with the number of rows and not with its square.
 func (c *Chart) addLanes(links []Link) {
 	incoming := map[*Box]int{}
 	outgoing := map[*Box]int{}
@@ -121,28 +127,45 @@ func (c *Chart) addLanes(links []Link) {
 		outgoing[link.From]++
 	}
 
-	lanes := map[laneKey]*Box{}
+	trunks := map[trunkKey]line{}
 	for _, link := range links {
-		key := laneKey{from: link.From}
+		if c.lines[link] != nil {
+			continue
+		}
+
+		key := trunkKey{root: link.From}
+		leaf := link.To
 		if incoming[link.To] > outgoing[link.From] {
-			key = laneKey{to: link.To}
+			key = trunkKey{root: link.To, isEnd: true}
+			leaf = link.From
+		}
+		key.step = cmp.Compare(leaf.row, key.root.row)
+
+		trunk := trunks[key]
+		if trunk == nil {
+			trunk = line{key.root}
+		}
+		length := (leaf.row - key.root.row) * key.step
+		fork := min(len(trunk), length) - 1
+		for len(trunk) < length {
+			lane := &Box{}
+			c.add(lane, key.root.row+len(trunk)*key.step)
+			trunk = append(trunk, lane)
+		}
+		trunks[key] = trunk
+
+		branch := slices.Concat(trunk[fork:length], line{leaf})
+		for i, next := range branch[1:] {
+			join(branch[i], next)
 		}
 
-		stops := []*Box{link.From}
-		step := cmp.Compare(link.To.row, link.From.row)
-		for key.row = link.From.row + step; key.row != link.To.row; key.row += step {
-			if lanes[key] == nil {
-				lanes[key] = &Box{}
-				c.add(lanes[key], key.row)
-			}
-			stops = append(stops, lanes[key])
+		if key.isEnd {
+			slices.Reverse(branch)
 		}
-		stops = append(stops, link.To)
-
-		for i, next := range stops[1:] {
-			join(stops[i], next)
+		c.lines[link] = []line{branch}
+		if key.isEnd && fork > 0 { // the arrowhead belongs at the root
+			c.lines[link] = append(c.lines[link], line{trunk[1], key.root})
 		}
-		c.stops[link] = stops
 	}
 }
 
