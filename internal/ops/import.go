@@ -12,9 +12,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// An import waits for confirms after this many messages, or bytes of bodies.
+// An import waits for all confirms after this many messages, or bytes of bodies.
 const (
-	ImportBatch      = 100
+	importBatch      = 100
 	importBatchBytes = 4 << 20
 )
 
@@ -48,6 +48,8 @@ type Destination[M any] struct {
 	// Publish publishes messages in order, and returns a result for each: nil if the broker confirmed it. It may stop
 	// after a failure, and return fewer results.
 	Publish func(context.Context, []M) []error
+	// Batch, if set, is the most messages for one call of Publish.
+	Batch int
 	// Guard, if set, returns an error if the target may drop messages when it gets n more.
 	Guard func(ctx context.Context, n int) error
 	// Losses, if set, counts and describes the messages that the target dropped under [ImportTarget.AcceptLoss]. The
@@ -181,7 +183,7 @@ func (i *importRun[M]) publish(ctx context.Context, from io.Reader) error {
 	err := i.read(ctx, from, func(line int, r *jsonl.Record, msg M) error {
 		i.messages = append(i.messages, msg)
 		i.batch, i.lines, i.batchBytes = append(i.batch, r), append(i.lines, line), i.batchBytes+len(r.Body)
-		if len(i.batch) < ImportBatch && i.batchBytes < importBatchBytes {
+		if len(i.batch) < cmp.Or(i.to.Batch, importBatch) && i.batchBytes < importBatchBytes {
 			return nil
 		}
 		return i.flush(ctx)

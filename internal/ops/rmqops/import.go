@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -21,8 +20,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// closeTimeout bounds the closing of an importer's connections.
-const closeTimeout = 5 * time.Second
+const (
+	// closeTimeout bounds the closing of an importer's connections.
+	closeTimeout = 5 * time.Second
+	// longBatch is the size of a batch if no length limit must be checked between batches. The end of each batch leaves
+	// the queue idle for one write to its disk.
+	longBatch = 10 * amqp.DefaultWindow
+)
 
 // importer publishes exported records. It routes them and edits their headers in the same way as moving messages from a
 // queue to the same target. The field move holds those settings.
@@ -70,9 +74,14 @@ func (t *topic) Importer(ctx context.Context, role topology.Role, to ops.ImportT
 	if i.move.Exchange != "" {
 		name = t.m.Topic
 	}
-	return ops.Destination[importedCopy]{
+
+	destination := ops.Destination[importedCopy]{
 		Name: name, Convert: i.Convert, ID: i.ID, Publish: i.Publish, Guard: i.Guard, Losses: i.Losses, Disconnect: i.Close,
-	}, nil
+	}
+	if len(i.limits) == 0 {
+		destination.Batch = longBatch
+	}
+	return destination, nil
 }
 
 // inspectTarget returns an error if the target queue is missing. It fills i.limits, i.initialCounts and i.risks.
@@ -226,17 +235,28 @@ func (i *importer) Losses(ctx context.Context, published int) (lost int, notes [
 	return lost, notes
 }
 
+// Publish stops after a failure, so that a resumed import repeats at most one window of messages.
 func (i *importer) Publish(_ context.Context, copies []importedCopy) []error {
-	results := make([]error, len(copies))
-	var confirms sync.WaitGroup
-	for n, c := range copies {
-		confirms.Add(1)
-		i.publisher.Publish(i.move.Exchange, c.key, c.msg, func(err error) {
-			results[n] = withAdvice(i.m, i.queue, err)
-			confirms.Done()
-		})
+	var confirms []chan error
+	var results []error
+	awaitOldest := func() error {
+		err := <-confirms[len(results)] // the publisher has its own timeouts
+		results = append(results, withAdvice(i.m, i.queue, err))
+		return err
 	}
-	confirms.Wait() // the publisher has its own timeouts
+
+	for n, c := range copies {
+		if n >= amqp.DefaultWindow && awaitOldest() != nil {
+			break
+		}
+		confirm := make(chan error, 1)
+		confirms = append(confirms, confirm)
+		i.publisher.Publish(i.move.Exchange, c.key, c.msg, func(err error) { confirm <- err })
+	}
+
+	for len(results) < len(confirms) {
+		_ = awaitOldest() // results has the error
+	}
 	return results
 }
 

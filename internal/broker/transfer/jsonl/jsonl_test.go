@@ -92,3 +92,29 @@ func TestUnclosedOutputIsRejected(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 }
+
+func TestReadKeepsTheOrderOfALongFile(t *testing.T) {
+	t.Parallel()
+	const messages = 3000
+	var file strings.Builder
+	for n := 1; n <= messages; n++ {
+		padding := 500
+		if n%1000 == 7 {
+			padding = 100_000
+		}
+		fmt.Fprintf(&file, "{\"body\":\"%d %s\"}\n\n", 2*n-1, strings.Repeat("x", padding))
+	}
+	file.WriteString("{\n" + strings.Repeat("[\n", 100_000))
+
+	visited := 0
+	err := Read(strings.NewReader(file.String()), func(number int, r *Record) error {
+		visited++
+		if number != 2*visited-1 || !strings.HasPrefix(string(r.Body), fmt.Sprint(number, " ")) {
+			t.Fatalf("visit %d has line %d: %.10s", visited, number, r.Body)
+		}
+		return nil
+	})
+	if visited != messages || !strings.HasPrefix(fmt.Sprint(err), "line 6001: ") {
+		t.Errorf("%d visits, then %v", visited, err)
+	}
+}

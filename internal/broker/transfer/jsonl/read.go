@@ -14,23 +14,25 @@ import (
 )
 
 // Read calls visit with every record and its line number, from 1. It skips blank lines. It stops at the first error,
-// and adds the line number if the line is malformed.
+// and adds the line number if the line is malformed. It parses later lines on other goroutines meanwhile.
 func Read(input io.Reader, visit func(number int, r *Record) error) error {
 	lines := bufio.NewScanner(topology.TextReader(input))
 	lines.Buffer(nil, MaxLine)
 	lines.Split(splitLines())
+
+	ahead := readAhead{visit: visit}
+	defer ahead.parsers.Wait()
+
 	number := 1
 	for ; lines.Scan() && lines.Err() == nil; number++ {
-		r, err := parse(lines.Bytes())
-		if err != nil {
-			return fmt.Errorf("line %d: %w", number, err)
-		}
-		if r != nil {
-			if err := visit(number, r); err != nil {
-				return err
-			}
+		if err := ahead.add(number, lines.Bytes()); err != nil {
+			return err
 		}
 	}
+	if err := ahead.finish(); err != nil {
+		return err
+	}
+
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return fmt.Errorf("line %d is larger than %d MiB: put each message on its own line", number, MaxLine>>20)
 	}
