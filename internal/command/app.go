@@ -101,10 +101,13 @@ func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.out, format, ar
 // logf prints a line for the user, such as a warning, to standard error.
 func (a *app) logf(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }
 
-func (a *app) printJSON(value any) error {
-	enc := json.NewEncoder(terminalJSON{a.out})
+func (a *app) printJSON(value any) error { return writeJSON(a.out, value, "") }
+
+// writeJSON writes an indented value and a line break. Each line but the first starts with prefix.
+func writeJSON(to io.Writer, value any, prefix string) error {
+	enc := json.NewEncoder(terminalJSON{to})
 	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
+	enc.SetIndent(prefix, "  ")
 	return enc.Encode(value)
 }
 

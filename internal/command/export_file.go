@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 )
 
@@ -60,6 +61,11 @@ func (a *app) takeStdout() io.Writer {
 type terminalJSON struct{ to io.Writer }
 
 func (t terminalJSON) Write(text []byte) (int, error) {
+	// Each control character starts with one of these bytes. They spare most texts the slow search.
+	if !slices.ContainsFunc(text, func(b byte) bool { return b == 0x7f || b == 0xc2 || b == 0xe2 }) {
+		return t.to.Write(text)
+	}
+
 	_, err := t.to.Write(controlCharacters.ReplaceAllFunc(text, func(c []byte) []byte {
 		return fmt.Appendf(nil, `\u%04x`, []rune(string(c))[0])
 	}))

@@ -132,17 +132,13 @@ func (a *app) importFile(
 	}
 	firstPass := io.Reader(file)
 	if info, err := file.Stat(); name == "-" || err != nil || !info.Mode().IsRegular() {
-		tempCopy, err := os.CreateTemp("", "redeliver-import-")
+		tempCopy, err := newPrivateFile("redeliver-import-")
 		if err != nil {
 			return result, fmt.Errorf("cannot create a temporary copy: %w; set TMPDIR, or pass a file", err)
 		}
-		// Unlink the file at once, so that a crash leaves no copy. Windows cannot remove an open file, so remove it
-		// later there.
-		if os.Remove(tempCopy.Name()) != nil {
-			defer os.Remove(tempCopy.Name())
-		}
-		defer tempCopy.Close()
-		firstPass, file = io.TeeReader(interruptibleReader{ctx, file}, tempCopy), tempCopy
+		defer tempCopy.discard()
+		firstPass = io.TeeReader(interruptibleReader{ctx, file}, tempCopy)
+		file = tempCopy.File
 	}
 	p := a.newProgress(importer.Target(), 0)
 	defer p.end()

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -30,7 +31,7 @@ func (a *app) inspectCommand(kind failedQueueKind) *cobra.Command {
 		Use: "inspect NAME|MANIFEST", Short: "Show the messages in the " + kind.noun,
 		Long: `Inspect shows messages and leaves them in the queue. For each message it prints why, when and where
 it failed, the number of attempts, the headers and the body. A gzip body is shown decoded, up to
-1 MiB.
+1 MiB. Long output waits in a private temporary file until the scan ends.
 
 RabbitMQ and Amazon SQS have no peek operation, so inspect receives the messages and then requeues
 them. Other consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up
@@ -56,6 +57,9 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 			if err != nil {
 				return err
 			}
+			list := &messageList{a: a, full: full, routesByKey: opsbrokers.KindOf(m.Broker).RoutesByKey}
+			defer list.rendered.Close()
+			f.o.Each = list.add
 			f.o.Replicas = a.replicas
 			var peek ops.PeekResult
 			err = a.scan(cmd.Context(), q.Name, &f, func(ctx context.Context, o ops.PeekOptions) (err error) {
@@ -69,9 +73,9 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 				return err
 			}
 			// The messages are back in their queue, so a signal need not wait for a slow reader of the output.
-			view := ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors(), full)
+			view := ops.NewPeekView(m, q.Name, peek, f.filters.EvalErrors())
 			if _, err := ops.Await(cmd.Context(), func() (struct{}, error) {
-				return struct{}{}, a.printMessages(m, view, peek, full)
+				return struct{}{}, list.print(m, view)
 			}); err != nil {
 				return err
 			}
@@ -97,20 +101,6 @@ func addOtherTopics(cmd *cobra.Command, otherTopics *bool) {
 	cmd.Flags().BoolVar(otherTopics, "other-topics", false, "include messages from other topics that share this queue")
 }
 
-func (a *app) printMessages(m topology.Manifest, v ops.PeekView, peek ops.PeekResult, full bool) error {
-	if a.json() {
-		return a.printJSON(v)
-	}
-	a.printf("%s: %s, %d scanned, %d shown\n", a.queueTitle(m, v.Queue), ops.MessageCount(v.Found), v.Scanned, len(v.Messages))
-	for i := range v.Messages {
-		a.printMessage(i+1, &v.Messages[i], &peek.Messages[i], full, opsbrokers.KindOf(m.Broker).RoutesByKey)
-	}
-	for _, note := range v.Notes {
-		a.printf("\n%s %s\n", a.styled(yellow, "note:"), note)
-	}
-	return nil
-}
-
 // isBookkeepingHeader reports whether inspect omits a header from its list. Such a header holds either failure details,
 // which have their own rows, or a delivery count that the scan itself changes.
 func isBookkeepingHeader(name string) bool {
@@ -118,9 +108,9 @@ func isBookkeepingHeader(name string) bool {
 		name == consumer.HeaderDeadLetterSource || name == topology.HeaderDeath || name == topology.HeaderMovedDeath || name == topology.HeaderDeliveryCount || name == topology.HeaderAcquiredCount || strings.HasPrefix(name, topology.PrefixFirstDeath) || strings.HasPrefix(name, topology.PrefixLastDeath)
 }
 
-func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, routesByKey bool) {
+func (a *app) writeMessage(to io.Writer, n int, v *ops.MessageView, msg *ops.Message, full, routesByKey bool) {
 	id := cmp.Or(v.ID, "(no id)")
-	a.printf("\n%s %s\n", a.styled(dim, fmt.Sprintf("#%d", n)), a.styled(bold, sanitize(id)))
+	fmt.Fprintf(to, "\n%s %s\n", a.styled(dim, fmt.Sprintf("#%d", n)), a.styled(bold, sanitize(id)))
 	t := table{indent: "   "}
 	t.addField("reason", v.Reason)
 	t.addField("error", v.Error)
@@ -172,9 +162,9 @@ func (a *app) printMessage(n int, v *ops.MessageView, msg *ops.Message, full, ro
 		bodyInfo = "not reported by consumers"
 	}
 	t.addField("body", bodyInfo)
-	a.printf("%s", t.render(a))
+	fmt.Fprint(to, t.render(a))
 	for text := range strings.Lines(bodyText(body, full)) {
-		a.printf("   %s %s\n", a.styled(dim, "|"), sanitize(strings.TrimRight(text, "\r\n")))
+		fmt.Fprintf(to, "   %s %s\n", a.styled(dim, "|"), sanitize(strings.TrimRight(text, "\r\n")))
 	}
 }
 

@@ -21,17 +21,12 @@ type PeekView struct {
 	EvalErrorsView
 }
 
-// NewPeekView returns the JSON form of a peek's result. It truncates bodies unless full is set.
-func NewPeekView(m topology.Manifest, queue string, p PeekResult, evalErrors EvalErrorsView, full bool) PeekView {
-	v := PeekView{
+// NewPeekView returns the JSON form of a peek's result, without its messages.
+func NewPeekView(m topology.Manifest, queue string, p PeekResult, evalErrors EvalErrorsView) PeekView {
+	return PeekView{
 		VHost: m.VHost, Topic: m.Topic, Queue: queue, Found: p.Found, Scanned: p.Scanned, Lost: p.Lost, Unacked: p.Unacked,
-		Messages: make([]MessageView, len(p.Messages)), Notes: append([]string{}, p.Notes...), EvalErrorsView: evalErrors,
-		Unknown: p.Unknown,
+		Messages: []MessageView{}, Notes: append([]string{}, p.Notes...), EvalErrorsView: evalErrors, Unknown: p.Unknown,
 	}
-	for i := range p.Messages {
-		v.Messages[i] = NewMessageView(&p.Messages[i], full)
-	}
-	return v
 }
 
 // MoveView is the result of a move or replay as JSON.
