@@ -37,9 +37,10 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 	defer stop(nil)
 
 	plans := map[*setQueue]*replayPlan{}
+	shares := sharesByOrigin{}
 	kept := 0
 	remember := func(q *setQueue, topic *topology.Manifest, msg *Message) (isCopy bool) {
-		if isSelectedElsewhere(plans, q, topic, msg) {
+		if shares.isSelectedElsewhere(q, topic, msg) {
 			return true
 		}
 
@@ -52,6 +53,10 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 		}
 
 		plans[q].add(topic, msg)
+		if plans[q].sizeOf(topic) == 1 {
+			at := originKey{q.place, topic.WorkQueue.Name}
+			shares[at] = append(shares[at], queueShare{q, plans[q].shares[topic].keys})
+		}
 		if kept++; kept > s.maxSelected {
 			stop(errTooManyMatches)
 		}
@@ -64,24 +69,25 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 	return &SetSelection{SetReport: report, set: s, plans: plans}, err
 }
 
+// sharesByOrigin has the selected messages by the work queue that they return to.
+type sharesByOrigin map[originKey][]queueShare
+
+type originKey struct {
+	place     Place
+	workQueue string
+}
+
+// queueShare is the selected messages of one topic in one queue.
+type queueShare struct {
+	queue *setQueue
+	keys  KeyCounts
+}
+
 // isSelectedElsewhere reports whether another queue's plan has the same dead letter. A dead-letter exchange of RabbitMQ
 // can route one message to several queues.
-func isSelectedElsewhere(plans map[*setQueue]*replayPlan, q *setQueue, topic *topology.Manifest, msg *Message) bool {
-	if len(msg.Deaths) == 0 {
-		return false
-	}
-
-	for other, plan := range plans {
-		if other == q || other.place != q.place {
-			continue
-		}
-		for m, share := range plan.shares {
-			if m.WorkQueue.Name == topic.WorkQueue.Name && share.keys[msg.Key()] > 0 {
-				return true
-			}
-		}
-	}
-	return false
+func (s sharesByOrigin) isSelectedElsewhere(q *setQueue, topic *topology.Manifest, msg *Message) bool {
+	hasMessage := func(other queueShare) bool { return other.queue != q && other.keys[msg.Key()] > 0 }
+	return len(msg.Deaths) > 0 && slices.ContainsFunc(s[originKey{q.place, topic.WorkQueue.Name}], hasMessage)
 }
 
 // share sets the number of selected messages of each topic.
