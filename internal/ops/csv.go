@@ -28,7 +28,7 @@ var csvColumns = []string{
 
 var (
 	// formulaStart matches a cell that a spreadsheet may evaluate, or whose own apostrophe it may remove.
-	formulaStart = regexp.MustCompile(`^[\t\r\n']|^[\s\p{Z}\p{Cf}]*[=+\-@＝＋－＠]`)
+	formulaStart = regexp.MustCompile(`^(?:[\t\r\n']|[\s\p{Z}\p{Cf}]*[=+\-@＝＋－＠])`)
 	// numberLike matches a cell that a spreadsheet may turn into a number or a date, and plainNumber those of them
 	// that it shows as they are.
 	numberLike  = regexp.MustCompile(`^[\s$(.]*\d[\d\s.,:/eE+%)-]*$`)

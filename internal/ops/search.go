@@ -9,18 +9,33 @@ import (
 	"unicode"
 )
 
-var (
-	// stringOrExponentToken matches the JSON tokens that encoders write differently: strings, and numbers with an
-	// exponent.
-	stringOrExponentToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+(?:\.\d+)?[eE][-+]?\d+`)
-	// escapeOrExponent matches a backslash or an exponent. Text without either needs no normalizing.
-	escapeOrExponent = regexp.MustCompile(`\\|\d[eE][-+]?\d`)
-)
+// stringOrExponentToken matches the JSON tokens that encoders write differently: strings, and numbers with an exponent.
+var stringOrExponentToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+(?:\.\d+)?[eE][-+]?\d+`)
+
+// hasEscapeOrExponent reports whether a text has a backslash, or a number such as 1e-3. Other text needs no
+// normalizing.
+func hasEscapeOrExponent(text string) bool {
+	isDigit := func(i int) bool { return 0 <= i && i < len(text) && '0' <= text[i] && text[i] <= '9' }
+	isSign := func(i int) bool { return i < len(text) && (text[i] == '-' || text[i] == '+') }
+
+	for i := range len(text) {
+		switch text[i] {
+		case '\\':
+			return true
+		case 'e', 'E':
+			hasPower := isDigit(i+1) || isSign(i+1) && isDigit(i+2)
+			if isDigit(i-1) && hasPower {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // newSearchFilter returns a filter for the messages that have a text in their properties, headers or body.
 func newSearchFilter(text string) Filter {
 	query := foldText(text)
-	mayBeRawJSON := escapeOrExponent.MatchString(query) // the user may have pasted raw JSON
+	mayBeRawJSON := hasEscapeOrExponent(query) // the user may have pasted raw JSON
 	containsQuery := func(text string) bool {
 		return strings.Contains(foldText(normalizeJSON(text)), query) ||
 			mayBeRawJSON && strings.Contains(foldText(text), query)
@@ -44,8 +59,8 @@ func newSearchFilter(text string) Filter {
 
 // normalizeJSON removes the escapes and exponents of JSON, also of JSON inside its strings. Other text stays as it is.
 func normalizeJSON(text string) string {
-	if !json.Valid([]byte(strings.TrimPrefix(text, byteOrderMark))) || !strings.ContainsAny(text, `"[`) ||
-		!escapeOrExponent.MatchString(text) {
+	if !hasEscapeOrExponent(text) || !strings.ContainsAny(text, `"[`) ||
+		!json.Valid([]byte(strings.TrimPrefix(text, byteOrderMark))) {
 		return text
 	}
 	return stringOrExponentToken.ReplaceAllStringFunc(text, func(token string) string {
@@ -64,6 +79,7 @@ func normalizeJSON(text string) string {
 // formatted.
 func foldText(text string) string {
 	var out strings.Builder
+	out.Grow(len(text))
 	var afterWord, afterSpace bool
 	for _, r := range text {
 		if unicode.IsSpace(r) {
