@@ -262,6 +262,12 @@ bench-dlq: withbroker ## time and peak memory of dlq summary and export on 25,00
 	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
 	bin/withbroker -version $(RABBITMQ) -- bin/bench-dlq $(BENCHFLAGS)
 
+.PHONY: bench-scale
+bench-scale: withbroker ## the commands on 300 RabbitMQ topics and on 20,000 dead letters, each beside a baseline (Linux)
+	@go build -C bench -o ../bin/bench-scale ./scale
+	@go build -modfile=tools/newest.mod -o bin/redeliver ./cmd/redeliver
+	bin/withbroker -version $(RABBITMQ) -- bin/bench-scale $(BENCHFLAGS)
+
 .PHONY: bench-status
 bench-status: withbroker ## requests and peak memory of status --listen on 100 and 1,000 RabbitMQ topics (Linux)
 	@go build -C bench -o ../bin/bench-status ./status

@@ -38,6 +38,7 @@ measure service bench-service
 measure batch bench-batch
 measure sidecar bench-sidecar -runs 5 -messages 10000
 measure dlq bench-dlq
+measure scale bench-scale
 measure status bench-status
 measure provider bench-provider -topics 100
 measure bulk bench-provider -bulk-only -topics 40

@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"sync"
+	"sync/atomic"
 )
 
 // Proxy is the broker behind a proxy that records the requests to the management API.
@@ -17,6 +18,8 @@ type Proxy struct {
 
 	mu       sync.Mutex
 	requests []Request
+
+	responseBytes atomic.Int64
 }
 
 // OpenProxy starts a proxy on loopback.
@@ -36,7 +39,7 @@ func (b *Broker) OpenProxy() *Proxy {
 		p.mu.Lock()
 		p.requests = append(p.requests, Request{r.Method, r.URL.RequestURI(), body})
 		p.mu.Unlock()
-		forward.ServeHTTP(w, r)
+		forward.ServeHTTP(countingWriter{w, &p.responseBytes}, r)
 	}))
 	p.URL = p.server.URL
 	return p
@@ -52,6 +55,19 @@ func (p *Proxy) TakeRequests() []Request {
 	requests := p.requests
 	p.requests = nil
 	return requests
+}
+
+// TakeResponseBytes returns the size of the responses' bodies since it was called last.
+func (p *Proxy) TakeResponseBytes() int64 { return p.responseBytes.Swap(0) }
+
+type countingWriter struct {
+	http.ResponseWriter
+	count *atomic.Int64
+}
+
+func (w countingWriter) Write(p []byte) (int, error) {
+	w.count.Add(int64(len(p)))
+	return w.ResponseWriter.Write(p)
 }
 
 // Close stops the proxy.
