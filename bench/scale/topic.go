@@ -50,7 +50,8 @@ func (s *site) create(ctx context.Context, spec rmqtopology.Spec, n int) error {
 	}
 
 	for i := range n {
-		if err := s.ch.PublishWithContext(ctx, "", spec.DeadLetterQueue, false, false, deadLetter(spec.Topic, i)); err != nil {
+		msg := deadLetter(spec.Topic, i)
+		if err := s.ch.PublishWithContext(ctx, "", spec.DeadLetterQueue, false, false, msg); err != nil {
 			return err
 		}
 	}

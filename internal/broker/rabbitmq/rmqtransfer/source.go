@@ -356,8 +356,8 @@ func (s *source) close(ctx context.Context) int {
 }
 
 // awaitStableCount gives the queue time to process the last acks and nacks. It waits until the ready count stops
-// changing, or for a limited time if other clients keep publishing. A run without acks need not wait, if the count shows
-// that all its requeues have arrived.
+// changing, or for a limited time if other clients keep publishing. A run without acks need not wait, if the count
+// shows that all its requeues have arrived.
 func (s *source) awaitStableCount(ctx context.Context) int {
 	for polls, previousCount := 0, -1; ; polls++ {
 		readyCount, err := s.countReady()
