@@ -66,7 +66,7 @@ export function groupTable(s, running, checkbox, peek) {
     checkbox(g),
     h('td.num', g.count > 0
       ? [h('strong', number(g.count)), h('progress', { value: g.count, max: matched, 'aria-hidden': 'true' })]
-      : h('span.muted', 'handled')),
+      : h('span.muted', g.isGone ? '0' : 'handled')),
     h('td.wide.peeks', { onclick: () => getSelection().isCollapsed && peek(g) },
       main[1](g) ? h('bdi', { title: g.example }, main[1](g)) : h('span.muted', field ? 'None' : 'No error recorded')),
     !field && [

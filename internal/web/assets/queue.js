@@ -166,13 +166,20 @@ async function summarize(s) {
   const [filter, by] = [typedFilter(s), fieldOf(s)];
   const job = await scan(s, filter, { action: 'summary', by: by ? [by] : [] });
   if (job) {
+    // The selected groups stay, also those that the scan has not found, or the same button would act on all messages.
+    const selected = s.summary?.field === by ? (s.summary.groups ?? []).filter((g) => s.groups.has(g.id)) : [];
+    const gone = selected.filter((g) => !job.groups?.some(({ id }) => id === g.id)).map(asGone);
+
     Object.assign(s, blank(), {
       scan: job, filter: resolved(filter, job), submitted: filter, listedIDs: job.listed_ids,
-      summary: { ...job, field: by, view: { start: 0 } },
+      summary: { ...job, groups: gone.length > 0 ? [...(job.groups ?? []), ...gone] : job.groups, field: by, view: { start: 0 } },
+      groups: new Set(selected.map((g) => g.id)),
     });
   }
   redraw();
 }
+
+const asGone = (g) => ({ ...g, isGone: true, count: 0, first: null, last: null, waiting: g.waiting && {} });
 
 const listRequest = (group) => ({ action: 'messages', ...(group && { groups: [group.id] }) });
 
@@ -303,7 +310,7 @@ function groups(s, running) {
     isSet(s.filter) && `${number(matched)} ${matched === 1 ? 'matches' : 'match'}`,
     handled > 0 && `${number(handled)} handled since`,
   ];
-  const hasHandledGroup = all?.some((g) => g.count <= 0);
+  const hasHandledGroup = all?.some((g) => g.count <= 0 && !g.isGone);
   return panel('Groups', extent.filter(Boolean).join('; '),
     outdated && notice('warn', 'These counts are from before the last action: scan again to update them'),
     all?.length > 0 ? groupTable(s, running, select, peek) : empty('No messages found'),

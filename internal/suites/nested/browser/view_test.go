@@ -109,6 +109,11 @@ func TestUIKeepsTheSelectionAfterATrial(t *testing.T) {
 	page.shows("1 group selected")
 	page.has("#replay", "Replay…")
 
+	// The page asks for another scan, which must not turn the button into "Replay all".
+	page.click("#scan")
+	page.shows("Scanned 4 of 4 messages")
+	page.has("#replay", "Replay…")
+
 	// The group keeps its row, because a message arrives after the preview.
 	page.click("#purge")
 	page.shows("3 messages will be permanently deleted")
@@ -121,4 +126,31 @@ func TestUIKeepsTheSelectionAfterATrial(t *testing.T) {
 
 	b.drain("orders", "slow-0", "slow-1")
 	b.drain("orders-dlq", "bad", "late")
+}
+
+func TestUIKeepsASelectedGroupThatAScanNoLongerFinds(t *testing.T) {
+	b := setup(t)
+	page := b.browser()
+	b.send("orders-dlq", failedIn("orders", "slow", "the payment service timed out"))
+	b.waitDepth("orders-dlq", 1)
+
+	page.do(chromedp.Navigate(b.ui(t, "orders.json", "--allow-writes")))
+	page.click(".topics a.bad")
+	page.click("#scan")
+	page.click(".groups td input")
+
+	b.drain("orders-dlq", "slow")
+	b.send("orders-dlq", failedIn("orders", "bad", "the article does not exist"))
+	b.waitDepth("orders-dlq", 1)
+	page.click("#scan")
+	page.shows("the article does not exist", "the payment service timed out", "1 group selected")
+	page.click("#purge")
+	page.shows("There are no messages to purge")
+	page.click("#close")
+
+	// Another grouping has other groups.
+	page.fill("#by", "cause")
+	page.click("#scan")
+	page.has("#purge", "Purge all…")
+	b.drain("orders-dlq", "bad")
 }
