@@ -125,15 +125,38 @@ func (t target) manifestOf(c ops.TopicCount) topology.Manifest {
 	return topology.Manifest{Topic: c.Topic}
 }
 
+// topicCountView is a topic's row in the result of a job across all topics.
+type topicCountView struct {
+	ops.TopicCount
+	// ID is empty unless the topic's page shows this queue.
+	ID string `json:"id,omitempty"`
+}
+
+type memberKey struct{ scope, topic, group, queue string }
+
+// memberIDs returns the ids of a set's topics.
+func (t target) memberIDs() map[memberKey]string {
+	ids := map[memberKey]string{}
+	for i, id := range topicIDs(t.members) {
+		m := t.members[i]
+		if queue, err := ops.FailedQueue(m, t.role); err == nil {
+			ids[memberKey{ops.PlaceOf(m).Scope, m.Topic, m.Group(), queue.Name}] = id
+		}
+	}
+	return ids
+}
+
 func (t target) setResult(report ops.SetReport, count int) result {
 	r := result{
 		Found: report.Scanned + report.Missed, Scanned: report.Scanned, Count: count, Failed: report.Failed,
 		Unconfirmed: report.Unconfirmed, Missed: report.Missed, Lost: report.Lost, Groups: report.Groups,
-		Notes: slices.Clone(report.Notes), Topics: slices.Clone(report.Topics),
+		Notes: slices.Clone(report.Notes),
 	}.with(report.Unknown)
 
-	for i, c := range r.Topics {
-		r.Topics[i].Error = t.spelling().Text(connerr.Redact(c.Error))
+	ids := t.memberIDs()
+	for _, c := range report.Topics {
+		c.Error = t.spelling().Text(connerr.Redact(c.Error))
+		r.Topics = append(r.Topics, topicCountView{c, ids[memberKey{c.Scope, c.Topic, c.Group, c.Queue}]})
 	}
 	r.IsIncomplete = r.IsIncomplete || report.TopicsError() != nil
 	return r

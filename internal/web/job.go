@@ -113,7 +113,7 @@ type result struct {
 	Groups      []ops.Group   `json:"groups,omitempty"`
 	Messages    []messageView `json:"messages,omitempty"`
 	// Topics has the counts of a job across all topics.
-	Topics []ops.TopicCount `json:"topics,omitempty"`
+	Topics []topicCountView `json:"topics,omitempty"`
 	// Patch has the changes of a replay's patch.
 	Patch *ops.PatchView `json:"patch,omitempty"`
 	// Unanswered is how many replicas did not answer, so that their retries are missing.

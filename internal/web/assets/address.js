@@ -28,6 +28,9 @@ const pathOf = (hash) => hash.split('?')[0];
 // linkTo has no token.
 export const linkTo = (s, message) => `${location.href.split('#')[0]}${pathOf(location.hash)}?${queryOf(s, message)}`;
 
+// linkToMatches leads to the list of a queue's messages that match a filter.
+export const linkToMatches = (target, filter) => `#/topics/${target.topic}/${target.role}?${queryOf({ target, filter, list: {} })}`;
+
 const currentQuery = (s) => s.linked?.toString() ?? queryOf(s, s.list?.opened);
 
 // showsLink is true if a link has nothing that the view lacks.

@@ -1,6 +1,7 @@
 // The failed messages of all topics: their causes, and a replay of some causes or a range of times.
 
 import { actors, limitOf, outcome, progress, rateOf, track } from './action.js';
+import { linkToMatches } from './address.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, resolved, timeFields, typedFilter } from './filter.js';
@@ -168,9 +169,11 @@ function topicTable(s, { topics }, moreCounts) {
   const counts = ['matched', ...moreCounts];
   const hasScopes = new Set(topics.map((t) => t.scope)).size > 1;
   const columns = [['Topic', (t) => t.topic], ['Queue', (t) => t.queue], ...counts.map((key) => [countHeadings[key], (t) => t[key]])];
+  const title = (t) => (t.topic ? name(t.topic) : h('span.muted', 'Unknown'));
+  const link = (t) => linkToMatches({ topic: t.id, role: s.role }, s.summary?.filter ?? {});
   const row = (t) => h('tr',
-    h('td.wide', { 'data-row': true, tabindex: -1 },
-      t.topic ? name(t.topic) : h('span.muted', 'Unknown'),
+    h('td.wide', t.id ? {} : { 'data-row': true, tabindex: -1 },
+      t.id ? h('a', { href: link(t), 'data-row': true }, title(t)) : title(t),
       t.group && h('small.muted.block', 'group ', name(t.group)),
       t.error && notice('bad', 'Failed', h('p', sentence(t.error)))),
     h('td', name(t.queue), hasScopes && h('small.muted.block', t.scope)),

@@ -108,3 +108,24 @@ func TestUICancelIsVisibleWithTwentyTopics(t *testing.T) {
 	page.click(".running button")
 	page.shows("Cancelled.")
 }
+
+func TestUIAllTopicsLeadsToTheMatchesOfATopic(t *testing.T) {
+	b := setup(t)
+	b.provision("mail", "dead")
+	b.provision("sms", "dead")
+	b.send("dead", failedIn("mail", "mail-1", "unknown customer c-17"), failedIn("sms", "sms-1", "unknown customer c-17"),
+		failedIn("sms", "sms-2", "timeout"))
+	b.waitDepth("dead", 3)
+
+	page := b.browser()
+	page.do(chromedp.Navigate(b.ui(t, "--vhost", b.vhost)))
+	page.click("#recover")
+	page.fill("#search", "c-17")
+	page.click("#scan")
+	page.click(".counts tr:nth-child(2) a")
+	page.has("h1", "sms")
+	page.click("#linked")
+	page.has(".messages [aria-current]", "sms-1")
+	page.shows("Only messages that contain c-17")
+	page.waitFor("document.querySelectorAll('.messages tbody tr').length === 1")
+}
