@@ -1,5 +1,6 @@
 // The list of all topics, problems first.
 
+import { progress } from './action.js';
 import { h, redraw } from './dom.js';
 import { count, duration, empty, name, needsAttention, notes, number, retrying, sentence, sharedBadge, signed, splitProblem } from './parts.js';
 import { listing } from './table.js';
@@ -16,7 +17,7 @@ const columns = (topics) => [
   ['>Dead letters', (t) => t.last.dead_letter], ['>Parked', (t) => t.last.parked],
 ];
 
-export function overview({ topics, discovered, notes: remarks }) {
+export function overview({ topics, discovered, notes: remarks, all_topics_job: job }) {
   if (topics.length === 0) {
     return [empty('No topics found', h('p', 'Check the broker, vhost or region that you passed to ', h('code', 'redeliver ui'), ', or pass manifests.')), notes(remarks)];
   }
@@ -38,6 +39,7 @@ export function overview({ topics, discovered, notes: remarks }) {
       h('span.grow'),
       h('a', { id: 'recover', href: '#/all/dead_letter' }, 'Recover all topics'),
       h('input', { type: 'search', value: search, oninput, placeholder: 'Search topics and queues', 'aria-label': 'Search topics and queues', spellcheck: 'false' })),
+    job?.state === 'running' && h('div.notice', h('a', { href: '#/all/' + job.role }, 'A job is running on all topics'), progress(job)),
     h('section.panel',
       matches.length === 0
         ? empty('No matches', h('p', 'No topic or queue has “', search, '” in its name.'))

@@ -92,7 +92,8 @@ const unscannedRetries = (q) => empty('See what is failing now',
 function scanProblems(job, acceptLoss) {
   const error = job.error && h('p', sentence(job.error));
   return [
-    ['failed', 'refused'].includes(job.state) && notice('bad', 'The scan failed', error, notes(job.notes)),
+    job.state === 'refused' && notice('warn', 'The scan did not start', error),
+    job.state === 'failed' && notice('bad', 'The scan failed', error, notes(job.notes)),
     job.state === 'unknown' && notice('bad', 'The scan may still be running', error),
     job.state === 'cancelled' && notice('warn', 'The scan was cancelled', actors(job),
       h('p', acceptLoss ? 'With --accept-loss, the broker may have dropped messages that were read.' : 'All messages are still in the queue.'),

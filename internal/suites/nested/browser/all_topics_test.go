@@ -129,3 +129,21 @@ func TestUIAllTopicsLeadsToTheMatchesOfATopic(t *testing.T) {
 	page.shows("Only messages that contain c-17")
 	page.waitFor("document.querySelectorAll('.messages tbody tr').length === 1")
 }
+
+func TestUIShowsAColleaguesReplayOfAllTopics(t *testing.T) {
+	m := setupTeam(t)
+	m.serve(t)
+	m.fail("orders-dlq", 50)
+	ana, bob := m.join("ana"), m.join("bob")
+	ana.click("#recover")
+	ana.click("#scan")
+	ana.fill("#rate", "0.1")
+	ana.click("#preview")
+	ana.click("#confirm")
+
+	bob.shows("Replaying", "started by ana")
+	bob.fits("overview-running")
+	bob.click(".topics a.bad")
+	bob.click("#scan")
+	bob.has(".notice.warn strong", "The scan did not start")
+}
