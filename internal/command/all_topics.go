@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -155,6 +156,8 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 		return err
 	}
 
+	request := requestOf(cmd)
+	request.Batch = rand.Text()
 	report, err := selection.Replay(ctx, ops.SetReplayOptions{
 		Rate: f.o.Rate, DryRun: f.o.DryRun, KeepCount: f.o.KeepCount, AllGroups: f.o.AllGroups, Progress: bars.next,
 		Logged: func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
@@ -162,7 +165,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 				bars.end()
 				a.logf("replaying topic %s from queue %s", sanitize(m.Topic), sanitize(queue))
 			}
-			return log.Topic(topic, requestOf(cmd).WithQueue(m, queue).WithFilters(&f.filters))
+			return log.Topic(topic, request.WithQueue(m, queue).WithFilters(&f.filters))
 		},
 	})
 	bars.end()

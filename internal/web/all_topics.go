@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"slices"
@@ -78,8 +79,10 @@ func (s *Server) replaySet(preview *job, rate float64) (jobView, *apiError) {
 	t, user, selected := preview.target, preview.owner.user, preview.view.selection
 	next := jobView{Action: actionReplay, Total: selected.set.Selected, isConfirmed: true, request: preview.view.request}
 
+	batch := rand.Text()
 	logRequest := func(m topology.Manifest, queue string) actionlog.Request {
 		req := s.actionLogRequest(user, target{queueID: queueID{name: queue}, manifest: m}, next.request)
+		req.Batch = batch
 		req.Options["all-topics"] = []string{"true"}
 		delete(req.Options, "accept-loss") // it does not apply across topics
 		return req

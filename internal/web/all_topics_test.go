@@ -64,8 +64,29 @@ func TestTheLogCallsAShortReplayOfAllTopicsPartial(t *testing.T) {
 		p.post(preview, "confirm")
 
 		actions := decode[actionsView](t, p.send(http.MethodGet, "/api/actions", nil)).Actions
-		if len(actions) != 2 || actions[0].Result != "done" || actions[1].Result != "partial" {
+		if len(actions) != 1 || actions[0].Result != "partial" || actions[0].Counts.Done != actions[0].Confirmed-1 {
 			t.Errorf("%+v", actions)
+		}
+	})
+}
+
+func TestEachReplayOfAllTopicsIsOneRecentAction(t *testing.T) {
+	const topics = 150
+	cfg, _ := teamWithLog(t)
+	withPage(t, topics, cfg, func(t *testing.T, p *page) {
+		for range 2 {
+			p.failInEachTopic("")
+			p.post(p.job(p.requestAll(`"action":"replay"`)), "confirm")
+		}
+
+		actions := decode[actionsView](t, p.send(http.MethodGet, "/api/actions", nil)).Actions
+		if len(actions) != 2 {
+			t.Fatalf("%d actions, want 2", len(actions))
+		}
+		for _, a := range actions {
+			if a.Result != "done" || a.Counts.Done != topics || a.Recorded != topics {
+				t.Errorf("%s with %+v, and %d recorded", a.Result, a.Counts, a.Recorded)
+			}
 		}
 	})
 }

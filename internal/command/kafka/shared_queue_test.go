@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -46,7 +47,10 @@ func TestReplayOfALargeSharedQueue(t *testing.T) {
 			f.produce(records...)
 
 			f.run(c.line+" --dry-run", 0, "9,000 would be replayed")
-			f.run(c.line, 0, "9,000 replayed", fmt.Sprintf("%d,%03d", want["@"]/1000, want["@"]%1000))
+			out := f.run(c.line, 0, "9,000 replayed", fmt.Sprintf("%d,%03d", want["@"]/1000, want["@"]%1000))
+			if strings.Count(out, "has no running consumer") != 1 {
+				t.Errorf("the note for three idle topics does not appear once:\n%s", out)
+			}
 			for topic, n := range want {
 				if got := f.end(topic + "-replay"); got != n {
 					t.Errorf("%s got %d records, want %d", topic, got, n)

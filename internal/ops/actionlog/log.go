@@ -24,6 +24,13 @@ const (
 	eventEnd     = "end"
 )
 
+// The results of a run.
+const (
+	resultDone    = "done"
+	resultPartial = "partial"
+	resultStopped = "stopped"
+)
+
 // Line is one line of the log. A run is one execution of an action. It has a start line, a line for each message, and
 // an end line.
 type Line struct {
@@ -62,6 +69,8 @@ type Request struct {
 	Options map[string][]string `json:"options,omitempty"`
 	// Confirmed is how many messages the user confirmed, or 0 without a preview. A run that does fewer is partial.
 	Confirmed int `json:"confirmed,omitempty"`
+	// Batch is the same for the runs of one replay of all topics, which follow each other.
+	Batch string `json:"batch,omitempty"`
 }
 
 // Counts sums up a run. The fields correspond to the counts of [transfer.Report].

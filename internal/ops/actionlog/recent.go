@@ -23,12 +23,17 @@ const (
 )
 
 // Action is one run: an execution of a replay, move, import or purge. Its Line is the run's end line in the log, or the
-// start line if the run has not ended.
+// start line if the run has not ended. The runs of a batch are one action, with their results added to the last line.
 type Action struct {
 	Line
 	// Messages are its first messages, and Recorded counts all of them.
 	Messages []Message `json:"messages"`
 	Recorded int       `json:"recorded"`
+	// Queues lists the queues of a batch.
+	Queues []string `json:"queues,omitempty"`
+
+	// earlier sums up the runs of a batch before its last.
+	earlier Line
 }
 
 // Message is the result of one message.
@@ -102,7 +107,10 @@ func (r *recentCache) add(text []byte) {
 		r.skippedLines++
 		return
 	}
-	i := slices.IndexFunc(r.actions, func(a Action) bool { return a.Run == line.Run })
+	i := slices.IndexFunc(r.actions, func(a Action) bool {
+		isSameBatch := line.Batch != "" && a.Batch == line.Batch
+		return a.Run == line.Run || isSameBatch
+	})
 	if i < 0 {
 		action := Action{Line: line}
 		// If the run's start line is in a part of the log that was not read, this may be a message line. Clear the
@@ -112,8 +120,16 @@ func (r *recentCache) add(text []byte) {
 		i, r.actions = 0, slices.Insert(r.actions[:min(len(r.actions), maxRecentActions-1)], 0, action)
 	}
 	switch a := &r.actions[i]; line.Event {
+	case eventStart:
+		if a.Run != line.Run {
+			a.earlier = a.Line
+			a.Line = withEarlier(line, a.earlier)
+		}
+		if line.Batch != "" && !slices.Contains(a.Queues, line.Queue) {
+			a.Queues = append(a.Queues, line.Queue)
+		}
 	case eventEnd:
-		a.Line = line
+		a.Line = withEarlier(line, a.earlier)
 	case eventMessage:
 		a.Recorded++
 		if a.Recorded <= maxRecentIDs {

@@ -212,13 +212,13 @@ func (r *run) end(err error) error {
 		return err
 	}
 	line := r.line
-	line.Result, line.Counts = "done", new(countsOf(r.counts))
+	line.Result, line.Counts = resultDone, new(countsOf(r.counts))
 	isShort := line.Counts.Done < line.Confirmed
 	if stopErr := cmp.Or(err, r.err); stopErr != nil {
-		line.Result, line.Error = "stopped", connerr.Redact(stopErr.Error())
+		line.Result, line.Error = resultStopped, connerr.Redact(stopErr.Error())
 		line.CancelledBy = CancelledBy(r.ctx)
 	} else if r.isPartial || isShort || *line.Counts != (Counts{Done: line.Counts.Done}) {
-		line.Result = "partial"
+		line.Result = resultPartial
 	}
 	r.write(eventEnd, line)
 	r.stopOnError(r.file.Close())

@@ -87,6 +87,7 @@ export function allTopics(role, { topics, writable, all_topics_job: latest }) {
   return [
     h('div.title', h('h1', 'Recover all topics'), h('span.muted', count(topics.length, 'topic'))),
     h('nav.tabs', { 'aria-label': 'Queues' }, ['dead_letter', 'parked']
+      .filter((other) => other === role || topics.some((t) => t.last[other] != null))
       .map((other) => h('a', { href: '#/all/' + other, 'aria-current': other === role && 'page' }, roles[other]))),
     h('div.tools', { 'data-key': 'tools' },
       h('div', field(s, 'search', onEnter, { type: 'search', placeholder: hint, 'aria-label': hint })),

@@ -37,18 +37,20 @@ function counts({ counts: all = {}, confirmed }) {
     .filter(Boolean).join(', ');
 }
 
+const queues = (names) => h('details', h('summary', count(names.length, 'queue')), names.map((text) => small(name(text))));
+
 function row(a) {
   const target = a.target ?? a.exchange ?? a.routing_key;
   const messages = a.messages ?? [];
-  return h('tr', { 'data-key': a.run },
+  return h('tr', { 'data-key': a.batch ?? a.run },
     h('td', ago(a.time)),
     h('td', a.user ? name(a.user) : 'Unknown', small(a.via)),
     h('td', sentence(a.action), target && [' to ', name(target)], a.patch && small('patch ', a.patch),
       Object.entries(a.options ?? {}).map(([flag, values]) => option(a, flag, values ?? []))),
-    h('td', name(a.queue), small(a.scope)),
+    h('td', a.queues?.length > 1 ? queues(a.queues) : [name(a.queue), small(a.scope)]),
     h('td', h('span.dot', { class: { done: 'good', stopped: 'bad' }[a.result] ?? 'warn' }, sentence(a.result ?? 'running or killed')),
       small(counts(a)), a.cancelled_by ? small('cancelled by ', name(a.cancelled_by)) : small(a.error)),
     h('td', messages.length > 0 && h('details', h('summary', count(a.recorded)),
       messages.map((m) => small(name(m.id || '(no id)'), m.result !== 'done' && ` (${m.result})`)),
-      a.recorded > messages.length && small('The file has the others, under run ', a.run))));
+      a.recorded > messages.length && small('The file has the others, under ', a.batch ? `batch ${a.batch}` : `run ${a.run}`))));
 }

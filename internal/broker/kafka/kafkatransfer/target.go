@@ -180,8 +180,8 @@ func (c *targetChecker) checkOwnGroup(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("describing group %q: %w", group, err)
 	case !isRunning:
-		c.warn("group %q has no running consumer. The messages wait in Kafka topic %q, which only consumers of the "+
-			"redeliver library read.", group, c.Topic)
+		c.warn("the topic's group has no running consumer. The messages wait in its replay topic, which only consumers " +
+			"of the redeliver library read.")
 		return c.checkRetired(ctx)
 	case !slices.Contains(topics, c.Topic):
 		c.risk("no running consumer of group %q reads its replay topic %q: deploy a consumer with this manifest, or "+
