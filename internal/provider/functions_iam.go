@@ -23,7 +23,7 @@ var buildIAMPolicyFunction = providerFunction{
 	definition: function.Definition{
 		Summary: "The least-privilege IAM policy for a role on a topic on Amazon SQS or MSK",
 		MarkdownDescription: "Computes an identity-based IAM policy from a manifest and a role. The result is an object with `document`, " +
-			"the policy as JSON, and `notes`, which explains what it allows and omits. By default a consumer cannot send messages. " +
+			"the policy as JSON, and `notes`, which explains what it allows and omits. " +
 			"If a queue has its own KMS key, the policy allows use of that key. " +
 			"For several topics on SQS, use " +
 			"[`combine_permissions`](combine_permissions.md): two results for one role repeat their `Sid`s, which IAM refuses.",

@@ -6,7 +6,8 @@ resource "redeliver_sqs_topic" "orders" {
   retry             = { delays = ["5s", "30s", "2m"] }
 }
 
-# sqs:ReceiveMessage, sqs:DeleteMessage and sqs:ChangeMessageVisibility on the work queue, and nothing else.
+# sqs:ReceiveMessage, sqs:DeleteMessage and sqs:ChangeMessageVisibility on the work queue, and sqs:SendMessage on the
+# dead-letter queue.
 output "consumer" {
   value = provider::redeliver::build_iam_policy(redeliver_sqs_topic.orders.manifest, "consumer").document
 }

@@ -6,7 +6,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   retry             = { delays = ["5s", "30s", "2m"] }
 }
 
-# { configure = "^$", write = "^$", read = "^orders$", notes = [] }
+# An object with configure, write, read and notes. A consumer may read its work queue, and publish its dead letters.
 output "consumer" {
   value = provider::redeliver::build_permissions(redeliver_rabbitmq_topic.orders.manifest, "consumer")
 }

@@ -10,7 +10,7 @@ resource "redeliver_rabbitmq_topic" "charges" {
 # A user without a password logs in with a client certificate.
 resource "redeliver_rabbitmq_user" "service" { name = "payments-service" }
 
-# The plan shows configure = "^$", write = "^amq\\.topic$" and read = "^charges$".
+# The plan shows the computed patterns of configure, write and read.
 resource "redeliver_rabbitmq_permissions" "service" {
   user = redeliver_rabbitmq_user.service.name
   grants = [
