@@ -15,7 +15,7 @@ import (
 const opWrite = "write"
 
 func (c *Client) whoami(ctx context.Context) (User, error) {
-	return get[User](c.newCall(ctx, opRead, "the current user", ""), nil, "whoami")
+	return get[User](c.newCall(ctx, opRead, object{name: "the current user"}, ""), nil, "whoami")
 }
 
 // Administrator returns the name of the client's own user. It fails with [ErrPermission] if that user is not an administrator.
@@ -40,20 +40,20 @@ func listAll[T any](ctx context.Context, c *Client, kind, columns string) ([]T, 
 	if _, err := c.Administrator(ctx); err != nil {
 		return nil, err
 	}
-	return getExisting[T](c.newCall(ctx, opList, "the "+kind, ""), query("columns", columns), kind)
+	return getExisting[T](c.newCall(ctx, opList, object{name: "the " + kind}, ""), query("columns", columns), kind)
 }
 
-func put[T any](ctx context.Context, c *Client, object string, body T, path ...string) error {
+func put[T any](ctx context.Context, c *Client, o object, body T, path ...string) error {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return err
 	}
-	return c.newCall(ctx, opWrite, object, "").send(http.MethodPut, nil, text, path...)
+	return c.newCall(ctx, opWrite, o, "").send(http.MethodPut, nil, text, path...)
 }
 
 // remove deletes an object. It may be gone already.
-func (c *Client) remove(ctx context.Context, object string, path ...string) error {
-	x := c.newCall(ctx, opDelete, object, "")
+func (c *Client) remove(ctx context.Context, o object, path ...string) error {
+	x := c.newCall(ctx, opDelete, o, "")
 	err := x.send(http.MethodDelete, nil, nil, path...)
 	if StatusOf(err) == http.StatusNotFound {
 		if _, isBrokerError := parseBrokerError(x.response.body); isBrokerError {

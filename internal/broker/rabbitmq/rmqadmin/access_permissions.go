@@ -48,7 +48,7 @@ func (v *View) Permissions(ctx context.Context) (map[UserInVHost]Permissions, er
 
 // PutPermissions sets a user's permissions in a vhost. If either is missing, the error is [ErrNotFound].
 func (c *Client) PutPermissions(ctx context.Context, id UserInVHost, p Permissions) error {
-	err := put(ctx, c, id.describe(), p, "permissions", id.VHost, id.User)
+	err := put(ctx, c, object{name: id.describe()}, p, "permissions", id.VHost, id.User)
 	if StatusOf(err) == http.StatusBadRequest && strings.Contains(err.Error(), "vhost_or_user_not_found") {
 		return &Error{
 			Op: opWrite, Object: id.describe(), kinds: []error{ErrNotFound},
@@ -89,5 +89,5 @@ func (v *View) CheckPatterns(ctx context.Context, id UserInVHost, p Permissions)
 
 // DeletePermissions removes a user's access to a vhost. It may be gone already.
 func (c *Client) DeletePermissions(ctx context.Context, id UserInVHost) error {
-	return c.remove(ctx, id.describe(), "permissions", id.VHost, id.User)
+	return c.remove(ctx, object{name: id.describe()}, "permissions", id.VHost, id.User)
 }

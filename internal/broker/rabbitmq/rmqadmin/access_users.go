@@ -48,7 +48,7 @@ func (c *Client) PutUser(ctx context.Context, u User, password string) error {
 			body["hashing_algorithm"] = u.HashingAlgorithm
 		}
 	}
-	return put(ctx, c, describeUser(u.Name), body, "users", u.Name)
+	return put(ctx, c, object{name: describeUser(u.Name)}, body, "users", u.Name)
 }
 
 // UserConnections counts a user's open connections, by vhost.
@@ -56,7 +56,7 @@ func (c *Client) UserConnections(ctx context.Context, name string) (map[string]i
 	type connection struct {
 		VHost string `json:"vhost"`
 	}
-	x := c.newCall(ctx, opList, "the connections of "+describeUser(name), "")
+	x := c.newCall(ctx, opList, object{name: "the connections of " + describeUser(name)}, "")
 	all, err := getExisting[connection](x, nil, "connections", "username", name)
 	counts := map[string]int{}
 	for _, conn := range all {
@@ -67,5 +67,5 @@ func (c *Client) UserConnections(ctx context.Context, name string) (map[string]i
 
 // DeleteUser deletes a user and its permissions, and closes its connections. The user may be gone already.
 func (c *Client) DeleteUser(ctx context.Context, name string) error {
-	return c.remove(ctx, describeUser(name), "users", name)
+	return c.remove(ctx, object{name: describeUser(name)}, "users", name)
 }

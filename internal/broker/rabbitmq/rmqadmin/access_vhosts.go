@@ -48,7 +48,7 @@ func (c *Client) PutVHost(ctx context.Context, v LiveVHost) error {
 		body["default_queue_type"] = v.DefaultQueueType
 	}
 	defer c.view.vhostList.invalidate(onlyKey)
-	return put(ctx, c, describeVHost(v.Name), body, "vhosts", v.Name)
+	return put(ctx, c, object{name: describeVHost(v.Name)}, body, "vhosts", v.Name)
 }
 
 // ProtectVHost turns a vhost's deletion protection on or off.
@@ -57,7 +57,7 @@ func (c *Client) ProtectVHost(ctx context.Context, name string, protected bool) 
 	if protected {
 		method = http.MethodPost
 	}
-	x := c.newCall(ctx, opWrite, "the deletion protection of "+describeVHost(name), "")
+	x := c.newCall(ctx, opWrite, object{name: "the deletion protection of " + describeVHost(name)}, "")
 	x.accept = "*/*" // RabbitMQ 4.3 answers 406 to a client that accepts only JSON
 	return x.send(method, nil, []byte("{}"), "vhosts", name, "deletion", "protection")
 }
@@ -120,7 +120,7 @@ func (c *Client) DeleteVHost(ctx context.Context, name string) error {
 		}
 	}
 	defer c.Forget(name)
-	return c.remove(ctx, describeVHost(name), "vhosts", name)
+	return c.remove(ctx, object{name: describeVHost(name)}, "vhosts", name)
 }
 
 // InUse returns the queues that have consumers or messages. Exclusive queues and streams cannot be counted, so they are

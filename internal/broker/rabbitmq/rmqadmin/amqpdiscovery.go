@@ -88,7 +88,7 @@ func (c *Client) currentClusterName(ctx context.Context) string {
 	type wireName struct {
 		Name string `json:"name"`
 	}
-	response, _ := get[wireName](c.newCall(ctx, opRead, "the cluster's name", ""), nil, "cluster-name")
+	response, _ := get[wireName](c.newCall(ctx, opRead, object{name: "the cluster's name"}, ""), nil, "cluster-name")
 	return response.Name
 }
 
@@ -223,7 +223,7 @@ func (c *Client) amqpPorts(ctx context.Context, scheme string) []int {
 // listensAt reports whether the broker listens on a port. It bypasses the usual retries, because the health check
 // answers 503 if there is no such listener.
 func (c *Client) listensAt(ctx context.Context, port int) bool {
-	x := c.newCall(ctx, opRead, "the broker's listeners", "")
+	x := c.newCall(ctx, opRead, object{name: "the broker's listeners"}, "")
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
 		placeholderURL+"/api/health/checks/port-listener/"+strconv.Itoa(port), nil)
 	if err != nil {

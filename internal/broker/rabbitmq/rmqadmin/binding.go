@@ -76,7 +76,7 @@ func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
 // QueueBindings lists the bindings to a queue, without the binding to the default exchange that every queue has. A
 // queue that does not exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
-	return c.readBindings(ctx, opRead, "the bindings of "+describeQueue(queue), vhost, "queues", vhost, queue, "bindings")
+	return c.readBindings(ctx, opRead, object{name: "the bindings of " + describeQueue(queue)}, vhost, "queues", vhost, queue, "bindings")
 }
 
 // ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
@@ -103,19 +103,19 @@ func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmq
 	case fromExchange:
 		side = rabbithole.BindingSource
 	}
-	return c.readBindings(ctx, opRead, "the bindings of "+describeExchange(name), vhost, "exchanges", vhost,
+	return c.readBindings(ctx, opRead, object{name: "the bindings of " + describeExchange(name)}, vhost, "exchanges", vhost,
 		name, "bindings", side.String())
 }
 
 // listBindings lists the bindings of a vhost, without those to the default exchange.
 func (c *Client) listBindings(ctx context.Context, vhost string) ([]rmqtopology.Binding, error) {
-	return c.readBindings(ctx, opList, "the bindings", vhost, "bindings", vhost)
+	return c.readBindings(ctx, opList, object{name: "the bindings"}, vhost, "bindings", vhost)
 }
 
 func (c *Client) readBindings(
-	ctx context.Context, op, object, vhost string, path ...string,
+	ctx context.Context, op string, o object, vhost string, path ...string,
 ) ([]rmqtopology.Binding, error) {
-	response, err := get[[]wireBinding](c.newCall(ctx, op, object, vhost), nil, path...)
+	response, err := get[[]wireBinding](c.newCall(ctx, op, o, vhost), nil, path...)
 	return bindingsOf(response), err
 }
 
@@ -130,7 +130,7 @@ func (c *Client) Bind(ctx context.Context, vhost string, b rmqtopology.Binding) 
 		return err
 	}
 	defer unlock()
-	x := c.newCall(ctx, opBind, describeBinding(b), vhost)
+	x := c.newCall(ctx, opBind, object{kindBinding, describeBinding(b)}, vhost)
 	defer c.view.onBindingChanged(vhost, b)
 	defer c.bindingList.invalidate(vhost)
 	err = x.finish(x.api().DeclareBinding(vhost, bindingInfo(b)))
@@ -205,7 +205,7 @@ func (c *Client) unbind(
 	}
 	defer unlock()
 	defer c.view.onBindingChanged(vhost, b)
-	x, info := c.newCall(ctx, opUnbind, describeBinding(b), vhost), bindingInfo(b)
+	x, info := c.newCall(ctx, opUnbind, object{kindBinding, describeBinding(b)}, vhost), bindingInfo(b)
 	if likelyExists && len(b.Arguments) == 0 && checkBinding(vhost, b) == nil {
 		info.PropertiesKey = propertiesKey(b.RoutingKey)
 		if x.finish(x.api().DeleteBinding(vhost, info)) == nil {
@@ -221,7 +221,7 @@ func (c *Client) unbind(
 }
 
 func (c *Client) findBinding(ctx context.Context, vhost string, b rmqtopology.Binding) (wireBinding, bool, error) {
-	response, err := get[[]wireBinding](c.newCall(ctx, opRead, describeBinding(b), vhost), nil,
+	response, err := get[[]wireBinding](c.newCall(ctx, opRead, object{kindBinding, describeBinding(b)}, vhost), nil,
 		"bindings", vhost, "e", b.Source, destinationType(b)[:1], b.Destination)
 	for _, w := range response {
 		if sameBinding(w.binding(), b) {

@@ -69,7 +69,7 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 	if cachedBroker != nil {
 		return *cachedBroker, nil
 	}
-	x := c.newCall(ctx, opRead, "the broker's overview", "")
+	x := c.newCall(ctx, opRead, object{name: "the broker's overview"}, "")
 	// Send no parameters: the response would report a disable_stats parameter as the broker's own setting.
 	overview, err := get[wireOverview](x, nil, "overview")
 	if err == nil && overview.RabbitMQVersion == "" {

@@ -27,13 +27,39 @@ const (
 	anyEndpoint  = -1
 )
 
+// objectKind decides which permissions a request needs. It is "" if no advice depends on it.
+type objectKind string
+
+const (
+	kindQueue    objectKind = "queue"
+	kindExchange objectKind = "exchange"
+	kindPolicy   objectKind = "policy"
+	kindBinding  objectKind = "binding"
+	// kindContents is a vhost that a request checks for access.
+	kindContents objectKind = "contents"
+)
+
+// object is the object of a request. One that has no name of its own, such as a binding or a list, has a description.
+type object struct {
+	kind objectKind
+	name string
+}
+
+func (o object) String() string {
+	if o.kind == kindQueue || o.kind == kindExchange || o.kind == kindPolicy {
+		return fmt.Sprintf("%s %q", o.kind, o.name)
+	}
+	return o.name
+}
+
 // call is one request, with a description of the operation for its errors. It is the http.RoundTripper under the
 // library rabbit-hole ([call.api]) and under plain requests ([call.send]): it adds the context, endpoint failover,
 // retries and typed errors.
 type call struct {
-	client            *Client
-	ctx               context.Context //nolint:containedctx // rabbit-hole's methods take no context
-	op, object, vhost string
+	client    *Client
+	ctx       context.Context //nolint:containedctx // rabbit-hole's methods take no context
+	op, vhost string
+	object    object
 	// endpoint is the index of the only endpoint to use, or anyEndpoint to try all in turn.
 	endpoint int
 	// triesOnce disables retries.
@@ -49,8 +75,8 @@ type call struct {
 	mayHaveReachedBroker bool
 }
 
-func (c *Client) newCall(ctx context.Context, op, object, vhost string) *call {
-	return &call{client: c, ctx: ctx, op: op, object: object, vhost: vhost, endpoint: anyEndpoint}
+func (c *Client) newCall(ctx context.Context, op string, o object, vhost string) *call {
+	return &call{client: c, ctx: ctx, op: op, object: o, vhost: vhost, endpoint: anyEndpoint}
 }
 
 // api is rabbit-hole's client for this call. Its errors go through [call.convertError].
@@ -267,7 +293,7 @@ func (c *Client) send(req *http.Request) (*response, error) {
 
 // newError builds the error of a request that got no usable response.
 func (x *call) newError(req *http.Request, status int, cause error) *Error {
-	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Status: status, cause: cause}
+	e := &Error{Op: x.op, Object: x.object.String(), VHost: x.vhost, Status: status, cause: cause}
 	if req != nil {
 		e.Method, e.URL = req.Method, strings.TrimPrefix(req.URL.Redacted(), placeholderURL)
 	}

@@ -108,7 +108,7 @@ func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]
 	if !canSeeAll {
 		return c.countConsumers(ctx, vhost)
 	}
-	response, err := get[[]wireConsumer](c.newCall(ctx, opList, "the consumers", vhost), nil, "consumers", vhost)
+	response, err := get[[]wireConsumer](c.newCall(ctx, opList, object{name: "the consumers"}, vhost), nil, "consumers", vhost)
 	out := map[string][]Consumer{}
 	for _, w := range response {
 		out[w.Queue.Name] = append(out[w.Queue.Name], w.toConsumer())
@@ -133,7 +133,7 @@ func (c *Client) canSeeAllObjects(ctx context.Context) (bool, error) {
 
 // userTags returns the user's tags, which control access to the management API.
 func (c *Client) userTags(ctx context.Context) ([]string, error) {
-	x := c.newCall(ctx, opRead, "the tags of the user", "")
+	x := c.newCall(ctx, opRead, object{name: "the tags of the user"}, "")
 	user, err := x.api().Whoami()
 	if err != nil {
 		return nil, x.convertError(err)

@@ -47,8 +47,8 @@ func (c *Client) DeclareQueue(ctx context.Context, vhost string, q rmqtopology.Q
 
 // declareQueue does not tell the view.
 func (c *Client) declareQueue(ctx context.Context, vhost string, q rmqtopology.Queue) (Outcome, error) {
-	x := c.newCall(ctx, opCreate, describeQueue(q.Name), vhost)
-	if err := checkName(x.object, vhost, q.Name); err != nil {
+	x := c.newCall(ctx, opCreate, object{kindQueue, q.Name}, vhost)
+	if err := checkName(x.object.String(), vhost, q.Name); err != nil {
 		return Unknown, err
 	}
 	if exchange, ok := q.Arguments[rmqtopology.ArgDeadLetterExchange].(string); ok {
@@ -121,6 +121,6 @@ func (c *Client) DeleteQueue(ctx context.Context, vhost, name string) error {
 func (c *Client) deleteQueue(ctx context.Context, vhost, name string, ifEmpty bool) error {
 	defer func() { c.deletionTimes.set(objectKey{vhost, name}, time.Now()) }()
 	defer c.view.onQueueDeleted(vhost, name)
-	x := c.newCall(ctx, opDelete, describeQueue(name), vhost)
+	x := c.newCall(ctx, opDelete, object{kindQueue, name}, vhost)
 	return x.finish(x.api().DeleteQueue(vhost, name, rabbithole.QueueDeleteOptions{IfEmpty: ifEmpty}))
 }

@@ -56,7 +56,7 @@ func (v *View) Unacked(ctx context.Context, vhost, queue string, hasConsumers bo
 // only in lists. The same request is no use for a quorum queue, because only its leader's node has the totals.
 func (c *Client) classicUnacked(ctx context.Context, vhost, queue string) *int64 {
 	params := query("disable_stats", "true", "enable_queue_totals", "true", "columns", "state,messages_unacknowledged")
-	q, err := get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost), params, "queues", vhost, queue)
+	q, err := get[wireQueue](c.newCall(ctx, opRead, object{kindQueue, queue}, vhost), params, "queues", vhost, queue)
 	if err != nil || !isRunning(q.State) {
 		return nil
 	}

@@ -22,7 +22,7 @@ func (c *Client) Disks(ctx context.Context) ([]Disk, error) {
 	if isAllowed, err := c.canSeeAllObjects(ctx); !isAllowed {
 		return nil, err
 	}
-	disks, err := get[[]Disk](c.newCall(ctx, opList, "the nodes", ""),
+	disks, err := get[[]Disk](c.newCall(ctx, opList, object{name: "the nodes"}, ""),
 		query("columns", "name,disk_free,disk_free_limit"), "nodes")
 	return slices.DeleteFunc(disks, func(d Disk) bool { return d.Free == 0 }), err
 }
@@ -35,7 +35,7 @@ func (c *Client) ReadyCount(ctx context.Context, vhost, queue string) (int64, er
 
 // Alarm describes an alarm that blocks all publishers of the cluster. It returns "" if it knows of none.
 func (c *Client) Alarm(ctx context.Context) (string, error) {
-	x := c.newCall(ctx, opRead, "the alarms", "")
+	x := c.newCall(ctx, opRead, object{name: "the alarms"}, "")
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, placeholderURL+"/api/health/checks/alarms", nil)
 	if err != nil {
 		return "", err

@@ -48,7 +48,7 @@ func (w wireExchange) toLiveExchange() LiveExchange {
 
 // Exchange reads one exchange. A missing exchange is [ErrNotFound].
 func (c *Client) Exchange(ctx context.Context, vhost, name string) (LiveExchange, error) {
-	x := c.newCall(ctx, opRead, describeExchange(name), vhost)
+	x := c.newCall(ctx, opRead, object{kindExchange, name}, vhost)
 	response, err := x.getExchange(query("columns", columnsExchange), vhost, name)
 	if err != nil {
 		return LiveExchange{}, err
@@ -105,7 +105,7 @@ func (c *Client) DeclareExchange(ctx context.Context, vhost string, e LiveExchan
 		return Unknown, err
 	}
 	defer unlock()
-	x := c.newCall(ctx, opCreate, describeExchange(e.Name), vhost)
+	x := c.newCall(ctx, opCreate, object{kindExchange, e.Name}, vhost)
 	// rabbit-hole's settings have no field for internal.
 	body, err := json.Marshal(struct {
 		rabbithole.ExchangeSettings
@@ -133,7 +133,7 @@ func (c *Client) DeleteExchange(ctx context.Context, vhost, name string) error {
 }
 
 func (c *Client) deleteExchange(ctx context.Context, vhost, name string, ifUnused bool) error {
-	x := c.newCall(ctx, opDelete, describeExchange(name), vhost)
+	x := c.newCall(ctx, opDelete, object{kindExchange, name}, vhost)
 	if name == "" || strings.HasPrefix(name, "amq.") {
 		return fmt.Errorf("cannot delete %s in vhost %q: it is built into RabbitMQ", x.object, vhost)
 	}

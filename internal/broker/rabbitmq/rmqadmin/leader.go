@@ -111,7 +111,7 @@ func (c *Client) leaderConfirmsEmpty(ctx context.Context, vhost, queue string) (
 func (c *Client) askLeader(ctx context.Context, vhost, queue string) (answered, isEmpty bool, err error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, c.leaderTimeout)
 	defer cancel()
-	x := c.newCall(timeoutCtx, opRead, describeQueue(queue), vhost)
+	x := c.newCall(timeoutCtx, opRead, object{kindQueue, queue}, vhost)
 	const request = `{"count": 1, "ackmode": "ack_requeue_true", "encoding": "base64", "truncate": 1}`
 	err = x.send(http.MethodPost, nil, []byte(request), "queues", vhost, queue, "get")
 	var refusal *Error

@@ -98,5 +98,5 @@ func (l listRequest[T]) page(ctx context.Context, number int) (page[T], error) {
 }
 
 func (l listRequest[T]) call(ctx context.Context) *call {
-	return l.c.newCall(ctx, opList, "the "+l.kind, l.vhost)
+	return l.c.newCall(ctx, opList, object{name: "the " + l.kind}, l.vhost)
 }

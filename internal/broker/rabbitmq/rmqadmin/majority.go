@@ -72,7 +72,7 @@ func (c *Client) HasLeft(ctx context.Context, endpoint int) bool {
 // countRunningNodes returns how many nodes an endpoint's node can reach. It reads the vhosts, because the list of nodes
 // needs the tag "monitoring".
 func (c *Client) countRunningNodes(ctx context.Context, endpoint int) (count int, err error) {
-	x := c.newCall(ctx, opList, "the vhosts", "")
+	x := c.newCall(ctx, opList, object{name: "the vhosts"}, "")
 	x.endpoint, x.triesOnce = endpoint, true
 	vhosts, err := getExisting[LiveVHost](x, query("disable_stats", "true", "columns", "cluster_state"), "vhosts")
 	if len(vhosts) == 0 {

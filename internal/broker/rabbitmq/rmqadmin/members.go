@@ -52,7 +52,7 @@ func (q LiveQueue) LacksMajority() bool {
 // currentMembers reads a queue's members. Without statistics, the answering node asks the other nodes instead of
 // reporting what it last heard.
 func (c *Client) currentMembers(ctx context.Context, vhost, queue string) (wireQueue, error) {
-	return get[wireQueue](c.newCall(ctx, opRead, describeQueue(queue), vhost),
+	return get[wireQueue](c.newCall(ctx, opRead, object{kindQueue, queue}, vhost),
 		query("disable_stats", "true", "columns", "name,type,members,online"), "queues", vhost, queue)
 }
 

@@ -33,7 +33,7 @@ func describePolicy(name string) string { return fmt.Sprintf("policy %q", name) 
 // PutPolicy creates or updates a policy, but not an operator policy. When it returns, the matching queues have the new
 // settings. It needs the user tag "policymaker".
 func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Policy) (err error) {
-	x := c.newCall(ctx, opCreate, describePolicy(p.Name), vhost)
+	x := c.newCall(ctx, opCreate, object{kindPolicy, p.Name}, vhost)
 	if p.Operator {
 		return fmt.Errorf("cannot create operator policy %q in vhost %q as a policy", p.Name, vhost)
 	}
@@ -50,7 +50,7 @@ func (c *Client) PutPolicy(ctx context.Context, vhost string, p rmqtopology.Poli
 
 // DeletePolicy deletes a policy, which may be gone already. It needs the user tag "policymaker".
 func (c *Client) DeletePolicy(ctx context.Context, vhost, name string) (err error) {
-	x := c.newCall(ctx, opDelete, describePolicy(name), vhost)
+	x := c.newCall(ctx, opDelete, object{kindPolicy, name}, vhost)
 	if err := acquire(ctx, c.policyWrites); err != nil {
 		return x.newError(nil, 0, err)
 	}
@@ -97,11 +97,11 @@ func (c *Client) policiesWithReports(
 func (c *Client) listPolicies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
 	var out []rmqtopology.Policy
 	for _, isOperator := range []bool{false, true} {
-		object, path := "the policies", "policies"
+		name, path := "the policies", "policies"
 		if isOperator {
-			object, path = "the operator policies", "operator-policies"
+			name, path = "the operator policies", "operator-policies"
 		}
-		response, err := get[[]wirePolicy](c.newCall(ctx, opList, object, vhost), nil, path, vhost)
+		response, err := get[[]wirePolicy](c.newCall(ctx, opList, object{name: name}, vhost), nil, path, vhost)
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +122,7 @@ func (c *Client) ValidatePolicy(ctx context.Context, vhost string, p rmqtopology
 		wirePolicy
 		Priority string `json:"priority"`
 	}{wirePolicy{Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Definition: p.Definition}, "invalid"}
-	err = put(ctx, c, describePolicy(p.Name), body, "policies", vhost, p.Name)
+	err = put(ctx, c, object{kindPolicy, p.Name}, body, "policies", vhost, p.Name)
 	var apiErr *Error
 	if !errors.As(err, &apiErr) || apiErr.Status != http.StatusBadRequest {
 		return "", err

@@ -126,7 +126,7 @@ func (c *Client) Queue(ctx context.Context, vhost, name string) (LiveQueue, erro
 }
 
 func (c *Client) queue(ctx context.Context, vhost, name string) (wireQueue, error) {
-	x := c.newCall(ctx, opRead, describeQueue(name), vhost)
+	x := c.newCall(ctx, opRead, object{kindQueue, name}, vhost)
 	response, err := get[wireQueue](x, query("columns", columnsSingle), "queues", vhost, name)
 	if err != nil {
 		return wireQueue{}, err

@@ -26,7 +26,7 @@ func parseBrokerError(body []byte) (brokerError, bool) {
 
 // responseError builds an error from a response, without classifying it.
 func (x *call) responseError(resp *response) *Error {
-	e := &Error{Op: x.op, Object: x.object, VHost: x.vhost, Method: resp.method, URL: resp.url, Status: resp.status}
+	e := &Error{Op: x.op, Object: x.object.String(), VHost: x.vhost, Method: resp.method, URL: resp.url, Status: resp.status}
 	if brokerErr, ok := parseBrokerError(resp.body); ok {
 		e.Reason = strings.TrimRight(brokerErr.Reason, ".")
 	} else if text := quote(resp.body); text != "" {
@@ -116,7 +116,7 @@ func (x *call) classifyUnauthorized(e *Error, brokerErr brokerError, isFromBroke
 
 // missingScope returns the first permission that a refused operation needs, as an OAuth scope.
 func (x *call) missingScope() string {
-	if strings.HasPrefix(x.object, "binding") {
+	if x.object.kind == kindBinding {
 		return "read:VHOST/EXCHANGE/ROUTING-KEY" // RabbitMQ checks the third part on topic exchanges
 	}
 	return "configure:VHOST/NAME"
@@ -128,14 +128,14 @@ func (x *call) requiredPermissions() string {
 	case x.deadLetterExchange != "":
 		return fmt.Sprintf("creating this queue needs configure and read permission on it, and write permission on its "+
 			"dead-letter exchange %q", x.deadLetterExchange)
-	case strings.HasPrefix(x.object, "queue") && x.op == opCreate:
+	case x.object.kind == kindQueue && x.op == opCreate:
 		return "creating a queue needs configure permission on it"
-	case strings.HasPrefix(x.object, "policy"):
+	case x.object.kind == kindPolicy:
 		return "writing policies needs the user tag \"policymaker\" (or \"administrator\")"
-	case strings.HasPrefix(x.object, "exchange") && x.op == opCreate:
+	case x.object.kind == kindExchange && x.op == opCreate:
 		return "creating an exchange needs configure permission on it; with an alternate exchange, " +
 			"it also needs read on it and write on the alternate; names that begin with \"amq.\" are reserved"
-	case strings.HasPrefix(x.object, "binding"):
+	case x.object.kind == kindBinding:
 		return "a binding needs read permission on the source exchange and write on the destination"
 	case x.op == opDelete:
 		return "deleting needs configure permission on it"
@@ -150,7 +150,7 @@ func (x *call) classifyNotFound(e *Error, brokerErr brokerError, isFromBroker bo
 	case !isFromBroker, x.vhost == "", brokerErr.Error != "Object Not Found" && brokerErr.Error != "not_found":
 		e.Advice = "this response is not about a RabbitMQ object: check the endpoint and its path prefix (without \"/api\")"
 		return e
-	case brokerErr.Reason == "vhost_not_found", x.object == vhostObject, x.op == opList:
+	case brokerErr.Reason == "vhost_not_found", x.object.kind == kindContents, x.op == opList:
 		x.classifyUnreadableVHost(e)
 		return e
 	case brokerErr.Error == "not_found" && !strings.HasPrefix(brokerErr.Reason, "no queue ") &&

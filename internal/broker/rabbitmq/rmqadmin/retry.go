@@ -44,7 +44,7 @@ func (x *call) retry(req *http.Request) (*response, error) {
 			return nil, x.finalError(outcome, round+1, 0)
 		}
 		c.cfg.Logf(x.ctx, "waiting to retry the request to RabbitMQ", map[string]any{
-			"object": x.object, "retry": round + 1, "wait_ms": wait.Milliseconds(),
+			"object": x.object.String(), "retry": round + 1, "wait_ms": wait.Milliseconds(),
 		})
 		if err := c.pause(x.ctx, wait); err != nil {
 			return nil, x.newError(req, 0, err)
@@ -112,7 +112,7 @@ func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Dura
 func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error {
 	if out.response == nil {
 		return connerr.OfCluster(&UnreachableError{
-			Op: x.op, Object: x.object, VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries,
+			Op: x.op, Object: x.object.String(), VHost: x.vhost, Endpoints: out.endpoints, Causes: out.causes, Tries: tries,
 		}, out.causes)
 	}
 	e := x.responseError(out.response)

@@ -98,7 +98,7 @@ func statsQuery() url.Values {
 
 // Stats reads the statistics of one queue. A missing queue is [ErrNotFound].
 func (c *Client) Stats(ctx context.Context, vhost, name string) (Stats, error) {
-	x := c.newCall(ctx, opRead, describeQueue(name), vhost)
+	x := c.newCall(ctx, opRead, object{kindQueue, name}, vhost)
 	wire, err := get[wireStats](x, statsQuery(), "queues", vhost, name)
 	if err != nil {
 		return Stats{}, err

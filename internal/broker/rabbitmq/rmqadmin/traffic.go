@@ -31,7 +31,7 @@ func (c *Client) readCounters(ctx context.Context, period url.Values, kind, vhos
 		return counters{}, nil
 	}
 
-	x := c.newCall(ctx, opRead, fmt.Sprintf("the statistics of %q", name), vhost)
+	x := c.newCall(ctx, opRead, object{name: fmt.Sprintf("the statistics of %q", name)}, vhost)
 	response, err := get[counters](x, period, kind, vhost, name)
 	return response, ignoreNotFound(err)
 }

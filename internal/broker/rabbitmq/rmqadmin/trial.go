@@ -75,7 +75,7 @@ func (c *Client) CheckBind(ctx context.Context, vhost, queue string, b rmqtopolo
 	sourceProbe.Destination, sourceProbe.DestinationType = missingExchange, rmqtopology.BindingToExchange
 	destinationProbe.Source = missingExchange
 	for _, trial := range []rmqtopology.Binding{sourceProbe, destinationProbe} {
-		x := c.newCall(ctx, opBind, describeBinding(b), vhost)
+		x := c.newCall(ctx, opBind, object{kindBinding, describeBinding(b)}, vhost)
 		err := x.finish(x.api().DeclareBinding(vhost, bindingInfo(trial)))
 		if errors.Is(err, ErrUnauthorized) && c.tryPermissions(ctx, vhost, missingExchange) == nil {
 			return fmt.Errorf("the change rebinds %q to %q, which needs the read permission on the first and the write "+

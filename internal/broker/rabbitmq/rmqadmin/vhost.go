@@ -18,9 +18,6 @@ type endpointVHost struct {
 	vhost    string
 }
 
-// vhostObject is the [Error.Object] of a request that checks the vhost itself.
-const vhostObject = "its contents"
-
 // probeExchange exists in every vhost and cannot be deleted, so reading it tests access to the vhost. GET
 // /api/vhosts/NAME would be simpler, but only administrators may use it.
 const probeExchange = "amq.direct"
@@ -39,7 +36,7 @@ func (c *Client) checkVHost(ctx context.Context, endpoint int, vhost string) err
 	if isReadable {
 		return nil
 	}
-	x := c.newCall(ctx, opRead, vhostObject, vhost)
+	x := c.newCall(ctx, opRead, object{kindContents, "its contents"}, vhost)
 	x.endpoint = endpoint
 	response, err := x.getExchange(nil, vhost, probeExchange)
 	if err != nil {
@@ -120,7 +117,7 @@ type VHost struct {
 
 // listVHosts lists the vhosts that the user may see, by name. Only administrators may read a single vhost.
 func (c *Client) listVHosts(ctx context.Context) (map[string]VHost, error) {
-	response, err := getExisting[LiveVHost](c.newCall(ctx, opList, "the vhosts", ""),
+	response, err := getExisting[LiveVHost](c.newCall(ctx, opList, object{name: "the vhosts"}, ""),
 		query("columns", "name,default_queue_type,cluster_state"), "vhosts")
 	out := make(map[string]VHost, len(response))
 	for _, w := range response {
