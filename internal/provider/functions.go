@@ -161,7 +161,7 @@ func (o *options) require(names []string) error {
 
 func argumentError(position int64, err error) *function.FuncError {
 	// Trim the final period, because Terraform adds its own when it prints the error.
-	return function.NewArgumentFuncError(position, strings.TrimSuffix(tfutil.Sentence(err), "."))
+	return function.NewArgumentFuncError(position, strings.TrimSuffix(topology.Sentence(err), "."))
 }
 
 var namesAttrTypes = map[string]attr.Type{

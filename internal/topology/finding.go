@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Rule is the stable name of a kind of finding. Users acknowledge and ignore findings by it, so it never changes.
@@ -14,7 +16,7 @@ type Severity string
 
 // The severities of findings.
 const (
-	// SeverityError means that the topology cannot do its job, or loses messages.
+	// SeverityError means that the topology cannot do its job, or loses messages. It refuses a plan.
 	SeverityError Severity = "error"
 	// SeverityWarning means that the effect may be intended, or depends on how applications behave.
 	SeverityWarning Severity = "warning"
@@ -70,18 +72,72 @@ type Finding struct {
 	// Title is the summary of a diagnostic. Terraform prints only the first warning with a title, so findings must
 	// share a title if they have the same cause and effect, and only then.
 	Title string
+	// Attribute names the attribute at which a diagnostic points, or is "".
+	Attribute string
+	// IsProvisional is true if a resource that Terraform has not planned yet may remove the finding.
+	IsProvisional bool
 
 	Rule Rule
 	// Key tells the findings of one rule apart, such as by a policy's name, and Setting those of one key, such as by
-	// "max-length=10". Both may be "".
+	// "max-length=10". Both may be "". A plan for RabbitMQ reports each key once, although several resources find it.
 	Key, Setting string
 }
+
+// At returns the finding with an attribute.
+func (f Finding) At(attribute string) Finding {
+	f.Attribute = attribute
+	return f
+}
+
+// Once returns the finding with a key.
+func (f Finding) Once(key string) Finding {
+	f.Key = key
+	return f
+}
+
+// Because returns the finding with an error, if there is one, as its first sentence.
+func (f Finding) Because(err error) Finding {
+	switch {
+	case err == nil:
+	case strings.HasPrefix(f.Effect, "\n"):
+		f.Effect = Sentence(err) + f.Effect
+	default:
+		f.Effect = Sentences(Sentence(err), f.Effect)
+	}
+	return f
+}
+
+// When returns a list with the finding if it applies.
+func (f Finding) When(applies bool) []Finding {
+	if !applies {
+		return nil
+	}
+	return []Finding{f}
+}
+
+// Refuses reports whether the finding refuses a plan.
+func (f Finding) Refuses() bool { return f.Severity == SeverityError }
 
 // String returns the effect, the cause and the fix.
 func (f Finding) String() string { return Sentences(f.Effect, f.Cause, f.Fix) }
 
 // Problem returns the effect and the cause.
 func (f Finding) Problem() string { return Sentences(f.Effect, f.Cause) }
+
+// Sentence formats an error as the detail of a diagnostic, with a capital letter and final punctuation.
+func Sentence(err error) string {
+	text := err.Error()
+	first, size := utf8.DecodeRuneInString(text)
+	word, _, _ := strings.Cut(text, " ")
+	// Attribute and argument names keep their case.
+	if unicode.IsLower(first) && !strings.ContainsAny(word, "._") && !strings.HasPrefix(word, "x-") {
+		text = string(unicode.ToUpper(first)) + text[size:]
+	}
+	if text != "" && !strings.ContainsAny(text[len(text)-1:], ".!?}") {
+		text += "."
+	}
+	return text
+}
 
 // Sentences joins the texts that are not empty.
 func Sentences(texts ...string) string {

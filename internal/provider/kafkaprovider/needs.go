@@ -90,7 +90,7 @@ func (rt *runtime) checkDependencies(
 	for _, name := range slices.Sorted(maps.Keys(live)) {
 		if rt.configsAfterApply(c, name, live) == nil {
 			diags.AddWarning(fmt.Sprintf("The retention of topic %q was not checked", name),
-				tfutil.Sentence(kafkaadmin.ConfigsDenied(name)))
+				topology.Sentence(kafkaadmin.ConfigsDenied(name)))
 		}
 	}
 
@@ -129,7 +129,7 @@ func (rt *runtime) checkDependency(
 		IsPlanned: exists,
 		Object: func(diags *diag.Diagnostics) {
 			cause := fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue)
-			diags.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+tfutil.Sentence(cause))
+			diags.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+topology.Sentence(cause))
 		},
 		AsHazards: refusedRepairs,
 	}, objections)

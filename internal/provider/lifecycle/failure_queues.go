@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
 
@@ -45,7 +46,7 @@ func (r *Run) RefuseMissingFailureQueues(ctx context.Context, a Asker, names []s
 		if err := check(name); errors.Is(err, ErrNoFailureQueue) {
 			r.Expect(ctx, a.diags, a.subject, isPlanned, func(_ context.Context, diags *diag.Diagnostics) {
 				diags.AddError(fmt.Sprintf("Stream %q does not exist", name),
-					tfutil.Sentence(err)+" Apply will refuse to write the topic without it.")
+					topology.Sentence(err)+" Apply will refuse to write the topic without it.")
 			})
 		}
 	}

@@ -136,6 +136,6 @@ func ReportUse(stream, usage string, lastPublish time.Time, refuses bool, diags 
 func (r *Run) warnUnchecked(err error, diags *diag.Diagnostics) {
 	r.warnUncheckedOnce.Do(func() {
 		diags.AddWarning(fmt.Sprintf("The plan was not checked against %s", r.Broker),
-			tfutil.Sentence(err)+" Apply still refuses to take over a "+r.Store+" or to lose messages.")
+			topology.Sentence(err)+" Apply still refuses to take over a "+r.Store+" or to lose messages.")
 	})
 }

@@ -154,7 +154,7 @@ func (rt *runtime) checkMaxAge(ctx context.Context, conn *natsapi.Conn, c change
 	maxAge := natstopology.DurationOf(stream.Settings(), natstopology.MaxAge)
 	if err := natstopology.CheckMaxAge(c.desired.topic, maxAge, c.desired.retry); err != nil {
 		diags.AddError(fmt.Sprintf("Stream %q deletes messages before their last retry", c.To.Stream),
-			tfutil.Sentence(err))
+			topology.Sentence(err))
 	}
 	return nil
 }

@@ -103,7 +103,7 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	rt.requireDestroyedGroups(ctx, c, stream, report.OtherGroups, diags)
 	if conn.Cluster && c.To != nil {
 		if err := redistopology.CheckSlots(c.To.Stream, c.desired.failureQueues...); err != nil {
-			report.Conflicts = append(report.Conflicts, tfutil.Sentence(err))
+			report.Conflicts = append(report.Conflicts, topology.Sentence(err))
 		}
 	}
 	if conn.Replica {

@@ -145,7 +145,7 @@ func diagnoseReplay(diags *diag.Diagnostics, queue string, report transfer.Repor
 	spelling := transfer.Spelling{transfer.ChooseRoute: "choose a target with the redeliver command"}
 	for _, f := range report.Failures {
 		diags.AddWarning("Messages were not replayed", fmt.Sprintf("%d messages remain in queue %q. The first has id %q: %s",
-			f.Count, queue, f.MessageID, tfutil.Sentence(spelling.Err(rmqtransfer.Advise(f.Err)))))
+			f.Count, queue, f.MessageID, topology.Sentence(spelling.Err(rmqtransfer.Advise(f.Err)))))
 	}
 	lossText, notes := "Nothing is lost", strings.Join(report.Warnings, "\n")
 	if report.Lost > 0 {
@@ -169,7 +169,7 @@ func diagnoseReplay(diags *diag.Diagnostics, queue string, report transfer.Repor
 func (m *replayModel) source(diags *diag.Diagnostics) (_ topology.Manifest, _ topology.ManifestQueue, ok bool) {
 	manifest, err := tfutil.DecodeManifest(m.Manifest.ValueString(), rmqtopology.Name)
 	if err != nil {
-		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
+		diags.AddAttributeError(path.Root("manifest"), "Invalid manifest", topology.Sentence(err))
 		return manifest, topology.ManifestQueue{}, false
 	}
 	queue, noun := manifest.DeadLetter, "dead-letter queue"

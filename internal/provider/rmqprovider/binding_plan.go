@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -35,7 +36,7 @@ func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	tfutil.StoreDeleteAnyway(ctx, resp.Private, types.BoolNull(), &resp.Diagnostics)
 	b, argsKnown, err := plan.binding()
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", tfutil.Sentence(err))
+		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", topology.Sentence(err))
 		return
 	}
 	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &bindingResourceModel{}).VHost, &resp.Diagnostics)

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqverify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -118,7 +119,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	}
 	manifest, err := tfutil.DecodeManifest(m.Manifest.ValueString(), rmqtopology.Name)
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
+		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", topology.Sentence(err))
 		return
 	}
 	view, ok := d.view(&resp.Diagnostics)

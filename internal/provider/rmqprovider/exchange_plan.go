@@ -34,7 +34,7 @@ func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPl
 	}
 	args, argsKnown, err := tfutil.DynamicArguments(plan.ExtraArguments)
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
+		resp.Diagnostics.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", topology.Sentence(err))
 	}
 	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
 	tfutil.StoreDeleteAnyway(ctx, resp.Private, plan.DeleteInUse, &resp.Diagnostics)

@@ -111,7 +111,7 @@ func (l *lifecycle) planResource(
 	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
 		l.planQueues(ctx, plan, state, p.Objects.Queues, p.StateQueues, mergeErr, diags)
 	}
-	l.Runtime.ReportFindings(diags, p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))...)
+	l.Runtime.Report(diags, p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))...)
 	return p.Objects, ok
 }
 

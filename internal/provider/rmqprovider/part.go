@@ -121,7 +121,7 @@ func (m *partModel) idOf(topic string) tfutil.ImportID {
 func (m *partModel) extraArguments(diags *diag.Diagnostics) (args topology.Arguments, known bool) {
 	args, known, err := tfutil.DynamicArguments(m.ExtraArguments)
 	if err != nil {
-		diags.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", tfutil.Sentence(err))
+		diags.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", topology.Sentence(err))
 	}
 	return rmqtopology.TypedArguments(args), known && tfutil.FullyKnown(m.IgnoreArguments)
 }

@@ -111,7 +111,7 @@ func checkSupport(
 	}
 	attrPath, err := checkCapabilities(broker, spec)
 	if err != nil {
-		diags.AddAttributeError(attrPath, "The broker does not support the topic", tfutil.Sentence(err))
+		diags.AddAttributeError(attrPath, "The broker does not support the topic", topology.Sentence(err))
 	}
 	return err == nil
 }

@@ -180,14 +180,14 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 			err = fmt.Errorf("hold queue %d needs a name and a delay; take both from a %s", i+1, ladderTypeName)
 		}
 		if err != nil {
-			diags.AddAttributeError(path.Root("hold_queues").AtListIndex(i), "Invalid hold queue", tfutil.Sentence(err))
+			diags.AddAttributeError(path.Root("hold_queues").AtListIndex(i), "Invalid hold queue", topology.Sentence(err))
 			return spec, known
 		}
 		refs = append(refs, rmqtopology.HoldRef{Name: ref.Name.ValueString(), Delay: delay, Shard: int(ref.Shard.ValueInt64()), Route: ref.route()})
 	}
 	spec, err := spec.WithHoldQueues(refs)
 	if err != nil {
-		diags.AddAttributeError(path.Root("hold_queues"), "Invalid hold queues", tfutil.Sentence(err))
+		diags.AddAttributeError(path.Root("hold_queues"), "Invalid hold queues", topology.Sentence(err))
 		return spec, known
 	}
 	spec.Retry = m.retryPolicy(ctx, spec.HoldDelays, diags).WithDefaultDelays()

@@ -176,7 +176,7 @@ func retryDuration(at path.Path, text types.String, zeroReason string, diags *di
 		err = topology.Attribute(fmt.Sprint(at)).Errorf("is 0s%s", advice)
 	}
 	if err != nil {
-		diags.AddAttributeError(at, "Invalid retry policy", tfutil.Sentence(err))
+		diags.AddAttributeError(at, "Invalid retry policy", topology.Sentence(err))
 	}
 	return duration
 }

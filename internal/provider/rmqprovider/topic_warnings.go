@@ -5,10 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
@@ -22,13 +20,7 @@ import (
 func (m *topicModel) warnOfRiskySettings(ctx context.Context, spec rmqtopology.Spec, diags *diag.Diagnostics) {
 	rmqchange.AddFindings(diags, rmqplan.CheckTiers(spec, m.acknowledged(ctx))...)
 	spec.QueueType, spec.Park = topology.QueueType(m.QueueType.ValueString()), topology.ParkMode(m.Park.ValueString())
-	for _, f := range rmqplan.CheckTopic(spec, m.acknowledged(ctx)) {
-		var at path.Path
-		for name := range strings.SplitSeq(f.Attribute, ".") {
-			at = at.AtName(name)
-		}
-		diags.AddAttributeWarning(at, f.Summary, f.Detail)
-	}
+	rmqchange.AddFindings(diags, rmqplan.CheckTopic(spec, m.acknowledged(ctx))...)
 }
 
 // warnOfConsumers reports [rmqplan.CheckConsumers] for the first of a topic's queues that has consumers.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -86,7 +87,7 @@ func (rt *runtime) configure(object types.Object, setup tfutil.Setup) diag.Diagn
 	}
 
 	if err != nil {
-		diags.AddAttributeError(path.Root("sqs"), "Invalid SQS configuration", tfutil.Sentence(err))
+		diags.AddAttributeError(path.Root("sqs"), "Invalid SQS configuration", topology.Sentence(err))
 	}
 	given.warnOfUnused(rt.cfg, &diags)
 	return diags

@@ -102,7 +102,7 @@ func (d *topologyDataSource) Read(ctx context.Context, req datasource.ReadReques
 	}
 	manifest, err := tfutil.DecodeManifest(m.Manifest.ValueString(), sqstopology.Name)
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", tfutil.Sentence(err))
+		resp.Diagnostics.AddAttributeError(path.Root("manifest"), "Invalid manifest", topology.Sentence(err))
 		return
 	}
 	loc, ok := d.locate(ctx, &resp.Diagnostics)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // The verbs for [plannedDeletion.verb].
@@ -98,7 +99,7 @@ func (p *resourcePlan) checkRetention(ctx context.Context, queue sqsadmin.Queue,
 	summary := fmt.Sprintf("Queue %q would lose messages", queue.Name)
 	switch err := p.loc.client.CheckRetention(ctx, queue, live); {
 	case errors.As(err, new(*sqsadmin.RetentionError)):
-		diags.AddAttributeError(path.Root("retention"), summary, tfutil.Sentence(err))
+		diags.AddAttributeError(path.Root("retention"), summary, topology.Sentence(err))
 	case err != nil:
 		p.rt.warnUnchecked(diags, err)
 	case queue.DeleteNonEmpty && queue.ShortensRetention(live) && live.Depth().Total() > 0:

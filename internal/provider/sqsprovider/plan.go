@@ -13,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/sqs/sqsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -197,7 +198,7 @@ func (rt *runtime) warnUnchecked(diags *diag.Diagnostics, err error) {
 		return
 	}
 	rt.uncheckedOnce.Do(func() {
-		diags.AddWarning("The plan was not checked against SQS", tfutil.Sentence(err)+" This plan may not show whether "+
+		diags.AddWarning("The plan was not checked against SQS", topology.Sentence(err)+" This plan may not show whether "+
 			"its queues already exist or have messages. Apply still refuses to adopt an existing queue or to delete one "+
 			"that has messages.")
 	})

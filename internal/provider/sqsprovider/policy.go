@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -71,7 +72,7 @@ func (p *resourcePlan) checkPolicyQuotas() {
 	const summary = "The access policy exceeds a quota of SQS"
 	excesses, err := sqstopology.CheckPolicyQuotas(p.plan.AccessPolicy.ValueString())
 	if err != nil {
-		p.resp.Diagnostics.AddAttributeError(path.Root("policy"), summary, tfutil.Sentence(err))
+		p.resp.Diagnostics.AddAttributeError(path.Root("policy"), summary, topology.Sentence(err))
 	}
 	if len(excesses) > 0 {
 		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"), summary, "The apply may fail at this queue. "+

@@ -96,7 +96,7 @@ func (rt *runtime) writeQueue(ctx context.Context, w queueWrite, diags *diag.Dia
 	if created && err != nil && w.state == nil {
 		// Only warn. An error would taint the resource, and the next apply would replace a queue that may be in use.
 		diags.AddWarning(fmt.Sprintf("Queue %q was created, but could not be confirmed", w.queue.Name),
-			tfutil.Sentence(err)+" The next plan reads it again.")
+			topology.Sentence(err)+" The next plan reads it again.")
 		err = nil
 	}
 	shouldSave = created || err == nil

@@ -4,29 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
-
-// Sentence formats an error as the detail of a diagnostic, with a capital letter and final punctuation.
-func Sentence(err error) string {
-	text := err.Error()
-	first, size := utf8.DecodeRuneInString(text)
-	word, _, _ := strings.Cut(text, " ")
-	// Attribute and argument names keep their case.
-	if unicode.IsLower(first) && !strings.ContainsAny(word, "._") && !strings.HasPrefix(word, "x-") {
-		text = string(unicode.ToUpper(first)) + text[size:]
-	}
-	if text != "" && !strings.ContainsAny(text[len(text)-1:], ".!?}") {
-		text += "."
-	}
-	return text
-}
 
 // attributeOf returns the attribute of a [topology.AttributeError].
 func attributeOf(err error) (path.Path, bool) {
@@ -48,7 +31,7 @@ func AddError(diags *diag.Diagnostics, summary string, err error, notes ...strin
 	if err == nil {
 		return
 	}
-	detail := Sentence(err) + strings.Join(notes, "")
+	detail := topology.Sentence(err) + strings.Join(notes, "")
 	if attrPath, ok := attributeOf(err); ok {
 		diags.AddAttributeError(attrPath, summary, detail)
 	} else {

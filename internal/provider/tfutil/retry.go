@@ -130,7 +130,7 @@ func RetryDelays(ctx context.Context, retry types.Object, diags *diag.Diagnostic
 
 	delays, _, err := Durations(ctx, list)
 	if err != nil {
-		diags.AddAttributeError(path.Root("retry").AtName("delays"), "Invalid retry policy", Sentence(err))
+		diags.AddAttributeError(path.Root("retry").AtName("delays"), "Invalid retry policy", topology.Sentence(err))
 	}
 	return delays
 }
@@ -171,7 +171,7 @@ func DurationOf(attrPath path.Path, text types.String, zeroReason string, diags 
 		err = topology.Attribute(attrPath.String()).Errorf("is 0s: %s; leave it out for the default", zeroReason)
 	}
 	if err != nil {
-		diags.AddAttributeError(attrPath, "Invalid duration", Sentence(err))
+		diags.AddAttributeError(attrPath, "Invalid duration", topology.Sentence(err))
 	}
 	return d
 }

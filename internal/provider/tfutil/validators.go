@@ -34,7 +34,7 @@ func (v textValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 	if err := v.check(req.ConfigValue.ValueString()); err != nil {
 		// Terraform cannot point into a nested attribute, so the text names it.
-		resp.Diagnostics.AddAttributeError(req.Path, v.summary, Sentence(err)+" Correct "+req.Path.String()+".")
+		resp.Diagnostics.AddAttributeError(req.Path, v.summary, topology.Sentence(err)+" Correct "+req.Path.String()+".")
 	}
 }
 

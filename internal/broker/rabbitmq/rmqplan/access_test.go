@@ -34,7 +34,7 @@ func TestPolicyWrites(t *testing.T) {
 	noTag := errors.New("no tag")
 	rules{
 		`Error: Two resources manage one policy|has P twice`: {CheckPolicyOwners("P", true), CheckPolicyOwners("P", false)},
-		`Error[a]: Policies cannot be written|no tag`: {
+		`Error[a]: Policies cannot be written|No tag.`: {
 			CheckPolicymaker("a", noTag, true, false),
 			CheckPolicymaker("a", noTag, true, true), CheckPolicymaker("a", noTag, false, false),
 		},

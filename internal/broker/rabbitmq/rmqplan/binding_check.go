@@ -40,7 +40,7 @@ func (e BindingEnd) Check(version string, isUpdate bool) Findings {
 	problem := fmt.Sprintf("This plan adds a binding that needs %s %q, which vhost %q does not have. ",
 		e.Kind, e.Name, e.VHost)
 	fix := fmt.Sprintf("Correct the name, or take it from the resource that creates the %s.", e.Kind)
-	var found Finding
+	var found topology.Finding
 	switch {
 	case e.Transient && isAtRisk:
 		found = newWarning(fmt.Sprintf("Exchange %q is not durable", e.Name), risk.String())
@@ -51,7 +51,7 @@ func (e BindingEnd) Check(version string, isUpdate bool) Findings {
 	default:
 		found = newWarning(fmt.Sprintf("There is no %q", e.Name), problem+"Apply fails unless it is created first. "+fix)
 	}
-	return Findings{found.at(e.Attribute)}
+	return Findings{found.At(e.Attribute)}
 }
 
 // CheckNeededBinding warns that apply will keep a removed binding, because these queues dead-letter through it.

@@ -14,7 +14,7 @@ import (
 func CheckRebind(vhost, from, to string) Findings {
 	return newWarning(fmt.Sprintf("Messages may be delivered twice, to %q and %q", from, to), fmt.Sprintf("In vhost %q "+
 		"apply creates the new binding before it removes the old one. A message that is published in between reaches "+
-		"both. That lasts for as long as dead letters need the old binding.", vhost)).when(from != to)
+		"both. That lasts for as long as dead letters need the old binding.", vhost)).When(from != to)
 }
 
 // CheckHandover refuses to move a binding from another resource to a binding resource while its queue is in use. The
@@ -23,7 +23,7 @@ func CheckHandover(vhost, usage string, b rmqtopology.Binding) Findings {
 	return newRefusal(fmt.Sprintf("A binding of %q would be missing for a moment", b.Destination), fmt.Sprintf("In vhost "+
 		"%q %s. Apply would remove this binding from one resource before it creates it for the other:\n%s\nGive this "+
 		"resource an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove the other binding.",
-		vhost, usage, ListBindings([]rmqtopology.Binding{b}))).when(usage != "")
+		vhost, usage, ListBindings([]rmqtopology.Binding{b}))).When(usage != "")
 }
 
 // CheckRemovedByQueue refuses a plan in which a queue's resource removes a binding that a binding resource keeps.
@@ -31,7 +31,7 @@ func CheckRemovedByQueue(vhost string, b rmqtopology.Binding, isRemoved bool) Fi
 	return newRefusal(fmt.Sprintf("A binding of %q has two owners", b.Destination), fmt.Sprintf("In vhost %q the queue's "+
 		"resource would remove the binding of this resource:\n%s\nAdd it to that resource's bindings, give this resource "+
 		"an argument, such as arguments = { owner = \"terraform\" }, and apply. Then remove it from bindings.",
-		vhost, ListBindings([]rmqtopology.Binding{b}))).when(isRemoved)
+		vhost, ListBindings([]rmqtopology.Binding{b}))).When(isRemoved)
 }
 
 // CheckBindingOwners refuses a plan in which a topic with exclusive_bindings and a binding resource would undo each
@@ -40,14 +40,14 @@ func CheckBindingOwners(vhost, destination, bindingType string, isExclusive, has
 	return newRefusal(fmt.Sprintf("The bindings of %q have two owners", destination), fmt.Sprintf("In vhost %q the topic "+
 		"has exclusive_bindings, so it would remove the binding of a %s. Give that resource an argument, such as "+
 		"arguments = { owner = \"terraform\" }. If its binding exists, apply that before you set exclusive_bindings.",
-		vhost, bindingType)).when(isExclusive && hasResource)
+		vhost, bindingType)).When(isExclusive && hasResource)
 }
 
 // CheckTurnExclusive names the bindings that apply removes if the plan turns exclusive_bindings on.
 func CheckTurnExclusive(vhost, topic string, unmanaged []rmqtopology.Binding) Findings {
 	return newWarning(fmt.Sprintf("Topic %q loses bindings", topic), fmt.Sprintf("With exclusive_bindings, apply removes "+
 		"these bindings in vhost %q:\n%s\nTo keep one, add it to bindings.", vhost, ListBindings(unmanaged)),
-	).at("exclusive_bindings").when(len(unmanaged) > 0)
+	).At("exclusive_bindings").When(len(unmanaged) > 0)
 }
 
 // CheckLostBindings warns of live bindings that are not a topic's own. They are lost if it moves to another vhost.
@@ -55,7 +55,7 @@ func CheckLostBindings(topic, bindingType string, live, own []rmqtopology.Bindin
 	lost := SubtractBindings(live, own)
 	return newWarning(fmt.Sprintf("Topic %q loses bindings", topic), fmt.Sprintf("The new queue gets only the bindings "+
 		"of this configuration. These are deleted with the old queue:\n%s\nAdd them to bindings, unless a %s already has "+
-		"them.", ListBindings(lost), bindingType)).when(len(lost) > 0)
+		"them.", ListBindings(lost), bindingType)).When(len(lost) > 0)
 }
 
 // CheckKeptBindings warns that an update keeps imported bindings that the configuration lacks. Their owner is unknown:
@@ -65,7 +65,7 @@ func CheckKeptBindings(noun, vhost, name, bindingType string, imported, configur
 	return newWarning(fmt.Sprintf("%s %q has unmanaged bindings", noun, name), fmt.Sprintf("%s %q in vhost %q has "+
 		"imported bindings that its configuration lacks: %s. The first update after an import removes no binding, so they "+
 		"keep routing, unmanaged unless a %s has them. Add them to bindings, or unbind them by hand.",
-		noun, name, vhost, kept, bindingType)).at("bindings").when(kept != "")
+		noun, name, vhost, kept, bindingType)).At("bindings").When(kept != "")
 }
 
 // CheckPostponedBindings warns that an update leaves the removal of imported bindings to the next update.
@@ -73,7 +73,7 @@ func CheckPostponedBindings(noun, vhost, name string, postponed []rmqtopology.Bi
 	return newWarning(fmt.Sprintf("%s %q needs a second apply to remove bindings", noun, name), fmt.Sprintf("The first "+
 		"update after an import removes no binding. These bindings in vhost %q keep routing until the next apply, whose "+
 		"plan shows their removal again: %s. To keep one, add it to bindings.", vhost, describeSources(postponed)),
-	).at("bindings").when(len(postponed) > 0)
+	).At("bindings").When(len(postponed) > 0)
 }
 
 func describeSources(bindings []rmqtopology.Binding) string {

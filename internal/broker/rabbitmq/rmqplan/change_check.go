@@ -70,7 +70,7 @@ func (c Change) Explain(s Step, consumers Consumers) Findings {
 			"%s %s Messages published to its exchanges meanwhile wait in queue %q. To keep the queue with its live "+
 			"value, add the argument to ignore_arguments.%s",
 			q.Name, c.VHost, indented(changes), effect, backlog.Effect, q.Migrating().TempQueue.Name, pause),
-	).at("arguments")}
+	).At("arguments")}
 }
 
 var pauseTitles = map[Consumers]string{
@@ -97,14 +97,14 @@ func (c Change) ExplainRefused(s Step) Findings {
 		fmt.Sprintf("RabbitMQ cannot change the arguments of queue %q.\n%s\nThe error says what keeps apply from "+
 			"recreating the queue in vhost %q. To keep the queue with its live value, add the argument to ignore_arguments.",
 			q.Name, indented(c.describeChanges(q)), c.VHost),
-	).at("arguments").when(s.Kind == Update && len(c.LiveArguments[s.From]) > 0)
+	).At("arguments").When(s.Kind == Update && len(c.LiveArguments[s.From]) > 0)
 }
 
 // BacklogDeleted says why a change deletes a queue's messages instead of moving them.
-func BacklogDeleted(queue string, cause error) Finding {
+func BacklogDeleted(queue string, cause error) topology.Finding {
 	return newWarning(fmt.Sprintf("The messages of queue %q cannot be moved", queue), fmt.Sprintf("delete_non_empty is "+
 		"true, so they are deleted. To refuse the change instead, set on_argument_change = %q.", OnChangeMigrate),
-	).because(cause)
+	).Because(cause)
 }
 
 // Consumers says who consumes a queue.

@@ -12,7 +12,7 @@ func TestExchangeChanges(t *testing.T) {
 		`Error: Exchange "e" cannot be changed while|USER|= true. ADVICE`: {
 			CheckExchangeRecreate("/", "e", "USER", " ADVICE"), CheckExchangeRecreate("/", "e", "", ""),
 		},
-		`Error: Exchange "e" cannot be renamed|obstacle`: {
+		`Error: Exchange "e" cannot be renamed|Obstacle.`: {
 			CheckExchangeRename("e", obstacle, false),
 			CheckExchangeRename("e", obstacle, true), CheckExchangeRename("e", nil, false),
 		},

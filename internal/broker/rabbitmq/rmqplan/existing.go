@@ -16,13 +16,13 @@ type Existing struct {
 	ImportBlock, AddressAdvice string
 }
 
-func (e Existing) refuse(summary, detail string) Finding {
+func (e Existing) refuse(summary, detail string) topology.Finding {
 	return RefuseExisting(e.IsPlan, summary, fmt.Sprintf("%s%s\nTo manage it, import it:\n%s\nor set "+
 		"adopt_existing = true.", detail, e.AddressAdvice, e.ImportBlock))
 }
 
 // CheckExchange refuses the exchange unless it can be adopted. live and want describe its settings.
-func (e Existing) CheckExchange(name, live, want string) Finding {
+func (e Existing) CheckExchange(name, live, want string) topology.Finding {
 	switch {
 	case !e.Adopt:
 		return e.refuse(fmt.Sprintf("Exchange %q already exists", name), fmt.Sprintf("In vhost %q it is %s, and the "+
@@ -38,7 +38,7 @@ func (e Existing) CheckExchange(name, live, want string) Finding {
 }
 
 // CheckBinding refuses the binding unless it is adopted.
-func (e Existing) CheckBinding(b rmqtopology.Binding) Finding {
+func (e Existing) CheckBinding(b rmqtopology.Binding) topology.Finding {
 	text := fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. ", e.VHost, b.RoutingKey,
 		topology.CanonicalJSON(b.Arguments))
 	if e.Adopt {
@@ -51,7 +51,7 @@ func (e Existing) CheckBinding(b rmqtopology.Binding) Finding {
 
 // CheckUsedExchange checks the destroy of an exchange that is still used. users has a line for each user. isBlocked is
 // true if the plan destroys everything else.
-func CheckUsedExchange(vhost, name, users string, isBlocked bool) Finding {
+func CheckUsedExchange(vhost, name, users string, isBlocked bool) topology.Finding {
 	summary := fmt.Sprintf("Exchange %q is still used", name)
 	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, users)
 	if isBlocked {
@@ -70,7 +70,7 @@ func CheckRecreateOnImport(vhost, queue string, wasImported, adopt bool) Finding
 		"configuration again. The command redeliver import-config writes both, and recognises other conventions. For a "+
 		"single argument, use extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. To "+
 		`change its arguments and keep its messages, set on_argument_change = "migrate".`, queue, vhost),
-	).at("arguments").when(wasImported && !adopt)
+	).At("arguments").When(wasImported && !adopt)
 }
 
 // Takeover says whether a create may take over a queue that exists, and what to advise if not.

@@ -3,6 +3,7 @@ package rmqplan
 import (
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -10,7 +11,7 @@ func TestExistingAndUsedObjects(t *testing.T) {
 	t.Parallel()
 	plan, adopts := Existing{IsPlan: true, ImportBlock: "import {}"}, Existing{IsPlan: true, Adopt: true}
 	b := rmqtopology.Binding{Source: "e", Destination: "q"}
-	for want, found := range map[string]Finding{
+	for want, found := range map[string]topology.Finding{
 		`Error: Exchange "e" already exists|it is a, and|import {}`: plan.CheckExchange("e", "a", "a"),
 		`Warning: Exchange "e" already exists|Apply refuses`:        Existing{}.CheckExchange("e", "a", "a"),
 		`Error: Exchange "e" exists and cannot be adopted|says b`:   adopts.CheckExchange("e", "a", "b"),

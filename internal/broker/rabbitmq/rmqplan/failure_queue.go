@@ -40,7 +40,7 @@ func (q FailureQueue) Check() Findings {
 	}
 	if q.IsMissing {
 		cause := fmt.Errorf("%w.%s", MissingFailureQueue(q.VHost, q.Target.Name), CreateFirstAdvice)
-		return Findings{refuse("")[0].because(cause)}
+		return Findings{refuse("")[0].Because(cause)}
 	}
 	const fix = "Give the topic and the queue the same convention."
 	// Compare only the type of a live queue, because a policy may supply its other settings. If the queue is part of

@@ -3,33 +3,17 @@ package rmqplan
 import (
 	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
-// Finding is a reason to refuse a plan, or a warning.
-type Finding struct {
-	Refuses bool
-	// IsHazard marks a warning that fails a strict plan.
-	IsHazard bool
-	// IsProvisional is true if a resource that Terraform has not planned yet may remove the finding.
-	IsProvisional bool
-	// Attribute names the attribute to point at, or is "".
-	Attribute string
-	Summary   string
-	// Cause, if there is one, is shown as a sentence before Detail.
-	Cause  error
-	Detail string
-	// Key is set if several resources can find the same problem. A run reports each key once.
-	Key string
-}
-
 // Findings are the results of a check. There are none if it passes.
-type Findings []Finding
+type Findings []topology.Finding
 
 // Refuses reports whether any finding refuses the plan.
 func (fs Findings) Refuses() bool {
-	return slices.ContainsFunc(fs, func(f Finding) bool { return f.Refuses })
+	return slices.ContainsFunc(fs, topology.Finding.Refuses)
 }
 
 // provisional marks the findings of a check that depends on policies or routes.
@@ -40,43 +24,23 @@ func (fs Findings) provisional() Findings {
 	return fs
 }
 
-func newRefusal(summary, detail string) Finding {
-	return Finding{Refuses: true, Summary: summary, Detail: detail}
+func newRefusal(title, detail string) topology.Finding {
+	return topology.Finding{Severity: topology.SeverityError, Title: title, Effect: detail}
 }
 
-func newWarning(summary, detail string) Finding { return Finding{Summary: summary, Detail: detail} }
-
-func (f Finding) at(attribute string) Finding {
-	f.Attribute = attribute
-	return f
+func newWarning(title, detail string) topology.Finding {
+	return topology.Finding{Severity: topology.SeverityWarning, Title: title, Effect: detail}
 }
 
-func (f Finding) because(cause error) Finding {
-	f.Cause = cause
-	return f
-}
-
-func (f Finding) asHazard() Finding {
-	f.IsHazard = true
-	return f
-}
-
-func (f Finding) once(key string) Finding {
-	f.Key = key
-	return f
-}
-
-func (f Finding) when(applies bool) Findings {
-	if !applies {
-		return nil
-	}
-	return Findings{f}
+// newHazard returns a warning with a rule, which fails a strict plan.
+func newHazard(rule topology.Rule, title, detail string) topology.Finding {
+	return topology.Finding{Severity: topology.SeverityWarning, Rule: rule, Title: title, Effect: detail}
 }
 
 // RefuseExisting refuses to create an object that exists. It only warns unless Terraform is certainly running a plan.
 // An apply plans its creates again, and with create_before_destroy the old object still exists then. An error would
 // keep Terraform from restoring that object to the state.
-func RefuseExisting(isPlan bool, summary, detail string) Finding {
+func RefuseExisting(isPlan bool, summary, detail string) topology.Finding {
 	if isPlan {
 		return newRefusal(summary, detail)
 	}

@@ -1,7 +1,6 @@
 package rmqplan
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -19,14 +18,14 @@ func expect(t *testing.T, name string, found Findings, want string) {
 		return
 	}
 	f, head := found[0], "Warning"
-	if f.Refuses {
+	if f.Refuses() {
 		head = "Error"
 	}
 	if f.Attribute != "" {
 		head += "[" + f.Attribute + "]"
 	}
-	parts, detail := strings.Split(want, "|"), fmt.Sprint(f.Cause, f.Detail)
-	if !strings.HasPrefix(head+": "+f.Summary, parts[0]) || strings.Contains(detail, "%!") ||
+	parts, detail := strings.Split(want, "|"), f.String()
+	if !strings.HasPrefix(head+": "+f.Title, parts[0]) || strings.Contains(detail, "%!") ||
 		slices.ContainsFunc(parts[1:], func(part string) bool { return !strings.Contains(detail, part) }) {
 		t.Errorf("%s: found %+v, want %q", name, f, want)
 	}

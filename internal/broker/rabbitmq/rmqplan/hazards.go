@@ -33,7 +33,7 @@ func (r Resource) hazardFindings(hazards []topology.Finding) (found Findings) {
 		}
 
 		accept := fmt.Sprintf("To accept this, set acknowledge_warnings = [%s].", strings.Join(ids, ", "))
-		found = append(found, newWarning(title, findings.Plain.Detail(byTitle[title])+"\n"+accept).asHazard())
+		found = append(found, newHazard(byTitle[title][0].Rule, title, findings.Plain.Detail(byTitle[title])+"\n"+accept))
 	}
 	return found
 }
@@ -84,7 +84,7 @@ func (r Resource) checkPolicies(f Facts) Findings {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
 			if err := r.Spec.CheckConsumerTimeout(q.Effects(f.Policies.Value, judged.LivePolicy)); err != nil {
-				refusal := newRefusal("A policy shortens the consumer timeout", "").because(err).at("retry")
+				refusal := newRefusal("A policy shortens the consumer timeout", "").Because(err).At("retry")
 				return Findings{refusal}.provisional()
 			}
 		}
@@ -128,7 +128,7 @@ func (r Resource) CheckDeliveryLimit(f Facts) Findings {
 		deliveries.VHost = r.VHost
 		if err := deliveries.CheckNew(f.Version.Value); err != nil {
 			found = Findings{newRefusal(fmt.Sprintf("Queue %q would drop messages at its delivery limit", q.Name), "").
-				because(err).at("queue_type")}
+				Because(err).At("queue_type")}
 		}
 	}
 	return found.provisional()
@@ -140,7 +140,7 @@ func (r Resource) CheckDrops(around rmqtopology.Surroundings) Findings {
 
 	found := r.hazardFindings(q.Drops())
 	for i := range found {
-		found[i] = found[i].at("extra_arguments")
+		found[i] = found[i].At("extra_arguments")
 	}
 	return found
 }
@@ -202,7 +202,7 @@ func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf
 		t.Strategy = r.Spec.Retry.Strategy
 	}
 	for _, cycle := range r.hazardFindings(t.Cycles()) {
-		found = append(found, cycle.once(r.VHost+cycle.Summary))
+		found = append(found, cycle.Once(r.VHost+cycle.Title))
 	}
 
 	// The same plan may create the routes of a queue that it declares.

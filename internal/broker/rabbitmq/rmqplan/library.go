@@ -48,7 +48,7 @@ func CheckTiers(spec rmqtopology.Spec, acknowledged []string) Findings {
 			"Repeat %q in the ladder's delays until there are %d. "+
 			"If only Go consumers use the topic, set acknowledge_warnings = [%q].",
 		spec.Topic, spec.Retry.MaxRetries, spec.Convention, spec.HoldQueueName(tierCount, lastDelay, 0),
-		topology.FormatDuration(lastDelay), spec.Retry.MaxRetries, WarningMissingHoldQueues)).at("hold_queues")}
+		topology.FormatDuration(lastDelay), spec.Retry.MaxRetries, WarningMissingHoldQueues)).At("hold_queues")}
 }
 
 // libraryDeadLetterQueue returns the topic's dead-letter queue if the library gives it the work queue's type, or "".
@@ -71,7 +71,7 @@ func (r Resource) checkDeadLetterType(f Facts) Findings {
 			"RabbitMQ refuses the library's declaration with 406 PRECONDITION_FAILED. "+
 			"Set work_queue_type = %q on the dead-letter queue. "+
 			"If applications declare the queue as it is configured, or declare nothing, set acknowledge_warnings = [%q].",
-		name, f.DeadLetterType, r.Convention, want, want, WarningLibraryArguments)).at("dead_letter_queue")}
+		name, f.DeadLetterType, r.Convention, want, want, WarningLibraryArguments)).At("dead_letter_queue")}
 }
 
 // untypedQueue returns the first classic queue that applications declare without a type, or "".

@@ -98,7 +98,7 @@ func (r Resource) FitsCluster(nodes int) bool {
 func (r Resource) checkReplicas(f Facts) Findings {
 	for _, q := range r.Objects.Queues {
 		if err := q.CheckReplicas(f.ClusterSize); err != nil {
-			return Findings{newRefusal("The cluster is too small", "").because(err).at("extra_arguments")}
+			return Findings{newRefusal("The cluster is too small", "").Because(err).At("extra_arguments")}
 		}
 	}
 	return nil

@@ -123,7 +123,7 @@ func (l Loss) Check(depths []Depth) (found Findings) {
 	return found
 }
 
-func (l Loss) refusal(depths []Depth) Finding {
+func (l Loss) refusal(depths []Depth) topology.Finding {
 	pronoun := plural.Of(len(depths), "it", "them")
 	advice := "Drain " + pronoun + " first, or set delete_non_empty = true to lose the messages."
 	switch l.Action {

@@ -21,7 +21,7 @@ func MergePolicies(
 		mergedQueue, conflicts, err := q.Merge(otherPolicies)
 		if err != nil {
 			detail := fmt.Sprintf("In vhost %q %s.", vhost, err)
-			return Findings{newRefusal("A policy cannot be merged", detail).at("merge_policy")}
+			return Findings{newRefusal("A policy cannot be merged", detail).At("merge_policy")}
 		}
 		queues[i] = mergedQueue
 		for _, d := range conflicts {
@@ -34,7 +34,7 @@ func MergePolicies(
 	}
 	return Findings{newWarning("A merged policy contradicts the configuration",
 		fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set "+
-			"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), WarningPolicy)).at("merge_policy")}
+			"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), WarningPolicy)).At("merge_policy")}
 }
 
 // CheckOwnPolicies returns the queues whose own policies differ from those in the state, and says what apply does about
@@ -72,7 +72,7 @@ func CheckOwnPolicies(
 	}
 
 	title := fmt.Sprintf("The policy of a %s will have %s", changed[0].Role.Text(), topology.TitleOf(changed[0].Name, all))
-	return changed, Findings{newWarning(title, strings.Join(append(texts, effect), "\n")).at("settings_via")}
+	return changed, Findings{newWarning(title, strings.Join(append(texts, effect), "\n")).At("settings_via")}
 }
 
 // CheckOverflow refuses a change of a queue's own policy that drops messages. loss describes them, or is "". It only

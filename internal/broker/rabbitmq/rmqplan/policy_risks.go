@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
 
@@ -37,9 +38,11 @@ func CheckRisks(vhost string, c impact.Change, risks []impact.Risk, isDelete boo
 		groups[index] = append(groups[index], risk)
 	}
 	for _, g := range groups {
-		found = append(found, Finding{
-			Refuses: IsBlocking(g[0]), Summary: riskSummaries[g[0].Kind], Detail: describeRisks(vhost, c, g, isDelete),
-		})
+		f := newWarning(riskSummaries[g[0].Kind], describeRisks(vhost, c, g, isDelete))
+		if IsBlocking(g[0]) {
+			f.Severity = topology.SeverityError
+		}
+		found = append(found, f)
 	}
 	return found
 }

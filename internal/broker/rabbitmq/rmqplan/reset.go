@@ -56,7 +56,7 @@ func (t Tightening) rejects() bool {
 }
 
 // CheckReset reports the resets of a policy. It refuses them if there are risks, unless these are accepted.
-func CheckReset(vhost, policy string, resets []topology.Difference, risks []string, isAccepted bool) Finding {
+func CheckReset(vhost, policy string, resets []topology.Difference, risks []string, isAccepted bool) topology.Finding {
 	summary := fmt.Sprintf("Policy %q was changed after the plan", policy)
 	detail := fmt.Sprintf("In vhost %q it differs in a way that the plan did not show:\n%s\n", vhost,
 		strings.Join(append([]string{DescribeDifferences(resets)}, risks...), "\n"))
@@ -74,5 +74,5 @@ func CheckFull(vhost string, t Tightening, depth string, messages int64) Finding
 	delete(t.After, rmqtopology.ArgMessageTTL)
 	risk := t.Risk(messages)
 	return newWarning(fmt.Sprintf("Queue %q will be full", t.Queue), fmt.Sprintf("In vhost %q %s, and %s. Let consumers "+
-		"drain it first, or set a higher limit.", vhost, depth, risk)).when(risk != "" && t.rejects())
+		"drain it first, or set a higher limit.", vhost, depth, risk)).When(risk != "" && t.rejects())
 }

@@ -67,7 +67,7 @@ func (r Resource) CheckArguments(version string) Findings {
 			continue // with convention = "custom", accept an existing queue that already has these arguments
 		}
 		if err := q.CheckArguments(version); err != nil {
-			return Findings{newRefusal("The broker does not support an argument", "").because(err).at("extra_arguments")}
+			return Findings{newRefusal("The broker does not support an argument", "").Because(err).At("extra_arguments")}
 		}
 	}
 	return nil
@@ -95,7 +95,7 @@ func (r Resource) checkTrial(f Facts) Findings {
 	}
 	return Findings{newRefusal("RabbitMQ refuses an argument",
 		fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or "+
-			"leave it out.", r.trial().Queue.Name, r.VHost, f.TrialRefusal)).at("extra_arguments")}
+			"leave it out.", r.trial().Queue.Name, r.VHost, f.TrialRefusal)).At("extra_arguments")}
 }
 
 // checkExisting reports queues that the plan creates but that already exist.
@@ -136,7 +136,7 @@ func (r Resource) checkExchanges(f Facts) (found Findings) {
 	for _, e := range r.Objects.Exchanges {
 		if live, exists := f.Exchanges[e.Name]; exists {
 			if err := CheckExchange(r.VHost, e, live); err != nil {
-				found = append(found, newRefusal("An exchange has the wrong type", "").because(err))
+				found = append(found, newRefusal("An exchange has the wrong type", "").Because(err))
 			}
 		}
 	}

@@ -47,11 +47,11 @@ func CheckRoute(
 			"it that way. Remove %s and %s from ignore_arguments, or add a route with a policy or a binding "+
 			"(list a binding resource in depends_on). To accept the loss, set allow_message_loss = true.",
 			vhost, target, q.Name, routeText, rmqtopology.ArgDeadLetterExchange, rmqtopology.ArgDeadLetterKey)
-		found = Findings{newRefusal(subject+" are lost", detail).at("ignore_arguments")}
+		found = Findings{newRefusal(subject+" are lost", detail).At("ignore_arguments")}
 	case !slices.Contains(acknowledged, WarningRoute):
 		detail := fmt.Sprintf("In vhost %q they may not all reach queue %q, because queue %q %s, and %s. If they do, set "+
 			"acknowledge_warnings = [%q].", vhost, target, q.Name, routeText, destinations.Unknown, WarningRoute)
-		found = Findings{newWarning(subject+" may be lost", detail).at("ignore_arguments").asHazard()}
+		found = Findings{newHazard(WarningRoute, subject+" may be lost", detail).At("ignore_arguments")}
 	}
 	return found, false
 }
@@ -67,7 +67,7 @@ func CheckBreaks(spec rmqtopology.Spec, breaks []routes.Break, acknowledged []st
 		case b.Unpublishable:
 			found = append(found, newRefusal(fmt.Sprintf("Retries do not reach hold queue %q", b.To),
 				fmt.Sprintf("In vhost %q, %s. Take the name from the hold queue's resource, and check exchange and "+
-					"routing_key against its bindings.", spec.VHost, b.Why)).at("hold_queues"))
+					"routing_key against its bindings.", spec.VHost, b.Why)).At("hold_queues"))
 		case b.Certain && b.To != spec.DeadLetterQueue:
 			// A broken retry route is always an error. allow_message_loss covers only messages that failed permanently.
 			found = append(found, newRefusal(fmt.Sprintf("Dead letters of queue %q are lost", b.From),
@@ -78,9 +78,9 @@ func CheckBreaks(spec rmqtopology.Spec, breaks []routes.Break, acknowledged []st
 					"dead_letter_via = %q. RabbitMQ then still drops the messages that other consumers reject. "+
 					"To accept the loss, set allow_message_loss = true.", problem, rmqtopology.ViaPublish)))
 		case !slices.Contains(acknowledged, WarningRoute):
-			warning := newWarning(fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
+			warning := newHazard(WarningRoute, fmt.Sprintf("Dead letters of queue %q may be lost", b.From),
 				fmt.Sprintf("%s To accept the risk, set acknowledge_warnings = [%q].", problem, WarningRoute))
-			found = append(found, Findings{warning.asHazard()}.provisional()...)
+			found = append(found, Findings{warning}.provisional()...)
 		}
 	}
 	return found

@@ -20,7 +20,7 @@ func (r Resource) CheckSlips() Findings {
 	if r.Convention == topology.Queuey && r.Spec != nil && r.isNew(q) && excess > 0 {
 		found = append(found, newRefusal("Invalid topic", fmt.Sprintf("The queuey library adds up to %q to the topic's "+
 			"name for a hold queue, and RabbitMQ allows %d bytes. Shorten the name by %d.",
-			queueySuffix, rmqtopology.MaxNameBytes, excess)).at("name"))
+			queueySuffix, rmqtopology.MaxNameBytes, excess)).At("name"))
 	}
 	return found
 }
@@ -29,7 +29,7 @@ func (r Resource) CheckSlips() Findings {
 func CheckSpelling(name string, misspellings []rmqtopology.Misspelling) (found Findings) {
 	for _, m := range misspellings {
 		found = append(found, newWarning(fmt.Sprintf("Argument %q has no effect", m.Key),
-			fmt.Sprintf("RabbitMQ stores it on %q, and ignores it. Did you mean %q?", name, m.Known)).at("extra_arguments"))
+			fmt.Sprintf("RabbitMQ stores it on %q, and ignores it. Did you mean %q?", name, m.Known)).At("extra_arguments"))
 	}
 	return found
 }
@@ -40,5 +40,5 @@ func CheckInlineBinding(b rmqtopology.Binding, exchangeType string) Findings {
 		"Exchange %q routes by a binding's arguments. An element of bindings has none, because Terraform drops an "+
 			"arguments key there. To select messages by their headers, use a redeliver_rabbitmq_binding with arguments.",
 		b.Source),
-	).at("bindings").when(exchangeType == "headers")
+	).At("bindings").When(exchangeType == "headers")
 }

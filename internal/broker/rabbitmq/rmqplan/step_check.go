@@ -19,7 +19,7 @@ func (s Step) NeedsMembers(liveType topology.QueueType) bool {
 }
 
 // MemberAway refuses a plan that has to delete a queue while one of its members is away.
-func MemberAway(cause error) Finding { return newRefusal("A node is away", "").because(cause) }
+func MemberAway(cause error) topology.Finding { return newRefusal("A node is away", "").Because(cause) }
 
 // GuardsByName reports whether apply refuses to lose messages that reach the queue through the default exchange.
 func (s Step) GuardsByName() bool {
@@ -49,7 +49,7 @@ func (s Step) Check(vhost string, f StepFacts) (found Findings) {
 	case f.Err != nil && f.ReadOnly && !f.IsRefusal:
 		return Findings{Unchecked(f.Err)}
 	case f.Err != nil:
-		return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be migrated", s.From), f.Advice).because(f.Err)}
+		return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be migrated", s.From), f.Advice).Because(f.Err)}
 	}
 	if f.WrongRoute != "" {
 		found = append(found, newWarning(fmt.Sprintf("Queue %q has dead letters without a route", s.From),

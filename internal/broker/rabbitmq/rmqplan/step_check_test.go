@@ -12,7 +12,7 @@ import (
 
 func TestStepCheck(t *testing.T) {
 	t.Parallel()
-	const refused, byName = `Error: Queue "q" cannot be migrated|busy|advice`, `Warning: Queue "q" may get messages|2 mes`
+	const refused, byName = `Error: Queue "q" cannot be migrated|Busy.|advice`, `Warning: Queue "q" may get messages|2 mes`
 	busy, work, discard := errors.New("busy"), topology.RoleWork, Options{Discard: true}
 	for i, test := range []struct {
 		role    topology.Role
@@ -23,7 +23,7 @@ func TestStepCheck(t *testing.T) {
 		{work, Options{}, StepFacts{}, ""},
 		{work, Options{}, StepFacts{Err: busy, Advice: "advice"}, refused},
 		{work, Options{}, StepFacts{Err: busy, Advice: "advice", ReadOnly: true, IsRefusal: true}, refused},
-		{work, Options{}, StepFacts{Err: busy, ReadOnly: true}, "Warning: The plan was not checked|busy"},
+		{work, Options{}, StepFacts{Err: busy, ReadOnly: true}, "Warning: The plan was not checked|Busy."},
 		{work, Options{}, StepFacts{PublishedByName: 2}, byName},
 		{topology.RoleHold, Options{}, StepFacts{PublishedByName: 2}, ""},
 		{work, Options{AllowDefaultExchangeLoss: true}, StepFacts{PublishedByName: 2}, ""},

@@ -30,9 +30,9 @@ const (
 // CheckTopic warns of settings that are risky or have no effect. The spec states its queue type and its park mode. The
 // attribute of a warning may be nested, as in "retry.strategy".
 func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
-	add := func(warning string, f Finding) {
+	add := func(warning string, f topology.Finding) {
 		if !slices.Contains(acknowledged, warning) {
-			f.Detail = fmt.Sprintf("Topic %q %s", spec.Topic, f.Detail)
+			f.Effect = fmt.Sprintf("Topic %q %s", spec.Topic, f.Effect)
 			found = append(found, f)
 		}
 	}
@@ -42,7 +42,7 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 			"park = %q consumers dead-letter unreadable messages. Set park = %q, which needs write permission, or remove "+
 			"parked_queue. Only redeliver's consumer obeys park, and RabbitMQ itself parks nothing. "+
 			"If other applications publish to the queue, set acknowledge_warnings = [%q].",
-			spec.ParkedQueue, topology.ParkReject, topology.ParkPublish, WarningUnusedParkedQueue)).at("parked_queue"))
+			spec.ParkedQueue, topology.ParkReject, topology.ParkPublish, WarningUnusedParkedQueue)).At("parked_queue"))
 	}
 	holdFrom := cmp.Or(retry.HoldFrom, topology.DefaultHoldFrom)
 	if retry.Strategy == topology.Hybrid && len(retry.Delays) > 0 && slices.Max(retry.Delays) < holdFrom {
@@ -51,7 +51,7 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 			"retry.hold_from to the shortest delay that should use a hold queue. If the hold queues are for longer delays "+
 			"that handlers request, set acknowledge_warnings = [%q].", topology.Hybrid, topology.ShowDuration(holdFrom),
 			topology.ShowDuration(slices.Max(retry.Delays)), topology.InPlace, WarningUnusedHoldQueues),
-		).at("retry.hold_from"))
+		).At("retry.hold_from"))
 	}
 	isInPlace := retry.Strategy == "" || retry.Strategy == topology.InPlace
 	if spec.QueueType == rmqtopology.Classic && retry.MaxRetries > 0 && isInPlace {
@@ -61,14 +61,14 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 			"%q with hold queues, or a convention with quorum queues. Hold queues are additional queues, and help "+
 			"only if the consumer publishes its retries to them, as redeliver's consumer does. "+
 			"To accept this, set acknowledge_warnings = [%q].",
-			retry.MaxRetries, topology.Republish, WarningClassicInPlace)).at("retry.strategy"))
+			retry.MaxRetries, topology.Republish, WarningClassicInPlace)).At("retry.strategy"))
 	}
 	if spec.LacksSpareDelivery() {
 		add(WarningNoSpareDelivery, newWarning("No delivery is spare for a crash", fmt.Sprintf("has delivery_limit %d "+
 			"and max_retries %d. A message that crashes its consumer can take healthy messages with it to the dead-letter "+
 			"queue. Set delivery_limit to %d or more, or set acknowledge_warnings = [%q]. Only redeliver's consumer "+
 			"stops at max_retries. RabbitMQ redelivers to other consumers up to the new limit.", spec.DeliveryLimit,
-			retry.MaxRetries, retry.MaxRetries+topology.DeliveryHeadroom, WarningNoSpareDelivery)).at("delivery_limit"))
+			retry.MaxRetries, retry.MaxRetries+topology.DeliveryHeadroom, WarningNoSpareDelivery)).At("delivery_limit"))
 	}
 	for _, q := range []struct{ attribute, name string }{
 		{"dead_letter_queue", spec.DeadLetterQueue}, {"parked_queue", spec.ParkedQueue},
@@ -77,14 +77,14 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 			add(WarningForeignFailureQueue, newWarning("The queue looks like another topic's", fmt.Sprintf("sends failed "+
 				"messages to %q, which appears to belong to topic %q. If this is intended, set acknowledge_warnings = [%q]. "+
 				"This topic's own route must also reach the queue.", q.name, otherTopic, WarningForeignFailureQueue),
-			).at(q.attribute))
+			).At(q.attribute))
 		}
 	}
 	return found
 }
 
 // CheckTopicSources checks the delete of a topic's queue that other queues dead-letter to. The depths are theirs.
-func CheckTopicSources(vhost, queue, action string, sources []string, depths []Depth) Finding {
+func CheckTopicSources(vhost, queue, action string, sources []string, depths []Depth) topology.Finding {
 	summary := fmt.Sprintf("Queue %q is still a dead-letter target", queue)
 	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
 		"Their dead letters are lost while it does not exist. ", vhost, action, queue, topology.QuotedList(sources))
@@ -100,14 +100,14 @@ func CheckTopicSources(vhost, queue, action string, sources []string, depths []D
 func CheckConsumers(vhost, topic, queue string, n int, addressAdvice string) Findings {
 	return newWarning(fmt.Sprintf("Topic %q is in use", topic), fmt.Sprintf("This plan deletes queue %q in vhost %q, "+
 		"which has %d %s. The apply refuses if messages still arrive then. Stop the topic's publishers and consumers "+
-		"first. %s", queue, vhost, n, plural.Of(n, "consumer", "consumers"), addressAdvice)).when(n > 0)
+		"first. %s", queue, vhost, n, plural.Of(n, "consumer", "consumers"), addressAdvice)).When(n > 0)
 }
 
 // CheckHoldRoute refuses a plan that removes the route through which a topic's retries reach a hold queue.
 func CheckHoldRoute(vhost, topic, queue, exchange string, isUnbound bool) Findings {
 	return newRefusal(fmt.Sprintf("Topic %q needs queue %q", topic, queue), fmt.Sprintf("This plan unbinds the queue "+
 		"from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder the same "+
-		"convention.", exchange, vhost)).when(isUnbound)
+		"convention.", exchange, vhost)).When(isUnbound)
 }
 
 // ShardChange is the change of a topic that may have shards.

@@ -79,7 +79,7 @@ func TestShardChange(t *testing.T) {
 		s.Change.Before = before
 		edit(&s)
 		err := s.Refuse()
-		return Finding{Refuses: true, Cause: err}.when(err != nil)
+		return newRefusal("", "").Because(err).When(err != nil)
 	}
 	rules{
 		`Error|busy. Keys would move`: {

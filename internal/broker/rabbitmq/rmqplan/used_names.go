@@ -68,7 +68,7 @@ func (s Step) ReleaseAdvice() string {
 }
 
 // KeptName warns of the old queue that a move keeps.
-func (s Step) KeptName(vhost string) Finding {
+func (s Step) KeptName(vhost string) topology.Finding {
 	effect := fmt.Sprintf("Each apply moves the messages that have arrived there to queue %q.", s.To)
 	if s.Role == topology.RoleHold {
 		effect = "It keeps working."

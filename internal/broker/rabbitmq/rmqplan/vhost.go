@@ -35,7 +35,7 @@ func CheckDefaultTypeChange(object, oldType string, lasting []rmqtopology.Queue)
 	return newWarning("Existing queues have the old default type", fmt.Sprintf("In %s, the type stays %q for %s. After "+
 		"this change, an application that declares one of them without x-queue-type fails with 406 PRECONDITION_FAILED. "+
 		"Have applications state the type first.", object, oldType, NameQueues(QueueNames(old))),
-	).at("default_queue_type").when(len(old) > 0)
+	).At("default_queue_type").When(len(old) > 0)
 }
 
 // VHostRemoval is the destroy or the rename of a vhost.

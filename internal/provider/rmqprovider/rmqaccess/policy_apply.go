@@ -177,8 +177,8 @@ func (r *policyResource) checkStep(
 ) error {
 	live, err := client.Snapshot(ctx, step.vhost)
 	if err == nil && step.New != nil {
-		if found := r.checkName(plan, step, live.Policies); found.Refuses() {
-			err = found[0].Cause
+		if r.checkName(plan, step, live.Policies).Refuses() {
+			err = rmqplan.ExistsError(plan.String(), r.importBlock(plan.ID))
 		}
 	}
 	if err != nil {
@@ -207,7 +207,7 @@ func (r *policyResource) checkStep(
 	}
 	var texts []string
 	for _, f := range rmqplan.CheckRisks(step.vhost, step.Change, risks, plan == nil) {
-		texts = append(texts, f.Detail)
+		texts = append(texts, f.String())
 	}
 	isTemporary := !slices.ContainsFunc(risks, func(risk impact.Risk) bool { return risk.Kind != impact.Discards })
 	if isTemporary && plan == nil {

@@ -144,7 +144,7 @@ func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.Modif
 	r.claimUse(rmqchange.VHostKey(userInVHost.VHost), fmt.Sprintf("vhost %q", userInVHost.VHost), diags)
 	if !req.State.Raw.Equal(resp.Plan.Raw) {
 		if err := view.CheckPatterns(ctx, userInVHost, plan.patterns()); err != nil {
-			diags.AddAttributeError(path.Root("grants"), "The permissions are too long", tfutil.Sentence(err))
+			diags.AddAttributeError(path.Root("grants"), "The permissions are too long", topology.Sentence(err))
 		}
 	}
 	switch {
@@ -185,7 +185,7 @@ func (m *permissionsModel) computePatterns(ctx context.Context, state *permissio
 	for i, grant := range grants {
 		grantSets, err := grant.permissions(m.VHost)
 		if err != nil {
-			diags.AddAttributeError(path.Root("grants").AtListIndex(i).AtName("manifest"), "Invalid grant", tfutil.Sentence(err))
+			diags.AddAttributeError(path.Root("grants").AtListIndex(i).AtName("manifest"), "Invalid grant", topology.Sentence(err))
 		}
 		sets = append(sets, grantSets...)
 	}

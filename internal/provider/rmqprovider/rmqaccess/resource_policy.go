@@ -153,7 +153,7 @@ func (*policyResource) ValidateConfig(
 		}
 	}
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("definition"), "Invalid definition", tfutil.Sentence(err))
+		resp.Diagnostics.AddAttributeError(path.Root("definition"), "Invalid definition", topology.Sentence(err))
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
@@ -135,7 +134,7 @@ func (rt *Runtime) CreateResource(
 // FinishOrWarn is [Runtime.FinishSteps] with a warning in place of an error, which would taint a new resource.
 func (rt *Runtime) FinishOrWarn(ctx context.Context, vhost string, names []string, diags *diag.Diagnostics) {
 	if err := rt.FinishSteps(ctx, vhost, names, diags); err != nil {
-		diags.AddWarning("A pending change was not finished", tfutil.Sentence(err)+" Apply again to finish it.")
+		diags.AddWarning("A pending change was not finished", topology.Sentence(err)+" Apply again to finish it.")
 	}
 }
 

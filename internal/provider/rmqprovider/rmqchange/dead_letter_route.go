@@ -28,7 +28,7 @@ func (rt *Runtime) CheckRoutes(
 			found, arrives = rmqplan.CheckRoute(vhost, deadLetterQueue, q, acknowledged, m, settings)
 		})
 		if !arrives {
-			rt.ReportFindings(diags, found...)
+			rt.Report(diags, found...)
 			return // the other queues of the resource have the same route
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // AddBrokerError is [tfutil.AddError] with hints about the provider's endpoints and about deleted vhosts.
@@ -63,29 +64,39 @@ func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error
 const TopicTypeName = tfutil.TypeName + "_rabbitmq_topic"
 
 // AddFindings adds the planner's findings as errors and warnings.
-func AddFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
+func AddFindings(diags *diag.Diagnostics, findings ...topology.Finding) {
 	for _, f := range findings {
-		if f.Cause != nil {
-			if f.Detail != "" && f.Detail[0] != '\n' {
-				f.Detail = " " + f.Detail
-			}
-			f.Detail = tfutil.Sentence(f.Cause) + f.Detail
+		var d diag.Diagnostic = diag.NewWarningDiagnostic(f.Title, f.String())
+		if f.Refuses() {
+			d = diag.NewErrorDiagnostic(f.Title, f.String())
 		}
-		var d diag.Diagnostic = diag.NewWarningDiagnostic(f.Summary, f.Detail)
-		if f.Refuses {
-			d = diag.NewErrorDiagnostic(f.Summary, f.Detail)
-		}
-		if f.Attribute != "" {
-			d = diag.WithPath(path.Root(f.Attribute), d)
-		}
-		diags.Append(d)
+		diags.Append(pointAt(f.Attribute, d))
 	}
 }
 
-// Report is [AddFindings] for findings that may have a key. It adds only the first finding with each key.
-func (rt *Runtime) Report(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
+// pointAt points a diagnostic at an attribute, unless that is "". It may be nested, as in "retry.strategy".
+func pointAt(attribute string, d diag.Diagnostic) diag.Diagnostic {
+	if attribute == "" {
+		return d
+	}
+
+	var at path.Path
+	for name := range strings.SplitSeq(attribute, ".") {
+		at = at.AtName(name)
+	}
+	return diag.WithPath(at, d)
+}
+
+// Report is [AddFindings] for findings that may have a key or a rule. It adds only the first finding with each key. A
+// finding with a rule is a hazard.
+func (rt *Runtime) Report(diags *diag.Diagnostics, findings ...topology.Finding) {
 	for _, f := range findings {
-		if _, wasReported := rt.reportedKeys.LoadOrStore(f.Key, true); f.Key == "" || !wasReported {
+		_, wasReported := rt.reportedKeys.LoadOrStore(f.Key, true)
+		switch {
+		case f.Key != "" && wasReported:
+		case f.Rule != "":
+			diags.Append(pointAt(f.Attribute, rt.HazardDiagnostic(f.Title, f.String())))
+		default:
 			AddFindings(diags, f)
 		}
 	}
@@ -98,9 +109,9 @@ func (rt *Runtime) WarnUnchecked(diags *diag.Diagnostics, err error) {
 	case err == nil:
 	case errors.Is(err, errNotConfigured) || rt.Applying.Load(): // RefuseUnconfigured or the write reports it
 	case errors.Is(err, rmqadmin.ErrOtherCluster):
-		diags.AddError("The endpoints belong to different brokers", tfutil.Sentence(err))
+		diags.AddError("The endpoints belong to different brokers", topology.Sentence(err))
 	case errors.Is(err, rmqadmin.ErrLavinMQ):
-		diags.AddError("The broker is not RabbitMQ", tfutil.Sentence(err))
+		diags.AddError("The broker is not RabbitMQ", topology.Sentence(err))
 	default:
 		rt.Report(diags, rmqplan.Unchecked(err))
 	}

@@ -3,32 +3,9 @@ package rmqchange
 import (
 	"context"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
-
-// ReportFindings is [Runtime.Report] for findings that may be hazards.
-func (rt *Runtime) ReportFindings(diags *diag.Diagnostics, findings ...rmqplan.Finding) {
-	for _, f := range findings {
-		if !f.IsHazard {
-			rt.Report(diags, f)
-			continue
-		}
-		if _, wasReported := rt.reportedKeys.LoadOrStore(f.Key, true); f.Key != "" && wasReported {
-			continue
-		}
-
-		d := rt.HazardDiagnostic(f.Summary, f.Detail)
-		if f.Attribute != "" {
-			d = diag.WithPath(path.Root(f.Attribute), d)
-		}
-		diags.Append(d)
-	}
-}
 
 // willUnbind reports whether the resources planned so far, or a step of an earlier apply, remove a binding.
 func (rt *Runtime) willUnbind(ctx context.Context, vhost string, b rmqtopology.Binding) bool {

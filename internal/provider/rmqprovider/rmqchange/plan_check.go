@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -89,7 +90,7 @@ func (rt *Runtime) checkInNewVHost(
 			Queues:   rmqplan.Fact[map[string]rmqplan.LiveQueue]{Known: true},
 			Policies: rmqplan.Fact[[]rmqtopology.Policy]{Value: rt.RoutingOf(p.VHost).withPlannedPolicies(nil), Known: true},
 		})
-		return slices.DeleteFunc(found, func(f rmqplan.Finding) bool { return !f.Refuses })
+		return slices.DeleteFunc(found, func(f topology.Finding) bool { return !f.Refuses() })
 	})
 }
 

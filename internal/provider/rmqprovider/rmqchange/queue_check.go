@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
@@ -24,7 +25,7 @@ type queueCheck struct {
 	// mu lets the plans of several resources run the check.
 	mu   sync.Mutex
 	find func(context.Context, *diag.Diagnostics) rmqplan.Findings
-	// reported has the summaries of the provisional findings that were reported.
+	// reported has the titles of the provisional findings that were reported.
 	reported []string
 }
 
@@ -40,8 +41,8 @@ func (rt *Runtime) checkQueues(
 	found := find(ctx, diags)
 	c.mu.Unlock()
 
-	final := slices.DeleteFunc(slices.Clone(found), func(f rmqplan.Finding) bool { return f.IsProvisional })
-	rt.ReportFindings(diags, final...)
+	final := slices.DeleteFunc(slices.Clone(found), func(f topology.Finding) bool { return f.IsProvisional })
+	rt.Report(diags, final...)
 	if len(final) < len(found) {
 		rt.Ask(ctx, diags, c.question())
 	}
@@ -77,7 +78,7 @@ func (rt *Runtime) RecheckQueues(ctx context.Context, vhost string, change impac
 }
 
 func (c *queueCheck) question() tfutil.Question {
-	isNews := func(f rmqplan.Finding) bool { return !f.IsHazard || !c.rt.HasReported(f.Summary) }
+	isNews := func(f topology.Finding) bool { return f.Rule == "" || !c.rt.HasReported(f.Title) }
 
 	return tfutil.Question{
 		Subject: fmt.Sprintf("queue %q", c.queues[0]),
@@ -91,9 +92,9 @@ func (c *queueCheck) question() tfutil.Question {
 			defer c.mu.Unlock()
 
 			for _, f := range c.unreported(ctx) {
-				c.reported = append(c.reported, f.Summary)
-				f.Detail += tfutil.UnseenResourceAdvice
-				c.rt.ReportFindings(diags, f)
+				c.reported = append(c.reported, f.Title)
+				f.Effect += tfutil.UnseenResourceAdvice
+				c.rt.Report(diags, f)
 			}
 		},
 	}
@@ -104,8 +105,8 @@ func (c *queueCheck) unreported(ctx context.Context) rmqplan.Findings {
 	// The first run has reported what cannot be checked.
 	found := c.find(ctx, &diag.Diagnostics{})
 
-	return slices.DeleteFunc(found, func(f rmqplan.Finding) bool {
-		return !f.IsProvisional || slices.Contains(c.reported, f.Summary)
+	return slices.DeleteFunc(found, func(f topology.Finding) bool {
+		return !f.IsProvisional || slices.Contains(c.reported, f.Title)
 	})
 }
 

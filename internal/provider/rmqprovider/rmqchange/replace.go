@@ -11,7 +11,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -132,7 +132,7 @@ func (rt *Runtime) refill(ctx context.Context, req CreateRequest, vacated []rmqt
 	if err != nil {
 		req.Diags.AddWarning(fmt.Sprintf("The replacement of %q is not finished", vacated[0].Name),
 			fmt.Sprintf("%s New messages may wait in queue %q. Apply again to finish it.",
-				tfutil.Sentence(err), vacated[0].Migrating().TempQueue.Name))
+				topology.Sentence(err), vacated[0].Migrating().TempQueue.Name))
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
@@ -50,12 +49,12 @@ func (rt *Runtime) CheckReset(ctx context.Context, w PolicyWrite, diags *diag.Di
 			return err
 		}
 		if risk := t.Risk(depths[0].Total); risk != "" {
-			risks = append(risks, tfutil.Sentence(fmt.Errorf("%s, and %s", depths[0], risk)))
+			risks = append(risks, topology.Sentence(fmt.Errorf("%s, and %s", depths[0], risk)))
 		}
 	}
 	found := rmqplan.CheckReset(w.VHost, w.Old, resets, risks, w.AcceptsDeletes)
-	if found.Refuses {
-		return errors.New(found.Summary + ". " + found.Detail)
+	if found.Refuses() {
+		return errors.New(found.Title + ". " + found.String())
 	}
 	AddFindings(diags, found)
 	return nil
