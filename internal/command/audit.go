@@ -127,8 +127,8 @@ func (a *app) printFindings(result ops.Audit) {
 	var found []topology.Finding
 	for _, f := range result.Findings {
 		counts[f.Severity]++
-		f.Source.Fix = "Fix: " + f.Fix
-		found = append(found, f.Source)
+		f.Fix = "Fix: " + f.Fix
+		found = append(found, f)
 	}
 
 	printer := a.findingPrinter(topology.Finding.AuditID)

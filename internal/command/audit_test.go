@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/opsbrokers"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/sqstest"
@@ -62,7 +61,7 @@ func TestAuditPrintsNamesAsText(t *testing.T) {
 	file := fmt.Sprintf(`{"queues": [{"vhost": %[1]s, "name": %[1]s, "arguments": {"x-dead-letter-exchange": %[1]s}}]}`, must(json.Marshal(name))(t))
 	b.runWith(file, "audit", "--definitions", "-").exits(1).lacks("\x1b", "\u009b", "\u202e", "\n,")
 	r := b.runWith(file, "audit", "--definitions", "-", "-o", "json").exits(1).lacks("\x1b", "\u009b", "\u202e")
-	var got ops.Audit
+	var got struct{ Findings []struct{ ID, Object string } }
 	if err := json.Unmarshal([]byte(r.out), &got); err != nil || got.Findings[0].Object != name {
 		t.Fatalf("%v in %s", err, r.out)
 	}

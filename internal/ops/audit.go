@@ -1,7 +1,9 @@
 package ops
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -13,9 +15,9 @@ type Audit struct {
 	// Queues is the number of queues that were checked.
 	Queues int `json:"queues"`
 	// Findings are sorted by severity, errors first, then by scope (such as the vhost), object and rule.
-	Findings []Finding `json:"findings"`
+	Findings AuditFindings `json:"findings"`
 	// Ignored are the findings that [Audit.Ignore] removed.
-	Ignored []Finding `json:"ignored"`
+	Ignored AuditFindings `json:"ignored"`
 	// Notes state the limits of the result.
 	Notes []string `json:"notes"`
 	// Unchecked has an error message for each vhost or queue that could not be read.
@@ -24,31 +26,39 @@ type Audit struct {
 	Unreadable []UnreadableStream `json:"-"`
 }
 
-// Finding is a finding with the JSON form of an audit.
-type Finding struct {
-	ID       string            `json:"id"`
-	Rule     topology.Rule     `json:"rule"`
-	Severity topology.Severity `json:"severity"`
-	// Scope is the vhost or the region. It is "" if a file does not name its vhost.
-	Scope       string `json:"scope"`
-	Object      string `json:"object"`
-	Consequence string `json:"consequence"`
-	Fix         string `json:"fix"`
+// AuditFindings are findings with the JSON form of an audit.
+type AuditFindings []topology.Finding
 
-	// Source is the finding itself.
-	Source topology.Finding `json:"-"`
+// MarshalJSON implements [json.Marshaler].
+func (list AuditFindings) MarshalJSON() ([]byte, error) {
+	type entry struct {
+		ID          string            `json:"id"`
+		Rule        topology.Rule     `json:"rule"`
+		Severity    topology.Severity `json:"severity"`
+		Scope       string            `json:"scope"`
+		Object      string            `json:"object"`
+		Consequence string            `json:"consequence"`
+		Fix         string            `json:"fix"`
+	}
+	entries := make([]entry, len(list))
+	for i, f := range list {
+		entries[i] = entry{f.AuditID(), f.Rule, f.Severity, f.Scope, f.Object, f.Problem(), f.Fix}
+	}
+
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false) // the caller's encoder decides
+	err := encoder.Encode(entries)
+	return out.Bytes(), err
 }
 
 // NewAudit returns the result of an audit. queues is the number of queues that were checked.
 func NewAudit(queues int, findings []topology.Finding, notes, unchecked []string) Audit {
 	a := Audit{
-		Queues: queues, Findings: make([]Finding, len(findings)), Ignored: []Finding{},
+		Queues: queues, Findings: slices.Clone(findings),
 		Notes: append([]string{}, notes...), Unchecked: append([]string{}, unchecked...),
 	}
-	for i, f := range findings {
-		a.Findings[i] = Finding{f.AuditID(), f.Rule, f.Severity, f.Scope, f.Object, f.Problem(), f.Fix, f}
-	}
-	slices.SortFunc(a.Findings, func(a, b Finding) int {
+	slices.SortFunc(a.Findings, func(a, b topology.Finding) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Object, b.Object), cmp.Compare(a.Rule, b.Rule))
 	})
 	return a
@@ -61,9 +71,9 @@ func (a *Audit) Ignore(patterns []string) (unused []string) {
 	for _, pattern := range patterns {
 		used[pattern] = false
 	}
-	a.Findings = slices.DeleteFunc(a.Findings, func(f Finding) (ignored bool) {
-		unscoped, _, _ := strings.Cut(f.ID, "@")
-		for _, name := range []string{string(f.Rule), unscoped, f.ID} {
+	a.Findings = slices.DeleteFunc(a.Findings, func(f topology.Finding) (ignored bool) {
+		unscoped, _, _ := strings.Cut(f.AuditID(), "@")
+		for _, name := range []string{string(f.Rule), unscoped, f.AuditID()} {
 			if _, isPattern := used[name]; isPattern {
 				used[name], ignored = true, true
 			}

@@ -103,7 +103,7 @@ func countOtherErrors(snap *snapshot, results []ops.Check, c checks) int {
 		if audit := results[i].Audit; audit != nil && t.manifest.Discovery != nil {
 			for _, f := range audit.Findings {
 				if f.Severity == topology.SeverityError {
-					others[f.ID] = true
+					others[f.AuditID()] = true
 				}
 			}
 		}
@@ -112,7 +112,7 @@ func countOtherErrors(snap *snapshot, results []ops.Check, c checks) int {
 	for _, check := range c.byID {
 		if audit := check.audit.Value; audit != nil {
 			for _, f := range audit.Findings {
-				delete(others, f.ID)
+				delete(others, f.AuditID())
 			}
 		}
 	}
@@ -135,9 +135,9 @@ func auditOf(t *topicState, all ops.Audit) *ops.Audit {
 		}
 	}
 
-	own := ops.Audit{Findings: []ops.Finding{}, Notes: redactAll(all.Notes), Unchecked: redactAll(all.Unchecked)}
+	own := ops.Audit{Notes: redactAll(all.Notes), Unchecked: redactAll(all.Unchecked)}
 	for _, f := range all.Findings {
-		if isOwn[f.Object] || slices.ContainsFunc(f.Source.Affected, func(queue string) bool { return isOwn[queue] }) {
+		if isOwn[f.Object] || slices.ContainsFunc(f.Affected, func(queue string) bool { return isOwn[queue] }) {
 			own.Findings = append(own.Findings, f)
 		}
 	}

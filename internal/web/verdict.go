@@ -95,8 +95,8 @@ func (v *verdict) addAudit(t *topicState, c ops.Check) {
 		v.Unchecked = append(v.Unchecked, ops.UnreadableNotes(c.Audit.Unreadable)...)
 	}
 	for _, f := range c.Audit.Findings {
-		view := findingView{Source: sourceAudit, Problem: f.Consequence, Fix: f.Fix}
-		repeats := func(text string) bool { return strings.HasPrefix(text, f.Consequence) }
+		view := findingView{Source: sourceAudit, Problem: f.Problem(), Fix: f.Fix}
+		repeats := func(text string) bool { return strings.HasPrefix(text, f.Problem()) }
 
 		switch {
 		case slices.ContainsFunc(t.status.NeedsAttention, repeats):
