@@ -74,6 +74,10 @@ type Finding struct {
 	Title string
 	// Attribute names the attribute at which a diagnostic points, or is "".
 	Attribute string
+	// OptOut names the attribute without which a plan refuses the finding, or is "".
+	OptOut string
+	// Difference is the setting at fault with a sound value, if verify may report the finding as drift.
+	Difference Difference
 	// IsProvisional is true if a resource that Terraform has not planned yet may remove the finding.
 	IsProvisional bool
 

@@ -84,8 +84,8 @@ func hazardsOf(s kafkatopology.Subject) []topology.Finding {
 	for _, r := range kafkatopology.Judge(s).Risks {
 		// allow_message_loss accepts the retention of another owner, unless it leaves no time to read a record.
 		isTooBrief := r.Difference.Key == kafkatopology.RetentionMs && s.Configured == nil && s.ExpiresSoon()
-		if !r.IsFault && (!r.IsOptionalLimit || isTooBrief) {
-			hazards = append(hazards, r.Finding)
+		if !r.Refuses() && (r.OptOut == "" || isTooBrief) {
+			hazards = append(hazards, r)
 		}
 	}
 	return hazards
@@ -98,7 +98,7 @@ func (rt *runtime) dependencyHazards(c change, s kafkatopology.Subject) (hazards
 		if r.Rule == kafkatopology.RuleSizeLimit && !c.desired.spec.Queue().AcceptsSizeLimits {
 			r.Key = "" // the manifest records only the whole rule
 			r.Cause += " redeliver verify reports that as drift."
-			hazards = append(hazards, r.Finding)
+			hazards = append(hazards, r)
 		}
 	}
 

@@ -169,9 +169,9 @@ func (rt *runtime) checkDependency(
 func configProblems(queue kafkatopology.Subject, allowsLoss bool) (lines []string) {
 	for _, r := range kafkatopology.Judge(queue).Risks {
 		switch {
-		case r.IsFault:
+		case r.Refuses():
 			lines = append(lines, r.String())
-		case r.IsOptionalLimit && !allowsLoss:
+		case r.OptOut != "" && !allowsLoss:
 			lines = append(lines, r.String()+" To keep the limit, set allow_message_loss = true on the topic too.")
 		}
 	}

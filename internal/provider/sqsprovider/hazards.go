@@ -50,7 +50,7 @@ func (p *resourcePlan) judgeFailureQueue(
 			subject.IsConfigured = true
 		}
 		if subject.Live != nil {
-			hazards = sqstopology.Judge(subject).Hazards()
+			hazards = sqstopology.Judge(subject).Hazards
 		}
 		return hazards, subject.IsConfigured
 	}

@@ -118,7 +118,7 @@ func (p *resourcePlan) checkSenders(ctx context.Context, name string, planned sq
 			oldAttributes[sqstopology.AttrPolicy], planned[sqstopology.AttrPolicy] = livePolicy, livePolicy
 		}
 	}
-	for _, h := range sqstopology.BlockedSenders(name, planned) {
+	for _, h := range sqstopology.AuditSenders(name, planned) {
 		if slices.Equal(oldAttributes.BlockedServices(), planned.BlockedServices()) {
 			p.reportHazards(ctx, h)
 		} else {

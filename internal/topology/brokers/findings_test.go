@@ -145,7 +145,7 @@ func TestExamplesOfSQS(t *testing.T) {
 
 	const fromSNS = `{"Statement":[{"Effect":"Allow",` +
 		`"Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}]}`
-	examples.Add(sqstopology.BlockedSenders("orders",
+	examples.Add(sqstopology.AuditSenders("orders",
 		sqstopology.Attributes{"Policy": fromSNS, "KmsMasterKeyId": "alias/aws/sqs"})...)
 	examples.Add(sqstopology.MissingQueue("orders-dlq", topology.RoleDeadLetter))
 	for _, role := range allRoles {

@@ -58,15 +58,17 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	f.Add(t.ReplicationFactor > 1 && t.Configs[MinInSync] == "1", RuleMinInSync, topology.SeverityWarning,
 		subject+" can confirm a record that only one broker has.", "Use three replicas, and set "+MinInSync+" to 2.")
 
-	for _, r := range Judge(Subject{Topic: t, Use: use}).Risks {
+	judgment := Judge(Subject{Topic: t, Use: use})
+	for _, risk := range judgment.Risks {
+		r := judgment.rules[risk.Difference.Key]
 		severity := topology.SeverityWarning
-		if r.IsFault && r.audit != RuleSizeLimit {
+		if r.isFault && r.audit != RuleSizeLimit {
 			severity = topology.SeverityError
 		}
 
 		// The limits of a topic that is not a queue are its owner's decision.
 		isAudited := r.audit == RuleUncleanElection || r.audit != "" && use.Role != ""
-		f.Add(isAudited, r.audit, severity, r.Problem(), r.Fix)
+		f.Add(isAudited, r.audit, severity, risk.Problem(), risk.Fix)
 	}
 	return f.List
 }

@@ -38,27 +38,21 @@ type Subject struct {
 	Configured map[string]string
 }
 
-// Risk is a config that deletes or refuses records.
-type Risk struct {
-	topology.Finding
-	Difference topology.Difference
-	// IsFault says that the Kafka topic cannot do its job, so that plans and verify fail.
-	IsFault bool
-	// IsOptionalLimit says that the risk is a limit of a dead-letter, parked or replay queue. A plan fails without
-	// allow_message_loss.
-	IsOptionalLimit bool
-
-	audit topology.Rule
-}
-
 // Judgment is the verdict on a Kafka topic's configs.
 type Judgment struct {
-	Risks []Risk
+	// Risks are the configs that delete or refuse records. An error means that the Kafka topic cannot do its job.
+	// A limit of a dead-letter, parked or replay queue has an opt-out.
+	Risks []topology.Finding
 	// Tolerated describes the other configs that were set outside the configuration.
 	Tolerated []topology.Finding
+
+	// rules has the rule of each risky config.
+	rules map[string]riskRule
 }
 
-// riskRule finds one kind of [Risk].
+func (j Judgment) isRisky(key string) bool { return j.rules[key].name != "" }
+
+// riskRule finds one kind of config that deletes or refuses records.
 type riskRule struct {
 	name string
 	// audit is the audit's name for the rule, if it has the rule.
@@ -180,29 +174,28 @@ var riskRules = []riskRule{
 
 // Judge finds the configs that delete or refuse a Kafka topic's records. Plans, verify and the audit all use it.
 func Judge(s Subject) Judgment {
-	var j Judgment
-	isRisky := map[string]bool{}
+	j := Judgment{rules: map[string]riskRule{}}
 
 	for _, rule := range riskRules {
 		for _, key := range rule.keys {
 			value, isReported := s.Configs[key]
-			if !isReported || isRisky[key] || rule.isForeignOnly && s.configures(key) || !rule.applies(s, value) {
+			if !isReported || j.isRisky(key) || rule.isForeignOnly && s.configures(key) || !rule.applies(s, value) {
 				continue
 			}
-			isRisky[key] = true
+			j.rules[key] = rule
 			j.Risks = append(j.Risks, rule.riskOf(s, key))
 		}
 	}
 
 	for _, key := range s.Overrides {
-		if !isRisky[key] && !s.configures(key) && !s.isUsual(key) && !s.HasSafeDefault(key) {
+		if !j.isRisky(key) && !s.configures(key) && !s.isUsual(key) && !s.HasSafeDefault(key) {
 			j.Tolerated = append(j.Tolerated, s.describe(key))
 		}
 	}
 	return j
 }
 
-func (r riskRule) riskOf(s Subject, key string) Risk {
+func (r riskRule) riskOf(s Subject, key string) topology.Finding {
 	want := r.want(s)
 	cause := key + "=" + s.Configs[key]
 
@@ -215,21 +208,25 @@ func (r riskRule) riskOf(s Subject, key string) Risk {
 		hazard.Title = "Topics inherit " + cause + " from the broker"
 	}
 
-	difference := s.Difference(key, want, s.Configs[key])
+	hazard.Difference = s.Difference(key, want, s.Configs[key])
 	switch r.audit {
 	case RuleShortRetention:
 		wait := " A retry waits there for " + topology.ShowDuration(s.Delay.Round(time.Millisecond)) + "."
 		hazard.Effect += wait
-		difference.Explanation += wait
+		hazard.Difference.Explanation += wait
 	case RuleMessageSize:
 		hazard.Effect += " The work topic accepts " + want + " bytes, so a large record that fails is stuck there."
 		hazard.Fix = fmt.Sprintf("Set max_message_bytes = %s on its resource, or %s to %d on the Kafka topic.",
 			want, key, Limit(want)+HeaderBytes)
 	}
 
-	return Risk{
-		Finding: hazard, Difference: difference, IsFault: r.isFault, IsOptionalLimit: r.isOptionalLimit, audit: r.audit,
+	if r.isFault {
+		hazard.Severity = topology.SeverityError
 	}
+	if r.isOptionalLimit {
+		hazard.OptOut = "allow_message_loss"
+	}
+	return hazard
 }
 
 func (s Subject) describe(key string) topology.Finding {

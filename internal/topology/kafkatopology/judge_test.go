@@ -59,7 +59,7 @@ func TestJudge(t *testing.T) {
 		rule := ""
 		texts := each.Map(j.Tolerated, topology.Finding.String)
 		for _, r := range j.Risks {
-			examples.Add(r.Finding)
+			examples.Add(r)
 			rule = string(r.Rule)
 			texts = append(texts, r.String())
 		}

@@ -93,7 +93,7 @@ func TestCustomHazards(t *testing.T) {
 		s.Convention = topology.Custom
 
 		deadLetters := QueueSettings{Retention: s.DeadLetterRetention, MaxMessageSize: s.DeadLetterMessageSize}
-		ids := idsOf(Judge(subjectOf(t, s, topology.RoleDeadLetter, deadLetters.attributes(false, MaxRetention))).Hazards())
+		ids := idsOf(Judge(subjectOf(t, s, topology.RoleDeadLetter, deadLetters.attributes(false, MaxRetention))).Hazards)
 		for _, w := range s.Warnings() {
 			ids += " " + w.ID()
 		}

@@ -45,7 +45,7 @@ func (s Spec) SendAddsRisk(role topology.Role, queue Attributes) bool {
 		}
 
 		q := m.QueueOf(role)
-		return len(Judge(Subject{Name: q.Name, ARN: q.ARN, Role: role, Live: queue, Manifest: m}).Risks)
+		return len(Judge(Subject{Name: q.Name, ARN: q.ARN, Role: role, Live: queue, Manifest: m}).Hazards)
 	}
 	return countRisks(ViaSend) > countRisks(ViaRedrive)
 }

@@ -31,34 +31,23 @@ type Subject struct {
 	IsConfigured bool
 }
 
-// Risk is an attribute that deletes, repeats or stops messages.
-type Risk struct {
-	topology.Finding
-	// Fault is set if the queue cannot do its job, so that verify fails.
-	Fault *topology.Difference
-}
-
 // Judgment is the verdict on the attributes of a queue that its topic does not state.
 type Judgment struct {
-	Risks []Risk
+	// Hazards delete, repeat or stop messages. If the queue cannot do its job, the hazard has a difference.
+	Hazards []topology.Finding
 	// Tolerated describes the ordinary attributes.
 	Tolerated []topology.Finding
 }
 
-// Hazards returns the hazard of each risk.
-func (j Judgment) Hazards() []topology.Finding {
-	var hazards []topology.Finding
-	for _, r := range j.Risks {
-		hazards = append(hazards, r.Finding)
+func (j *Judgment) warn(h topology.Finding) { j.Hazards = append(j.Hazards, h) }
+
+// fail adds a hazard that verify reports as a difference of an attribute.
+func (j *Judgment) fail(h topology.Finding, key, want, live string) {
+	h.Difference = topology.Difference{
+		Key: key, Want: want, Live: live, Meaning: topology.ChangesBehaviour,
+		Explanation: h.Effect, Cause: h.Cause, Loss: h.Loss,
 	}
-	return hazards
-}
-
-func (j *Judgment) warn(h topology.Finding) { j.Risks = append(j.Risks, Risk{Finding: h}) }
-
-func (j *Judgment) fail(h topology.Finding, d topology.Difference) {
-	d.Meaning = topology.ChangesBehaviour
-	j.Risks = append(j.Risks, Risk{Finding: h, Fault: &d})
+	j.warn(h)
 }
 
 func (j *Judgment) tolerate(s Subject, predicate string) {
@@ -110,14 +99,9 @@ var denials = []struct{ action, effect string }{
 }
 
 func (j *Judgment) judgeAccess(s Subject) {
-	for _, h := range BlockedSenders(s.Name, s.Live) {
-		j.warn(h)
-	}
-	for _, h := range Denials(s.Name, s.ARN, s.Live[AttrPolicy]) {
-		j.warn(h)
-	}
+	j.Hazards = slices.Concat(AuditSenders(s.Name, s.Live), Denials(s.Name, s.ARN, s.Live[AttrPolicy]))
 
-	if len(j.Risks) == 0 {
+	if len(j.Hazards) == 0 {
 		j.noteAccess(s)
 	}
 }
@@ -185,22 +169,6 @@ func Denials(name, arn, policy string) []topology.Finding {
 	return hazards
 }
 
-// BlockedSenders is [AuditSenders] as a hazard.
-func BlockedSenders(name string, queue Attributes) []topology.Finding {
-	var hazards []topology.Finding
-	for _, f := range AuditSenders(name, queue) {
-		hazards = append(hazards, topology.Finding{
-			Rule:   f.Rule,
-			Key:    strings.Join(queue.BlockedServices(), "+"),
-			Title:  "AWS services cannot send to a queue",
-			Object: name,
-			Effect: f.Effect,
-			Fix:    f.Fix,
-		})
-	}
-	return hazards
-}
-
 func (j *Judgment) judgeSources(s Subject) {
 	work := s.Manifest.WorkQueue
 	if s.Role != topology.RoleDeadLetter || s.Live.Allows(work.ARN) {
@@ -213,6 +181,7 @@ func (j *Judgment) judgeSources(s Subject) {
 	}
 	stuck += " stay in the work queue, and are redelivered until their retention period ends."
 	cause := fmt.Sprintf("The %s of queue %q excludes queue %q.", AttrRedriveAllowPolicy, s.Name, work.Name)
+	want := topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: []any{work.ARN}})
 
 	j.fail(topology.Finding{
 		Rule:   RuleRedriveDenied,
@@ -221,14 +190,7 @@ func (j *Judgment) judgeSources(s Subject) {
 		Cause:  cause,
 		Loss:   topology.LossPossible,
 		Fix:    fmt.Sprintf("Add %q to that policy, or to the source_queues of the queue's resource.", work.Name),
-	}, topology.Difference{
-		Key:         AttrRedriveAllowPolicy,
-		Want:        topology.CanonicalJSON(map[string]any{redrivePermission: "byQueue", redriveSources: []any{work.ARN}}),
-		Live:        s.Live[AttrRedriveAllowPolicy],
-		Explanation: stuck,
-		Cause:       cause,
-		Loss:        topology.LossPossible,
-	})
+	}, AttrRedriveAllowPolicy, want, s.Live[AttrRedriveAllowPolicy])
 }
 
 func (j *Judgment) judgeRetention(s Subject) {
@@ -256,10 +218,7 @@ func (j *Judgment) judgeRetention(s Subject) {
 			j.warn(h)
 			return
 		}
-		j.fail(h, topology.Difference{
-			Key: AttrRetention, Want: "at least " + seconds(workRetention), Live: seconds(retention),
-			Explanation: arrivalEffect, Cause: h.Cause, Loss: h.Loss,
-		})
+		j.fail(h, AttrRetention, "at least "+seconds(workRetention), seconds(retention))
 
 	case isTooShort && s.Manifest.Discovery == nil:
 		h.Title = "A dead letter may be deleted soon after it arrives"

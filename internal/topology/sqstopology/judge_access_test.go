@@ -62,8 +62,8 @@ func TestSoundDenialsAreNoted(t *testing.T) {
 	} {
 		for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter, topology.RoleParked} {
 			j := judgePolicy(t, role, c.statements...)
-			if len(j.Risks) > 0 || !strings.Contains(fmt.Sprint(j.Tolerated), c.note) {
-				t.Errorf("%s, %s: got %q and the notes %q, want %q", role, c.statements, j.Hazards(), j.Tolerated, c.note)
+			if len(j.Hazards) > 0 || !strings.Contains(fmt.Sprint(j.Tolerated), c.note) {
+				t.Errorf("%s, %s: got %q and the notes %q, want %q", role, c.statements, j.Hazards, j.Tolerated, c.note)
 			}
 		}
 	}
@@ -96,8 +96,8 @@ func TestDenialsThatStopEveryoneAreHazards(t *testing.T) {
 			denyAll + toAccount, allowSNS,
 		}},
 	} {
-		examples.Add(judgePolicy(t, c.role, c.statements...).Hazards()...)
-		if got := idsOf(judgePolicy(t, c.role, c.statements...).Hazards()); got != HazardPolicyDenies+":"+c.cause {
+		examples.Add(judgePolicy(t, c.role, c.statements...).Hazards...)
+		if got := idsOf(judgePolicy(t, c.role, c.statements...).Hazards); got != HazardPolicyDenies+":"+c.cause {
 			t.Errorf("%s: got %q, want %q", c.statements, got, c.cause)
 		}
 	}
@@ -117,7 +117,7 @@ func TestOneKeyHasSeveralSpellings(t *testing.T) {
 		s := plain(t)
 		s.DeadLetterKMSKey = c.named
 
-		hazards := Judge(subjectOf(t, s, topology.RoleDeadLetter, Attributes{AttrKMSKey: c.live})).Hazards()
+		hazards := Judge(subjectOf(t, s, topology.RoleDeadLetter, Attributes{AttrKMSKey: c.live})).Hazards
 		examples.Add(hazards...)
 		if got := idsOf(hazards); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
@@ -136,8 +136,8 @@ func TestSmallParkedQueueMattersOnlyIfConsumersSendToIt(t *testing.T) {
 		s.DeadLetterVia = via
 
 		subject := subjectOf(t, s, topology.RoleParked, Attributes{AttrMaxMessageSize: "1024"})
-		examples.Add(Judge(subject).Hazards()...)
-		if got := idsOf(Judge(subject).Hazards()); got != want {
+		examples.Add(Judge(subject).Hazards...)
+		if got := idsOf(Judge(subject).Hazards); got != want {
 			t.Errorf("%s: got %q, want %q", via, got, want)
 		}
 	}

@@ -58,8 +58,8 @@ func TestJudgeFailureQueues(t *testing.T) {
 	} {
 		s := plain(t)
 		s.DeadLetterVia = c.via
-		examples.Add(Judge(subjectOf(t, s, c.role, Attributes{c.key: c.value})).Hazards()...)
-		if got := idsOf(Judge(subjectOf(t, s, c.role, Attributes{c.key: c.value})).Hazards()); got != c.want {
+		examples.Add(Judge(subjectOf(t, s, c.role, Attributes{c.key: c.value})).Hazards...)
+		if got := idsOf(Judge(subjectOf(t, s, c.role, Attributes{c.key: c.value})).Hazards); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
@@ -72,12 +72,12 @@ func TestLongRetriesLeaveLittleTimeToInspect(t *testing.T) {
 	s.Retry.Jitter = 0
 	subject := subjectOf(t, s, topology.RoleDeadLetter, Attributes{AttrRetention: "345600"})
 
-	if got := fmt.Sprint(Judge(subject).Hazards()); !strings.Contains(got, "kept for only 6h") {
+	if got := fmt.Sprint(Judge(subject).Hazards); !strings.Contains(got, "kept for only 6h") {
 		t.Errorf("a standard queue: %s", got)
 	}
 
 	subject.Live[AttrFIFO] = "true"
-	if got := Judge(subject).Hazards(); len(got) > 0 {
+	if got := Judge(subject).Hazards; len(got) > 0 {
 		t.Errorf("a FIFO queue: %s", got)
 	}
 }
@@ -90,7 +90,7 @@ func TestCustomQueuesMayFormAChain(t *testing.T) {
 		s.DeadLetterQueue = name
 		live := Attributes{AttrRedrivePolicy: `{"deadLetterTargetArn":"` + s.ARN("last") + `","maxReceiveCount":3}`}
 
-		if got := idsOf(Judge(subjectOf(t, s, topology.RoleDeadLetter, live)).Hazards()); got != want {
+		if got := idsOf(Judge(subjectOf(t, s, topology.RoleDeadLetter, live)).Hazards); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
@@ -149,7 +149,7 @@ func TestGenerousRetentionIsTolerated(t *testing.T) {
 		subject := subjectOf(t, plain(t), role, Attributes{AttrRetention: seconds(DefaultRetention)})
 		subject.work()[AttrRetention] = seconds(MaxRetention)
 
-		if j := Judge(subject); idsOf(j.Hazards()) != want || len(j.Risks)+len(j.Tolerated) != 1 {
+		if j := Judge(subject); idsOf(j.Hazards) != want || len(j.Hazards)+len(j.Tolerated) != 1 {
 			t.Errorf("%s: got %+v, want %q", role, j, want)
 		}
 	}

@@ -55,6 +55,7 @@ func AuditSenders(name string, queue Attributes) []topology.Finding {
 	}
 	return []topology.Finding{{
 		Rule: RuleManagedKey, Severity: topology.SeverityError, Object: name, Fix: ManagedKeyFix,
+		Key: strings.Join(services, "+"), Title: "AWS services cannot send to a queue",
 		Effect: fmt.Sprintf("Queue %q receives no messages from %s. Its access policy allows them, but AWS services "+
 			"cannot use the AWS managed key %s.", name, strings.Join(services, ", "), managedKMSAlias),
 	}}

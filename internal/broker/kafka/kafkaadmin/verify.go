@@ -113,10 +113,10 @@ func (v *verifier) compare(q kafkatopology.Part, live kafkatopology.Topic) []top
 		isListed := slices.ContainsFunc(diffs, func(d topology.Difference) bool { return d.Key == r.Difference.Key })
 		switch {
 		case isListed:
-		case r.IsFault, r.Rule == kafkatopology.RuleSizeLimit && !work.AcceptsSizeLimits:
+		case r.Refuses(), r.Rule == kafkatopology.RuleSizeLimit && !work.AcceptsSizeLimits:
 			diffs = append(diffs, r.Difference)
 		default:
-			v.AddHazards(r.Finding)
+			v.AddHazards(r)
 		}
 	}
 

@@ -77,11 +77,11 @@ func (q sqsQueue) compare(
 		Name: q.Name, ARN: q.ARN, Role: q.role, Live: live.Attributes, Manifest: m,
 	})
 	report.Tolerated = append(report.Tolerated, judgment.Tolerated...)
-	for _, r := range judgment.Risks {
-		if r.Fault != nil {
-			o.Differences = append(o.Differences, *r.Fault)
+	for _, h := range judgment.Hazards {
+		if h.Difference.Key != "" {
+			o.Differences = append(o.Differences, h.Difference)
 		} else {
-			report.AddHazards(r.Finding)
+			report.AddHazards(h)
 		}
 	}
 	return o, nil
