@@ -119,16 +119,9 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 		diags.AddError(fmt.Sprintf("Topic %q already exists", name),
 			"This resource does not manage "+topology.QuotedList(report.ExistingTopics)+". "+tfutil.ExistsCause+"\n"+advice)
 	}
-	rt.RefuseConflicts(c.name(), report.Conflicts, diags)
-	var remedy string
-	if report.RunningConsumerLosses == len(report.Losses) {
-		remedy = "Stop the consumers first"
-	} else if report.RunningConsumerLosses > 0 {
-		remedy = "Drain the queue and stop the consumers first"
-	}
-	rt.ReportLosses(c.name(), report.Losses, cmp.Or(report.Remedy, remedy), c.AcceptLoss, !c.edit.Destroys, diags)
-	lifecycle.Warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()), report.Repeats, diags)
-	lifecycle.Warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()), report.Notes, diags)
+	rt.ReportChange(c.name(), report.Consequences, c.AcceptLoss, !c.edit.Destroys, diags)
+	lifecycle.Warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()),
+		report.Effects(topology.ChangeAffectsClients), diags)
 	c.warnOfShortfalls(report, diags)
 	for _, name := range slices.Sorted(maps.Keys(report.Retired)) {
 		diags.AddWarning(fmt.Sprintf("Topic %q is retired", name),
@@ -140,5 +133,6 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 }
 
 func (c change) warnOfShortfalls(report kafkaadmin.Report, diags *diag.Diagnostics) {
-	lifecycle.Warn(fmt.Sprintf("Topic %q has fewer than three replicas", c.name()), report.Shortfalls, diags)
+	lifecycle.Warn(fmt.Sprintf("Topic %q has fewer than three replicas", c.name()),
+		report.Effects(topology.ChangeLacksReplicas), diags)
 }

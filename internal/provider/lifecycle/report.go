@@ -1,9 +1,9 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,13 +44,29 @@ func (w Terms) RefuseConflicts(stream string, conflicts []string, diags *diag.Di
 	}
 }
 
+// ReportChange reports a change's conflicts, losses and repeats. See [Terms.ReportLosses] for the parameters.
+func (w Terms) ReportChange(
+	stream string, found topology.Consequences, acceptsLoss, keepsResource bool, diags *diag.Diagnostics,
+) {
+	w.RefuseConflicts(stream, found.Effects(topology.ChangeConflicts), diags)
+	w.ReportLosses(stream, found, acceptsLoss, keepsResource, diags)
+	Warn(fmt.Sprintf("Messages of %s %q may be delivered twice", w.Store, stream),
+		found.Effects(topology.ChangeRepeats), diags)
+}
+
 // ReportLosses reports the ways in which a change would lose messages, as a warning if acceptsLoss is true and as an
-// error otherwise. keepsResource is false if the resource is destroyed. An empty remedy advises draining the queue.
+// error otherwise. keepsResource is false if the resource is destroyed.
 func (w Terms) ReportLosses(
-	stream string, losses []string, remedy string, acceptsLoss, keepsResource bool, diags *diag.Diagnostics,
+	stream string, found topology.Consequences, acceptsLoss, keepsResource bool, diags *diag.Diagnostics,
 ) {
 	summary := fmt.Sprintf("Messages of %s %q are at risk", w.Store, stream)
-	remedy = cmp.Or(remedy, "Drain the queue first")
+	losses := found.Effects(topology.ChangeLoses)
+
+	remedy := "Drain the queue first"
+	if i := slices.IndexFunc(found, func(f topology.Finding) bool { return f.Fix != "" }); i >= 0 {
+		remedy = found[i].Fix
+	}
+
 	switch text := strings.Join(losses, "\n") + "\n"; {
 	case len(losses) == 0:
 	case acceptsLoss:

@@ -104,20 +104,20 @@ func (rt *runtime) check(ctx context.Context, conn *natsapi.Conn, c change, diag
 // messages can arrive after the plan has passed its checks.
 const drainTimeout = 10 * time.Second
 
-func (rt *runtime) checkChange(ctx context.Context, conn *natsapi.Conn, c change) (natsadmin.Report, error) {
+func (rt *runtime) checkChange(ctx context.Context, conn *natsapi.Conn, c change) (topology.StreamCheck, error) {
 	if !c.isApplying {
 		return natsadmin.Check(ctx, conn, c.Change, &rt.budget)
 	}
 	for deadline := time.Now().Add(drainTimeout); ; {
 		report, err := natsadmin.Check(ctx, conn, c.Change, &natsadmin.Budget{})
-		if err != nil || len(report.Losses) == 0 || c.AcceptLoss || c.To == nil || time.Now().After(deadline) ||
+		if err != nil || !report.Has(topology.ChangeLoses) || c.AcceptLoss || c.To == nil || time.Now().After(deadline) ||
 			sleep.For(ctx, 50*time.Millisecond) != nil {
 			return report, err
 		}
 	}
 }
 
-func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags *diag.Diagnostics) {
+func (rt *runtime) addReportDiagnostics(c change, report topology.StreamCheck, diags *diag.Diagnostics) {
 	if report.ExistingObject != "" && c.From != nil && c.From.Existing && !c.To.Existing && c.From.Stream == c.To.Stream {
 		diags.AddError(fmt.Sprintf("Stream %q is not managed by this resource", c.To.Stream), fmt.Sprintf("The resource has "+
 			"only its consumer. To leave it so, set existing_stream = %q. To manage a work-queue stream too, remove the "+
@@ -135,11 +135,10 @@ func (rt *runtime) addReportDiagnostics(c change, report natsadmin.Report, diags
 	} else if report.NoStream {
 		lifecycle.RefuseNoStream(c.To.Stream, diags)
 	}
-	rt.RefuseConflicts(c.stream(), report.Conflicts, diags)
-	lifecycle.Warn(fmt.Sprintf("Messages of stream %q may be delivered twice", c.stream()), report.Repeats, diags)
-	lifecycle.Warn(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()), report.Notes, diags)
+	lifecycle.Warn(fmt.Sprintf("The change affects the consumer of stream %q", c.stream()),
+		report.Effects(topology.ChangeAffectsClients), diags)
 	lifecycle.ReportUse(c.stream(), report.ActiveClients, report.LastPublish, c.refusesUse, diags)
-	rt.ReportLosses(c.stream(), report.Losses, report.Remedy, c.AcceptLoss, c.hasPlan, diags)
+	rt.ReportChange(c.stream(), report.Consequences, c.AcceptLoss, c.hasPlan, diags)
 }
 
 // checkMaxAge refuses a stream that is managed elsewhere, if it deletes a message that waits for a retry.

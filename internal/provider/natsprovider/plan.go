@@ -55,7 +55,7 @@ func (rt *runtime) warnOfReplacement(ctx context.Context, c change, diags *diag.
 
 	c.To = nil
 	if report, err := natsadmin.Check(ctx, conn, c.Change, &natsadmin.Budget{}); err == nil {
-		rt.ReportLosses(c.stream(), report.Losses, report.Remedy, c.AcceptLoss, true, diags)
+		rt.ReportLosses(c.stream(), report.Consequences, c.AcceptLoss, true, diags)
 	}
 }
 

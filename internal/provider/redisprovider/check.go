@@ -3,7 +3,6 @@ package redisprovider
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -103,22 +102,19 @@ func (rt *runtime) checkStep(ctx context.Context, conn *redisapi.Conn, c change,
 	rt.requireDestroyedGroups(ctx, c, stream, report.OtherGroups, diags)
 	if conn.Cluster && c.To != nil {
 		if err := redistopology.CheckSlots(c.To.Stream, c.desired.failureQueues...); err != nil {
-			report.Conflicts = append(report.Conflicts, topology.Sentence(err))
+			report.Addf(topology.ChangeConflicts, "%s", topology.Sentence(err))
 		}
 	}
 	if conn.Replica {
-		report.Conflicts = append(report.Conflicts, fmt.Sprintf("Redis at %s is a replica. Set redis.url to the master, "+
-			"or to its sentinels (redis+sentinel://).", conn.Address))
+		report.Addf(topology.ChangeConflicts, "Redis at %s is a replica. Set redis.url to the master, "+
+			"or to its sentinels (redis+sentinel://).", conn.Address)
 	}
-	rt.RefuseConflicts(stream, report.Conflicts, diags)
-	if len(report.Notes) > 0 {
-		diags.AddWarning(fmt.Sprintf("The change affects the group of stream %q", c.To.Stream), strings.Join(report.Notes, "\n"))
-	}
-	if report.Repeats != "" {
-		diags.AddWarning(fmt.Sprintf("Messages of stream %q may be delivered twice", stream), report.Repeats)
+	if c.To != nil {
+		lifecycle.Warn(fmt.Sprintf("The change affects the group of stream %q", c.To.Stream),
+			report.Effects(topology.ChangeAffectsClients), diags)
 	}
 	lifecycle.ReportUse(stream, report.ActiveClients, report.LastPublish, c.refusesUse, diags)
-	rt.ReportLosses(stream, report.Losses, report.Remedy, c.AcceptLoss, c.hasPlan, diags)
+	rt.ReportChange(stream, report.Consequences, c.AcceptLoss, c.hasPlan, diags)
 	return nil
 }
 

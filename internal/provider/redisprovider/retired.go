@@ -161,7 +161,7 @@ func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *d
 		if err != nil {
 			return err
 		}
-		lines, command := report.Losses, "UNLINK "+q.Stream
+		lines, command := report.Effects(topology.ChangeLoses), "UNLINK "+q.Stream
 		var otherSteps string
 		switch {
 		case len(report.OtherGroups) > 0:
@@ -171,7 +171,7 @@ func (c change) warnOfRetired(ctx context.Context, conn *redisapi.Conn, diags *d
 		case len(lines) == 0:
 			lines = []string{"It has no messages now."}
 		}
-		if c.FailureQueue && len(report.Losses) > 0 {
+		if c.FailureQueue && report.Has(topology.ChangeLoses) {
 			otherSteps += " If the topic's group is renamed too, replay them before the apply. Afterwards, replay this " +
 				"stream by its name, with --redis and --to NEW_TOPIC. Every group of the topic's stream then gets them."
 		}

@@ -79,7 +79,7 @@ type Change struct {
 	GroupAssumed bool
 	// SafeDefaults gives new Kafka topics replicas, and the work topic an age limit that follows its retention.
 	SafeDefaults bool
-	// AcceptLoss allows the losses in [Report.Losses].
+	// AcceptLoss allows findings with the rule [topology.ChangeLoses].
 	AcceptLoss bool
 	// Applying says that the change is about to be written.
 	Applying bool

@@ -23,21 +23,11 @@ import (
 
 // Report describes the effects that a change would have on the cluster. Its texts are whole sentences.
 type Report struct {
+	topology.Consequences
 	// ExistingTopics lists Kafka topics that the change would create, and that exist already.
 	ExistingTopics []string
 	// MissingTopic names the work topic if it is managed elsewhere and does not exist.
 	MissingTopic string
-	// Conflicts are reasons that always forbid the change. Losses are ways in which it may lose records. They forbid
-	// the change only if [Change.AcceptLoss] is false.
-	Conflicts, Losses []string
-	// Remedy says how to avoid a loss that draining the queue does not avoid; "" if there is none.
-	Remedy string
-	// RunningConsumerLosses counts the losses whose cause is a running consumer, and not a stored record.
-	RunningConsumerLosses int
-	// Repeats say which records may be handled twice, and Notes give other effects.
-	Repeats, Notes []string
-	// Shortfalls say which new Kafka topics get fewer replicas than is safe, on a cluster of several brokers.
-	Shortfalls []string
 	// ValidationDenied is the ACL error of a validate-only request that the plan's Kafka user may not send.
 	ValidationDenied error
 	// Retired describes the unread records and the consumers of each Kafka topic that the resource keeps but no longer
@@ -62,6 +52,8 @@ type checker struct {
 	cluster kafkatopology.Cluster
 	// groupDeniedErr is set if Kafka listed a group, but an ACL denied reading it. The cache lacks that group.
 	groupDeniedErr error
+	// runningConsumerLosses counts the losses whose cause is a running consumer, and not a stored record.
+	runningConsumerLosses int
 }
 
 // Check reports the effects that a change would have, and has Kafka validate its requests. It changes nothing.
@@ -82,11 +74,13 @@ func Check(ctx context.Context, client *kgo.Client, change Change) (Report, erro
 			return Report{}, err
 		}
 	}
-	return c.Report, nil
-}
 
-func appendf(lines *[]string, format string, args ...any) {
-	*lines = append(*lines, fmt.Sprintf(format, args...))
+	if c.runningConsumerLosses == len(c.Effects(topology.ChangeLoses)) {
+		c.Advise("Stop the consumers first")
+	} else if c.runningConsumerLosses > 0 {
+		c.Advise("Drain the queue and stop the consumers first")
+	}
+	return c.Report, nil
 }
 
 // readGroups reads all groups once. The resource's own groups must be readable.
@@ -152,8 +146,8 @@ func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (
 // checkUnknownReaders adds a loss if an ACL hides the offsets of a listed group, because that group may read the topic.
 func (c *checker) checkUnknownReaders(t kafkatopology.Topic) {
 	if c.groupDeniedErr != nil && !slices.Equal(t.Start, t.End) {
-		c.Remedy = "Allow Terraform's user to describe that group first"
-		appendf(&c.Losses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
+		c.Addf(topology.ChangeLoses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
+		c.Advise("Allow Terraform's user to describe that group first")
 	}
 }
 
@@ -192,14 +186,16 @@ func (c *checker) checkRemovedTopics(ctx context.Context) error {
 				uses = append(uses, text)
 			}
 			if g.Consumes(name) {
-				appendf(&uses, "Topic %q has consumers in group %q.", name, g.Name)
+				uses = append(uses, fmt.Sprintf("Topic %q has consumers in group %q.", name, g.Name))
 				if c.Deletes() {
-					c.RunningConsumerLosses++
+					c.runningConsumerLosses++
 				}
 			}
 		}
 		if c.Deletes() {
-			c.Losses = append(c.Losses, uses...)
+			for _, use := range uses {
+				c.Addf(topology.ChangeLoses, "%s", use)
+			}
 			c.checkUnknownReaders(t)
 		} else {
 			c.Report.Retired[name] = cmp.Or(strings.Join(uses, " "), "It has no unread messages and no consumers.")
@@ -250,18 +246,18 @@ func (c *checker) checkPartitionsAndReplicas(
 ) error {
 	oldTopic, _ := c.From.topic(q.Topic)
 	if q.Partitions < live.Partitions && q.Partitions != oldTopic.Partitions {
-		appendf(&c.Conflicts, "Topic %q has %d partitions, and Kafka cannot remove any. Set partitions to %[2]d or more, "+
+		c.Addf(topology.ChangeConflicts, "Topic %q has %d partitions, and Kafka cannot remove any. Set partitions to %[2]d or more, "+
 			"or add a topic with another name.", q.Topic, live.Partitions)
 	}
 	if n := q.ReplicationFactor; n != 0 && n != live.ReplicationFactor && n != oldTopic.ReplicationFactor {
-		appendf(&c.Conflicts, "Topic %q has a replication factor of %d. Change it with kafka-reassign-partitions.sh first, "+
+		c.Addf(topology.ChangeConflicts, "Topic %q has a replication factor of %d. Change it with kafka-reassign-partitions.sh first, "+
 			"and then set replication_factor to %d.", q.Topic, live.ReplicationFactor, n)
 	}
 	if q.Partitions <= live.Partitions {
 		return nil
 	}
 	c.writes = append(c.writes, growRequest(q))
-	appendf(&c.Notes,
+	c.Addf(topology.ChangeAffectsClients,
 		"Topic %q grows from %d to %d partitions, which cannot be undone. Keys move to other partitions, so a "+
 			"new record can pass an older one of its key.", q.Topic, live.Partitions, q.Partitions)
 	if !c.Sequenced {
@@ -272,7 +268,7 @@ func (c *checker) checkPartitionsAndReplicas(
 	}
 	s, _ := c.From.source(q.Topic)
 	if use := c.describeUse(live, c.cluster.Groups[s.Group], true); use != "" {
-		appendf(&c.Losses, "%s More partitions would break the order of its keys. Stop the publishers, let the consumers "+
+		c.Addf(topology.ChangeLoses, "%s More partitions would break the order of its keys. Stop the publishers, let the consumers "+
 			"finish, and stop them.", use)
 	}
 	return nil
@@ -285,7 +281,7 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 	for _, d := range kafkatopology.Diff(topology.KafkaQueue{Configs: q.Configs}, live) {
 		alterations = append(alterations, kadm.AlterConfig{Op: kadm.SetConfig, Name: d.Key, Value: &d.Want})
 		if d.Key == kafkatopology.MaxMessageBytes && kafkatopology.Limit(d.Want) < kafkatopology.Limit(d.Live) {
-			appendf(&c.Notes, "Topic %q accepts batches of %s bytes, and will refuse those over %s.", q.Topic, d.Live, d.Want)
+			c.Addf(topology.ChangeAffectsClients, "Topic %q accepts batches of %s bytes, and will refuse those over %s.", q.Topic, d.Live, d.Want)
 			if err := c.checkLargeRecords(ctx, live); err != nil {
 				return err
 			}
@@ -320,11 +316,11 @@ func (c *checker) checkLargeRecords(ctx context.Context, t kafkatopology.Topic) 
 	}
 	err := c.readGroups(ctx)
 	if text := c.describeUnread(t, c.cluster.Groups[s.Group], t.End); text != "" {
-		lines := &c.Losses
+		rule := topology.ChangeLoses
 		if c.cluster.Groups[s.Group].Consumes(t.Name) {
-			lines = &c.Notes
+			rule = topology.ChangeAffectsClients
 		}
-		appendf(lines, "%s They may be too large to dead-letter under the lower limit.", text)
+		c.Addf(rule, "%s They may be too large to dead-letter under the lower limit.", text)
 	}
 	return err
 }
@@ -337,8 +333,8 @@ func (c *checker) checkRunningRetries(ctx context.Context, t kafkatopology.Topic
 	}
 	err := c.readGroups(ctx)
 	if s, _ := c.From.source(t.Name); c.cluster.Groups[s.Group].Consumes(t.Name) {
-		c.RunningConsumerLosses++
-		appendf(&c.Losses,
+		c.runningConsumerLosses++
+		c.Addf(topology.ChangeLoses,
 			"Topic %q has consumers whose retries can take %s, which a retention of %s does not cover. Shorten "+
 				"the retries and redeploy the consumers first.", t.Name, topology.ShowDuration(c.FormerWait.Round(time.Second)),
 			topology.ShowDuration(retention))
@@ -375,11 +371,11 @@ func (c *checker) checkDeletedRecords(
 		return err
 	}
 
-	appendf(&c.Notes, "%s, Kafka soon deletes %s of topic %q.", condition, plural.Messages(n), t.Name)
+	c.Addf(topology.ChangeAffectsClients, "%s, Kafka soon deletes %s of topic %q.", condition, plural.Messages(n), t.Name)
 	c.checkUnknownReaders(t)
 	for _, g := range c.readers(t.Name) {
 		if text := c.describeUnread(t, g, end); text != "" {
-			appendf(&c.Losses, "%s %s", text, cause)
+			c.Addf(topology.ChangeLoses, "%s %s", text, cause)
 		}
 	}
 	return nil
@@ -412,5 +408,5 @@ func (c *checker) validate(ctx context.Context) error {
 }
 
 func (c *checker) refuse(err error) {
-	appendf(&c.Conflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
+	c.Addf(topology.ChangeConflicts, "Kafka refused %s.", strings.TrimSuffix(err.Error(), "."))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
@@ -68,11 +69,11 @@ func (c *checker) checkOldSource(ctx context.Context, s Source) error {
 }
 
 // describeUse describes a group's unread records or, if expectsRecords is true, its running consumers. In the second
-// case it also increments RunningConsumerLosses. It returns "" if the group has neither.
+// case it also increments runningConsumerLosses. It returns "" if the group has neither.
 func (c *checker) describeUse(t kafkatopology.Topic, g kafkatopology.Group, expectsRecords bool) string {
 	text := c.describeUnread(t, g, t.End)
 	if text == "" && expectsRecords && g.Members > 0 && (len(g.Subscribed) == 0 || g.Consumes(t.Name)) {
-		c.RunningConsumerLosses++
+		c.runningConsumerLosses++
 		return fmt.Sprintf("Topic %q has consumers in group %q.", t.Name, g.Name)
 	}
 	return text
@@ -85,14 +86,14 @@ func (c *checker) reportStranding(s Source, use string) {
 	switch {
 	case use == "":
 	case c.FailureQueue:
-		appendf(&c.Losses, "%s The change would leave them behind. Replay or purge them.", use)
+		c.Addf(topology.ChangeLoses, "%s The change would leave them behind. Replay or purge them.", use)
 	case isTopic && s.ExpectsRecords:
-		appendf(&c.Losses, "%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
+		c.Addf(topology.ChangeLoses, "%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
 			"resource, move the publishers, and remove this one when it is drained.", use)
 	case isTopic && s.Group != "":
-		appendf(&c.Losses, "%s Consumers with the new manifest would not read these replays.", use)
+		c.Addf(topology.ChangeLoses, "%s Consumers with the new manifest would not read these replays.", use)
 	default:
-		appendf(&c.Losses, "%s Consumers with the new manifest would not read its retries. Keep the tier in the ladder and "+
+		c.Addf(topology.ChangeLoses, "%s Consumers with the new manifest would not read its retries. Keep the tier in the ladder and "+
 			"in hold_queues, take it out of retry.delays, and redeploy. Remove it when it is drained.", use)
 	}
 }
@@ -122,14 +123,14 @@ func (c *checker) planHandover(t kafkatopology.Topic, oldGroup, newGroup kafkato
 			advice = "If that is your application's group, add the parameter group_id to the import id. Otherwise " +
 				"choose an unused group."
 		}
-		appendf(&c.Losses, "Topic %q holds %s that group %q has not finished, and that group %q has passed. %s",
+		c.Addf(topology.ChangeLoses, "Topic %q holds %s that group %q has not finished, and that group %q has passed. %s",
 			t.Name, plural.Messages(skipCount), oldGroup.Name, newGroup.Name, advice)
 	}
 	if repeatCount > 0 {
-		appendf(&c.Repeats, "Group %q is %s behind group %q in topic %q.", newGroup.Name, plural.Messages(repeatCount),
+		c.Addf(topology.ChangeRepeats, "Group %q is %s behind group %q in topic %q.", newGroup.Name, plural.Messages(repeatCount),
 			oldGroup.Name, t.Name)
 	}
-	appendf(&c.Repeats,
+	c.Addf(topology.ChangeRepeats,
 		"Group %q repeats what the consumers of group %q handle in topic %q after the apply. To avoid that, "+
 			"stop them first.", newGroup.Name, oldGroup.Name, t.Name)
 }
@@ -147,7 +148,7 @@ func (c *checker) planStartOffsets(ctx context.Context, topic, group string) err
 		return err
 	}
 	if g.Members > 0 {
-		appendf(&c.Notes, "Group %q has consumers of other topics, so Kafka accepts no start position for topic %q. "+
+		c.Addf(topology.ChangeAffectsClients, "Group %q has consumers of other topics, so Kafka accepts no start position for topic %q. "+
 			"Consumers that use this library start at the first record.", group, topic)
 		return nil
 	}

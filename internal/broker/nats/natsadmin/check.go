@@ -13,32 +13,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
-// Report describes the effects that a change would have on the server. Its texts are whole sentences.
-type Report struct {
-	// ExistingObject names a stream or consumer of the desired queue, [Change.To], that the change would create but
-	// that exists already.
-	ExistingObject string
-	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
-	NoStream bool
-	// Conflicts make the change impossible, and each names its fix.
-	Conflicts []string
-	// Losses are the ways in which the change loses messages, leaves them undeliverable, or repeats them.
-	Losses []string
-	// Remedy says how to avoid a loss that draining the queue does not avoid; "" if there is none.
-	Remedy string
-	// Repeats are the ways in which the change keeps all messages, but may deliver some twice.
-	Repeats []string
-	// Notes are other effects on consumers.
-	Notes []string
-	// ActiveClients describes the clients of a queue that the change removes; "" if it has none.
-	ActiveClients string
-	// LastPublish is when the stream of that queue last received a message.
-	LastPublish time.Time
-}
-
 type checker struct {
 	Change
-	Report
+	topology.StreamCheck
 	conn   *natsapi.Conn
 	budget *Budget
 	// old is the live state of the queue before the change, [Change.From].
@@ -47,20 +24,14 @@ type checker struct {
 	replacesConsumer bool
 }
 
-// appendIf appends a formatted sentence to list if condition is true.
-func appendIf(list *[]string, condition bool, format string, args ...any) {
-	if condition {
-		*list = append(*list, fmt.Sprintf(format, args...))
-	}
-}
-
 // Check compares a change with the server, and changes nothing. Pass the same budget for all changes of one Terraform
 // plan, so that their demands on the account's quotas add up.
-func Check(ctx context.Context, conn *natsapi.Conn, change Change, budget *Budget) (Report, error) {
-	if obstacle := change.Obstacle(); obstacle != "" {
-		return Report{Conflicts: []string{obstacle}}, nil
-	}
+func Check(ctx context.Context, conn *natsapi.Conn, change Change, budget *Budget) (topology.StreamCheck, error) {
 	c := checker{Change: change, conn: conn, budget: budget}
+	if obstacle := change.Obstacle(); obstacle != "" {
+		c.Addf(topology.ChangeConflicts, "%s", obstacle)
+		return c.StreamCheck, nil
+	}
 	var err error
 	if c.From != nil {
 		err = c.checkFrom(ctx)
@@ -68,7 +39,7 @@ func Check(ctx context.Context, conn *natsapi.Conn, change Change, budget *Budge
 	if c.To != nil && err == nil {
 		err = c.checkTo(ctx)
 	}
-	return c.Report, err
+	return c.StreamCheck, err
 }
 
 // checkFrom reports the effects of the change on the messages of the current queue, From.
@@ -92,13 +63,13 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		return c.checkRename(ctx, live)
 	}
 	if live.renameTarget != nil {
-		appendIf(&c.Repeats, true, "An interrupted rename is undone, so the messages of stream %q move back.",
+		c.Addf(topology.ChangeRepeats, "An interrupted rename is undone, so the messages of stream %q move back.",
 			live.renameTarget.Name())
 	}
 	if !c.To.Existing {
 		c.checkLimits(live)
 	}
-	appendIf(&c.Notes, c.RemovesMirror, "Stream %q stops copying stream %q, and keeps its messages. Messages that "+
+	c.AddIf(topology.ChangeAffectsClients, c.RemovesMirror, "Stream %q stops copying stream %q, and keeps its messages. Messages that "+
 		"it has not copied yet are not delivered.", c.To.Stream, live.stream.Config.MirroredStream())
 	if live.consumer != nil {
 		var differences []topology.Difference
@@ -107,20 +78,20 @@ func (c *checker) checkFrom(ctx context.Context) error {
 		}
 		defaults := natstopology.Spec{}.Queue().ConsumerSettings
 		for _, d := range differences {
-			appendIf(&c.Repeats, slices.Contains(natstopology.RefusedSettings(), d.Key) && d.Want != defaults[d.Key],
+			c.AddIf(topology.ChangeRepeats, slices.Contains(natstopology.RefusedSettings(), d.Key) && d.Want != defaults[d.Key],
 				"Consumers that use the redeliver library refuse %s = %s. They stop, and their messages in progress are "+
 					"delivered again.", d.Key, d.Want)
-			appendIf(&c.Repeats, d.Key == natstopology.Stranded,
+			c.AddIf(topology.ChangeRepeats, d.Key == natstopology.Stranded,
 				"Stream %q has messages that reached max_deliver (%s = %s). They are delivered again.",
 				c.To.Stream, d.Key, d.Live)
 		}
-		appendIf(&c.Repeats, c.replacesConsumer,
+		c.AddIf(topology.ChangeRepeats, c.replacesConsumer,
 			"NATS cannot make this change to consumer %q of stream %q, so a new consumer continues at its "+
 				"first unacked message. Retry counts and delays start again, "+
 				"and messages from there on may be delivered twice.",
 			c.From.Consumer, c.From.Stream)
 		policy := natstopology.DeliverPolicy
-		appendIf(&c.Notes, c.From.ConsumerSettings[policy] != "" &&
+		c.AddIf(topology.ChangeAffectsClients, c.From.ConsumerSettings[policy] != "" &&
 			c.From.ConsumerSettings[policy] != c.To.ConsumerSettings[policy],
 			"Consumer %q keeps its position, because deliver_policy applies only when it is created. "+
 				"To start again, use -replace.", c.To.Consumer)
@@ -144,12 +115,12 @@ func (c *checker) checkUse(live liveQueue) {
 
 func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 	messageCount := live.stream.State.Msgs
-	appendIf(&c.Losses, messageCount > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream,
+	c.AddIf(topology.ChangeLoses, messageCount > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream,
 		plural.Messages(messageCount))
-	appendIf(&c.Losses, messageCount > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
+	c.AddIf(topology.ChangeLoses, messageCount > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
 		"It refuses publishes, because an earlier delete was interrupted. To reopen it, keep the resource and apply.")
 	if live.renameTarget != nil {
-		appendIf(&c.Conflicts, true,
+		c.Addf(topology.ChangeConflicts,
 			"The rename of stream %q to %q was interrupted. Apply either name before you delete the queue.",
 			c.From.Stream, live.renameTarget.Name())
 	}
@@ -158,7 +129,7 @@ func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 
 func (c *checker) checkOtherConsumers(ctx context.Context) error {
 	others, err := c.otherConsumers(ctx, c.From.Stream, func(natsapi.Consumer) bool { return true })
-	appendIf(&c.Conflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
+	c.AddIf(topology.ChangeConflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
 		"Delete them first, or keep the stream with a removed block.", c.From.Stream, topology.QuotedList(others))
 	return err
 }
@@ -169,9 +140,9 @@ const copyOverhead = 160
 
 func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
 	from, to := c.From.Stream, c.To.Stream
-	appendIf(&c.Repeats, true, "Stream %q moves its messages to stream %q, and is deleted. "+
+	c.Addf(topology.ChangeRepeats, "Stream %q moves its messages to stream %q, and is deleted. "+
 		"Their retry counts and delays start again, and a message in progress may be delivered twice.", from, to)
-	appendIf(&c.Conflicts, live.stream.Config["sources"] != nil,
+	c.AddIf(topology.ChangeConflicts, live.stream.Config["sources"] != nil,
 		"Stream %q has sources, which a new stream would read again from the start. Remove them first.", from)
 	messageCount, size := live.stream.State.Msgs, live.stream.State.Bytes
 	size += messageCount * uint64(copyOverhead+len(from)+len(to)+len(c.To.Subjects[0]))
@@ -180,7 +151,7 @@ func (c *checker) checkRename(ctx context.Context, live liveQueue) error {
 	}
 	for name, required := range map[string]uint64{natstopology.MaxMessages: messageCount, natstopology.MaxBytes: size} {
 		limit := uint64(max(0, natstopology.LimitOf(c.To.StreamSettings, name)))
-		appendIf(&c.Conflicts, limit > 0 && required > limit,
+		c.AddIf(topology.ChangeConflicts, limit > 0 && required > limit,
 			"The messages of stream %q do not fit into stream %q. Raise its %s to %d, or drain the queue first.",
 			from, to, strings.Replace(name, "msgs", "messages", 1), required)
 	}
@@ -194,31 +165,32 @@ func (c *checker) checkConsumerDelete(live liveQueue) {
 	consumer := fmt.Sprintf("Consumer %q of stream %q", c.From.Consumer, c.From.Stream)
 	isRecreated := c.To != nil && c.To.Stream == c.From.Stream
 	startsAtEnd := isRecreated && c.To.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverNew
-	if startsAtEnd || isRecreated && !live.hasRetention(natstopology.RetentionWorkQueue) {
-		c.Remedy = "Do not replace the resource"
-	}
 	switch backlog := live.consumer.Backlog(); {
 	case !isRecreated:
-		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer,
+		c.AddIf(topology.ChangeLoses, backlog > 0, "%s has not acked %s, and this change deletes the consumer.", consumer,
 			plural.Messages(backlog))
 	case live.hasRetention(natstopology.RetentionInterest):
-		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which an interest stream drops with the consumer.",
+		c.AddIf(topology.ChangeLoses, backlog > 0, "%s has not acked %s, which an interest stream drops with the consumer.",
 			consumer, plural.Messages(backlog))
-		appendIf(&c.Losses, true, "%s would be missing for a moment, and an interest stream drops the "+
+		c.Addf(topology.ChangeLoses, "%s would be missing for a moment, and an interest stream drops the "+
 			"messages that arrive then; changing its name instead has no such gap.", consumer)
 	case startsAtEnd:
-		appendIf(&c.Losses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer,
+		c.AddIf(topology.ChangeLoses, backlog > 0, "%s has not acked %s, which the new consumer would skip.", consumer,
 			plural.Messages(backlog))
-		appendIf(&c.Losses, backlog == 0,
+		c.AddIf(topology.ChangeLoses, backlog == 0,
 			"%s would be replaced by one that starts after the last message, and skips those that arrive meanwhile.",
 			consumer)
 	default:
-		appendIf(&c.Losses, live.unacked() > 0,
+		c.AddIf(topology.ChangeLoses, live.unacked() > 0,
 			"%s has %s in progress or waiting for a retry, and a new consumer resets retry counts and delays.",
 			consumer, plural.Messages(live.unacked()))
-		appendIf(&c.Losses, live.hasRetention(natstopology.RetentionLimits) && live.stream.State.Msgs > backlog,
+		c.AddIf(topology.ChangeLoses, live.hasRetention(natstopology.RetentionLimits) && live.stream.State.Msgs > backlog,
 			"%s would start again at the first of the stream's %s, and repeat those that it has acked.", consumer,
 			plural.Messages(live.stream.State.Msgs))
+	}
+
+	if startsAtEnd || isRecreated && !live.hasRetention(natstopology.RetentionWorkQueue) {
+		c.Advise("Do not replace the resource")
 	}
 }
 
@@ -232,11 +204,11 @@ func (c *checker) checkLimits(live liveQueue) {
 		}
 		switch limit := uint64(max(0, natstopology.LimitOf(want, d.Key))); d.Key {
 		case natstopology.MaxMessages:
-			appendIf(&c.Losses, state.Msgs > limit,
+			c.AddIf(topology.ChangeLoses, state.Msgs > limit,
 				"Stream %q holds %s. At max_messages = %d it refuses new ones, and the server may delete the oldest.",
 				c.To.Stream, plural.Messages(state.Msgs), limit)
 		case natstopology.MaxBytes:
-			appendIf(&c.Losses, state.Bytes > limit,
+			c.AddIf(topology.ChangeLoses, state.Bytes > limit,
 				"Stream %q holds %d bytes. At max_bytes = %d it refuses new messages, and the server may delete the oldest.",
 				c.To.Stream, state.Bytes, limit)
 		case natstopology.MaxAge:
@@ -246,15 +218,15 @@ func (c *checker) checkLimits(live liveQueue) {
 			if isLowered && live.consumer != nil {
 				// Report a loss if the configured retries can outlast the new max_age. Otherwise add only a note,
 				// because only a delay that a handler chose can be too long.
-				list := &c.Notes
+				rule := topology.ChangeAffectsClients
 				if c.FormerWait > topology.MaxWaitAge(newMaxAge)-age {
-					list = &c.Losses
+					rule = topology.ChangeLoses
 				}
-				appendIf(list, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
+				c.AddIf(rule, live.unacked() > 0, "Stream %q has %s in progress or waiting for a retry. "+
 					"NATS does not tell when a retry is due, "+
 					"and deletes one that waits beyond max_age = %q.", c.To.Stream, plural.Messages(live.unacked()), d.Want)
 			}
-			appendIf(&c.Losses, isLowered && age > topology.MaxWaitAge(newMaxAge),
+			c.AddIf(topology.ChangeLoses, isLowered && age > topology.MaxWaitAge(newMaxAge),
 				"The oldest message of stream %q is %s old, and NATS deletes it at max_age = %q.", c.To.Stream, topology.FormatDuration(age.Round(time.Second)), d.Want)
 		}
 	}
@@ -265,7 +237,7 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if !c.To.Existing {
 		n, err := countExcluded(ctx, c.conn, c.To.Stream,
 			natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
-		appendIf(&c.Notes, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
+		c.AddIf(topology.ChangeAffectsClients, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
 			"if they fail, replay them with --routing-key.", c.To.Stream, plural.Messages(n))
 		return err
 	}
@@ -275,7 +247,7 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	n, err := countExcluded(ctx, c.conn, c.To.Stream, live.consumer.Filter(),
 		natstopology.FilterOf(c.To.ConsumerSettings),
 		live.consumer.Position())
-	appendIf(&c.Losses, n > 0,
+	c.AddIf(topology.ChangeLoses, n > 0,
 		"Consumer %q of stream %q has not acked up to %s on subjects that this change removes from its filter.",
 		c.From.Consumer, c.To.Stream, plural.Messages(min(n, live.consumer.Backlog())))
 	return err

@@ -57,13 +57,13 @@ func (c *checker) checkAccount(a *account, oldSettings topology.JetStreamSetting
 	}
 	tierName, t, ok := a.tierOf(want)
 	if !ok {
-		appendIf(&c.Conflicts, true, "The account allows no stream with %s replicas. Change replicas of stream %q.",
+		c.Addf(topology.ChangeConflicts, "The account allows no stream with %s replicas. Change replicas of stream %q.",
 			want[natstopology.Replicas], to.Stream)
 		return
 	}
 	if oldTier, _, _ := a.tierOf(oldSettings); t.Limits.Streams > 0 && (oldSettings == nil || oldTier != tierName) {
 		total := c.budget.reserve("streams "+tierName, to, t.Streams, 1)
-		appendIf(&c.Conflicts, total > t.Limits.Streams,
+		c.AddIf(topology.ChangeConflicts, total > t.Limits.Streams,
 			"The account allows %d streams, and with stream %q the apply needs %d. "+
 				"Raise max_streams, or delete a stream in an earlier apply.", t.Limits.Streams, to.Stream, total)
 	}
@@ -72,9 +72,9 @@ func (c *checker) checkAccount(a *account, oldSettings topology.JetStreamSetting
 	if storage == natstopology.StorageMemory {
 		totalLimit, streamLimit = t.Limits.Memory, t.Limits.MemoryPerStream
 	}
-	appendIf(&c.Conflicts, t.Limits.MaxBytesRequired && size == 0, "The account requires max_bytes. Set it on stream %q.",
+	c.AddIf(topology.ChangeConflicts, t.Limits.MaxBytesRequired && size == 0, "The account requires max_bytes. Set it on stream %q.",
 		to.Stream)
-	appendIf(&c.Conflicts, streamLimit > 0 && size > streamLimit,
+	c.AddIf(topology.ChangeConflicts, streamLimit > 0 && size > streamLimit,
 		"The account allows at most %d bytes for each stream. Lower max_bytes of stream %q.", streamLimit, to.Stream)
 	demand := max(0, a.reservation(want, tierName, storage)-a.reservation(oldSettings, tierName, storage))
 	if totalLimit < 0 || demand == 0 && oldSettings != nil {
@@ -88,7 +88,7 @@ func (c *checker) checkAccount(a *account, oldSettings topology.JetStreamSetting
 	if demand == 0 {
 		total++ // a stream without max_bytes needs one free byte
 	}
-	appendIf(&c.Conflicts, total > totalLimit,
+	c.AddIf(topology.ChangeConflicts, total > totalLimit,
 		"The account allows %d bytes of %s storage, and with stream %q the apply reserves %d. "+
 			"Lower max_bytes or replicas, or raise the account's limit.", totalLimit, storage, to.Stream, total)
 }
@@ -106,7 +106,7 @@ func (c *checker) checkConsumerCount(live liveQueue, limit int64) {
 		len(c.old.leftoverConsumers) == 0
 	if limit > 0 && (!hasConsumer || needsSecondConsumer) {
 		total := c.budget.reserve("consumers "+c.To.Stream, *c.To, int64(live.stream.State.Consumers), 1)
-		appendIf(&c.Conflicts, total > limit, "Stream %q allows %d consumers, and with consumer %q the apply needs %d. "+
+		c.AddIf(topology.ChangeConflicts, total > limit, "Stream %q allows %d consumers, and with consumer %q the apply needs %d. "+
 			"Raise max_consumers, or delete a consumer in an earlier apply.", c.To.Stream, limit, c.To.Consumer, total)
 	}
 }
@@ -145,10 +145,10 @@ func (c *checker) probeStream(ctx context.Context, oldSettings topology.JetStrea
 	refusal, otherErr := refusalOf(err)
 	isFull := (refusal.ErrorCode == codeNoMemory || refusal.ErrorCode == codeNoStorage) &&
 		(oldSettings == nil || growth > 0)
-	appendIf(&c.Conflicts, isFull && len(c.Conflicts) == 0,
+	c.AddIf(topology.ChangeConflicts, isFull && !c.Has(topology.ChangeConflicts),
 		"NATS refuses stream %q: %s. Lower max_bytes, or give the server more storage.",
 		c.To.Stream, refusal.Description)
-	appendIf(&c.Conflicts, exceededLimit(err, natstopology.DuplicateWindow) > 0,
+	c.AddIf(topology.ChangeConflicts, exceededLimit(err, natstopology.DuplicateWindow) > 0,
 		"NATS refuses stream %q: %s. Shorten duplicate_window, or leave it out.",
 		c.To.Stream, refusal.Description)
 	return otherErr
@@ -161,7 +161,7 @@ func (c *checker) probeConsumer(ctx context.Context, live liveQueue, accountLimi
 	to, stream := *c.To, live.stream
 	if stream != nil {
 		limit := stream.Config.ConsumerLimits().Number(natstopology.InactiveTimeout)
-		appendIf(&c.Conflicts, limit > 0 &&
+		c.AddIf(topology.ChangeConflicts, limit > 0 &&
 			int64(natstopology.DurationOf(to.ConsumerSettings, natstopology.InactiveTimeout)) > limit,
 			"Stream %q allows no inactive_threshold as long as that of consumer %q. Shorten it, or leave it out.",
 			to.Stream, to.Consumer)
@@ -197,7 +197,7 @@ func (c *checker) probeConsumer(ctx context.Context, live liveQueue, accountLimi
 	}
 	limits = slices.DeleteFunc(limits, func(limit int64) bool { return limit <= 0 || maxAckPending <= limit })
 	if len(limits) > 0 {
-		appendIf(&c.Conflicts, true,
+		c.Addf(topology.ChangeConflicts,
 			"Consumer %q has max_ack_pending = %d, and NATS has a limit of %d. Lower it, or leave it out.",
 			to.Consumer, maxAckPending, slices.Min(limits))
 	}

@@ -28,7 +28,7 @@ func (c *checker) checkTo(ctx context.Context) error {
 	case live.stream == nil:
 		c.NoStream = to.Existing
 	case resumesRename:
-		appendIf(&c.Conflicts, live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
+		c.AddIf(topology.ChangeConflicts, live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
 			"An interrupted rename created stream %q with other storage. Finish or undo that rename first.", to.Stream)
 	case !to.Existing && !ownsStream:
 		c.ExistingObject = fmt.Sprintf("Stream %q", to.Stream)
@@ -53,12 +53,12 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	deliversAll := to.ConsumerSettings[natstopology.DeliverPolicy] == natstopology.DeliverAll
 	if messageCount := live.stream.State.Msgs; live.consumer == nil && !c.replacesConsumer {
 		keepsAcked := live.hasRetention(natstopology.RetentionLimits)
-		appendIf(&c.Notes, (to.Existing || keepsAcked) && deliversAll && messageCount > 0,
+		c.AddIf(topology.ChangeAffectsClients, (to.Existing || keepsAcked) && deliversAll && messageCount > 0,
 			"Stream %q holds %s, and new consumer %q receives all that match its subjects.",
 			to.Stream, plural.Messages(messageCount), to.Consumer)
 
 		wasDeleted := c.old.stream != nil && c.old.consumer == nil
-		appendIf(&c.Notes, wasDeleted && !deliversAll && messageCount > 0,
+		c.AddIf(topology.ChangeAffectsClients, wasDeleted && !deliversAll && messageCount > 0,
 			"Stream %q holds %s. New consumer %q skips them, also those that the deleted consumer had not acked. "+
 				`To receive them, set deliver_policy = "all" before you apply.`,
 			to.Stream, plural.Messages(messageCount), to.Consumer)
@@ -66,7 +66,7 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	streamSubjects := natstopology.ListOf(live.stream.Settings(), natstopology.Subjects)
 	if to.Existing && len(streamSubjects) > 0 {
 		for _, subject := range to.Subjects {
-			appendIf(&c.Notes, !natstopology.OverlapsAny(streamSubjects, subject),
+			c.AddIf(topology.ChangeAffectsClients, !natstopology.OverlapsAny(streamSubjects, subject),
 				"Subject %q matches none of the subjects of stream %q: %s.",
 				subject, to.Stream, topology.QuotedList(streamSubjects))
 		}
@@ -74,7 +74,7 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	if !live.hasRetention(natstopology.RetentionWorkQueue) {
 		return nil
 	}
-	appendIf(&c.Conflicts, !deliversAll, "Stream %q is a work queue, whose consumers must start at the first message. "+
+	c.AddIf(topology.ChangeConflicts, !deliversAll, "Stream %q is a work queue, whose consumers must start at the first message. "+
 		"Remove deliver_policy.", to.Stream)
 	filter := natstopology.FilterOf(to.ConsumerSettings)
 	others, err := c.otherConsumers(ctx, to.Stream, func(other natsapi.Consumer) bool {
@@ -83,7 +83,7 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	if len(others) == 0 {
 		others = c.budget.claimFilter(to, filter)
 	}
-	appendIf(&c.Conflicts, len(others) > 0,
+	c.AddIf(topology.ChangeConflicts, len(others) > 0,
 		"Stream %q is a work queue, which allows one consumer for each subject, and already has %s. "+
 			"Import or delete that consumer, or choose other subjects. "+
 			"For several services, use a stream with another retention.", to.Stream, topology.QuotedList(others))
@@ -96,11 +96,11 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 	// Check that the cluster has enough servers for the replicas. Skip this with a JetStream domain, because the
 	// connected server may not belong to the cluster that stores the stream.
 	if c.conn.Domain == "" && (live.stream == nil || replicas > live.stream.Config.Number(natstopology.Replicas)) {
-		appendIf(&c.Conflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
+		c.AddIf(topology.ChangeConflicts, replicas > 1 && c.conn.ConnectedClusterName() == "",
 			"Stream %q cannot have %d replicas, because the server is not in a cluster. Remove replicas.", to.Stream,
 			replicas)
 		servers := len(c.conn.Servers()) // the running servers, if the cluster advertises them
-		appendIf(&c.Conflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers) &&
+		c.AddIf(topology.ChangeConflicts, len(c.conn.DiscoveredServers()) > 0 && replicas > int64(servers) &&
 			!c.placesOnAbsentServers(ctx, replicas),
 			"Stream %q cannot have %d replicas, because the cluster has only %d running servers. If a server is away, "+
 				"apply when it has returned. Otherwise lower replicas.", to.Stream, replicas, servers)
@@ -114,7 +114,7 @@ func (c *checker) checkStream(ctx context.Context, live liveQueue) error {
 			return name == to.Stream || c.From != nil && !c.From.Existing && name == c.From.Stream ||
 				c.old.renameTarget != nil && name == c.old.renameTarget.Name()
 		})
-		appendIf(&c.Conflicts, len(streams) > 0,
+		c.AddIf(topology.ChangeConflicts, len(streams) > 0,
 			"Subject %q of stream %q overlaps the subjects of stream %s, and NATS gives a subject to one stream only. "+
 				"To move the subject, remove it from that stream in one apply, and add it here in a second apply. "+
 				"Publishes to it fail between the two, so pause its publishers or let them retry. "+

@@ -30,7 +30,7 @@ type Change struct {
 	// FailureQueue marks a dead-letter or parked queue. Each of its entries counts as a message, because handlers
 	// delete the entries that they ack.
 	FailureQueue bool
-	// AcceptLoss allows the losses in [Report.Losses].
+	// AcceptLoss allows findings with the rule [topology.ChangeLoses].
 	AcceptLoss bool
 	// Applying says that the change was planned, and is about to be written.
 	Applying bool
@@ -41,24 +41,11 @@ func (c Change) Deletes() bool { return c.From != nil && (c.To == nil || c.Repla
 
 // Report lists the conflicts and side effects of a change, in sentences.
 type Report struct {
-	// ExistingObject names a stream or group that the change would take over.
-	ExistingObject string
-	// NoStream says that To uses a stream that is managed elsewhere, and that this stream is missing.
-	NoStream bool
+	topology.StreamCheck
 	// NothingToDelete says that the change deletes a queue whose stream is missing.
 	NothingToDelete bool
-	// ActiveClients describes the clients of a queue that the change deletes; "" if it has none.
-	ActiveClients string
-	// LastPublish is when the stream of that queue last received a message.
-	LastPublish time.Time
 	// OtherGroups names the other consumer groups of the stream that the change deletes.
 	OtherGroups []string
-	// Conflicts always forbid the change. Losses forbid it unless AcceptLoss is set. Notes only inform.
-	Conflicts, Losses, Notes []string
-	// Remedy says how to avoid a loss that draining the queue does not avoid; "" if there is none.
-	Remedy string
-	// Repeats says which messages may be handled twice; "" if none.
-	Repeats string
 }
 
 // Check reports the effects that a change would have. It changes nothing.
@@ -80,8 +67,8 @@ func Check(ctx context.Context, conn *redisapi.Conn, c Change) (r Report, err er
 	case key.Type == redisapi.TypeNone:
 		r.NoStream = c.To.Existing
 	case key.Type != redisapi.TypeStream:
-		r.Conflicts = append(r.Conflicts, fmt.Sprintf("Key %q is a %s, so nothing can be added to it or read from it as a stream. "+
-			"The provider deletes no such key. Rename or delete it, or choose another name.", key.Name, key.Type))
+		r.Addf(topology.ChangeConflicts, "Key %q is a %s, so nothing can be added to it or read from it as a stream. "+
+			"The provider deletes no such key. Rename or delete it, or choose another name.", key.Name, key.Type)
 	case c.From == nil || c.Replace:
 		r.checkCreate(key, c)
 	default:
@@ -107,7 +94,7 @@ func (r *Report) checkDelete(ctx context.Context, conn *redisapi.Conn, c Change)
 			}
 		}
 		if _, found := key.Group(c.From.Group); key.Length > 0 && (!found || c.FailureQueue) {
-			r.Losses = append(r.Losses, fmt.Sprintf("Stream %q holds %s.", key.Name, plural.Messages(key.Length)))
+			r.Addf(topology.ChangeLoses, "Stream %q holds %s.", key.Name, plural.Messages(key.Length))
 			return nil
 		}
 	}
@@ -141,8 +128,8 @@ func (r *Report) checkBacklog(ctx context.Context, conn *redisapi.Conn, key redi
 		unread = "at least " + unread
 	}
 	if len(entries) > 0 || group.Pending > 0 {
-		r.Losses = append(r.Losses, fmt.Sprintf("Group %q of stream %q has messages: %s unread, and %d in progress or waiting for a retry.",
-			name, key.Name, unread, group.Pending))
+		r.Addf(topology.ChangeLoses, "Group %q of stream %q has messages: %s unread, and %d in progress or waiting for a retry.",
+			name, key.Name, unread, group.Pending)
 	}
 	return nil
 }
@@ -161,11 +148,12 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 	case found && (!sameStream || c.From.Group != c.To.Group):
 		r.ExistingObject = fmt.Sprintf("Group %q of stream %q", c.To.Group, key.Name)
 	case c.Start == StartAtEnd && sameStream:
-		r.Remedy = `Set start_at = "first"`
-		if len(r.Losses) > 0 {
-			r.Remedy += " and drain the queue"
+		fix := `Set start_at = "first"`
+		if r.Has(topology.ChangeLoses) {
+			fix += " and drain the queue"
 		}
-		r.Losses = append(r.Losses, fmt.Sprintf("Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group))
+		r.Addf(topology.ChangeLoses, "Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group)
+		r.Advise(fix)
 	case c.Start != StartAtEnd:
 		r.noteRepeats(key, c.To.Group)
 	}
@@ -181,15 +169,15 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 	case found && renamesGroup:
 		// Assume that an earlier apply renamed the group and was killed. That apply marked the new group with an empty
 		// consumer (see [Change.markerName]), but running consumers have since deleted the marker.
-		r.Notes = append(r.Notes, fmt.Sprintf("Group %q exists and group %q does not, so it counts as renamed.",
-			c.To.Group, c.From.Group))
+		r.Addf(topology.ChangeAffectsClients, "Group %q exists and group %q does not, so it counts as renamed.",
+			c.To.Group, c.From.Group)
 	case !hadGroup:
 		r.noteRepeats(key, c.To.Group)
 	}
 	adoptsStream := c.From.Existing && !c.To.Existing
 	if adoptsStream {
-		r.Notes = append(r.Notes, fmt.Sprintf("Stream %q becomes the topic's own. Consumers trim its acked entries, "+
-			"and a destroy deletes it.", key.Name))
+		r.Addf(topology.ChangeAffectsClients, "Stream %q becomes the topic's own. Consumers trim its acked entries, "+
+			"and a destroy deletes it.", key.Name)
 	}
 	if adoptsStream && hadGroup {
 		lastID := old.LastDeliveredID
@@ -204,9 +192,9 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 			return fmt.Errorf("reading stream %q: %w", key.Name, err)
 		}
 		if readCount > old.Pending {
-			r.Remedy = "Keep existing_stream"
-			r.Losses = append(r.Losses, fmt.Sprintf("Without existing_stream, consumers trim stream %q. It has entries that group %q "+
-				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name))
+			r.Addf(topology.ChangeLoses, "Without existing_stream, consumers trim stream %q. It has entries that group %q "+
+				"has acked or skipped, and readers without a group would lose them.", key.Name, old.Name)
+			r.Advise("Keep existing_stream")
 		}
 	}
 	if renamesGroup && hadGroup {
@@ -218,7 +206,7 @@ func (r *Report) checkUpdate(ctx context.Context, conn *redisapi.Conn, key redis
 func (r *Report) checkRename(
 	ctx context.Context, conn *redisapi.Conn, stream string, old redis.XInfoGroup, to string,
 ) error {
-	r.Repeats = fmt.Sprintf("Consumers of group %q stop at the apply. Group %q receives the messages that their "+
+	r.Addf(topology.ChangeRepeats, "Consumers of group %q stop at the apply. Group %q receives the messages that their "+
 		"handlers are working on again.", old.Name, to)
 	if old.Pending == 0 {
 		return nil
@@ -233,9 +221,10 @@ func (r *Report) checkRename(
 	}
 	sentence := fmt.Sprintf("Group %q takes over the %d pending entries of group %q", to, old.Pending, old.Name)
 	if isAllowed {
-		r.Notes = append(r.Notes, sentence+".")
+		r.Addf(topology.ChangeAffectsClients, "%s.", sentence)
 	} else {
-		r.Conflicts = append(r.Conflicts, sentence+". Allow Terraform's user +xpending +xclaim, or drain the group first.")
+		r.Addf(topology.ChangeConflicts,
+			"%s. Allow Terraform's user +xpending +xclaim, or drain the group first.", sentence)
 	}
 	return nil
 }
@@ -256,7 +245,7 @@ func countEntries(ctx context.Context, conn *redisapi.Conn, stream, lastID strin
 
 func (r *Report) noteRepeats(key redisapi.Key, group string) {
 	if key.Length > 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
-			"and repeats any that were already handled.", group, plural.Messages(key.Length)))
+		r.Addf(topology.ChangeAffectsClients, "Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
+			"and repeats any that were already handled.", group, plural.Messages(key.Length))
 	}
 }

@@ -128,7 +128,7 @@ func (d *kafkaDriver) deleteQueue(q topology.ManifestQueue) (planErr, applyErr e
 	change.From.Topics[0].Existing = false
 	report, err := kafkaadmin.Check(d.tp.t.Context(), d.client, change)
 	testkit.Must(d.tp.t, err)
-	if err = objection(report.Losses); err == nil {
+	if err = objection(report.Consequences); err == nil {
 		_, err = kafkaadmin.Write(d.tp.t.Context(), d.client, change, report)
 	}
 	return err, err

@@ -89,7 +89,7 @@ func (d *natsDriver) deleteQueue(q topology.ManifestQueue) (planErr, applyErr er
 	report, err := natsadmin.Check(d.tp.t.Context(), conn, change, new(natsadmin.Budget))
 	testkit.Must(d.tp.t, err)
 	_, err = natsadmin.Write(d.tp.t.Context(), conn, change)
-	return objection(report.Losses), err
+	return objection(report.Consequences), err
 }
 
 func (d *natsDriver) stored(q topology.ManifestQueue) (bodies []string) {

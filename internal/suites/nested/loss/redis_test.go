@@ -159,7 +159,7 @@ func (d *redisDriver) deleteQueue(q topology.ManifestQueue) (planErr, applyErr e
 	change := redisadmin.Change{From: &from, FailureQueue: q.Name != d.tp.work.Name}
 	report, err := redisadmin.Check(d.tp.t.Context(), d.conn, change)
 	testkit.Must(d.tp.t, err)
-	return objection(report.Losses), redisadmin.Write(d.tp.t.Context(), d.conn, change)
+	return objection(report.Consequences), redisadmin.Write(d.tp.t.Context(), d.conn, change)
 }
 
 // stored returns the entries that are pending in the group, or that it has not read.

@@ -292,7 +292,8 @@ func discard[M any](tp *topic, q transfer.Queue[M], body string, bodyOf func(M) 
 }
 
 // objection returns the losses that a plan reports as an error.
-func objection(losses []string) error {
+func objection(found topology.Consequences) error {
+	losses := found.Effects(topology.ChangeLoses)
 	if len(losses) == 0 {
 		return nil
 	}
