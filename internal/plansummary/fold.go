@@ -7,24 +7,11 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/brokers"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // The functions of this file find the parts of a summary that differ only in the names of their subjects.
-
-// foldBy groups the items that have the same pattern, in the order of each group's first item.
-func foldBy[T any](items []T, pattern func(T) string) (groups [][]T) {
-	places := map[string]int{}
-	for _, item := range items {
-		key := pattern(item)
-		if _, isKnown := places[key]; !isKnown {
-			places[key] = len(groups)
-			groups = append(groups, nil)
-		}
-		groups[places[key]] = append(groups[places[key]], item)
-	}
-	return groups
-}
 
 // labelledTopic is a topic with a name that no other topic in its location has.
 type labelledTopic struct {
@@ -33,7 +20,7 @@ type labelledTopic struct {
 }
 
 func (s Summary) labelledTopics() []labelledTopic {
-	hasSeveralBrokers := len(foldBy(s.Topics, func(t Topic) string { return t.Broker })) > 1
+	hasSeveralBrokers := len(findings.GroupBy(s.Topics, func(t Topic) string { return t.Broker })) > 1
 	counts := map[[2]string]int{}
 
 	return each.Map(s.Topics, func(t Topic) labelledTopic {

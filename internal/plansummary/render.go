@@ -110,7 +110,7 @@ func (m markup) headline(f topology.Finding) string {
 
 // details returns a block for each set of topics with the same changes, and for each set of such other resources.
 func (m markup) details(s Summary) (blocks []string) {
-	for _, alike := range foldBy(s.labelledTopics(), labelledTopic.pattern) {
+	for _, alike := range findings.GroupBy(s.labelledTopics(), labelledTopic.pattern) {
 		t := alike[0]
 		list := strings.Join(each.Map(t.Resources, m.resource), "")
 		if t.Redeploy != nil && t.Redeploy.Order == orderNotNeeded {
@@ -122,7 +122,7 @@ func (m markup) details(s Summary) (blocks []string) {
 	}
 
 	heading := m.heading + "Shared and other resources\n" + m.gap
-	for _, alike := range foldBy(s.Others, Resource.ownPattern) {
+	for _, alike := range findings.GroupBy(s.Others, Resource.ownPattern) {
 		others := m.printer(1).Others(each.Map(alike, func(r Resource) topology.Finding {
 			return topology.Finding{Object: r.Address}
 		}))
@@ -170,7 +170,7 @@ func (m markup) resource(r Resource) string {
 	for _, line := range slices.Concat(details, each.Map(r.Drift, m.drift)) {
 		out += m.item(1, line)
 	}
-	for _, alike := range foldBy(r.Objects, ObjectChange.pattern) {
+	for _, alike := range findings.GroupBy(r.Objects, ObjectChange.pattern) {
 		out += m.item(1, m.objectChange(alike[0]))
 		for _, setting := range alike[0].Settings {
 			out += m.item(2, m.change(setting))

@@ -17,31 +17,35 @@ type Group []Effect
 
 // Fold groups findings by their cause and fix, and then by their effect. The worst group comes first. Findings of equal
 // rank keep their order.
-func Fold(list []topology.Finding) []Group {
-	type place struct{ group, effect int }
-	var groups []Group
-	byCause, byEffect := map[string]int{}, map[string]place{}
+func Fold(list []topology.Finding) (groups []Group) {
+	for _, sameCause := range GroupBy(WorstFirst(list), causeKey) {
+		groups = append(groups, GroupBy(Effect(sameCause), effectKey))
+	}
+	return groups
+}
 
-	for _, f := range WorstFirst(list) {
-		cause := anonymous(f, string(f.Rule), f.Cause, f.Fix)
-		effect := cause + anonymous(f, string(f.Severity), string(f.Loss), f.Effect)
-		if f.Cause == "" {
-			cause = effect
-		}
+func causeKey(f topology.Finding) string {
+	key := anonymous(f, string(f.Rule), f.Cause, f.Fix)
+	if f.Cause == "" { // the effect includes the cause
+		key += effectKey(f)
+	}
+	return key
+}
 
-		if at, isKnown := byEffect[effect]; isKnown {
-			groups[at.group][at.effect] = append(groups[at.group][at.effect], f)
-			continue
-		}
+func effectKey(f topology.Finding) string {
+	return anonymous(f, string(f.Severity), string(f.Loss), f.Effect)
+}
 
-		group, isKnown := byCause[cause]
-		if !isKnown {
-			group = len(groups)
+// GroupBy groups the items that have the same key, in the order of each group's first item.
+func GroupBy[S ~[]T, T any, K comparable](items S, keyOf func(T) K) (groups []S) {
+	places := map[K]int{}
+	for _, item := range items {
+		key := keyOf(item)
+		if _, isKnown := places[key]; !isKnown {
+			places[key] = len(groups)
 			groups = append(groups, nil)
-			byCause[cause] = group
 		}
-		byEffect[effect] = place{group, len(groups[group])}
-		groups[group] = append(groups[group], Effect{f})
+		groups[places[key]] = append(groups[places[key]], item)
 	}
 	return groups
 }

@@ -17,23 +17,17 @@ import (
 
 // hazardFindings returns one finding for each title among the hazards that are not acknowledged.
 func (r Resource) hazardFindings(hazards []topology.Finding) (found Findings) {
-	var titles []string
-	byTitle := map[string][]topology.Finding{}
-	for _, h := range hazards {
-		if !h.IsAcknowledged(r.Acknowledged) {
-			titles = appendNew(titles, h.Title)
-			byTitle[h.Title] = append(byTitle[h.Title], h)
-		}
-	}
+	isAcknowledged := func(h topology.Finding) bool { return h.IsAcknowledged(r.Acknowledged) }
+	hazards = slices.DeleteFunc(slices.Clone(hazards), isAcknowledged)
 
-	for _, title := range titles {
+	for _, group := range findings.GroupBy(hazards, func(h topology.Finding) string { return h.Title }) {
 		var ids []string
-		for _, h := range byTitle[title] {
+		for _, h := range group {
 			ids = appendNew(ids, strconv.Quote(h.ID()))
 		}
 
 		accept := fmt.Sprintf("To accept this, set acknowledge_warnings = [%s].", strings.Join(ids, ", "))
-		found = append(found, newHazard(byTitle[title][0].Rule, title, findings.Plain.Detail(byTitle[title])+"\n"+accept))
+		found = append(found, newHazard(group[0].Rule, group[0].Title, findings.Plain.Detail(group)+"\n"+accept))
 	}
 	return found
 }

@@ -2,10 +2,10 @@ package rmqplan
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
 
@@ -26,18 +26,10 @@ var overrideAttributes = map[impact.Kind]string{
 
 // CheckRisks reports the risks of a policy's change, with one finding for those that have the same kind and fix.
 func CheckRisks(vhost string, c impact.Change, risks []impact.Risk, isDelete bool) (found Findings) {
-	var groups [][]impact.Risk
-	for _, risk := range risks {
-		index := slices.IndexFunc(groups, func(g []impact.Risk) bool {
-			return g[0].Kind == risk.Kind && g[0].Fix == risk.Fix && g[0].Accepted == risk.Accepted &&
-				g[0].OtherPolicy == risk.OtherPolicy
-		})
-		if index < 0 {
-			index, groups = len(groups), append(groups, nil)
-		}
-		groups[index] = append(groups[index], risk)
+	keyOf := func(r impact.Risk) impact.Risk {
+		return impact.Risk{Kind: r.Kind, Fix: r.Fix, Accepted: r.Accepted, OtherPolicy: r.OtherPolicy}
 	}
-	for _, g := range groups {
+	for _, g := range findings.GroupBy(risks, keyOf) {
 		f := newWarning(riskSummaries[g[0].Kind], describeRisks(vhost, c, g, isDelete))
 		if IsBlocking(g[0]) {
 			f.Severity = topology.SeverityError
