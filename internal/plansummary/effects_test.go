@@ -29,7 +29,7 @@ func TestRabbitMQEffectsConsiderTheQueue(t *testing.T) {
 				withTTL(p)
 				p.edit(dead, "1209600000", "10000")
 			},
-			[]string{"Possible loss: queue payments-dlq", "will delete dead letters after 10s instead of 14d"},
+			[]string{"Possible loss: queue payments-dlq", "After the apply: RabbitMQ deletes dead letters after 10s instead of 14d"},
 			[]string{"kept", "leave this queue"},
 		},
 		"a longer TTL loses nothing": {
@@ -53,7 +53,7 @@ func TestRabbitMQEffectsConsiderTheQueue(t *testing.T) {
 				p.edit(payments, `"extra_arguments":null`, `"extra_arguments":{"x-max-length":9}`,
 					`"x-overflow":`, `"x-max-length":"9","x-overflow":`)
 			},
-			[]string{"will hold at most 9 messages, and then refuse new ones"},
+			[]string{"holds at most 9 messages, and then refuses new ones"},
 			[]string{"without bound", "loss"},
 		},
 		"a policy's TTL on a queue with a dead-letter exchange": {
@@ -61,7 +61,7 @@ func TestRabbitMQEffectsConsiderTheQueue(t *testing.T) {
 				p.setLive("policy.jobs", `"^jobs$"`, `"^payments$"`, `"dead-letter-exchange":"DLX",`, "")
 				p.edit("policy.jobs", `"max-length"`, `"message-ttl":2000,"max-length"`)
 			},
-			[]string{"affects queue payments", "will dead-letter messages after 2s."},
+			[]string{"affects queue payments", "dead-letters messages after 2s."},
 			[]string{"delete", "loss"},
 		},
 		"a policy's TTL on a dead-letter queue": {
@@ -69,7 +69,7 @@ func TestRabbitMQEffectsConsiderTheQueue(t *testing.T) {
 				p.setLive("policy.jobs", `"^jobs$"`, `"^payments-dlq$"`, `"dead-letter-exchange":"DLX",`, "")
 				p.edit("policy.jobs", `"max-length"`, `"message-ttl":2000,"max-length"`)
 			},
-			[]string{"Possible loss: queue payments-dlq", "will delete dead letters after 2s."},
+			[]string{"Possible loss: queue payments-dlq", "After the apply: RabbitMQ deletes dead letters after 2s."},
 			nil,
 		},
 		"a policy's TTL on unknown queues": {

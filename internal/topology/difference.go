@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,23 +36,16 @@ type Difference struct {
 	Meaning Meaning
 	// Explanation says in whole sentences what the live value does to messages.
 	Explanation string
-	// Forecast is Explanation for an edit from Want to Live. It is "" if the tense makes no difference.
-	Forecast string
 	// Loss says whether the live value deletes messages that the wanted value keeps.
 	Loss Loss
 	// Cause replaces the sentence with the two values, if those are hard to read or are no setting.
 	Cause string
 }
 
-// tenses matches "[PRESENT|FUTURE]".
-var tenses = regexp.MustCompile(`\[([^[|]*)\|([^]]*)]`)
-
-// Explained returns the difference with its explanation and its forecast. The template writes a verb as
-// "[holds|will hold]". The parameter values has pairs of a placeholder and its text.
+// Explained returns the difference with its explanation. The parameter values has pairs of a placeholder in the
+// template and its text.
 func (d Difference) Explained(template string, values ...string) Difference {
-	replacer := strings.NewReplacer(values...)
-	d.Explanation = replacer.Replace(tenses.ReplaceAllString(template, "$1"))
-	d.Forecast = replacer.Replace(tenses.ReplaceAllString(template, "$2"))
+	d.Explanation = strings.NewReplacer(values...).Replace(template)
 	return d
 }
 
@@ -65,7 +57,11 @@ func (d Difference) Drift() Finding {
 
 // Edit describes the difference as an edit from the wanted value to the live value.
 func (d Difference) Edit() Finding {
-	f := Finding{Severity: SeverityNote, Loss: d.Loss, Effect: cmp.Or(d.Forecast, d.Explanation)}
+	f := Finding{Severity: SeverityNote, Loss: d.Loss}
+	if d.Explanation != "" {
+		f.Effect = "After the apply: " + d.Explanation
+	}
+
 	switch {
 	case d.Want == "":
 		f.Cause = fmt.Sprintf("The plan sets %s to %s.", d.Key, d.Live)

@@ -88,7 +88,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	out := c.Apply()
 	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`,
 		"Warning: The policy of a work queue will have", `Policy "redeliver:orders" differs from the configuration`,
-		"will dead-letter a message after 77 redeliveries instead of 50",
+		"dead-letters a message after 77 redeliveries instead of 50",
 		"updates it in place",
 		"0 added, 1 changed, 0 destroyed")
 	tftest.ExpectNot(t, out, "Apply recreates", "holds messages")

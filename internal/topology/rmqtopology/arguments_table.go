@@ -11,9 +11,9 @@ import (
 var knownSettings = map[string]setting{
 	ArgQueueType: {
 		effect: explanation{
-			changed: "This [is|will be] a {live} queue instead of a {want} queue. {type}",
-			missing: "This [is|will be] a classic queue instead of a {want} queue. {type}",
-			added:   "This [is|will be] a {live} queue instead of a classic queue. {type}",
+			changed: "This is a {live} queue instead of a {want} queue. {type}",
+			missing: "This is a classic queue instead of a {want} queue. {type}",
+			added:   "This is a {live} queue instead of a classic queue. {type}",
 			format:  showText,
 		},
 	},
@@ -38,7 +38,7 @@ var knownSettings = map[string]setting{
 		generousFrom:  10 * 60_000,
 		effect: explanation{
 			changed: "RabbitMQ {removes} {messages}{in} after {live} instead of {want}{unless}.",
-			missing: "Messages [stay|will stay] in the queue instead of expiring after {want}.",
+			missing: "Messages stay in the queue instead of expiring after {want}.",
 			added:   "RabbitMQ {removes} {messages}{in} after {live}{unless}.",
 			format:  showMilliseconds,
 			special: holdTime,
@@ -81,9 +81,9 @@ var knownSettings = map[string]setting{
 		precedence:    lowerApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "RabbitMQ [deletes|will delete] {queue} with its messages after it is unused for {live} instead of {want}.",
-			missing: "RabbitMQ [keeps|will keep] the queue instead of deleting it after it is unused for {want}.",
-			added: "RabbitMQ [deletes|will delete] {queue} with its messages after it is unused for {live}. " +
+			changed: "RabbitMQ deletes {queue} with its messages after it is unused for {live} instead of {want}.",
+			missing: "RabbitMQ keeps the queue instead of deleting it after it is unused for {want}.",
+			added: "RabbitMQ deletes {queue} with its messages after it is unused for {live}. " +
 				"A queue without consumers counts as unused.",
 			format: showMilliseconds,
 			loses:  isLowered,
@@ -95,9 +95,9 @@ var knownSettings = map[string]setting{
 		precedence:    argumentApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "Rejected and expired messages{of} [go|will go] to {live} instead of {want}.",
-			missing: "Rejected and expired messages [are|will be] discarded instead of going to {want}{unless}.",
-			added:   "Rejected and expired messages{of} [go|will go] to {live} instead of being discarded.",
+			changed: "Rejected and expired messages{of} go to {live} instead of {want}.",
+			missing: "Rejected and expired messages are discarded instead of going to {want}{unless}.",
+			added:   "Rejected and expired messages{of} go to {live} instead of being discarded.",
 			format:  showExchange,
 			loses:   isUnset,
 		},
@@ -106,9 +106,9 @@ var knownSettings = map[string]setting{
 		precedence:    argumentApplies,
 		voidsPolicyOn: queueTypes{Stream},
 		effect: explanation{
-			changed: "Dead letters{of} [are|will be] routed by {live} instead of {want}. {unroutable}",
-			missing: "Dead letters [keep|will keep] their own routing key instead of {want}. {unroutable}",
-			added:   "Dead letters{of} [are|will be] routed by {live} instead of their own key. {unroutable}",
+			changed: "Dead letters{of} are routed by {live} instead of {want}. {unroutable}",
+			missing: "Dead letters keep their own routing key instead of {want}. {unroutable}",
+			added:   "Dead letters{of} are routed by {live} instead of their own key. {unroutable}",
 			special: withoutExchange,
 		},
 	},
@@ -138,7 +138,7 @@ var knownSettings = map[string]setting{
 		effect: explanation{
 			changed: "RabbitMQ {removes} a message{of} after {live} redeliveries instead of {want}{unless}.",
 			missing: "RabbitMQ 4 {removes} a message after 20 redeliveries instead of {want}{unless}. " +
-				"RabbitMQ 3 [redelivers|will redeliver] it forever.",
+				"RabbitMQ 3 redelivers it forever.",
 			added:   "RabbitMQ {removes} a message{of} after {live} redeliveries, whatever the retry policy{unless}.",
 			format:  showLimit,
 			special: implicitLimit,
@@ -152,9 +152,9 @@ var knownSettings = map[string]setting{
 		// Quorum queues refuse it on every version. From 4.0 on, they have priorities without it.
 		support: onlyOn(Classic),
 		effect: explanation{
-			changed: "The maximum priority [is|will be] {live} instead of {want}. Higher priorities count as the maximum.",
-			missing: "Priorities up to {want} [have|will have] no effect, so a deferred message waits behind the backlog.",
-			added:   "A message with a priority up to {live} [overtakes|will overtake] those with a lower priority.",
+			changed: "The maximum priority is {live} instead of {want}. Higher priorities count as the maximum.",
+			missing: "Priorities up to {want} have no effect, so a deferred message waits behind the backlog.",
+			added:   "A message with a priority up to {live} overtakes those with a lower priority.",
 			special: quorumPriorities,
 		},
 	},
@@ -184,9 +184,9 @@ var knownSettings = map[string]setting{
 		support:    delayedRetry,
 		precedence: policyApplies,
 		effect: explanation{
-			changed: "Delayed retry [applies|will apply] to {live} returned messages{of} instead of {want}.",
-			missing: "Returned messages [are|will be] redelivered immediately instead of being delayed ({want}).",
-			added:   "RabbitMQ [delays|will delay] returned messages{of} ({live}) in addition to the retry policy's delay.",
+			changed: "Delayed retry applies to {live} returned messages{of} instead of {want}.",
+			missing: "Returned messages are redelivered immediately instead of being delayed ({want}).",
+			added:   "RabbitMQ delays returned messages{of} ({live}) in addition to the retry policy's delay.",
 			format:  showText,
 			special: withoutDelayedRetry,
 		},
@@ -196,9 +196,9 @@ var knownSettings = map[string]setting{
 		support:    delayedRetry,
 		precedence: lowerApplies,
 		effect: explanation{
-			changed: "A returned message{of} [waits|will wait] {live} per retry instead of {want}.",
-			missing: "A returned message [does|will] not wait {want} per retry.",
-			added:   "With delayed retry, a returned message{of} [waits|will wait] {live} per retry.",
+			changed: "A returned message{of} waits {live} per retry instead of {want}.",
+			missing: "A returned message does not wait {want} per retry.",
+			added:   "With delayed retry, a returned message{of} waits {live} per retry.",
 			format:  showMilliseconds,
 			special: withoutDelayedRetry,
 		},
@@ -208,9 +208,9 @@ var knownSettings = map[string]setting{
 		support:    delayedRetry,
 		precedence: lowerApplies,
 		effect: explanation{
-			changed: "A returned message{of} [waits|will wait] at most {live} instead of {want}.",
-			missing: "The delay of a returned message [stays|will stay] at the minimum instead of growing to {want}.",
-			added:   "With delayed retry, the delay of a returned message{of} [grows|will grow] up to {live}.",
+			changed: "A returned message{of} waits at most {live} instead of {want}.",
+			missing: "The delay of a returned message stays at the minimum instead of growing to {want}.",
+			added:   "With delayed retry, the delay of a returned message{of} grows up to {live}.",
 			format:  showMilliseconds,
 			special: withoutDelayedRetry,
 		},
@@ -257,10 +257,10 @@ var knownSettings = map[string]setting{
 
 // The texts that several cases share.
 const (
-	removesOldest = "A full queue [removes|will remove] its oldest messages instead of refusing new ones.{fallback}"
-	atMostOnce    = "Messages{of} [are|will be] dead-lettered at most once. " +
+	removesOldest = "A full queue removes its oldest messages instead of refusing new ones.{fallback}"
+	atMostOnce    = "Messages{of} are dead-lettered at most once. " +
 		"A message is lost if it is unroutable, or in flight when a node fails."
-	requeuesAfter     = "RabbitMQ [requeues|will requeue] an unacknowledged message{of} after "
+	requeuesAfter     = "RabbitMQ requeues an unacknowledged message{of} after "
 	toleratedFailures = " That decides how many node failures it tolerates."
 )
 
@@ -278,9 +278,9 @@ var (
 	streamLayout = setting{value: anyNumber, voidsPolicyOn: queueTypes{Classic, Quorum}, effect: streamEffect}
 
 	replicasEffect = explanation{
-		changed: "The queue [starts|will start] with {live} replicas instead of {want}." + toleratedFailures,
-		missing: "The queue [starts|will start] with the default number of replicas instead of {want}." + toleratedFailures,
-		added:   "The queue [starts|will start] with {live} replicas." + toleratedFailures,
+		changed: "The queue starts with {live} replicas instead of {want}." + toleratedFailures,
+		missing: "The queue starts with the default number of replicas instead of {want}." + toleratedFailures,
+		added:   "The queue starts with {live} replicas." + toleratedFailures,
 	}
 	placementEffect = harmless("Messages are not affected, because it only places the queue's leader.")
 	storageEffect   = harmless("It affects a classic queue's memory and speed, and not its routing.")
@@ -312,9 +312,9 @@ func temporary(text string) explanation {
 
 func lengthEffect(unit string) explanation {
 	return explanation{
-		changed: "{Queue} [holds|will hold] at most {live} " + unit + " instead of {want}, and then {full}.",
-		missing: "The queue [grows|will grow] without bound instead of holding at most {want} " + unit + ".",
-		added:   "{Queue} [holds|will hold] at most {live} " + unit + ", and then {full}.",
+		changed: "{Queue} holds at most {live} " + unit + " instead of {want}, and then {full}.",
+		missing: "The queue grows without bound instead of holding at most {want} " + unit + ".",
+		added:   "{Queue} holds at most {live} " + unit + ", and then {full}.",
 		loses:   deletesWhenFull,
 	}
 }

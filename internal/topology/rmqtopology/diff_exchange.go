@@ -103,11 +103,11 @@ func DiffExchangeArguments(want, live topology.Arguments) []topology.Difference 
 		case d.Key != ArgAlternateExchange:
 			diffs[i] = d.Explained(unknownEffect)
 		case d.Live == "":
-			diffs[i] = d.Explained("The exchange [drops|will drop] unroutable messages, " +
+			diffs[i] = d.Explained("The exchange drops unroutable messages, " +
 				"unless a policy sets an alternate exchange.")
 			diffs[i].Loss = topology.LossPossible
 		default:
-			diffs[i] = d.Explained("Unroutable messages [go|will go] to {live}.", "{live}", showExchange(d.Live))
+			diffs[i] = d.Explained("Unroutable messages go to {live}.", "{live}", showExchange(d.Live))
 		}
 	}
 	return diffs

@@ -91,9 +91,9 @@ func (s situation) typeSentence() string {
 // sentence.
 func (s situation) removesPhrase() string {
 	if s.deadLetters() {
-		return "[dead-letters|will dead-letter]"
+		return "dead-letters"
 	}
-	return "[deletes|will delete]"
+	return "deletes"
 }
 
 func (s situation) unlessPhrase() string {
@@ -110,17 +110,17 @@ func (s situation) unlessPhrase() string {
 func (s situation) fullPhrase() string {
 	switch {
 	case s.rejectsWhenFull():
-		return "[refuses|refuse] new ones"
+		return "refuses new ones"
 	case s.deadLetters() && s.isComplete:
-		return "[dead-letters|dead-letter] its oldest ones"
+		return "dead-letters its oldest ones"
 	case s.deadLetters():
-		return "[dead-letters|dead-letter] its oldest ones, unless a policy sets another overflow"
+		return "dead-letters its oldest ones, unless a policy sets another overflow"
 	case s.isComplete:
-		return "[deletes|delete] its oldest ones"
+		return "deletes its oldest ones"
 	case s.settings == nil, s.isOnlyPolicy:
-		return "[deletes|delete] its oldest ones, unless it has a dead-letter exchange or another overflow"
+		return "deletes its oldest ones, unless it has a dead-letter exchange or another overflow"
 	default:
-		return "[deletes|delete] its oldest ones, unless a policy sets a dead-letter exchange or another overflow"
+		return "deletes its oldest ones, unless a policy sets a dead-letter exchange or another overflow"
 	}
 }
 
@@ -145,9 +145,9 @@ func (s situation) unroutableSentence() string {
 
 func (s situation) consumersSentence() string {
 	if s.settings == nil || s.settings[ArgSingleActiveConsumer] == true {
-		return "Only one consumer [receives|will receive] messages at a time."
+		return "Only one consumer receives messages at a time."
 	}
-	return "All consumers [receive|will receive] messages, so their order is not guaranteed."
+	return "All consumers receive messages, so their order is not guaranteed."
 }
 
 // The following functions say whether a difference in one of [knownSettings] loses messages.
@@ -188,18 +188,18 @@ func holdTime(s situation, d topology.Difference) string {
 	case s.role != topology.RoleHold, s.lacks(ArgDeadLetterExchange):
 		return ""
 	case d.Live == "":
-		return "Retries{in} [stay|will stay] in the queue instead of returning after {want}."
+		return "Retries{in} stay in the queue instead of returning after {want}."
 	case d.Want == "":
-		return "Retries{in} [wait|will wait] {live}."
+		return "Retries{in} wait {live}."
 	default:
-		return "Retries{in} [wait|will wait] {live} instead of {want}."
+		return "Retries{in} wait {live} instead of {want}."
 	}
 }
 
 func withoutDelayedRetry(s situation, d topology.Difference) string {
 	isOff := s.lacks(ArgDelayedRetryType) || s.lacks(ArgDelayedRetryMin) || s.settings[ArgDelayedRetryType] == "disabled"
 	if isOff && d.Live != "" {
-		return "Returned messages{of} [are|will be] redelivered immediately, " +
+		return "Returned messages{of} are redelivered immediately, " +
 			"because delayed retry needs an enabled type and a minimum."
 	}
 	return ""
@@ -209,12 +209,12 @@ func withoutDelayedRetry(s situation, d topology.Difference) string {
 func overflowMode(s situation, d topology.Difference) string {
 	switch {
 	case s.kind == Quorum && d.Live == `"reject-publish-dlx"`:
-		return "A full queue [removes|will remove] its oldest messages, " +
+		return "A full queue removes its oldest messages, " +
 			"because a quorum queue does not support {live}.{fallback}"
 	case d.Live == `"reject-publish"`:
-		return "A full queue [refuses|will refuse] new messages."
+		return "A full queue refuses new messages."
 	case d.Live == `"reject-publish-dlx"`:
-		return "A full queue [refuses|will refuse] new messages, and [dead-letters|dead-letter] them."
+		return "A full queue refuses new messages, and dead-letters them."
 	}
 	return ""
 }
@@ -224,7 +224,7 @@ func deadLetterMode(s situation, d topology.Difference) string {
 	if d.Live != `"at-least-once"` || s.lacks(ArgDeadLetterExchange) {
 		return withoutExchange(s, d)
 	}
-	return "Messages{of} [are|will be] dead-lettered at least once. " +
+	return "Messages{of} are dead-lettered at least once. " +
 		"RabbitMQ keeps a message whose target is missing, and tries again about every three minutes.{fallback}"
 }
 
@@ -237,7 +237,7 @@ func quorumPriorities(s situation, _ topology.Difference) string {
 
 // implicitLimit explains a delivery limit that is absent or negative, or that the queue's type lacks.
 func implicitLimit(s situation, d topology.Difference) string {
-	const forever = "A message{of} that crashes its consumer [is|will be] redelivered forever, because "
+	const forever = "A message{of} that crashes its consumer is redelivered forever, because "
 	isV4 := AtLeast(s.version, "4.0")
 	isAbsent := d.Live == ""
 	isBelowZero := isNegative(s.settings[ArgDeliveryLimit])
@@ -246,7 +246,7 @@ func implicitLimit(s situation, d topology.Difference) string {
 	case s.kind == Classic:
 		return forever + "a classic queue counts no deliveries."
 	case s.version == "" && isBelowZero:
-		return "RabbitMQ 4 [redelivers|will redeliver] a message{of} without limit. " +
+		return "RabbitMQ 4 redelivers a message{of} without limit. " +
 			"RabbitMQ 3 {removes} it after a single delivery{unless}."
 	case s.version == "":
 		return ""

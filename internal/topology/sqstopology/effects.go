@@ -31,47 +31,47 @@ type effect struct {
 var effects = map[string]effect{
 	AttrVisibilityTimeout: {
 		summary: "A message is delivered again after that time, unless its consumer sets its own timeout.",
-		changed: "Unless its consumer sets a timeout, a message [is|will be] received again after {have} instead of " +
+		changed: "Unless its consumer sets a timeout, a message is received again after {have} instead of " +
 			"{want}.",
 		isSeconds: true,
 	},
 	AttrRetention: {
 		summary:   "SQS silently deletes older messages.",
-		changed:   "SQS [silently deletes|will silently delete] a message {have} after it was sent instead of {want}.",
+		changed:   "SQS silently deletes a message {have} after it was sent instead of {want}.",
 		lower:     " That includes the stored messages.",
 		loses:     topology.Difference.IsLowerLimit,
 		isSeconds: true,
 	},
 	AttrDelay: {
 		summary:   "New messages wait that long.",
-		changed:   "New messages [are|will be] delayed by {have} instead of {want}.",
+		changed:   "New messages are delayed by {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrReceiveWait: {
 		summary:   "It changes how long an empty receive waits. No message is affected.",
-		changed:   "A receive that sets no wait time [waits|will wait] {have} instead of {want}.",
+		changed:   "A receive that sets no wait time waits {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrMaxMessageSize: {
 		summary: "SQS refuses larger messages.",
-		changed: "The maximum message size [is|will be] {have} bytes instead of {want}.",
+		changed: "The maximum message size is {have} bytes instead of {want}.",
 		lower:   " SQS refuses larger messages.",
 	},
 	AttrManagedSSE: {
 		summary: "It changes how new messages are encrypted. Delivery is not affected.",
-		changed: "New messages [are not|will not be] encrypted with SQS-managed keys.",
-		enabled: "New messages [are|will be] encrypted with SQS-managed keys.",
+		changed: "New messages are not encrypted with SQS-managed keys.",
+		enabled: "New messages are encrypted with SQS-managed keys.",
 	},
 	AttrKMSKey: {
 		summary: "Clients without permission on the key can neither send nor receive new messages.",
-		changed: "Messages [are|will be] encrypted with the key {have} instead of {want}. " +
+		changed: "Messages are encrypted with the key {have} instead of {want}. " +
 			"Producers and consumers need permission on it.",
-		missing: "Messages [are not|will not be] encrypted with the key {want}.",
-		added:   "Messages [are|will be] encrypted with the key {have}. Producers and consumers need permission on it.",
+		missing: "Messages are not encrypted with the key {want}.",
+		added:   "Messages are encrypted with the key {have}. Producers and consumers need permission on it.",
 	},
 	AttrKMSReuse: {
 		summary:   "It changes how often SQS calls KMS. No message is affected.",
-		changed:   "A data key [is|will be] reused for {have} instead of {want}.",
+		changed:   "A data key is reused for {have} instead of {want}.",
 		isSeconds: true,
 	},
 	AttrPolicy: {
@@ -98,19 +98,19 @@ var effects = map[string]effect{
 	},
 	AttrContentBasedDedup: {
 		summary: "A message without a deduplication id is refused, or is dropped if it repeats a recent body.",
-		changed: "SQS [refuses|will refuse] a message without a deduplication id.",
-		enabled: "SQS [accepts|will accept] a message without a deduplication id, " +
-			"and [drops|drop] it if it repeats a body of the last 5 minutes.",
+		changed: "SQS refuses a message without a deduplication id.",
+		enabled: "SQS accepts a message without a deduplication id, " +
+			"and drops it if it repeats a body of the last 5 minutes.",
 		loses: func(d topology.Difference) bool { return d.Live == "true" },
 	},
 	AttrDeduplicationScope: {
 		summary: "SQS drops a message that repeats a deduplication id of its group, or of the whole queue.",
-		changed: "SQS [drops|will drop] messages that repeat a deduplication id per {have} instead of {want}.",
+		changed: "SQS drops messages that repeat a deduplication id per {have} instead of {want}.",
 		loses:   func(d topology.Difference) bool { return d.Live == ScopeQueue },
 	},
 	AttrFIFOThroughputLimit: {
 		summary: "SQS throttles requests for each group, or for the whole queue.",
-		changed: "SQS [throttles|will throttle] requests {have} instead of {want}.",
+		changed: "SQS throttles requests {have} instead of {want}.",
 	},
 }
 
@@ -148,21 +148,21 @@ func explainRedrive(d topology.Difference) topology.Difference {
 	wantARN, wantCount, isWanted := Attributes{AttrRedrivePolicy: d.Want}.RedriveTarget()
 	liveARN, liveCount, isLive := Attributes{AttrRedrivePolicy: d.Live}.RedriveTarget()
 
-	const moves = "SQS [moves|will move] a message to queue {live} after {liveCount}, instead of "
+	const moves = "SQS moves a message to queue {live} after {liveCount}, instead of "
 	var template string
 	switch {
 	case !isLive && !isWanted:
 		template = "The redrive policy is not valid, and moves no message."
 	case !isLive:
 		d.Loss = topology.LossPossible
-		template = "SQS [delivers|will deliver] a failed message until its retention ends, and then [deletes|delete] it, " +
+		template = "SQS delivers a failed message until its retention ends, and then deletes it, " +
 			"instead of moving it to queue {want} after {wantCount}."
 	case !isWanted:
-		template = moves + "keeping it.[ No apply moves it back.|]"
+		template = moves + "keeping it. No apply moves it back."
 	case liveARN != wantARN:
-		template = moves + "to queue {want} after {wantCount}.[ No apply moves it back.|]"
+		template = moves + "to queue {want} after {wantCount}. No apply moves it back."
 	default:
-		template = fmt.Sprintf("SQS [dead-letters|will dead-letter] a message after {liveCount} instead of %d.", wantCount)
+		template = fmt.Sprintf("SQS dead-letters a message after {liveCount} instead of %d.", wantCount)
 	}
 
 	return d.Explained(template, "{live}", strconv.Quote(nameOf(liveARN)), "{liveCount}", receives(liveCount),
@@ -170,7 +170,7 @@ func explainRedrive(d topology.Difference) topology.Difference {
 }
 
 func explainSources(d topology.Difference) topology.Difference {
-	return d.Explained("SQS [moves|will move] failed messages here from {have} instead of {want}.",
+	return d.Explained("SQS moves failed messages here from {have} instead of {want}.",
 		"{have}", allowedQueues(d.Live), "{want}", allowedQueues(d.Want))
 }
 
