@@ -17,23 +17,17 @@ import (
 
 // hazardFindings returns one finding for each title among the hazards that are not acknowledged.
 func (r Resource) hazardFindings(hazards []topology.Finding) (found Findings) {
-	var titles []string
-	byTitle := map[string][]topology.Finding{}
-	for _, h := range hazards {
-		if !h.IsAcknowledged(r.Acknowledged) {
-			titles = appendNew(titles, h.Title)
-			byTitle[h.Title] = append(byTitle[h.Title], h)
-		}
-	}
+	isAcknowledged := func(h topology.Finding) bool { return h.IsAcknowledged(r.Acknowledged) }
+	hazards = slices.DeleteFunc(slices.Clone(hazards), isAcknowledged)
 
-	for _, title := range titles {
+	for _, group := range findings.GroupBy(hazards, func(h topology.Finding) string { return h.Title }) {
 		var ids []string
-		for _, h := range byTitle[title] {
+		for _, h := range group {
 			ids = appendNew(ids, strconv.Quote(h.ID()))
 		}
 
 		accept := fmt.Sprintf("To accept this, set acknowledge_warnings = [%s].", strings.Join(ids, ", "))
-		found = append(found, newWarning(title, findings.Plain.Detail(byTitle[title])+"\n"+accept).asHazard())
+		found = append(found, newHazard(group[0].Rule, group[0].Title, findings.Plain.Detail(group)+"\n"+accept))
 	}
 	return found
 }
@@ -84,7 +78,7 @@ func (r Resource) checkPolicies(f Facts) Findings {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
 			if err := r.Spec.CheckConsumerTimeout(q.Effects(f.Policies.Value, judged.LivePolicy)); err != nil {
-				refusal := newRefusal("A policy shortens the consumer timeout", "").because(err).at("retry")
+				refusal := newRefusal("A policy shortens the consumer timeout", "").Because(err).At("retry")
 				return Findings{refusal}.provisional()
 			}
 		}
@@ -128,7 +122,7 @@ func (r Resource) CheckDeliveryLimit(f Facts) Findings {
 		deliveries.VHost = r.VHost
 		if err := deliveries.CheckNew(f.Version.Value); err != nil {
 			found = Findings{newRefusal(fmt.Sprintf("Queue %q would drop messages at its delivery limit", q.Name), "").
-				because(err).at("queue_type")}
+				Because(err).At("queue_type")}
 		}
 	}
 	return found.provisional()
@@ -140,7 +134,7 @@ func (r Resource) CheckDrops(around rmqtopology.Surroundings) Findings {
 
 	found := r.hazardFindings(q.Drops())
 	for i := range found {
-		found[i] = found[i].at("extra_arguments")
+		found[i] = found[i].At("extra_arguments")
 	}
 	return found
 }
@@ -202,7 +196,7 @@ func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf
 		t.Strategy = r.Spec.Retry.Strategy
 	}
 	for _, cycle := range r.hazardFindings(t.Cycles()) {
-		found = append(found, cycle.once(r.VHost+cycle.Summary))
+		found = append(found, cycle.Once(r.VHost+cycle.Title))
 	}
 
 	// The same plan may create the routes of a queue that it declares.
