@@ -72,8 +72,9 @@ func (r *run) run(ctx context.Context) error {
 		r.Advice = "an open transaction hides the newest records; try again when it has ended"
 	}
 	if !r.DryRun && r.Moved > 0 {
-		r.Warnings = append(r.Warnings, "Kafka cannot delete single records. The queue's group marks these as done, "+
-			"so they no longer wait. Other clients can read them until the Kafka topic's retention deletes them.")
+		r.Warnings = append(r.Warnings, fmt.Sprintf("Kafka cannot delete single records. Group %q marks these as done, "+
+			"so they no longer wait. Other clients can read them in Kafka topic %q until its retention deletes them.",
+			r.source.Group, r.source.Topic))
 	}
 	r.Warnings = append(r.Warnings, r.requeuer.warnings(r.DryRun)...)
 	r.ReportProgress(r.Report)
