@@ -29,7 +29,10 @@ func TestRabbitMQEffectsConsiderTheQueue(t *testing.T) {
 				withTTL(p)
 				p.edit(dead, "1209600000", "10000")
 			},
-			[]string{"Possible loss: queue payments-dlq", "After the apply: RabbitMQ deletes dead letters after 10s instead of 14d"},
+			[]string{
+				"Possible loss: queue payments-dlq",
+				"After the apply: RabbitMQ deletes dead letters after 10s instead of 14d",
+			},
 			[]string{"kept", "leave this queue"},
 		},
 		"a longer TTL loses nothing": {

@@ -146,7 +146,8 @@ func countUnsettled(g kafkatopology.Group, t kafkatopology.Topic, end []int64) (
 // checkUnknownReaders adds a loss if an ACL hides the offsets of a listed group, because that group may read the topic.
 func (c *checker) checkUnknownReaders(t kafkatopology.Topic) {
 	if c.groupDeniedErr != nil && !slices.Equal(t.Start, t.End) {
-		c.Addf(topology.ChangeLoses, "Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
+		c.Addf(topology.ChangeLoses,
+			"Topic %q may hold messages that another group has not read: %v.", t.Name, c.groupDeniedErr)
 		c.Advise("Allow Terraform's user to describe that group first")
 	}
 }
@@ -246,12 +247,14 @@ func (c *checker) checkPartitionsAndReplicas(
 ) error {
 	oldTopic, _ := c.From.topic(q.Topic)
 	if q.Partitions < live.Partitions && q.Partitions != oldTopic.Partitions {
-		c.Addf(topology.ChangeConflicts, "Topic %q has %d partitions, and Kafka cannot remove any. Set partitions to %[2]d or more, "+
-			"or add a topic with another name.", q.Topic, live.Partitions)
+		c.Addf(topology.ChangeConflicts,
+			"Topic %q has %d partitions, and Kafka cannot remove any. Set partitions to %[2]d or more, "+
+				"or add a topic with another name.", q.Topic, live.Partitions)
 	}
 	if n := q.ReplicationFactor; n != 0 && n != live.ReplicationFactor && n != oldTopic.ReplicationFactor {
-		c.Addf(topology.ChangeConflicts, "Topic %q has a replication factor of %d. Change it with kafka-reassign-partitions.sh first, "+
-			"and then set replication_factor to %d.", q.Topic, live.ReplicationFactor, n)
+		c.Addf(topology.ChangeConflicts,
+			"Topic %q has a replication factor of %d. Change it with kafka-reassign-partitions.sh first, "+
+				"and then set replication_factor to %d.", q.Topic, live.ReplicationFactor, n)
 	}
 	if q.Partitions <= live.Partitions {
 		return nil
@@ -268,8 +271,9 @@ func (c *checker) checkPartitionsAndReplicas(
 	}
 	s, _ := c.From.source(q.Topic)
 	if use := c.describeUse(live, c.cluster.Groups[s.Group], true); use != "" {
-		c.Addf(topology.ChangeLoses, "%s More partitions would break the order of its keys. Stop the publishers, let the consumers "+
-			"finish, and stop them.", use)
+		c.Addf(topology.ChangeLoses,
+			"%s More partitions would break the order of its keys. Stop the publishers, let the consumers "+
+				"finish, and stop them.", use)
 	}
 	return nil
 }
@@ -281,7 +285,8 @@ func (c *checker) checkConfigs(ctx context.Context, q topology.KafkaQueue, live 
 	for _, d := range kafkatopology.Diff(topology.KafkaQueue{Configs: q.Configs}, live) {
 		alterations = append(alterations, kadm.AlterConfig{Op: kadm.SetConfig, Name: d.Key, Value: &d.Want})
 		if d.Key == kafkatopology.MaxMessageBytes && kafkatopology.Limit(d.Want) < kafkatopology.Limit(d.Live) {
-			c.Addf(topology.ChangeAffectsClients, "Topic %q accepts batches of %s bytes, and will refuse those over %s.", q.Topic, d.Live, d.Want)
+			c.Addf(topology.ChangeAffectsClients,
+				"Topic %q accepts batches of %s bytes, and will refuse those over %s.", q.Topic, d.Live, d.Want)
 			if err := c.checkLargeRecords(ctx, live); err != nil {
 				return err
 			}

@@ -27,8 +27,9 @@ func (c *checker) checkDeletion(ctx context.Context) error {
 	}
 	// No topic can have this name, and Kafka checks its setting before the name.
 	if _, err := adm.DeleteTopic(ctx, names[0]+":trial"); errors.Is(err, kerr.TopicDeletionDisabled) {
-		c.Addf(topology.ChangeConflicts, "Topic %q cannot be deleted, because Kafka has delete.topic.enable=false. Change that "+
-			"setting, or keep the topic with a removed block.", names[0])
+		c.Addf(topology.ChangeConflicts,
+			"Topic %q cannot be deleted, because Kafka has delete.topic.enable=false. Change that "+
+				"setting, or keep the topic with a removed block.", names[0])
 	}
 	return nil
 }

@@ -88,13 +88,15 @@ func (c *checker) reportStranding(s Source, use string) {
 	case c.FailureQueue:
 		c.Addf(topology.ChangeLoses, "%s The change would leave them behind. Replay or purge them.", use)
 	case isTopic && s.ExpectsRecords:
-		c.Addf(topology.ChangeLoses, "%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
-			"resource, move the publishers, and remove this one when it is drained.", use)
+		c.Addf(topology.ChangeLoses,
+			"%s Consumers with the new manifest would not read it. To move under traffic, add a second "+
+				"resource, move the publishers, and remove this one when it is drained.", use)
 	case isTopic && s.Group != "":
 		c.Addf(topology.ChangeLoses, "%s Consumers with the new manifest would not read these replays.", use)
 	default:
-		c.Addf(topology.ChangeLoses, "%s Consumers with the new manifest would not read its retries. Keep the tier in the ladder and "+
-			"in hold_queues, take it out of retry.delays, and redeploy. Remove it when it is drained.", use)
+		c.Addf(topology.ChangeLoses,
+			"%s Consumers with the new manifest would not read its retries. Keep the tier in the ladder and "+
+				"in hold_queues, take it out of retry.delays, and redeploy. Remove it when it is drained.", use)
 	}
 }
 
@@ -127,7 +129,8 @@ func (c *checker) planHandover(t kafkatopology.Topic, oldGroup, newGroup kafkato
 			t.Name, plural.Messages(skipCount), oldGroup.Name, newGroup.Name, advice)
 	}
 	if repeatCount > 0 {
-		c.Addf(topology.ChangeRepeats, "Group %q is %s behind group %q in topic %q.", newGroup.Name, plural.Messages(repeatCount),
+		c.Addf(topology.ChangeRepeats,
+			"Group %q is %s behind group %q in topic %q.", newGroup.Name, plural.Messages(repeatCount),
 			oldGroup.Name, t.Name)
 	}
 	c.Addf(topology.ChangeRepeats,
@@ -148,8 +151,9 @@ func (c *checker) planStartOffsets(ctx context.Context, topic, group string) err
 		return err
 	}
 	if g.Members > 0 {
-		c.Addf(topology.ChangeAffectsClients, "Group %q has consumers of other topics, so Kafka accepts no start position for topic %q. "+
-			"Consumers that use this library start at the first record.", group, topic)
+		c.Addf(topology.ChangeAffectsClients,
+			"Group %q has consumers of other topics, so Kafka accepts no start position for topic %q. "+
+				"Consumers that use this library start at the first record.", group, topic)
 		return nil
 	}
 	startOffsets := t.Start

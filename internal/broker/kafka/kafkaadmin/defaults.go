@@ -100,15 +100,18 @@ func (c *checker) chooseReplicas(ctx context.Context, q topology.KafkaQueue) (in
 	case most == 1 && isAlone:
 		return 0, nil
 	case most == 1:
-		c.Addf(topology.ChangeLacksReplicas, "Topic %q gets one replica, because Kafka refuses more. Check the cluster's policy and "+
-			"quotas, or set replication_factor = 1.", q.Topic)
+		c.Addf(topology.ChangeLacksReplicas,
+			"Topic %q gets one replica, because Kafka refuses more. Check the cluster's policy and "+
+				"quotas, or set replication_factor = 1.", q.Topic)
 		return 0, nil
 	case isAlone:
 		// The other brokers may have been removed without being unregistered. The topic would then refuse all writes.
-		c.Addf(topology.ChangeLacksReplicas, "Topic %q gets one replica, because only one broker is running. %s", q.Topic, remedy)
+		c.Addf(topology.ChangeLacksReplicas,
+			"Topic %q gets one replica, because only one broker is running. %s", q.Topic, remedy)
 		return 0, nil
 	case most < kafkatopology.SafeReplicas:
-		c.Addf(topology.ChangeLacksReplicas, "Topic %q gets %d replicas, because Kafka refuses more. %s", q.Topic, most, remedy)
+		c.Addf(topology.ChangeLacksReplicas,
+			"Topic %q gets %d replicas, because Kafka refuses more. %s", q.Topic, most, remedy)
 	}
 	return most, nil
 }

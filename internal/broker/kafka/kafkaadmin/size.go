@@ -62,8 +62,9 @@ func (c *checker) planSizeLimits(ctx context.Context) error {
 			q = withMinSizeLimit(q, min(maxLimit, limit+kafkatopology.HeaderBytes))
 		case q.Topic == c.To.SizedBy && !c.Applying:
 			if limit := c.brokerLimit(ctx, q); limit > sizeLimit(q.Configs) {
-				c.Addf(topology.ChangeAffectsClients, "Topic %q will accept batches of %d bytes, although the broker's default is %d. "+
-					"To use that, set max_message_bytes = %[3]d.", q.Topic, sizeLimit(q.Configs), limit)
+				c.Addf(topology.ChangeAffectsClients,
+					"Topic %q will accept batches of %d bytes, although the broker's default is %d. "+
+						"To use that, set max_message_bytes = %[3]d.", q.Topic, sizeLimit(q.Configs), limit)
 			}
 		}
 		c.Planned = append(c.Planned, q)

@@ -38,7 +38,10 @@ func TestDialOptionsWithCertificatesInFiles(t *testing.T) {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second) // less than the default dial timeout
 	defer cancel()
-	if err := client.Ping(ctx); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+
+	// The timeout can end the TCP dial or the TLS handshake, and their errors differ.
+	err = client.Ping(ctx)
+	if netErr, ok := errors.AsType[net.Error](err); !ok || !netErr.Timeout() || ctx.Err() != nil {
 		t.Errorf("the dial timeout did not apply: %v", err)
 	}
 }

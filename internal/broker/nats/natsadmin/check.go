@@ -69,8 +69,9 @@ func (c *checker) checkFrom(ctx context.Context) error {
 	if !c.To.Existing {
 		c.checkLimits(live)
 	}
-	c.AddIf(topology.ChangeAffectsClients, c.RemovesMirror, "Stream %q stops copying stream %q, and keeps its messages. Messages that "+
-		"it has not copied yet are not delivered.", c.To.Stream, live.stream.Config.MirroredStream())
+	c.AddIf(topology.ChangeAffectsClients, c.RemovesMirror,
+		"Stream %q stops copying stream %q, and keeps its messages. Messages that "+
+			"it has not copied yet are not delivered.", c.To.Stream, live.stream.Config.MirroredStream())
 	if live.consumer != nil {
 		var differences []topology.Difference
 		if differences, c.replacesConsumer, err = live.compareConsumer(ctx, c.conn, *c.To); err != nil {
@@ -115,7 +116,8 @@ func (c *checker) checkUse(live liveQueue) {
 
 func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 	messageCount := live.stream.State.Msgs
-	c.AddIf(topology.ChangeLoses, messageCount > 0, "Stream %q holds %s, and this change deletes the stream.", c.From.Stream,
+	c.AddIf(topology.ChangeLoses, messageCount > 0,
+		"Stream %q holds %s, and this change deletes the stream.", c.From.Stream,
 		plural.Messages(messageCount))
 	c.AddIf(topology.ChangeLoses, messageCount > 0 && natstopology.IsClosed(c.From.Stream, live.stream.Settings()),
 		"It refuses publishes, because an earlier delete was interrupted. To reopen it, keep the resource and apply.")
@@ -129,8 +131,9 @@ func (c *checker) checkStreamDelete(ctx context.Context, live liveQueue) error {
 
 func (c *checker) checkOtherConsumers(ctx context.Context) error {
 	others, err := c.otherConsumers(ctx, c.From.Stream, func(natsapi.Consumer) bool { return true })
-	c.AddIf(topology.ChangeConflicts, len(others) > 0, "Stream %q has other consumers, which would be deleted with it: %s. "+
-		"Delete them first, or keep the stream with a removed block.", c.From.Stream, topology.QuotedList(others))
+	c.AddIf(topology.ChangeConflicts, len(others) > 0,
+		"Stream %q has other consumers, which would be deleted with it: %s. "+
+			"Delete them first, or keep the stream with a removed block.", c.From.Stream, topology.QuotedList(others))
 	return err
 }
 
@@ -237,8 +240,9 @@ func (c *checker) checkSubjects(ctx context.Context, live liveQueue) error {
 	if !c.To.Existing {
 		n, err := countExcluded(ctx, c.conn, c.To.Stream,
 			natstopology.ListOf(live.stream.Settings(), natstopology.Subjects), c.To.Subjects, 0)
-		c.AddIf(topology.ChangeAffectsClients, n > 0, "Stream %q holds %s on subjects that this change removes. They are still delivered; "+
-			"if they fail, replay them with --routing-key.", c.To.Stream, plural.Messages(n))
+		c.AddIf(topology.ChangeAffectsClients, n > 0,
+			"Stream %q holds %s on subjects that this change removes. They are still delivered; "+
+				"if they fail, replay them with --routing-key.", c.To.Stream, plural.Messages(n))
 		return err
 	}
 	if live.consumer == nil || live.consumer.Backlog() == 0 {

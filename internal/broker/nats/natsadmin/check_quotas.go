@@ -72,7 +72,8 @@ func (c *checker) checkAccount(a *account, oldSettings topology.JetStreamSetting
 	if storage == natstopology.StorageMemory {
 		totalLimit, streamLimit = t.Limits.Memory, t.Limits.MemoryPerStream
 	}
-	c.AddIf(topology.ChangeConflicts, t.Limits.MaxBytesRequired && size == 0, "The account requires max_bytes. Set it on stream %q.",
+	c.AddIf(topology.ChangeConflicts, t.Limits.MaxBytesRequired && size == 0,
+		"The account requires max_bytes. Set it on stream %q.",
 		to.Stream)
 	c.AddIf(topology.ChangeConflicts, streamLimit > 0 && size > streamLimit,
 		"The account allows at most %d bytes for each stream. Lower max_bytes of stream %q.", streamLimit, to.Stream)
@@ -106,8 +107,9 @@ func (c *checker) checkConsumerCount(live liveQueue, limit int64) {
 		len(c.old.leftoverConsumers) == 0
 	if limit > 0 && (!hasConsumer || needsSecondConsumer) {
 		total := c.budget.reserve("consumers "+c.To.Stream, *c.To, int64(live.stream.State.Consumers), 1)
-		c.AddIf(topology.ChangeConflicts, total > limit, "Stream %q allows %d consumers, and with consumer %q the apply needs %d. "+
-			"Raise max_consumers, or delete a consumer in an earlier apply.", c.To.Stream, limit, c.To.Consumer, total)
+		c.AddIf(topology.ChangeConflicts, total > limit,
+			"Stream %q allows %d consumers, and with consumer %q the apply needs %d. "+
+				"Raise max_consumers, or delete a consumer in an earlier apply.", c.To.Stream, limit, c.To.Consumer, total)
 	}
 }
 

@@ -28,7 +28,8 @@ func (c *checker) checkTo(ctx context.Context) error {
 	case live.stream == nil:
 		c.NoStream = to.Existing
 	case resumesRename:
-		c.AddIf(topology.ChangeConflicts, live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
+		c.AddIf(topology.ChangeConflicts,
+			live.stream.Settings()[natstopology.Storage] != to.StreamSettings[natstopology.Storage],
 			"An interrupted rename created stream %q with other storage. Finish or undo that rename first.", to.Stream)
 	case !to.Existing && !ownsStream:
 		c.ExistingObject = fmt.Sprintf("Stream %q", to.Stream)
@@ -74,8 +75,9 @@ func (c *checker) checkConsumer(ctx context.Context, live liveQueue) error {
 	if !live.hasRetention(natstopology.RetentionWorkQueue) {
 		return nil
 	}
-	c.AddIf(topology.ChangeConflicts, !deliversAll, "Stream %q is a work queue, whose consumers must start at the first message. "+
-		"Remove deliver_policy.", to.Stream)
+	c.AddIf(topology.ChangeConflicts, !deliversAll,
+		"Stream %q is a work queue, whose consumers must start at the first message. "+
+			"Remove deliver_policy.", to.Stream)
 	filter := natstopology.FilterOf(to.ConsumerSettings)
 	others, err := c.otherConsumers(ctx, to.Stream, func(other natsapi.Consumer) bool {
 		return !other.Config.IsSourcing() && natstopology.Intersect(other.Filter(), filter)

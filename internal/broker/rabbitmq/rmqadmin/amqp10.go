@@ -23,7 +23,8 @@ func (c *Client) hasAMQP10Clients(ctx context.Context, vhost string) (bool, erro
 	type connection struct {
 		Protocol string `json:"protocol"`
 	}
-	all, err := get[[]connection](c.newCall(ctx, opList, object{name: "the connections"}, vhost), query("columns", "protocol"),
+	all, err := get[[]connection](c.newCall(ctx, opList, object{name: "the connections"}, vhost),
+		query("columns", "protocol"),
 		"vhosts", vhost, "connections")
 	return slices.ContainsFunc(all, func(c connection) bool { return strings.Contains(c.Protocol, "AMQP 1") }), err
 }

@@ -76,7 +76,8 @@ func bindingsOf(wire []wireBinding) []rmqtopology.Binding {
 // QueueBindings lists the bindings to a queue, without the binding to the default exchange that every queue has. A
 // queue that does not exist has none: RabbitMQ does not say that it is missing.
 func (c *Client) QueueBindings(ctx context.Context, vhost, queue string) ([]rmqtopology.Binding, error) {
-	return c.readBindings(ctx, opRead, object{name: "the bindings of " + describeQueue(queue)}, vhost, "queues", vhost, queue, "bindings")
+	return c.readBindings(ctx, opRead, object{name: "the bindings of " + describeQueue(queue)}, vhost,
+		"queues", vhost, queue, "bindings")
 }
 
 // ExchangeBindings lists the bindings that start at an exchange and those that lead to it. An exchange that does not
@@ -103,7 +104,8 @@ func (c *Client) bindingsAt(ctx context.Context, vhost, end, name string) ([]rmq
 	case fromExchange:
 		side = rabbithole.BindingSource
 	}
-	return c.readBindings(ctx, opRead, object{name: "the bindings of " + describeExchange(name)}, vhost, "exchanges", vhost,
+	return c.readBindings(ctx, opRead, object{name: "the bindings of " + describeExchange(name)}, vhost,
+		"exchanges", vhost,
 		name, "bindings", side.String())
 }
 

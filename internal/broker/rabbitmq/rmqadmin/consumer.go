@@ -108,7 +108,8 @@ func (c *Client) listConsumers(ctx context.Context, vhost string) (map[string][]
 	if !canSeeAll {
 		return c.countConsumers(ctx, vhost)
 	}
-	response, err := get[[]wireConsumer](c.newCall(ctx, opList, object{name: "the consumers"}, vhost), nil, "consumers", vhost)
+	response, err := get[[]wireConsumer](c.newCall(ctx, opList, object{name: "the consumers"}, vhost), nil,
+		"consumers", vhost)
 	out := map[string][]Consumer{}
 	for _, w := range response {
 		out[w.Queue.Name] = append(out[w.Queue.Name], w.toConsumer())

@@ -32,7 +32,8 @@ func (c *Client) listLimits(ctx context.Context) (vhostLimits, error) {
 		VHost string         `json:"vhost"`
 		Value map[string]int `json:"value"`
 	}
-	response, err := get[[]wireLimits](c.newCall(ctx, opList, object{name: "the limits of the vhosts"}, ""), nil, "vhost-limits")
+	response, err := get[[]wireLimits](c.newCall(ctx, opList, object{name: "the limits of the vhosts"}, ""),
+		nil, "vhost-limits")
 	limits := vhostLimits{}
 	for _, w := range response {
 		limits[w.VHost] = w.Value

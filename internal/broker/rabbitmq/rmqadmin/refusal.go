@@ -26,7 +26,10 @@ func parseBrokerError(body []byte) (brokerError, bool) {
 
 // responseError builds an error from a response, without classifying it.
 func (x *call) responseError(resp *response) *Error {
-	e := &Error{Op: x.op, Object: x.object.String(), VHost: x.vhost, Method: resp.method, URL: resp.url, Status: resp.status}
+	e := &Error{
+		Op: x.op, Object: x.object.String(), VHost: x.vhost, Method: resp.method, URL: resp.url,
+		Status: resp.status,
+	}
 	if brokerErr, ok := parseBrokerError(resp.body); ok {
 		e.Reason = strings.TrimRight(brokerErr.Reason, ".")
 	} else if text := quote(resp.body); text != "" {

@@ -128,7 +128,8 @@ func (r *Report) checkBacklog(ctx context.Context, conn *redisapi.Conn, key redi
 		unread = "at least " + unread
 	}
 	if len(entries) > 0 || group.Pending > 0 {
-		r.Addf(topology.ChangeLoses, "Group %q of stream %q has messages: %s unread, and %d in progress or waiting for a retry.",
+		r.Addf(topology.ChangeLoses,
+			"Group %q of stream %q has messages: %s unread, and %d in progress or waiting for a retry.",
 			name, key.Name, unread, group.Pending)
 	}
 	return nil
@@ -152,7 +153,8 @@ func (r *Report) checkCreate(key redisapi.Key, c Change) {
 		if r.Has(topology.ChangeLoses) {
 			fix += " and drain the queue"
 		}
-		r.Addf(topology.ChangeLoses, "Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group)
+		r.Addf(topology.ChangeLoses,
+			"Group %q would skip the messages that arrive while it is replaced, because it starts at the end.", c.To.Group)
 		r.Advise(fix)
 	case c.Start != StartAtEnd:
 		r.noteRepeats(key, c.To.Group)
@@ -245,7 +247,8 @@ func countEntries(ctx context.Context, conn *redisapi.Conn, stream, lastID strin
 
 func (r *Report) noteRepeats(key redisapi.Key, group string) {
 	if key.Length > 0 {
-		r.Addf(topology.ChangeAffectsClients, "Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
-			"and repeats any that were already handled.", group, plural.Messages(key.Length))
+		r.Addf(topology.ChangeAffectsClients,
+			"Group %q starts at the first entry, so it skips nothing. It receives the %s in the stream, "+
+				"and repeats any that were already handled.", group, plural.Messages(key.Length))
 	}
 }

@@ -185,7 +185,8 @@ func (m *permissionsModel) computePatterns(ctx context.Context, state *permissio
 	for i, grant := range grants {
 		grantSets, err := grant.permissions(m.VHost)
 		if err != nil {
-			diags.AddAttributeError(path.Root("grants").AtListIndex(i).AtName("manifest"), "Invalid grant", topology.Sentence(err))
+			diags.AddAttributeError(path.Root("grants").AtListIndex(i).AtName("manifest"), "Invalid grant",
+				topology.Sentence(err))
 		}
 		sets = append(sets, grantSets...)
 	}
