@@ -249,7 +249,8 @@ func retryingJobs(delay, more string) string {
 
 // A migration asks consumers to requeue their waiting retries, and RabbitMQ then drops those whose TTL has passed.
 func TestMigrationKeepsRequeuedMessagesWithATTL(t *testing.T) {
-	renamed := strings.Replace(retryingJobs("5m", ""), `= "jobs"`, `= "tasks"`, 1)
+	// The new name has no consumer, so its route keeps the messages when their restarted TTL ends.
+	renamed := strings.Replace(retryingJobs("5m", routeArgument), `= "jobs"`, `= "tasks"`, 1)
 	for name, edit := range map[string]struct{ after, queue, kill string }{
 		"new arguments": {after: retryingJobs("5m", toQuorum)},
 		"new route":     {after: retryingJobs("5m", toQuorum+routeArgument)},
