@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strconv"
 	"strings"
 	"sync"
@@ -294,6 +295,22 @@ func TestMigrationWithoutPoliciesRequeuesNoMessageWithATTL(t *testing.T) {
 
 	b.startFlow("60000")
 	c.Configure(provider + retryingJobs("7s", toQuorum))
+	c.Apply()
+	mustEqual(t, "the retries that ran", countRetried(), 10)
+}
+
+// A policy that could not be written gives the old queue no route either.
+func TestMigrationRequeuesNoMessageIfItsPolicyFails(t *testing.T) {
+	b := setup(t)
+	p := newProxy(t, b.broker, "")
+	c := b.commandLine(b.throughProxy(p) + retryingJobs("15s", ""))
+	c.Apply()
+	countRetried := waitingRetries(c)
+
+	p.answer(func(w http.ResponseWriter, r *http.Request) bool {
+		return r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/api/policies/") && notHere(w, r)
+	})
+	c.Configure(b.throughProxy(p) + retryingJobs("15s", toQuorum))
 	c.Apply()
 	mustEqual(t, "the retries that ran", countRetried(), 10)
 }

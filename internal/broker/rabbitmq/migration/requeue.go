@@ -1,10 +1,13 @@
 package migration
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/amqp"
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -32,21 +35,27 @@ func (d *drain) mayAskToRequeue(ctx context.Context, conn *amqp.Conn) bool {
 		return true
 	}
 
-	if d.keepsExpired = d.routeToSpill(ctx, old.SpillPolicy(policies, d.old.Policy)); d.keepsExpired {
-		return true
+	err = d.routeToSpill(ctx, old.SpillPolicy(policies, d.old.Policy))
+	if errors.Is(err, rmqadmin.ErrPermission) {
+		return settings[rmqtopology.ArgMessageTTL] == nil && !d.divertsMessagesWithTTL(conn)
 	}
-	return settings[rmqtopology.ArgMessageTTL] == nil && !d.divertsMessagesWithTTL(conn)
+
+	d.keepsExpired = err == nil
+	return d.keepsExpired
 }
 
-// routeToSpill writes the old queue's policy, and reports whether that was possible.
-func (d *drain) routeToSpill(ctx context.Context, policy rmqtopology.Policy) bool {
-	if mayWrite, _ := d.Client.MayWritePolicies(ctx); !mayWrite {
-		return false
+// routeToSpill writes the old queue's policy. It returns [rmqadmin.ErrPermission] if the user may not do that.
+func (d *drain) routeToSpill(ctx context.Context, policy rmqtopology.Policy) error {
+	if mayWrite, err := d.Client.MayWritePolicies(ctx); !mayWrite {
+		return cmp.Or(err, rmqadmin.ErrPermission)
 	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTimeout)
 	defer cancel()
-	return d.declareSpill(ctx) == nil && d.Client.PutPolicy(ctx, d.VHost, policy) == nil
+	if err := d.declareSpill(ctx); err != nil {
+		return err
+	}
+	return d.Client.PutPolicy(ctx, d.VHost, policy)
 }
 
 // divertsMessagesWithTTL reports whether the temporary queue's first message has a TTL. Unacked messages cannot be
