@@ -20,6 +20,12 @@ func (q *Queue) Reportf(format string, args ...any) {
 	q.Problems = append(q.Problems, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))
 }
 
+// ReportFinding adds an audit's finding to the Problems of a work queue.
+func (q *Queue) ReportFinding(f topology.Finding) {
+	q.Findings = append(q.Findings, f)
+	q.Problems = append(q.Problems, f.String())
+}
+
 // Stallf is like [Queue.Reportf], but adds the sentence to Stalls, which are not reported while the topic is paused.
 func (q *Queue) Stallf(format string, args ...any) {
 	q.Stalls = append(q.Stalls, fmt.Sprintf("work queue %q ", q.Name)+fmt.Sprintf(format, args...))

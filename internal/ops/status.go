@@ -96,6 +96,8 @@ type Queue struct {
 	Migration string `json:"-"`
 	// Problems are the reasons why a work queue's messages are blocked or were lost, a sentence each.
 	Problems []string `json:"-"`
+	// Findings are the problems that an audit reports too.
+	Findings []topology.Finding `json:"-"`
 	// Stalls are the signs that its consumers make no progress, a sentence each. They are expected while the topic is
 	// paused.
 	Stalls []string `json:"-"`

@@ -2,7 +2,6 @@ package web
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/verify"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
@@ -96,12 +95,13 @@ func (v *verdict) addAudit(t *topicState, c ops.Check) {
 	}
 	for _, f := range c.Audit.Findings {
 		view := findingView{Source: sourceAudit, Problem: f.Problem(), Fix: f.Fix}
-		repeats := func(text string) bool { return strings.HasPrefix(text, f.Problem()) }
+		isSame := func(other topology.Finding) bool { return other.Rule == f.Rule && other.Object == f.Object }
+		reportsIt := func(q ops.Queue) bool { return slices.ContainsFunc(q.Findings, isSame) }
 
 		switch {
-		case slices.ContainsFunc(t.status.NeedsAttention, repeats):
+		case slices.ContainsFunc(t.status.Queues, reportsIt):
 		case f.Severity == topology.SeverityError:
-			v.Warnings = slices.DeleteFunc(v.Warnings, func(w findingView) bool { return repeats(w.Problem) })
+			v.Warnings = slices.DeleteFunc(v.Warnings, func(w findingView) bool { return w.Problem == view.Problem })
 			v.Errors = append(v.Errors, view)
 		case f.Severity == topology.SeverityWarning && !hasManifest:
 			v.Warnings = append(v.Warnings, view)

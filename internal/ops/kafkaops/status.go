@@ -279,7 +279,7 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 		ops.FormatCount(redeliver.DefaultMaxRetrying), ops.FormatCount(redeliver.DefaultMaxWaiting),
 		brokers.RetryBacklogAdvice(m))
 	for _, f := range b.findings() {
-		work.Problems = append(work.Problems, f.Effect+" "+f.Fix)
+		work.ReportFinding(f)
 	}
 	switch {
 	case q.Messages == nil:

@@ -113,7 +113,7 @@ func (t *topic) readWork(
 	for _, f := range redisadmin.NewLiveQueue(s, t.m, topology.RoleWork).Audit() {
 		// Report the audit's findings as problems, except for two rules that Verify reports.
 		if f.Rule != redistopology.RuleExpires && f.Rule != redistopology.RulePendingAbandoned {
-			q.Problems = append(q.Problems, f.Effect+" "+f.Fix)
+			q.ReportFinding(f)
 		}
 	}
 	if note := redistopology.StaleCountersNote(s, g); note != "" {
