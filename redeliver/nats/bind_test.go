@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -126,6 +127,39 @@ func TestRunningConsumerFollowsItsDurable(t *testing.T) {
 	o.server.Provision(t, orders())
 	o.publish("a", nil, nil)
 	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 1 })
+}
+
+func TestNoHandlerGetsAMessageWithoutItsBody(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
+	conformance.WaitForHealth(t, c, redeliver.HealthOK, "")
+
+	config := o.durable().Config
+	config.HeadersOnly = true
+	_, err := o.js.UpdateConsumer(t.Context(), "orders", config)
+	testkit.Must(t, err)
+	o.publish("a", []byte("body"), nil)
+
+	conformance.WaitForHealth(t, c, redeliver.HealthDown, natstopology.HeadersOnly)
+	if delivered, stored := c.Stats().Delivered, len(o.stored("orders")); delivered != 0 || stored != 1 {
+		t.Errorf("%d messages were delivered, and %d are stored", delivered, stored)
+	}
+}
+
+// A stream that republishes only headers sends such messages.
+func TestMessagesThatWereStoredWithoutABodyAreHandled(t *testing.T) {
+	t.Parallel()
+	o := newTopic(t, orders())
+	c := o.consume(redeliver.Config{}, always(redeliver.Ack()))
+	for _, id := range []string{"a", "b", "c"} {
+		o.publish(id, nil, natsgo.Header{natsgo.MsgSize: {"4"}})
+	}
+
+	conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 3 })
+	if s := c.Stats(); s.Delivered != 3 || s.SessionsLost > 0 {
+		t.Errorf("%+v", s)
+	}
 }
 
 func TestOpenRefusesConfigurations(t *testing.T) {

@@ -123,6 +123,10 @@ func (s *session) endPulls(ctx context.Context) error {
 
 // onPulled takes a delivery, or the status with which a pull request ended.
 func (s *session) onPulled(m *nats.Msg) {
+	if lacksBody(m) {
+		s.headersOnlyCheck.Do(s.refuseHeadersOnly)
+	}
+
 	s.leases.Lock()
 	defer s.leases.Unlock()
 	if s.lifetime.Err() != nil {

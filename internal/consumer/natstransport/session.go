@@ -3,6 +3,7 @@ package natstransport
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,8 @@ type session struct {
 	endLifetime context.CancelCauseFunc
 	// missingSince is when the server began to say that the queue is missing. Only the goroutine of watch uses it.
 	missingSince time.Time
+	// headersOnlyCheck runs once, because all messages of a stream may have been published without their bodies.
+	headersOnlyCheck sync.Once
 
 	// The lock of the leases table also guards the fields below. Its condition variable also tells Close when the last
 	// settlement is confirmed.
