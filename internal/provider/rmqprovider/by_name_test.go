@@ -121,7 +121,9 @@ resource "redeliver_rabbitmq_topic" "other" {
 
 	b.runJob("orders", 0, 2)
 	c.Configure(b.provider + renamedOrders(release))
-	c.Apply()
+	out := c.Apply()
+	tftest.Expect(t, out, `The old queue "orders" will be deleted`)
+	tftest.ExpectNot(t, out, `A change of "orders" is pending`)
 	b.holdsEach("sales", 2)
 	b.mustBeGone("queues/%s/orders", "queues/%s/orders-dlq", "exchanges/%s/orders-retry")
 	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning")

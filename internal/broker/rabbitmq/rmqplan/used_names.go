@@ -77,6 +77,23 @@ func (s Step) KeptName(vhost string) topology.Finding {
 		"stays, because %s. %s %s", vhost, s.From, s.KeptNameReason(), effect, s.ReleaseAdvice()))
 }
 
+// ExplainKeptNames says whether the old queues that earlier moves have kept stay after the apply.
+func (c Change) ExplainKeptNames(pending []Step) (found Findings) {
+	kept := slices.DeleteFunc(slices.Clone(pending), func(s Step) bool { return !s.Options.KeepsName })
+
+	for _, s := range c.RefreshMoves(kept) {
+		if s.Options.KeepsName {
+			found = append(found, s.KeptName(c.VHost))
+			continue
+		}
+
+		found = append(found, newWarning(fmt.Sprintf("The old queue %q will be deleted", s.From),
+			fmt.Sprintf("In vhost %q its messages move to queue %q. It is deleted once no other queue dead-letters to it "+
+				"by name, and RabbitMQ then drops the messages that are published to that name.", c.VHost, s.To)))
+	}
+	return found
+}
+
 // CheckKeptNames refuses to create a queue whose name another resource keeps after a rename.
 func (r Resource) CheckKeptNames(pending []Step) Findings {
 	for _, s := range pending {

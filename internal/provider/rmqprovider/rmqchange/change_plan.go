@@ -30,11 +30,12 @@ func (rt *Runtime) PlanChange(ctx context.Context, c *rmqplan.Change, diags *dia
 	c.Surroundings = rt.Surroundings(ctx, c.VHost)
 	j, err := rt.Journal(ctx, c.VHost)
 
-	// The refresh has warned of saved bindings, and of an old queue that is kept.
+	// Saved bindings and an old queue that is kept have their own warnings.
 	hasBackups := len(j.Backups(rmqplan.ExchangeNames(c.Before.Exchanges)...)) > 0
 	if !hasBackups && len(rt.keptQueues(ctx, c.VHost, rmqplan.QueueNames(c.Before.Queues))) == 0 {
 		AddFindings(diags, c.CheckInterrupted()...)
 	}
+	AddFindings(diags, c.ExplainKeptNames(allSteps(j))...)
 	if err == nil {
 		err = resume(ctx, c, rt.Admin.View(), j)
 	}

@@ -107,8 +107,8 @@ func (rt *Runtime) ReadSteps(
 			warnOfPending(vhost, s, wait.Reason, diags)
 		}
 
+		// The plan warns of a kept name, because only the configuration can release it.
 		if wait.KeepsName {
-			AddFindings(diags, s.KeptName(vhost))
 			hasArrivals, err := rt.hasArrivals(ctx, vhost, s)
 			if err != nil {
 				return false, err
