@@ -116,6 +116,22 @@ func TestLostConnectionCosts(t *testing.T) {
 	l.mustStop()
 }
 
+func TestErrorNamesTheUserOfTheCallback(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	name, password := rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^$")
+	cfg := w.config(redeliver.HandlerFunc(acking), redeliver.Config{})
+	cfg.Credentials = func(context.Context) (rabbitmq.Credentials, error) {
+		return rabbitmq.Credentials{User: name, Password: password}, nil
+	}
+
+	_, err := rabbitmq.Open(t.Context(), cfg)
+
+	if refusal, isRefusal := errors.AsType[*redeliver.BindError](err); !isRefusal || refusal.User != name {
+		t.Errorf("the error does not name user %q: %v", name, err)
+	}
+}
+
 // TestCredentials: they are asked for again before they expire, which costs no session, and for every connection.
 func TestCredentials(t *testing.T) {
 	t.Parallel()

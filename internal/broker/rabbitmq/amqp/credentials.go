@@ -33,6 +33,7 @@ func (b *Broker) authenticate(ctx context.Context, cfg *amqp091.Config) (Credent
 	if err != nil {
 		return c, &CredentialsError{err}
 	}
+	b.callbackUser.Store(&c.User)
 	cfg.SASL = []amqp091.Authentication{&amqp091.PlainAuth{Username: c.User, Password: c.Password}}
 	return c, nil
 }

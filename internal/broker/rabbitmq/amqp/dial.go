@@ -56,6 +56,8 @@ type Broker struct {
 	urls []*url.URL // one for each node, with credentials: never printed
 	// urlTLS is loaded from the URL's parameters. It keeps the last good content of their files.
 	urlTLS atomic.Pointer[tls.Config]
+	// callbackUser is the user that [Config].Credentials returned for the last login.
+	callbackUser atomic.Pointer[string]
 }
 
 // NewBroker reads the configuration. It connects to nothing, and its errors
@@ -111,8 +113,11 @@ func badParameter(text string) string {
 // Config is the configuration that the broker was made with.
 func (b *Broker) Config() Config { return b.cfg }
 
-// User is the user in the URL.
+// User is the user of the last login, or else the user in the URL.
 func (b *Broker) User() string {
+	if user := b.callbackUser.Load(); user != nil {
+		return *user
+	}
 	if b.urls[0].User == nil {
 		return "guest" // amqp091-go's default
 	}
