@@ -74,7 +74,8 @@ func TestAuditLive(t *testing.T) {
 	b.as(rmqtest.User(t, b.broker, b.vhost, "^$", "^$", "^$", "management"))
 	b.run("audit", "--vhost", b.vhost).exits(0).says("Checked 6 queues: 0 errors, 0 warnings.").lacks("note:")
 	must(rmqtest.Channel(t, b.broker, b.vhost).QueueDelete("orders-dlq", false, false, false))(t)
-	b.run("audit", "--all-vhosts").exits(1).says("dead-letter-unroutable:orders@"+b.vhost, "are stuck")
+	b.run("audit", "--all-vhosts").exits(1).says("dead-letter-unroutable:orders@"+b.vhost, "are stuck",
+		fmt.Sprintf("The audit covers only the vhosts that the user can see: %q.", b.vhost))
 	b.run("audit", "--vhost", "missing").exits(2).says(`"missing"`)
 }
 

@@ -40,7 +40,18 @@ func (b *Broker) Audit(ctx context.Context, vhost string) (ops.Audit, error) {
 			unchecked = append(unchecked, err.Error())
 		}
 	}
-	return auditAll(snapshots, unchecked), nil
+
+	result := auditAll(snapshots, unchecked)
+	if vhost != "" {
+		return result, nil
+	}
+
+	// The broker hides the vhosts in which a user has no permissions.
+	if _, err := client.Administrator(ctx); err != nil {
+		result.Notes = append(result.Notes,
+			fmt.Sprintf("The audit covers only the vhosts that the user can see: %s.", topology.QuotedList(names)))
+	}
+	return result, nil
 }
 
 // AuditScope audits the vhost that discovery covers.
