@@ -46,11 +46,11 @@ An object that the user cannot read is reported as unknown, with the reason, and
 
 Verify warns about hazards: settings and objects that the manifest does not state, and that delete,
 duplicate or stop messages. An example is a dead-letter queue with a TTL. Other settings of that
-kind are notes. If NATS or Kafka has only one node, a single replica is a warning but no hazard.
+kind are notes. If NATS or Kafka has only one node, a single replica is no hazard.
 
-The exit code is 0 if every object was checked and matches, and 1 if not. With --strict, it is also
-1 if there is a hazard. A manifest does not have acknowledge_warnings, so pass the same names with
---acknowledge.`,
+The exit code is 0 if every object was checked and matches, 1 if not, and 2 after an error. With
+--strict, it is also 1 if there is a hazard. A manifest does not have acknowledge_warnings, so pass
+the same names with --acknowledge.`,
 		Example: `  terraform output -raw orders_manifest | redeliver verify -
   redeliver verify --output json manifests/*.json
   redeliver verify --strict --acknowledge policy:host-limits manifests/*.json`,

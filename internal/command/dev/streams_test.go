@@ -32,7 +32,13 @@ func TestNATS(t *testing.T) {
 	f.Run("dev up a", 2, `jetstream { domain: "other" }`)
 	s.Domain = "hub"
 	f.save("a", s)
-	f.up("a", "num_replicas=1 instead of 3")
+	f.up("a")
+	if out := f.Run("verify a", 0); strings.Contains(out, "num_replicas") {
+		t.Errorf("the default replicas are worth no warning on one server:\n%s", out)
+	}
+	s.Replicas = 5
+	f.save("five", s)
+	f.Run("verify five", 0, "num_replicas=1 instead of 5")
 	s.MaxMessages = 1
 	f.save("changed", s)
 	f.Run("dev up changed", 1, "max_msgs")

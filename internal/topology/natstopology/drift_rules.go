@@ -134,6 +134,7 @@ func quietRules() []drift.Rule {
 		newRule(drift.KindUnchecked, "The account's subject mappings, limits and permissions",
 			"They can divert or refuse publishes."),
 		newRule(drift.KindUnchecked, "Descriptions, metadata, placement, compression, `max_consumers`, `first_seq`, "+
-			"`sample_freq`, direct reads and batch publishes", "None."),
+			"`sample_freq`, direct reads and batch publishes",
+			"None. Keep the metadata entries `redeliver.*`, which `verify` and the next apply need."),
 	}
 }

@@ -78,7 +78,7 @@ func (r *report) addQueue(ctx context.Context, conn *natsapi.Conn, m topology.Ma
 	if err == nil {
 		total := int64(stream.State.Msgs) //nolint:gosec // no stream has 2^63 messages
 		o.Messages = &verify.Depth{Queue: q.Stream, Total: total, Exists: true, Known: true}
-		o.Differences = r.judge(m, NewLiveQueue(role, expectedOf(*q, stream), stream, consumer))
+		o.Differences = r.judge(m, NewLiveQueue(role, expectedOf(*q, stream, IsSingleServer(conn)), stream, consumer))
 		if IsSingleServer(conn) {
 			r.AcceptOneReplica(&o, natstopology.Replicas)
 		}
@@ -103,10 +103,12 @@ func (r *report) addQueue(ctx context.Context, conn *natsapi.Conn, m topology.Ma
 	return r.add(o, consumerErr)
 }
 
-// expectedOf returns a manifest's queue with the replicas that its stream got instead of the default.
-func expectedOf(q topology.JetStreamQueue, stream natsapi.Stream) topology.JetStreamQueue {
+// expectedOf returns a manifest's queue with the replicas that its stream got instead of the default. A single server
+// needs no note for that, which another client may have removed.
+func expectedOf(q topology.JetStreamQueue, stream natsapi.Stream, isSingleServer bool) topology.JetStreamQueue {
 	isDefault := natstopology.LimitOf(q.StreamSettings, natstopology.Replicas) == natstopology.DefaultReplicas
-	if isDefault && stream.Config.HasLoweredReplicas() {
+	isLowered := isSingleServer || stream.Config.HasLoweredReplicas()
+	if isDefault && isLowered {
 		q.StreamSettings = natstopology.WithReplicas(q.StreamSettings, int(stream.Config.Number(natstopology.Replicas)))
 	}
 	return q
