@@ -110,7 +110,7 @@ type Config struct {
 	// process.
 	//
 	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed, within the bounds in
-	// docs/guides/library.md#prefetch. Brokers limit the prefetch by count, so large messages that follow small ones can
+	// docs/guides/strategies.md#prefetch. Brokers limit the prefetch by count, so large messages that follow small ones can
 	// fill it once before it shrinks. For a strict bound, set Prefetch or NoPrefetch.
 	Prefetch int
 

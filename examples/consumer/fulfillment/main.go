@@ -17,12 +17,16 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redeliverprom"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/secrets"
 )
 
 var (
 	listen        = flag.String("listen", "127.0.0.1:9090", "address of the probes and metrics; :9090 in a pod")
 	ordersFile    = flag.String("orders", "orders.manifest.json", "manifest of the topic to consume")
 	shipmentsFile = flag.String("shipments", "shipments.manifest.json", "manifest of the topic to publish to")
+	user          = flag.String("user", "fulfillment", "name of the broker's user")
+	passwordFile  = flag.String("password-file", "password", "file with the password of the broker's user")
+	tokenFile     = flag.String("token-file", "token", "file with the token that operators need for /retries")
 )
 
 func main() {
@@ -50,9 +54,19 @@ func run() error {
 	}
 	go func() { log.Fatal(http.Serve(listener, mux)) }()
 
+	readPassword := secrets.File(*passwordFile)
 	cfg := rabbitmq.Config{
-		URL:       os.Getenv("AMQP_URL"),
-		Consumer:  redeliver.Config{Telemetry: metrics, WaitForBroker: 5 * time.Minute}, // the publisher waits too
+		URL: os.Getenv("AMQP_URL"),
+		Credentials: func(context.Context) (rabbitmq.Credentials, error) {
+			password, err := readPassword()
+			return rabbitmq.Credentials{User: *user, Password: password}, err
+		},
+		Consumer: redeliver.Config{
+			HandlerTimeout: time.Minute,
+			WaitForBroker:  5 * time.Minute, // the publisher waits too
+			ActionToken:    secrets.File(*tokenFile),
+			Telemetry:      metrics,
+		},
 		Publisher: redeliver.PublisherConfig{Telemetry: metrics},
 	}
 

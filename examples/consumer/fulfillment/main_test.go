@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"syscall"
 	"testing"
@@ -24,6 +25,8 @@ import (
 // asService makes the test's program run the service, so that it can get real signals.
 const asService = "REDELIVER_TEST_AS_SERVICE"
 
+const token = "the-operators-token"
+
 func TestMain(m *testing.M) {
 	if os.Getenv(asService) != "" {
 		main()
@@ -38,6 +41,12 @@ func TestServiceStartsBeforeItsBroker(t *testing.T) {
 	flags := []string{"-orders", vhost.Topic("orders"), "-shipments", vhost.Topic("shipments")}
 	broker, err := url.Parse(vhost.ServiceURL("^orders$"))
 	testkit.Must(t, err)
+
+	password, _ := broker.User.Password()
+	flags = append(flags, "-user", broker.User.Username())
+	flags = append(flags, "-password-file", secretFile(t, password), "-token-file", secretFile(t, token))
+	broker.User = nil
+
 	proxy := tcpproxy.New(t, broker.Host, nil)
 	amqpURL := proxy.Rewrite(broker.String())
 	proxy.SetTarget("")
@@ -67,6 +76,13 @@ func TestServiceStartsBeforeItsBroker(t *testing.T) {
 	vhost.WaitDepth("shipments", 1)
 }
 
+func secretFile(t *testing.T, secret string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "secret")
+	testkit.Must(t, os.WriteFile(name, []byte(secret+"\n"), 0o600))
+	return name
+}
+
 type service struct {
 	t       *testing.T
 	cmd     *exec.Cmd
@@ -91,8 +107,12 @@ func start(t *testing.T, amqpURL string, flags []string) service {
 // await waits until a path's status and body match a pattern.
 func (s service) await(path, pattern string) {
 	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+s.address+path, nil)
+	testkit.Must(s.t, err)
+	request.Header.Set("Authorization", "Bearer "+token)
+
 	testkit.WaitFor(s.t, func() (bool, string) {
-		response, err := http.Get("http://" + s.address + path)
+		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			return false, err.Error()
 		}
