@@ -13,8 +13,8 @@ const maxColumns = 120
 
 // handWritten matches the Markdown that is not generated, relative to the repository's root.
 var handWritten = []string{
-	"*.md", "docs/guarantees.md", "docs/performance.md", "modules/*/README.md", "templates/*.md.tmpl",
-	"templates/guides/*.md", "templates/guides/*.md.tmpl",
+	"*.md", "docs/guarantees.md", "docs/brokers.md", "docs/performance.md", "modules/*/README.md",
+	"templates/*.md.tmpl", "templates/guides/*.md", "templates/guides/*.md.tmpl",
 }
 
 func TestProseIsWrapped(t *testing.T) {
