@@ -110,8 +110,8 @@ type Config struct {
 	// process.
 	//
 	// Defaults to Workers + MaxHeld if MaxHeld is set. Otherwise it follows the handler's speed, within the bounds in
-	// docs/guides/strategies.md#prefetch. Brokers limit the prefetch by count, so large messages that follow small ones can
-	// fill it once before it shrinks. For a strict bound, set Prefetch or NoPrefetch.
+	// docs/guides/strategies.md#prefetch. Brokers limit the prefetch by count, so large messages that follow small ones
+	// can fill it once before it shrinks. For a strict bound, set Prefetch or NoPrefetch.
 	Prefetch int
 
 	// NoPrefetch receives a message only when a worker is free. If slow jobs follow quick jobs, they are then spread
