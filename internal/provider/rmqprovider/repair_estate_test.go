@@ -2,6 +2,7 @@ package rmqprovider_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -94,7 +95,7 @@ func repairAll(t *testing.T, b *bundle, repairs map[string]repair) string {
 		stuck = append(stuck, d.stuck...)
 	}
 	for _, queue := range stuck {
-		b.waitCounted(queue, stuckCount)
+		b.waitStuck(queue)
 	}
 
 	out := c.Apply("-parallelism=20")
@@ -114,6 +115,22 @@ func repairAll(t *testing.T, b *bundle, repairs map[string]repair) string {
 	}
 	tftest.Expect(t, c.Plan(), "No changes")
 	return out
+}
+
+// waitStuck waits until the statistics show a queue's messages as stuck. An older count has them as ready or unacked.
+func (b *bundle) waitStuck(queue string) {
+	b.t.Helper()
+	testkit.WaitFor(b.t, func() (bool, string) {
+		var live struct {
+			Total   int `json:"messages"`
+			Ready   int `json:"messages_ready"`
+			Unacked int `json:"messages_unacknowledged"`
+		}
+		testkit.Must(b.t, json.Unmarshal(b.request("GET", "queues/%s/"+queue, nil), &live))
+
+		stuck := live.Total - live.Ready - live.Unacked
+		return stuck == stuckCount, fmt.Sprintf("queue %q has %d stuck messages, want %d", queue, stuck, stuckCount)
+	})
 }
 
 // fill publishes n messages that must stay in each queue.
