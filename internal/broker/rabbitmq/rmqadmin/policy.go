@@ -68,21 +68,16 @@ func (c *Client) MayWritePolicies(ctx context.Context) (bool, error) {
 // Policies lists the policies of a vhost, and its operator policies after them. Every user with the tag "management"
 // and a permission in the vhost may see both, so that a refusal is an error like any other. Treating it as "no
 // policies" would hide dead-letter routes.
-func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
-	return c.policiesWithReports(ctx, vhost, c.Queues)
-}
-
-// policiesWithReports lists the queues too if policies may tie. That list is current, while the statistics lag by some
+//
+// It lists the queues too if policies may tie. That list is current, while a single queue's statistics lag by some
 // seconds (measured on 3.10 and 4.3).
-func (c *Client) policiesWithReports(
-	ctx context.Context, vhost string, listQueues func(context.Context, string) ([]LiveQueue, error),
-) ([]rmqtopology.Policy, error) {
+func (c *Client) Policies(ctx context.Context, vhost string) ([]rmqtopology.Policy, error) {
 	policies, err := c.listPolicies(ctx, vhost)
 	if err != nil || !rmqtopology.MayTie(policies) {
 		return policies, err
 	}
 
-	queues, _ := listQueues(ctx, vhost) // without the list, a tie stays undecided
+	queues, _ := c.Queues(ctx, vhost) // without the list, a tie stays undecided
 	reports := map[string]rmqtopology.Report{}
 	for _, q := range queues {
 		reports[q.Name] = rmqtopology.Report{Policy: q.Policy, OperatorPolicy: q.OperatorPolicy}

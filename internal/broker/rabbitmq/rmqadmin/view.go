@@ -15,7 +15,7 @@ import (
 // These limit how many objects of each kind are read individually before the vhost's whole list is read. That many
 // reads are enough for any one Terraform resource with three retry delays, and cost far less than listing 100,000
 // queues. A refresh of any size then takes 20 requests: the single reads, three lists, the overview, both kinds of
-// policies, the vhosts, the consumers and the current user.
+// policies, the vhosts, the consumers and the current user. Policies that may tie take one more list.
 const (
 	singleQueueReads    = 6
 	singleExchangeReads = 2
@@ -115,7 +115,7 @@ func (v *View) newVHostView(vhost string) *vhostView {
 				return all, v.logListFailure(ctx, err)
 			}),
 		policies: readOnce(func(ctx context.Context) ([]rmqtopology.Policy, error) {
-			return c.policiesWithReports(ctx, vhost, v.Queues)
+			return c.Policies(ctx, vhost)
 		}),
 		consumers: readOnce(func(ctx context.Context) (map[string][]Consumer, error) {
 			return c.listConsumers(ctx, vhost)

@@ -326,3 +326,28 @@ func TestViewBelievesTheListWhileASingleReadFails(t *testing.T) {
 		t.Errorf("after its read failed: %+v, %v", e, err)
 	}
 }
+
+// A single queue's answer comes from the statistics, which name the winner of a tie some seconds late.
+func TestViewDecidesATieByTheList(t *testing.T) {
+	t.Parallel()
+	const queue = `{"name":"q","vhost":"v","type":"quorum","policy":%q}`
+	const policy = `{"name":%q,"pattern":"^q$","apply-to":"queues","priority":0,"definition":{"max-length":1}}`
+	answers := map[string]string{
+		"/api/queues/v/q":          fmt.Sprintf(queue, "old"),
+		"/api/queues/v":            fmt.Sprintf(`{"page_count":1,"items":[`+queue+"]}", "new"),
+		"/api/policies/v":          fmt.Sprintf("["+policy+","+policy+"]", "old", "new"),
+		"/api/operator-policies/v": "[]",
+	}
+	f := fake(t, func(w http.ResponseWriter, r *http.Request) { reply(w, http.StatusOK, answers[r.URL.Path]) })
+	c, _ := newClient(t, nil, f.URL)
+
+	live, err := c.View().Queue(t.Context(), "v", "q")
+	testkit.Must(t, err)
+	policies, err := c.View().Policies(t.Context(), "v")
+	testkit.Must(t, err)
+
+	q := rmqtopology.Queue{Name: "q", Type: rmqtopology.Quorum}
+	if got := q.Contenders(policies, live.Policy, false); len(got) != 1 || got[0].Name != "new" {
+		t.Errorf(`got %v, want the policy "new"`, got)
+	}
+}
