@@ -46,7 +46,7 @@ part() {
 		run explore-drift RABBITMQ=3.10 BROKER=rabbitmq
 		;;
 	race) # the packages whose goroutines share memory
-		# This test runs alone. Its requests wait behind 320 MB of messages, which the detector slows down.
+		# This test runs alone. Its requests wait behind 640 MB of messages, which the detector slows down.
 		large=TestTopicsWithLargeBacklogs
 		tests RACE=1 PACKAGES="./redeliver/... ./internal/consumer/... ./internal/publisher ./internal/follow \
 			./internal/broker/... ./internal/ops/... ./internal/exporter ./internal/sidecar/... ./internal/web \

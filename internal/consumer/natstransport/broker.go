@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
@@ -75,11 +76,7 @@ type liveState struct {
 // inspect reads the queue's live state, and refuses harmful settings.
 func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, error) {
 	q := b.queue.JetStream
-	stream, err := conn.Stream(ctx, q.Stream)
-	if err != nil {
-		return nil, err
-	}
-	durable, err := conn.Consumer(ctx, q.Stream, q.Consumer)
+	stream, durable, err := readQueue(ctx, conn, q.Stream, q.Consumer)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +113,29 @@ func (b *Broker) inspect(ctx context.Context, conn *natsapi.Share) (*liveState, 
 				"raise its %s, or shorten the delays", q.Stream, topology.FormatDuration(l.maxAge), natstopology.MaxAge))
 	}
 	return l, nil
+}
+
+// readQueue sends both requests at once, because each answer waits behind the messages in transit.
+func readQueue(
+	ctx context.Context, conn *natsapi.Share, streamName, consumerName string,
+) (natsapi.Stream, natsapi.Consumer, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	var durable natsapi.Consumer
+	var request errgroup.Group
+	request.Go(func() (err error) {
+		durable, err = conn.Consumer(ctx, streamName, consumerName)
+		return err
+	})
+
+	stream, err := conn.Stream(ctx, streamName)
+	if err != nil {
+		return stream, natsapi.Consumer{}, err
+	}
+
+	err = request.Wait()
+	return stream, durable, err
 }
 
 // Subscribe implements consumer.Transport.
