@@ -212,3 +212,49 @@ func TestRetriesMoveToTheQueueThatTheApplyChooses(t *testing.T) {
 		},
 	})
 }
+
+func TestOldNamesOnRabbitMQ(t *testing.T) {
+	t.Parallel()
+	const (
+		unset     = `"acknowledge_warnings":null`
+		releasing = `"acknowledge_warnings":["unused_queue_name:payments"]`
+		stays     = "the old queue stays"
+		deleted   = "If a rename has kept the old queue, the apply moves its messages and deletes it"
+	)
+
+	check(t, map[string]scenario{
+		"a renamed work queue may stay": {
+			"rabbitmq", func(p *plan) { p.edit(payments, "payments", "sales") },
+			[]string{"replaces queue payments with sales", stays},
+			[]string{deleted},
+		},
+		"a rename with a released name": {
+			"rabbitmq", func(p *plan) { p.edit(payments, unset, releasing, "payments", "sales") },
+			[]string{"replaces queue payments with sales"},
+			[]string{stays},
+		},
+		"a release deletes the old queue": {
+			"rabbitmq", func(p *plan) {
+				p.setLive(payments, "payments", "sales")
+				p.edit(payments, unset, releasing)
+			},
+			[]string{deleted},
+			[]string{"loss"},
+		},
+		"an accepted loss releases it too": {
+			"rabbitmq", func(p *plan) {
+				p.edit(payments, `"allow_default_exchange_loss":null`, `"allow_default_exchange_loss":true`)
+			},
+			[]string{deleted},
+			nil,
+		},
+		"another warning releases nothing": {
+			"rabbitmq", func(p *plan) {
+				p.setLive(payments, unset, releasing)
+				p.edit(payments, `["unused_queue_name:`, `["policy","unused_queue_name:`)
+			},
+			[]string{"acknowledge_warnings"},
+			[]string{deleted},
+		},
+	})
+}

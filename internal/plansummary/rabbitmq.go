@@ -60,6 +60,10 @@ var rabbitMQQueues = layout{
 			added: "It routes further messages to the work queue.", removed: removedBinding,
 		},
 	},
+	editEffects: map[string]effect{
+		"acknowledge_warnings":        acknowledgedName,
+		"allow_default_exchange_loss": acceptedLossByName,
+	},
 	setLive: setLiveQueue,
 }
 

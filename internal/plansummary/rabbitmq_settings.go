@@ -120,23 +120,9 @@ func movedBacklog(r *resource, name string) topology.Finding {
 		IsDiscarded:    r.acceptsLoss() && !isMoved,
 		MayBeDiscarded: r.acceptsLoss() && mode.isNull(),
 		MayLoseByName:  r.planned.get("allow_default_exchange_loss").isTrue(),
-		HasUsedName:    successor != name && r.isSentByName(name),
+		HasUsedName:    successor != name && r.mayKeepName(name),
 		HasNewLimit:    slices.ContainsFunc(r.settingEdits(name, successor), topology.Difference.Loses),
 	}.Effect()
-}
-
-// isSentByName reports whether a topic with another library's convention reaches a queue through the default exchange.
-func (r *resource) isSentByName(queue string) bool {
-	return slices.ContainsFunc(r.neighbours("topic"), func(topic *resource) bool {
-		m, _, _ := topic.manifests() // a new topic has no earlier manifest, and so no targets
-
-		targets := m.FailureTargets()
-		for _, q := range m.HoldQueues {
-			targets = append(targets, m.HoldTarget(q))
-		}
-		isByName := func(t *topology.ManifestTarget) bool { return t.Name == queue && t.Exchange == "" }
-		return m.Convention != topology.Redeliver && slices.ContainsFunc(targets, isByName)
-	})
 }
 
 func setLiveQueue(m *topology.Manifest, v value) {

@@ -55,7 +55,7 @@ type Backlog struct {
 	MayBeDiscarded bool
 	// MayLoseByName is true if allow_default_exchange_loss is set.
 	MayLoseByName bool
-	// HasUsedName is true if the queue is renamed, and another library's consumers may publish to the old name.
+	// HasUsedName is true if the queue is renamed, and clients may publish to the old name.
 	HasUsedName bool
 	// HasNewLimit is true if the new queue deletes messages that the old queue kept.
 	HasNewLimit bool
@@ -102,7 +102,7 @@ func (b Backlog) Effect() topology.Finding {
 		f.Title += ", and may lose messages by name"
 		f.Effect += " allow_default_exchange_loss lets apply lose messages that are sent to it by name meanwhile."
 	case b.HasUsedName:
-		f.Effect += " If consumers may publish to it by name, the old queue stays until you confirm that they have stopped."
+		f.Effect += " If clients may publish to it by name, the old queue stays until you confirm that they have stopped."
 	}
 	return f
 }
