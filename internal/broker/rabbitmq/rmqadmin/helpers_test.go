@@ -29,7 +29,7 @@ type fakeBroker struct {
 	seen []string
 }
 
-// fake starts a server. The handler sees one request at a time.
+// fake starts a server.
 func fake(t *testing.T, handle http.HandlerFunc) *fakeBroker {
 	t.Helper()
 	f := &fakeBroker{}

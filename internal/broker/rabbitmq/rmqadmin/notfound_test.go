@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -97,10 +98,10 @@ func TestNotFoundIsBelievedOnlyFromRabbitMQ(t *testing.T) {
 // TestWrongPrefixOnOneOfTwoEndpoints: what one endpoint showed says nothing about the other.
 func TestWrongPrefixOnOneOfTwoEndpoints(t *testing.T) {
 	t.Parallel()
-	down := false
+	var down atomic.Bool
 	good := fake(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case down:
+		case down.Load():
 			panic(http.ErrAbortHandler)
 		case readableVHost(w, r):
 		default:
@@ -110,7 +111,7 @@ func TestWrongPrefixOnOneOfTwoEndpoints(t *testing.T) {
 	wrong := fake(t, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusNotFound, objectNotFound) })
 	c, _ := newClient(t, nil, good.URL, wrong.URL+"/wrong")
 	testkit.Must(t, second(c.Queue(t.Context(), "v", "q")))
-	down = true
+	down.Store(true)
 	if _, err := c.Queue(t.Context(), "v", "q"); !errors.Is(err, ErrVHostUnreadable) || errors.Is(err, ErrNotFound) {
 		t.Errorf("the wrong endpoint is believed: %v", err)
 	}

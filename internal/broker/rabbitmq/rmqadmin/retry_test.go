@@ -341,14 +341,13 @@ func TestLostAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			first := true
+			var requests atomic.Int32
 			f := fake(t, func(w http.ResponseWriter, _ *http.Request) {
+				first := requests.Add(1) == 1
 				switch {
 				case first && tc.first == "hangup":
-					first = false
 					panic(http.ErrAbortHandler)
 				case first && tc.first != "" && tc.first != "refused":
-					first = false
 					status, _ := strconv.Atoi(tc.first)
 					w.WriteHeader(status)
 				default:
@@ -372,12 +371,11 @@ func TestLostAnswers(t *testing.T) {
 // TestRetriedDeleteIsSuccess: the first try deleted, its answer was lost, and the second finds nothing.
 func TestRetriedDeleteIsSuccess(t *testing.T) {
 	t.Parallel()
-	first := true
+	var deletes atomic.Int32
 	f := fake(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case readableVHost(w, r):
-		case first:
-			first = false
+		case deletes.Add(1) == 1:
 			panic(http.ErrAbortHandler)
 		default:
 			reply(w, http.StatusNotFound, objectNotFound)
