@@ -74,10 +74,18 @@ func decodeValue(dec *json.Decoder, depth int) (any, error) {
 
 func nextToken(dec *json.Decoder) (json.Token, error) {
 	token, err := dec.Token()
-	if errors.Is(err, io.EOF) {
+	if isTruncated(err) {
 		return nil, errTruncated
 	}
 	return token, err
+}
+
+// isTruncated reports whether err says that the text ends inside a JSON value.
+func isTruncated(err error) bool {
+	if syntaxErr, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return syntaxErr.Error() == "unexpected end of JSON input"
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // CheckSyntax checks that text is one JSON value within the nesting limit of encoding/json. The error gives a position
@@ -89,7 +97,7 @@ func CheckSyntax(text []byte) error {
 	}
 	position := Position(text, syntaxErr.Offset)
 	switch message := syntaxErr.Error(); {
-	case message == "unexpected end of JSON input":
+	case isTruncated(syntaxErr):
 		return errTruncated
 	case strings.HasSuffix(message, "exceeded max depth"):
 		return fmt.Errorf("%s: the JSON nests deeper than 10,000 levels", position)
@@ -99,9 +107,19 @@ func CheckSyntax(text []byte) error {
 	return fmt.Errorf("%s: invalid JSON", position)
 }
 
-// Position names the line and column of the nth byte of text, counting from 1.
+// NameField adds a field's name to the type error of an UnmarshalJSON method, because encoding/json adds none.
+func NameField(err error, name string) error {
+	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		typeErr.Field = name
+	}
+	return err
+}
+
+// Position names the line and column of the character that ends at the nth byte of text, counting from 1.
 func Position(text []byte, n int64) string {
-	before := text[:min(max(n-1, 0), int64(len(text)))]
+	through := text[:min(max(n, 0), int64(len(text)))]
+	_, size := utf8.DecodeLastRune(through)
+	before := through[:len(through)-size]
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
 	return fmt.Sprintf("line %d, column %d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
 }

@@ -205,7 +205,7 @@ func (a *Arguments) UnmarshalJSON(text []byte) error {
 	dec.UseNumber()
 	var raw map[string]any
 	if err := dec.Decode(&raw); err != nil {
-		return err
+		return NameField(err, "arguments")
 	}
 	normal, err := NormaliseArguments(raw)
 	if err != nil {

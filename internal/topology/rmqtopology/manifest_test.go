@@ -118,6 +118,11 @@ func TestDecodeManifestRefuses(t *testing.T) {
 		text       string
 		essentials []string
 	}{
+		"list of arguments": {
+			strings.Replace(good, good[strings.Index(good, `"arguments": {`):strings.Index(good, `"hold_queues"`)],
+				`"arguments": []},`, 1),
+			[]string{`"arguments" cannot be a JSON array`},
+		},
 		"empty":          {"", []string{"empty", "manifest attribute"}},
 		"open heredoc":   {"<<EOT\n{}\n", []string{"does not end with EOT", "terraform output -raw"}},
 		"a state":        {`{"version": 4, "terraform_version": "1.11.4"}`, []string{"Terraform state", "terraform output -raw"}},

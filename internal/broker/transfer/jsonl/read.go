@@ -90,6 +90,8 @@ func parse(raw []byte) (*Record, error) {
 
 // explainJSONError rewords an error of package json.
 func explainJSONError(err error) error {
+	const maxFieldRunes = 60 // the field's path includes the name of a property
+
 	var syntaxErr *json.SyntaxError
 	var typeErr *json.UnmarshalTypeError
 	switch {
@@ -102,7 +104,7 @@ func explainJSONError(err error) error {
 		return fmt.Errorf("the line is a JSON %s: each line must be one object (jq -c '.[]' splits an array)", typeErr.Value)
 	case errors.As(err, &typeErr):
 		return fmt.Errorf("%q has a JSON %s: the body and each property must be a string (see jq's tojson), and headers an object",
-			strings.TrimPrefix(typeErr.Field, "Record."), typeErr.Value)
+			topology.ShortenRunes(typeErr.Field, maxFieldRunes), typeErr.Value)
 	}
 	if field, isUnknownField := strings.CutPrefix(err.Error(), "json: unknown field "); isUnknownField {
 		return fmt.Errorf("unknown key %.60s: use broker, properties, headers, and body or body_base64", field)

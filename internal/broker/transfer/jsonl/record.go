@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // The limits of one line, and of the headers in it, in bytes.
@@ -44,7 +46,7 @@ func (h *Headers) UnmarshalJSON(text []byte) error {
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	return d.Decode((*map[string]any)(h))
+	return topology.NameField(d.Decode((*map[string]any)(h)), "headers")
 }
 
 // Typed returns a value with the name of its type, such as {"int64": "5"}. Numbers are quoted, because jq rounds large

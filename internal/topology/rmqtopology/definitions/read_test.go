@@ -120,6 +120,7 @@ func TestReadErrors(t *testing.T) {
 		`{"queues": [`:                 "ends too early",
 		"{\"queues\": [\"\xe9\"]}":     "save it as UTF-8",
 		"{\n \"users\": [s3cr3t]}":     "line 2, column 12: invalid JSON",
+		`{“queues”: []}`:               "line 1, column 2: invalid JSON",
 		`{"queues": {}}`:               `"queues" cannot be a JSON object`,
 		`{"queues": [{}]}`:             `queue number 1 has no "name"`,
 		`{"policies": [{"name":"p"}]}`: `policy "p": "pattern" is missing`,
