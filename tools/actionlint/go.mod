@@ -1,7 +1,7 @@
 // Module actionlint pins that tool. It is a module of its own, so that only the targets that run it download it.
 module github.com/redeliver/terraform-provider-redeliver/tools/actionlint
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/rhysd/actionlint/cmd/actionlint
 

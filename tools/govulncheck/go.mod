@@ -1,7 +1,7 @@
 // Module govulncheck pins that tool. It is a module of its own, so that only the targets that run it download it.
 module github.com/redeliver/terraform-provider-redeliver/tools/govulncheck
 
-go 1.26.0
+go 1.27.0
 
 tool golang.org/x/vuln/cmd/govulncheck
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	rabbithole "github.com/michaelklishin/rabbit-hole/v2"
+	rabbithole "github.com/michaelklishin/rabbit-hole/v3"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )

@@ -3,7 +3,7 @@ package definitions
 import (
 	"time"
 
-	"github.com/dlclark/regexp2"
+	"github.com/dlclark/regexp2/v2"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
