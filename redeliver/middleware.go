@@ -1,5 +1,7 @@
 package redeliver
 
+import "slices"
+
 // Middleware wraps a [Handler], for example to log, to skip duplicates or to change outcomes. It sees messages before
 // their bodies are decoded, so it also sees the outcomes of those that do not decode. Values that it adds to the
 // context reach the handler. Package redeliver/dedupe has middleware that skips duplicates.
@@ -21,9 +23,9 @@ type Middleware func(next Handler) Handler
 // Chain wraps a handler in middleware. The first middleware is the outermost: it sees a message first and its outcome
 // last. Nil entries are skipped.
 func Chain(h Handler, mw ...Middleware) Handler {
-	for i := len(mw) - 1; i >= 0; i-- {
-		if mw[i] != nil {
-			h = mw[i](h)
+	for _, m := range slices.Backward(mw) {
+		if m != nil {
+			h = m(h)
 		}
 	}
 	return h

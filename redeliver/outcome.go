@@ -138,8 +138,7 @@ func FromError(err error) Outcome {
 	if err == nil {
 		return Ack()
 	}
-	var outcomer Outcomer
-	if errors.As(err, &outcomer) {
+	if outcomer, ok := errors.AsType[Outcomer](err); ok {
 		o := outcomer.Outcome()
 		if o.kind != OutcomeAck {
 			o.err = err // keep the context that the outer errors add

@@ -114,8 +114,8 @@ func hasLabel(first, second string) bool {
 		return true
 	}
 
-	at := strings.LastIndexByte(first, ' ')
-	return at >= 0 && areAlike(first[at+1:], second)
+	_, lastWord, hasSpace := strings.CutLast(first, " ")
+	return hasSpace && areAlike(lastWord, second)
 }
 
 // isSeries reports whether text is several similar ids with spaces between them. Two numbers may be one id.

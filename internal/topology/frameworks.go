@@ -260,8 +260,7 @@ func nServiceBusTime(text string) string {
 	date, clock, _ := strings.Cut(strings.TrimSuffix(text, " Z"), " ")
 	seconds, fraction := clock, "0"
 	if strings.Count(clock, ":") == 3 {
-		at := strings.LastIndex(clock, ":")
-		seconds, fraction = clock[:at], clock[at+1:]
+		seconds, fraction, _ = strings.CutLast(clock, ":")
 	}
 	return date + "T" + seconds + "." + fraction + "Z"
 }

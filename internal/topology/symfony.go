@@ -67,11 +67,8 @@ func HasSymfonyStamp(text []byte) bool {
 // lastProperty returns the rest of the envelope, starting at the last value of a stamp's private property, or "".
 func lastProperty(envelope, stamp, property string) string {
 	key := `\` + stamp + "\x00" + property + `";`
-	at := strings.LastIndex(envelope, key)
-	if at < 0 {
-		return ""
-	}
-	return envelope[at+len(key):]
+	_, value, _ := strings.CutLast(envelope, key)
+	return value
 }
 
 // phpString reads the string that a text starts with, as in s:2:"ab".

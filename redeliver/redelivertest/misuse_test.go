@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +37,8 @@ func said(t *testing.T, test func(t testing.TB)) string {
 	go func() {
 		defer close(done)
 		defer func() {
-			for i := len(r.cleanups) - 1; i >= 0; i-- {
-				r.cleanups[i]()
+			for _, v := range slices.Backward(r.cleanups) {
+				v()
 			}
 		}()
 		test(r)
@@ -141,8 +142,8 @@ func BenchmarkHandlerTest(b *testing.B) {
 		if s := c.Stats(); s.Acked != 1 || s.Retried != 2 {
 			b.Fatalf("%+v", s)
 		}
-		for i := len(r.cleanups) - 1; i >= 0; i-- {
-			r.cleanups[i]()
+		for _, v := range slices.Backward(r.cleanups) {
+			v()
 		}
 	}
 }

@@ -112,10 +112,7 @@ func logicalValue(value any, node *avro.SchemaNode) any {
 
 func logicalTime(n int64, logicalType string) any {
 	const secondsPerDay, maxYear = 24 * 60 * 60, 9999
-	kind, unit := logicalType, ""
-	if i := strings.LastIndex(logicalType, "-"); i >= 0 {
-		kind, unit = logicalType[:i], logicalType[i+1:]
-	}
+	kind, unit, _ := strings.CutLast(logicalType, "-")
 	var at time.Time
 	switch {
 	case logicalType == "date":

@@ -145,8 +145,7 @@ func (r *Region) Attributes(ctx context.Context, q topology.ManifestQueue) (sqsa
 
 // withAdvice replaces an error's advice, which is written for the Terraform provider, with advice for the command.
 func withAdvice(ctx context.Context, arn string, err error) error {
-	var adminErr *sqsadmin.Error
-	if errors.As(err, &adminErr) {
+	if adminErr, ok := errors.AsType[*sqsadmin.Error](err); ok {
 		clone := *adminErr
 		clone.Advice = Advice(ctx, arn, err)
 		return &clone

@@ -59,8 +59,7 @@ func expect(v variant, doc topology.Manifest, cfg redeliver.Config, s story) exp
 		case redeliver.OutcomeReject:
 			deadLetterOrDiscard()
 		case redeliver.OutcomePark:
-			var decodeErr *redeliver.DecodeError
-			if errors.As(o.Err(), &decodeErr) {
+			if _, ok := errors.AsType[*redeliver.DecodeError](o.Err()); ok {
 				e.stats.Undecodable++
 			}
 			e.state = stateParked

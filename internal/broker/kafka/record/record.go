@@ -37,9 +37,9 @@ func headerID(r *kgo.Record) []byte {
 }
 
 func lastHeader(r *kgo.Record, header string) []byte {
-	for i := len(r.Headers) - 1; i >= 0; i-- {
-		if r.Headers[i].Key == header {
-			return r.Headers[i].Value
+	for _, v := range slices.Backward(r.Headers) {
+		if v.Key == header {
+			return v.Value
 		}
 	}
 	return nil

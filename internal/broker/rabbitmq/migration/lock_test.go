@@ -182,8 +182,7 @@ func TestLockOfADeadPeer(t *testing.T) {
 	y.settled(y.after())
 	y.exactly(y.deliveries(), ids, 0)
 	t.Logf("the run learned of it after %s", <-learned)
-	var gone *LockLostError
-	if !errors.As(context.Cause(held), &gone) {
+	if _, ok := errors.AsType[*LockLostError](context.Cause(held)); !ok {
 		t.Errorf("%v", context.Cause(held))
 	}
 }

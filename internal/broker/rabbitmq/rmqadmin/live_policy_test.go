@@ -167,8 +167,7 @@ func TestLiveDeadLetterRoutesOfOwnPolicies(t *testing.T) {
 		t.Errorf("the cycle is %q", cycle)
 	}
 	_, err = c.SafeDelete(t.Context(), SafeDelete{VHost: vhost, Queues: []string{"orders"}, RefuseDeadLetterTarget: true})
-	var pointed *DeadLetterTargetError
-	if !errors.As(err, &pointed) {
+	if _, ok := errors.AsType[*DeadLetterTargetError](err); !ok {
 		t.Errorf("deleted: %v", err)
 	}
 }

@@ -58,9 +58,7 @@ func TestViewReadsAFewByThemselvesAndThenTheList(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 2 { // every read is made twice
 		for i := range 300 {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				name := fmt.Sprintf("q%03d", i)
 				q, err := c.View().Queue(t.Context(), "v", name)
 				if err != nil || q.Name != name || q.Type != rmqtopology.Quorum {
@@ -70,7 +68,7 @@ func TestViewReadsAFewByThemselvesAndThenTheList(t *testing.T) {
 				if err != nil || len(bindings) != 1 || bindings[0].RoutingKey != name {
 					t.Errorf("bindings of %s: %+v, %v", name, bindings, err)
 				}
-			}()
+			})
 		}
 	}
 	wg.Wait()

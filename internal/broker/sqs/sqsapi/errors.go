@@ -13,11 +13,10 @@ import (
 
 // code is the service's code for an error, without the prefix of the legacy protocol; "" if the service did not answer.
 func code(err error) string {
-	var sqsErr *Error
 	if api := asAPIError(err); api != nil {
 		return trimLegacyPrefix(api.ErrorCode())
 	}
-	if errors.As(err, &sqsErr) {
+	if sqsErr, ok := errors.AsType[*Error](err); ok {
 		return sqsErr.Code
 	}
 	return ""

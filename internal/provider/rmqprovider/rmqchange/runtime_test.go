@@ -18,15 +18,13 @@ func TestKeyedLocksKeepOneNameApart(t *testing.T) {
 	// Every pair of keys, in both orders: callers that waited for each other would never end.
 	for _, keys := range [][]string{{"a", "b"}, {"b", "a"}, {"b", "c"}, {"c", "b"}, {"a", "c"}, {"c", "a"}, {"a", "a"}} {
 		for range 50 {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				defer locks.Lock(keys...)()
 				*counts[keys[0]]++
 				if keys[1] != keys[0] {
 					*counts[keys[1]]++
 				}
-			}()
+			})
 		}
 	}
 	wg.Wait()
