@@ -91,7 +91,7 @@ image: ## build the OCI image of redeliver as bin/image.tar, without Docker; ARC
 	bin/build-image bin/image '$(VERSION)' $(sort $(ARCHS))
 	cd bin/image && tar -cf ../image.tar *
 
-# The SQS emulators, from npm at pinned versions: 230 MB the first time, most of it Node.
+# The SQS emulators, from npm at pinned versions.
 .PHONY: emulators
 emulators:
 	@scripts/npm-install.sh
@@ -397,7 +397,7 @@ $(SITE_MODULES)/.package-lock.json: tools/site/package-lock.json
 	npm ci --silent --ignore-scripts --prefix tools/site
 
 .PHONY: site
-site: bin/site-tools/requirements.txt $(SITE_MODULES)/.package-lock.json ## README.md and docs/ as a site with search, in bin/site; needs Python 3.11 and npm
+site: bin/site-tools/requirements.txt $(SITE_MODULES)/.package-lock.json ## README.md and docs/ as a site with search, in bin/site; needs Python 3.15 and Node.js 26
 	rm -rf bin/site bin/site-source
 	go run ./internal/gen/site bin/site-source
 	cp -R tools/site/overrides bin/site-source

@@ -5,13 +5,12 @@
 # into the user's cache directory on first use.
 set -euo pipefail
 
-version=1.6.15
+version=1.7.1
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/redeliver/elasticmq-$version
 
 if [ ! -d "$dir" ]; then
 	if ! command -v javac >/dev/null || ! command -v mvn >/dev/null; then
-		echo "ElasticMQ needs a JDK and Maven on PATH." \
-			"Install them: sudo apt-get install default-jdk-headless maven, or brew install maven" >&2
+		echo "ElasticMQ needs a JDK 25 or later and Maven 3.10. Install them, and put them on PATH." >&2
 		exit 1
 	fi
 	echo "fetching ElasticMQ $version into $dir, once" >&2
@@ -27,7 +26,7 @@ if [ ! -d "$dir" ]; then
 		  </dependencies>
 		</project>
 	POM
-	mvn -q -B -f "$work/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+	mvn -q -B -f "$work/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
 		-DincludeScope=runtime -DoutputDirectory="$work/elasticmq-$version" >&2
 	# Another run may have been faster.
 	mv "$work/elasticmq-$version" "$(dirname "$dir")" 2>/dev/null || [ -d "$dir" ]

@@ -16,11 +16,10 @@ if [[ ! $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]]; then
 fi
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/redeliver/kafka-$version
 
-has_java() { java -version 2>&1 | grep -qE 'version "(1[7-9]|[2-9][0-9])'; }
+has_java() { java -version 2>&1 | grep -qE 'version "(2[5-9]|[3-9][0-9])'; }
 has_tools() { has_java && { [ -d "$dir" ] || command -v mvn >/dev/null; }; }
 if ! has_tools; then
-	echo "Kafka needs Java 17 or later and Maven on PATH." \
-		"Install them: sudo apt-get install default-jre-headless maven, or brew install maven" >&2
+	echo "The private Kafka needs Java 25 or later and Maven 3.10. Install them, and put them on PATH." >&2
 	exit 1
 fi
 
@@ -41,7 +40,7 @@ if [ ! -d "$dir" ]; then
 		  </dependencies>
 		</project>
 	POM
-	mvn -q -B -f "$work/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+	mvn -q -B -f "$work/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
 		-DincludeScope=runtime -DoutputDirectory="$work/kafka-$version" >"$work/log" 2>&1 || {
 		cat "$work/log" >&2
 		exit 1

@@ -32,7 +32,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.
       options: --init --privileged
     steps:
@@ -44,7 +44,7 @@ jobs:
         with:
           # Most parts use the cache of a job of the workflow Test, to stay within the repository's quota.
           cache: ${{ contains(fromJSON('["race", "interop", "install"]'), matrix.part) && matrix.part || 'suites' }}
-          packages: gnupg default-jdk-headless python3-venv php-cli cmake
+          packages: gnupg php-cli cmake
       - if: matrix.part == 'interop'
         uses: dtolnay/rust-toolchain@stable
       - run: make test-full PARTS=${{ matrix.part }} TIME=8m # the soak, on each of four brokers
@@ -59,6 +59,6 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           # The Go of a release, because its standard library ships too.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make vulncheck

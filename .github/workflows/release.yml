@@ -29,7 +29,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           # Releases use the newest patch of Go, not the oldest one that go.mod allows.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - uses: crazy-max/ghaction-import-gpg@e89d40939c28e39f97cf32126055eeae86ba74ec # v6.3.0; pinned, because it gets the key
         id: gpg

@@ -26,7 +26,7 @@ jobs:
           - { name: library, parts: brokers, packages: ./redeliver/... }
           - { name: rest, parts: brokers, except: ./internal/provider/... ./internal/suites/... ./redeliver/... }
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests run newer RabbitMQ versions in a chroot with its own mount namespace.
       options: --init --privileged
     steps:

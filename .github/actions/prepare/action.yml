@@ -1,5 +1,5 @@
 name: Prepare the container
-description: Restores the caches, and installs the brokers and pinned versions of Terraform, OpenTofu and micromamba.
+description: Restores the caches, and installs the brokers, the other languages, Terraform, OpenTofu and micromamba.
 
 inputs:
   cache:
@@ -27,6 +27,26 @@ runs:
           ~/.cache/redeliver
         key: ${{ inputs.cache }}-${{ hashFiles('**/go.sum', 'tools/newest.sum') }}-${{ steps.week.outputs.number }}
         restore-keys: ${{ inputs.cache }}-
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+    - uses: stCarolas/setup-maven@v5
+      with:
+        maven-version: 3.10.3
+    # It installs Python, Redis 8, Valkey, moto and a Terraform with queries and actions.
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        micromamba-version: 2.9.0-0
+        init-shell: none
+    # The builds of actions/setup-python are for Ubuntu, and the container is Debian.
+    - shell: bash
+      run: |
+        micromamba create -y -q -p /opt/python -c conda-forge "python=$(cat .python-version)"
+        echo /opt/python/bin >>"$GITHUB_PATH"
     - shell: bash
       env:
         PACKAGES: ${{ inputs.packages }}
@@ -39,8 +59,3 @@ runs:
       with:
         tofu_version: 1.12.6
         tofu_wrapper: false
-    # It installs Redis 8, Valkey, moto and a Terraform with queries and actions.
-    - uses: mamba-org/setup-micromamba@v2
-      with:
-        micromamba-version: 2.9.0-0
-        init-shell: none

@@ -14,7 +14,7 @@ import (
 var spring = built("spring", func(cache string) ([]string, error) {
 	list := filepath.Join(cache, "classpath")
 	err := tool("mvn", "--batch-mode", "--file", "testdata/spring/pom.xml",
-		"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-Dmdep.outputFile="+list)
+		"org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath", "-Dmdep.outputFile="+list)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ var spring = built("spring", func(cache string) ([]string, error) {
 		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 		"-cp", classpath,
 	}
-	return java, tool("javac", "-proc:none", "-cp", classpath, "-d", cache,
+	return java, tool("javac", "--release", "25", "-proc:none", "-cp", classpath, "-d", cache,
 		"testdata/spring/Handler.java", "testdata/spring/Amqp.java", "testdata/spring/Kafka.java")
 })
 

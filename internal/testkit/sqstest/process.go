@@ -8,8 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -101,14 +99,6 @@ func (p *process) stop() error {
 	}
 	<-p.done
 	return nil
-}
-
-// nodeIn returns the Node binary that is installed in dir, or else the system's. The fauxqs emulator needs Node 22.5.
-func nodeIn(dir string) string {
-	if path := filepath.Join(dir, "node_modules", "node-"+runtime.GOOS+"-x64", "bin", "node"); exists(path) {
-		return path
-	}
-	return "node"
 }
 
 func exists(path string) bool {

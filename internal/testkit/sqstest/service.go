@@ -39,7 +39,7 @@ func Start(ctx context.Context, name Name) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	command := []string{nodeIn(dir), "--no-warnings", e.script}
+	command := []string{"node", "--no-warnings", e.script}
 	switch name {
 	case ElasticMQServer:
 		dir = filepath.Join(dir, "..", "elasticmq")
