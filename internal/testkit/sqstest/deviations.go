@@ -90,7 +90,6 @@ func Deviations() []Deviation {
 		{FauxQS, TotalVisibility, visibilityRule, "it can be hidden for 12 hours from any time on"},
 		{FauxQS, ReceiveAttempt, attemptIDRule, "it returns nothing while those are in flight"},
 		{FauxQS, RedriveValidated, redriveRule, "every policy is taken"},
-		{FauxQS, MoveTasks, moveTaskRule, "it knows no such action"},
 		{FauxQS, DeadLetterSource, sourceARNRule, "it has none"},
 		{FauxQS, EntryFails, "an entry of a batch with a handle that is none fails by itself", "it succeeds"},
 
