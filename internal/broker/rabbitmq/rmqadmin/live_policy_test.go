@@ -27,7 +27,7 @@ func TestLivePatternsThatGoCannotRead(t *testing.T) {
 	for pattern, unread := range map[string]bool{
 		`^(?!amqx\.).*`: false, `^(?!amqx\.|shop)`: false, `(?<!s)$`: false, `(?<=orders)-`: false, `^(?>orders)$`: false, `(?i)^(?=ORD)`: false,
 		`^(.)\1`: false, `(?!x)^\w+$`: false, `^(?!\d)[[:alpha:]]+$`: false, `^(?P<n>o)(?!x)`: false, `(?!x)^\S\s?$`: false,
-		`^o++rders(?!-)`: true, `^(o(?1)?)`: true,
+		`^o++rders(?!-)`: false, `^\w++s`: false, `^\Qamqx.\E(?!y)`: false, `^(o(?1)?)`: true,
 	} {
 		p := rmqtopology.Policy{Name: "p", Pattern: pattern, ApplyTo: "queues", Definition: topology.Arguments{"max-length": int64(5)}}
 		testkit.Must(t, c.PutPolicy(t.Context(), vhost, p))
