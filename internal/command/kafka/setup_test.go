@@ -2,9 +2,9 @@
 package kafka_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -205,7 +205,8 @@ func (f *fixture) counts(queue, want string) {
 		var statuses []struct{ Queues []map[string]json.RawMessage }
 		f.Must(json.Unmarshal(raw, &statuses))
 		for _, q := range statuses[0].Queues {
-			got := fmt.Sprintf("%s %s %s %s %s", q["messages"], q["ready"], q["unacknowledged"], q["delayed"], q["consumers"])
+			counts := [][]byte{q["messages"], q["ready"], q["unacknowledged"], q["delayed"], q["consumers"]}
+			got := string(bytes.Join(counts, []byte(" ")))
 			if string(q["name"]) == `"`+f.text(queue)+`"` && strings.Join(strings.Fields(got), " ") == want {
 				return
 			}
