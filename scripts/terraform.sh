@@ -34,7 +34,7 @@ else
 	done
 fi
 
-version=$(sed -n 's/^require github.com\/opentofu\/opentofu v//p' tools/tofu/go.mod)
+version=$(sed -n 's|.*github.com/opentofu/opentofu v\([^ ]*\).*|\1|p' tools/tofu/go.mod)
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/redeliver/opentofu-$version
 if [ ! -x "$dir/tofu" ]; then
 	{

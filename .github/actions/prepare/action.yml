@@ -57,5 +57,5 @@ runs:
         terraform_wrapper: false
     - uses: opentofu/setup-opentofu@v1
       with:
-        tofu_version: 1.12.6
+        tofu_version: 1.13.15
         tofu_wrapper: false
