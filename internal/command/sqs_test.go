@@ -250,7 +250,16 @@ func TestSQSInspect(t *testing.T) {
 	b.putOne(b.m.DeadLetter.URL, "hello", map[string]string{"tenant": "other"})
 	r := b.run("dlq", "inspect", "orders.json").exits(0)
 	r.out = strings.Join(slices.DeleteFunc(strings.SplitAfter(r.out, "\n"), func(line string) bool { return strings.HasPrefix(line, "#") }), "") // ids
+
+	// A standard queue is unordered, so the messages are sorted. They lie between the heading and the two notes.
+	paragraphs := strings.Split(r.out, "\n\n")
+	if len(paragraphs) != 5 {
+		t.Fatalf("want a heading, two messages and two notes, got:\n%s", r.out)
+	}
+	slices.Sort(paragraphs[1:3])
+	r.out = strings.Join(paragraphs, "\n\n")
 	b.golden("sqs_inspect", r)
+
 	for filter, want := range map[string]string{
 		"--filter tenant=acme":                              "1 shown",
 		"--where headers.tenant==\"acme\"&&body.amount>100": "1 shown",
