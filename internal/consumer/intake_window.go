@@ -17,7 +17,7 @@ const (
 	// bufferTime is called quick.
 	bufferTime  = time.Second
 	bufferBytes = 8 << 20
-	// maxSlack bounds [Window].Slack.
+	// maxSlack bounds [Window].Slack outside an outage.
 	maxSlack = 128
 )
 
@@ -28,6 +28,8 @@ type prefetchBuffer struct {
 	quickCalls int
 	// size is 0 or a power of two, so it seldom changes. Only [scheduler.review] lowers it for a lack of quick calls.
 	size int
+	// isFailing is true from a call in an outage until the workers have been idle for outageSlackIdle.
+	isFailing bool
 }
 
 // measure updates the moving averages and the buffer after a handler call.
@@ -41,6 +43,7 @@ func (in *intake) measure(duration time.Duration, size int) {
 	if duration < bufferTime {
 		in.buffer.quickCalls = min(in.buffer.quickCalls+1, 8*maxSlack)
 	}
+	in.buffer.isFailing = in.outage.active
 	in.resizeBuffer(in.buffer.size)
 }
 
@@ -61,6 +64,7 @@ func (in *intake) decayBuffer(now time.Time) {
 	in.resizeBuffer(0)
 	in.buffer.quickCalls /= 2
 	in.decayBoost(now)
+	in.decayOutageSlack(now)
 }
 
 // surplus counts the tasks that wait for a worker and exceed the current window. They can be requeued for another
@@ -101,7 +105,7 @@ func (in *intake) window() Window {
 			// Give a large worker pool some slack even without a buffer. Otherwise the transport would resize for each
 			// message.
 			w.Capacity = min(in.prefetch, in.workers+size)
-			w.Slack = max(size, min(in.workers/16, maxSlack))
+			w.Slack = max(size, min(in.workers/16, maxSlack), in.outageSlack(held))
 			w.Exact = size == 0
 		}
 		// Every prefetched message may fail and wait, so a boost needs room for all of them.
