@@ -15,17 +15,7 @@ type deliberateBreak struct {
 	step string
 }
 
-var deliberateBreaks = []deliberateBreak{
-	{"api", "redeliver: Config.WithDefaults: removed", "`Config.WithDefaults`"},
-	{"api", "redeliver: Config.EffectiveMaxRetries: removed", "`Config.EffectiveMaxRetries`"},
-	{"api", "redeliver: Manifest.Contract: removed", "`Manifest.Contract`"},
-	{"api", "redeliver: DelayError: removed", "`DelayError`"},
-	{"api", "redeliver: Stats.DelayTooLong: removed", "`Stats.DelayTooLong`"},
-	{"api", "redeliver: Config.ListNeedsToken: removed", "`Config.ListNeedsToken`"},
-	{"flags.txt", "no redeliver consume --list-needs-token", "`--list-needs-token`"},
-	{"instruments.txt", "no counter redeliver.delay_too_long in {message}", "`redeliver.delay_too_long`"},
-	{"sidecar.txt", "no /metrics: redeliver_delay_too_long_total", "`redeliver.delay_too_long`"},
-}
+var deliberateBreaks = []deliberateBreak{}
 
 func TestEachBreakHasAnUpgradeStep(t *testing.T) {
 	t.Parallel()

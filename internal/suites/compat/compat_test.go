@@ -24,12 +24,15 @@ const (
 	r95c36910 release = "95c36910"
 	r5abc8bba release = "5abc8bba"
 	b9bbb50f  release = "b9bbb50f"
+	r959184a0 release = "959184a0"
 	// latest is the only release whose interface is pinned.
-	latest = b9bbb50f
+	latest = r959184a0
 )
 
 // releases are in order, oldest first.
-var releases = []release{ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910, r5abc8bba, b9bbb50f}
+var releases = []release{
+	ca66f50, b90bff2, r0bee47da, dc70f74c, r19185e46, fdf4b567, r95c36910, r5abc8bba, b9bbb50f, r959184a0,
+}
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 

@@ -29,6 +29,7 @@
 //	recreation_test.go the backup of an exchange that a killed apply was recreating
 //	idtrail_test.go    the previous ids of dead letters on SQS
 //	replaymark_test.go the marks of replayed messages, and the ages of Redis groups
+//	rename_test.go     the records of renames on SQS, NATS and Redis
 //	actionlog_test.go  the action log
 //
 // # A new release

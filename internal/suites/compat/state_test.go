@@ -76,6 +76,7 @@ func checkNATS(t *testing.T, r release) {
 	r.checkState(t, "nats", env)
 	r.checkExport(t, "nats", env, []string{"--nats"}, openNATS(server.URL()))
 	r.checkIgnoredDrift(t, "nats", env)
+	r.checkRename(t, "nats", env, openNATS(server.URL()), natsMetadata{js})
 }
 
 func TestStateOnRedis(t *testing.T) {
@@ -95,6 +96,7 @@ func checkRedis(t *testing.T, r release) {
 	r.checkState(t, "redis", env)
 	r.checkExport(t, "redis", env, []string{"--redis"}, openRedis(server.URL()))
 	r.checkWaitingRetry(t, server)
+	r.checkRename(t, "redis", env, openRedis(server.URL()), redisConsumers{client})
 }
 
 func TestStateOfShards(t *testing.T) {
@@ -125,6 +127,7 @@ func TestStateOnSQS(t *testing.T) {
 			r.checkIDTrails(t, env)
 		}
 		r.checkIgnoredDrift(t, "sqs", env)
+		r.checkRename(t, "sqs", env, openSQS(), newSQSTags())
 	})
 }
 
