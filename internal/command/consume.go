@@ -34,7 +34,8 @@ the message:
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.
 
 An application may copy the request's Redeliver-Request-Id header into its answers. From then on, a
-2xx without it is a failure, so a placeholder page acknowledges nothing.
+2xx without it is a failure. A 2xx that is a whole HTML document needs that header from the start,
+so a login page acknowledges nothing.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is resent once, with no other request open. Only a second failure uses up an
@@ -88,7 +89,7 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.StringVar(&cfg.Socket, "unix-socket", "", "connect to this socket `file`, whatever the URL's host")
 	f.BoolVar(&cfg.AllowRemote, "allow-remote", false, "allow URLs that are not loopback")
 	f.BoolVar(&cfg.AllowMissingID, "allow-missing-id", false,
-		"trust answers without Redeliver-Request-Id, even after the application has echoed it")
+		"trust answers without Redeliver-Request-Id, even a web page or after the application has echoed it")
 	f.BoolVar(&cfg.RequireID, "require-request-id", false, "treat a 2xx without Redeliver-Request-Id as a failure")
 	f.BoolVar(&cfg.KeepEncoding, "keep-encoding", false, "post gzip messages without decompressing them")
 	f.BoolVar(&cfg.KeepUnderscores, "keep-underscores", false,

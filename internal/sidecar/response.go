@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -47,7 +48,23 @@ func readResponse(r *http.Response) (parsed response, err error) {
 		body, err = io.ReadAll(io.LimitReader(r.Body, maxResponseBytes))
 		parsed.body = string(body)
 	}
+
+	// A server of static files may compress a page although the request does not ask for that.
+	if strings.EqualFold(r.Header.Get("Content-Encoding"), "gzip") {
+		parsed.body = gunzipStart(parsed.body)
+	}
 	return parsed, err
+}
+
+// gunzipStart decompresses at most maxResponseBytes bytes. It returns a body that is not gzip as it is.
+func gunzipStart(body string) string {
+	reader, err := gzip.NewReader(strings.NewReader(body))
+	if err != nil {
+		return body
+	}
+
+	start, _ := io.ReadAll(io.LimitReader(reader, maxResponseBytes)) // a long body was cut off, so its end is missing
+	return string(start)
 }
 
 // StatusError is the failure reason of a message that the application did not acknowledge.

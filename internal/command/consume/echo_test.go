@@ -1,8 +1,10 @@
 package consume
 
 import (
+	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 )
@@ -81,4 +83,31 @@ func TestProxyErrorWithoutTheIDCostsNoAttempt(t *testing.T) {
 	f.untilMetric("acked_total", 2)
 	f.stop()
 	f.wantAttempts("second", 1, 1)
+}
+
+// The page's text is longer than an error may quote, which must not cut off the advice.
+func TestLoginPageAcksNothing(t *testing.T) {
+	t.Parallel()
+	page := "<!DOCTYPE html><html><title>Sign in</title><body>" + strings.Repeat("Welcome back. ", 100) + "</body></html>"
+	bodies := []string{"1", "2", "3", "4", "5"}
+
+	f := newFixture(t, onRedis, spec{retries: 1})
+	f.publish(bodies...)
+	f.serve(func(w http.ResponseWriter, r request) {
+		withoutID(w, r)
+		_, _ = io.WriteString(w, page)
+	})
+
+	f.start()
+	f.untilDead(bodies...)
+	f.stop()
+
+	_, failures, _ := strings.Cut(f.log(), "message will be retried")
+	first, _, _ := strings.Cut(failures, "\n")
+	if !strings.Contains(first, "copy that header into its answers, or pass --allow-missing-id") {
+		t.Errorf("the first failure's log line lacks the advice: %s", first)
+	}
+	for _, body := range bodies {
+		f.wantAttempts(body, 1, 2)
+	}
 }
