@@ -172,10 +172,11 @@ func TestCrashLoopEndsWithoutNeighbours(t *testing.T) {
 	}
 }
 
-// With 1,250 waiting records, a commit drops only due times. With 2,000, the shutdown counts the repeats.
+// With 1,250 waiting records, a commit drops only due times. With 2,000, it takes the dense form. With
+// 17,000, the shutdown counts the repeats.
 func TestMoreWaitThanACommitCanList(t *testing.T) {
 	t.Parallel()
-	for waiting, overflows := range map[int]bool{1250: false, 2000: true} {
+	for waiting, overflows := range map[int]bool{1250: false, 2000: false, 17_000: true} {
 		t.Run(fmt.Sprint(waiting), func(t *testing.T) {
 			t.Parallel()
 			o := newTopic(t)

@@ -135,39 +135,6 @@ func failUntilDead(t *testing.T, count, size, consumers int) {
 	o.wantDeadLetters(count, size)
 }
 
-// A commit cannot list the waiting records, but it keeps the long range of acked records after them.
-func TestDeployRepeatsOnlyRecordsAmongManyRetries(t *testing.T) {
-	t.Parallel()
-	const mixed, total = 12_000, 20_000
-	waits := func(number int) bool { return number < mixed && number%2 == 0 }
-	o := newTopic(t)
-	o.produceNumbered(0, total, 10)
-
-	old := o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		if waits(numberOf(m)) {
-			return redeliver.RetryAfter(time.Hour, errBoom)
-		}
-		return redeliver.Ack()
-	})
-	conformance.WaitForStats(t, old, func(s redeliver.Stats) bool { return int(s.Acked)+s.Held == total })
-	testkit.Must(t, old.Close())
-
-	var retried, repeatedLater atomic.Int64
-	o.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
-		if number := numberOf(m); waits(number) {
-			retried.Add(1)
-		} else if number >= mixed {
-			repeatedLater.Add(1)
-		}
-		return redeliver.Ack()
-	})
-	o.untilEmpty()
-
-	if retried.Load() != mixed/2 || repeatedLater.Load() > 0 {
-		t.Errorf("%d retries ran, and %d later records ran again", retried.Load(), repeatedLater.Load())
-	}
-}
-
 func TestOperatorEndsTheWaitOfShedRetries(t *testing.T) {
 	t.Parallel()
 	const count, size, token = 600, 100_000, "a token of this test"

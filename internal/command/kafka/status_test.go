@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/progress"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
@@ -42,13 +43,28 @@ func TestStatusCountsTheBacklogAndNotTheLag(t *testing.T) {
 	f.run("status orders.json", 1, `"@-replay" has 1 message and no consumers`)
 }
 
-func TestStatusWithMoreRetriesThanACommitLists(t *testing.T) {
-	f := setup(t)
+// alternate writes n failing records to the first partition, each before a healthy record.
+func (f *fixture) alternate(n int) {
+	f.T.Helper()
 	var records []*kgo.Record
-	for range 2000 {
+	for range n {
 		records = append(records, f.record("@", "bad"), f.record("@", "good"))
 	}
 	f.produce(records...)
+}
+
+func TestStatusCountsTheRetriesOfADenseCommit(t *testing.T) {
+	f := setup(t)
+	f.alternate(3000)
+	f.consume()
+	f.counts("@", "3000 0 0 3000 1")
+	f.run("status orders.json", 0, "no problems found")
+	f.Listen("orders.json").Await("/backlog/"+f.name, "^200 ")
+}
+
+func TestStatusWithMoreRetriesThanACommitLists(t *testing.T) {
+	f := setup(t)
+	f.alternate(progress.MaxDenseRuns + 100)
 	f.consume()
 	f.await("more retries wait in")
 	f.await("It is full at 100,000 messages, or at 10,000 or 64 MiB")

@@ -181,7 +181,7 @@ func (b *Broker) warnNoOffset(p *partition, f *kgo.FetchPartition) {
 // backlogRemedy says what to do if too many records wait.
 func (b *Broker) backlogRemedy() string {
 	if b.isWorkQueue {
-		return brokers.RetryBacklogAdvice(b.cfg.Manifest)
+		return brokers.FullCommitAdvice(b.cfg.Manifest)
 	}
 	return "check why they fail"
 }

@@ -183,19 +183,21 @@ func isGenerationChange(err error) bool {
 
 // encode returns the metadata for a state. unlisted counts the settled offsets that its reader would repeat.
 func (m *member) encode(state progress.State) (metadata string, unlisted int64, hasOverflow bool) {
-	stored := state
 	if m.s.isUnorderedWork() {
-		stored = state.Fit(m.metadataLimit)
+		metadata, unlisted = state.Fit(m.metadataLimit)
+		return metadata, unlisted, unlisted > 0
 	}
 
-	metadata, loweredBy := stored.Encode(m.metadataLimit)
+	// The plain form suffices for a sequenced partition, which pauses before its list is full. The commit of a
+	// dead-letter queue must have that form, because commands add to its list.
+	metadata, loweredBy := state.Encode(m.metadataLimit)
 	if loweredBy > 0 && !m.s.b.isWorkQueue {
 		// The state does not fit, so encode it without retry counts. For dead letters, the settled offsets matter more.
-		metadata, loweredBy = stored.WithoutHistory().Encode(m.metadataLimit)
+		metadata, loweredBy = state.WithoutHistory().Encode(m.metadataLimit)
 	}
 
-	unlisted = stored.Count(0, state.Mark-loweredBy) + loweredBy - state.Count(0, state.Mark)
-	return metadata, unlisted, unlisted > 0 || loweredBy > 0
+	unlisted = loweredBy - state.Count(state.Mark-loweredBy, state.Mark)
+	return metadata, unlisted, loweredBy > 0
 }
 
 // send sends one OffsetCommit request, with each partition's unsettled records encoded in the metadata. It records

@@ -315,10 +315,9 @@ func detached(fetched *kgo.Record) *kgo.Record {
 func (p *partition) state(isFinal bool) progress.State {
 	s := progress.State{Open: !isFinal || p.next < p.trackCrashesTo}
 	s.Unsettled = make([]progress.Run, 0, p.unsettled.entries())
-	maxRuns := progress.MaxRuns(progress.MaxMetadata)
 	for e := p.entries.succ; e != &p.entries; e = e.succ {
 		h := e.history
-		if len(s.Unsettled) >= maxRuns {
+		if len(s.Unsettled) >= progress.MaxDenseRuns {
 			h.Due = time.Time{} // no commit has space for it, and neighbours without one share a run
 		}
 		if e.tracksCrashes && e.isRunning.Load() && !isFinal {

@@ -144,7 +144,11 @@ func (b *backlog) partitionBacklog(id int32, start, firstRecent, end int64) part
 		s.State = progress.State{} // the commit refers to deleted records, so a scan ignores it too
 	}
 	s.hasCommit, s.firstUnread = hasCommit, max(start, s.Mark)
-	s.isMetadataFull = s.hasOurMetadata && len(commit.Metadata) > progress.MaxMetadata-maxEncodedRetryBytes
+
+	// Only the dense form says whether it is complete.
+	isNearLimit := s.hasOurMetadata && len(commit.Metadata) > progress.MaxMetadata-maxEncodedRetryBytes
+	isPlainAndFull := s.Form == progress.Plain && isNearLimit
+	s.isMetadataFull = isPlainAndFull || s.Form == progress.Joined
 	return s
 }
 

@@ -107,7 +107,10 @@ func (b *backlog) lateByMember(now time.Time) map[string][]partitionBacklog {
 	for _, s := range b.partitionBacklogs {
 		hasWaitingRetry, hasOverdueRetry := false, false
 		for _, r := range s.Unsettled {
-			if !r.Due.IsZero() && r.To > s.start {
+			if s.Form != progress.Plain {
+				// The due time may be early or missing, so it does not show that a retry is overdue.
+				hasWaitingRetry = hasWaitingRetry || r.History != progress.History{}
+			} else if !r.Due.IsZero() && r.To > s.start {
 				hasOverdueRetry = hasOverdueRetry || now.Sub(r.Due) > ops.FlowWindow
 				hasWaitingRetry = hasWaitingRetry || now.Sub(r.Due) <= ops.FlowWindow
 			}
@@ -167,10 +170,11 @@ func (b *backlog) mostWaiting(now time.Time) (most int64) {
 		owner := b.group.Owners[b.Topic][s.id]
 		for _, r := range s.Unsettled {
 			lacksDueTime := r.Due.IsZero() && s.isMetadataFull
+			mayWaitLonger := s.Form != progress.Plain && r.History != progress.History{}
 			switch {
 			case lacksDueTime && r.MayBeJoined():
 				byMember[owner] += 2 // the records between its ends may be acked
-			case lacksDueTime, now.Sub(r.Due) <= ops.FlowWindow:
+			case lacksDueTime, mayWaitLonger, now.Sub(r.Due) <= ops.FlowWindow:
 				byMember[owner] += r.To - r.From
 			}
 		}
@@ -179,7 +183,11 @@ func (b *backlog) mostWaiting(now time.Time) (most int64) {
 	return most
 }
 
-// omitsRetries reports whether the commit lacks some waiting retries. A consumer first drops their due times.
+// omitsRetries reports whether the commit lacks some waiting retries. In the plain form, a consumer first drops their
+// due times.
 func (s partitionBacklog) omitsRetries() bool {
+	if s.Form == progress.Joined {
+		return true
+	}
 	return s.isMetadataFull && !slices.ContainsFunc(s.Unsettled, func(r progress.Run) bool { return !r.Due.IsZero() })
 }

@@ -313,7 +313,7 @@ func (r measurement) reportProblems(m topology.Manifest, work, q *ops.Queue, b *
 	switch isGapGuessed := anyPartition(func(s partitionBacklog) bool { return s.isGapGuessed }); {
 	case anyPartition(func(s partitionBacklog) bool { return s.isMetadataFull }):
 		q.UncheckedReason = fmt.Sprintf("more retries wait in %q than a commit can list, "+
-			"so messages may count as unfinished even if they were handled: %s", q.Name, brokers.RetryBacklogAdvice(m))
+			"so messages may count as unfinished even if they were handled: %s", q.Name, brokers.FullCommitAdvice(m))
 	case isGapGuessed && !hasConsumers && !m.Paused:
 		q.UncheckedReason = guessNote
 	case isGapGuessed:

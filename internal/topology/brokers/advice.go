@@ -27,3 +27,11 @@ func RetryBacklogAdvice(m topology.Manifest) string {
 	return fmt.Sprintf("fix the cause of the failures, shorten the delays, or use the strategy %q, with which "+
 		"redeliver's consumer moves retries to hold queues", s.name)
 }
+
+// FullCommitAdvice says what to do if more retries wait in a Kafka partition than its commit can list.
+func FullCommitAdvice(m topology.Manifest) string {
+	if m.Sequence != nil { // more partitions would move its keys
+		return RetryBacklogAdvice(m)
+	}
+	return "add partitions, " + RetryBacklogAdvice(m)
+}

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"iter"
 	"math"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 // MaxMetadata is Kafka's default limit for the metadata of a commit, in characters.
 const MaxMetadata = 4096
 
-// prefix starts the metadata of a commit. The following fields of a [State] come after it, in base64. Numbers are
+// prefix starts metadata in the plain form. The following fields of a [State] come after it, in base64. Numbers are
 // varints. All offsets below the mark are settled (need no more handling), except for the listed ranges, called runs.
 // The flag open says that a consumer works on the partition, and a tick is 100 ms.
 //
@@ -47,11 +48,19 @@ const (
 
 var base64Encoding = base64.RawStdEncoding.Strict()
 
-// Encode returns the metadata to commit with [State.Offset], in at most limit characters. If the runs do not fit, it
-// first drops the due times of the last runs, which only ends their waits early. Then it drops the last runs, lowers
-// the mark to the first dropped run, and returns by how much. A reader treats all offsets from the lowered mark on as
-// unsettled.
+// minRunBytes is the size of the shortest run in the plain form.
+const minRunBytes = 2
+
+// Encode returns the metadata to commit with [State.Offset], in the plain form and in at most limit characters. If the
+// runs do not fit, it first drops the due times of the last runs, which only ends their waits early. Then it drops the
+// last runs, lowers the mark to the first dropped run, and returns by how much. A reader treats all offsets from the
+// lowered mark on as unsettled.
 func (s State) Encode(limit int) (metadata string, loweredBy int64) {
+	// Drop the due times that cannot fit in any case. That makes the search short.
+	if maxRuns := base64Encoding.DecodedLen(limit) / minRunBytes; len(s.Unsettled) > maxRuns {
+		s.Unsettled = slices.Collect(s.runs(maxRuns))
+	}
+
 	if metadata, loweredBy = s.encode(limit, len(s.Unsettled)); loweredBy == 0 {
 		return metadata, 0
 	}
@@ -89,14 +98,7 @@ func (s State) runs(n int) iter.Seq[Run] {
 // encode encodes the state with the due times of only its first dueTimes runs.
 func (s State) encode(limit, dueTimes int) (metadata string, loweredBy int64) {
 	offset := s.Offset()
-	header := func(mark int64) []byte {
-		b := appendNumber(appendNumber(nil, offset), mark-offset)
-		if s.Open {
-			return append(b, 1)
-		}
-		return append(b, 0)
-	}
-	space := base64Encoding.DecodedLen(max(0, limit-len(prefix))) - len(header(s.Mark)) - crc32.Size
+	space := capacity(limit) - len(s.header(s.Mark))
 	if space < 0 {
 		return "", s.Mark - offset
 	}
@@ -111,9 +113,52 @@ func (s State) encode(limit, dueTimes int) (metadata string, loweredBy int64) {
 		}
 		end = r.To
 	}
-	b := append(header(mark), runs...)
-	metadata = prefix + base64Encoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+	metadata = seal(prefix, append(s.header(mark), runs...))
 	return appendLoss(metadata, s.Loss, limit), s.Mark - mark
+}
+
+// header returns the fields with which both forms begin.
+func (s State) header(mark int64) []byte {
+	b := appendNumber(nil, s.Offset())
+	b = appendNumber(b, mark-s.Offset())
+	return appendFlag(b, s.Open)
+}
+
+// capacity returns how many bytes of fields fit into limit characters. Both prefixes have the same length.
+func capacity(limit int) int {
+	return base64Encoding.DecodedLen(max(0, limit-len(prefix))) - crc32.Size
+}
+
+// seal returns the metadata for the fields of a form.
+func seal(formPrefix string, fields []byte) string {
+	return formPrefix + base64Encoding.EncodeToString(binary.BigEndian.AppendUint32(fields, crc32.ChecksumIEEE(fields)))
+}
+
+// unseal returns the fields of metadata. ok is false if it has another form, or is damaged.
+func unseal(formPrefix, metadata string) (fields []byte, ok bool) {
+	encoded, hasPrefix := strings.CutPrefix(metadata, formPrefix)
+	if !hasPrefix {
+		return nil, false
+	}
+
+	b, err := base64Encoding.DecodeString(encoded)
+	size := len(b) - crc32.Size
+	if err != nil || size < 0 {
+		return nil, false
+	}
+	return b[:size], crc32.ChecksumIEEE(b[:size]) == binary.BigEndian.Uint32(b[size:])
+}
+
+func appendFlag(b []byte, isSet bool) []byte {
+	if isSet {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
+
+// ticksOf rounds a due time up to ticks after 1970.
+func ticksOf(due time.Time) int64 {
+	return min(max(1, due.Add(tickMillis*time.Millisecond-1).UnixMilli()/tickMillis), maxTicks)
 }
 
 func appendNumber(b []byte, n int64) []byte {
@@ -131,7 +176,7 @@ func appendRun(b []byte, r Run, end, due int64) ([]byte, int64) {
 		flags, optionalFields = flags|hasCrashes, appendNumber(optionalFields, int64(r.Crashes))
 	}
 	if !r.Due.IsZero() {
-		ticks := min(max(1, r.Due.Add(tickMillis*time.Millisecond-1).UnixMilli()/tickMillis), maxTicks)
+		ticks := ticksOf(r.Due)
 		flags, optionalFields, due = flags|hasDue, binary.AppendVarint(optionalFields, ticks-due), ticks
 	}
 	return append(appendNumber(appendNumber(b, r.From-end), flags), optionalFields...), due
@@ -142,18 +187,34 @@ func appendRun(b []byte, r Run, end, due int64) ([]byte, int64) {
 // commit, is treated as 0.
 func Decode(offset int64, metadata string) (s State, ok bool) {
 	fallback := State{Mark: max(0, offset)}
-	encoded, ok := strings.CutPrefix(metadata, prefix)
-	b, err := base64Encoding.DecodeString(encoded)
-	size := len(b) - crc32.Size
-	if !ok || err != nil || size < 0 || crc32.ChecksumIEEE(b[:size]) != binary.BigEndian.Uint32(b[size:]) {
-		return fallback, false
+
+	formPrefix := prefix
+	if strings.HasPrefix(metadata, densePrefix) {
+		formPrefix = densePrefix
 	}
-	in := reader{rest: b[:size]}
-	if in.number(math.MaxInt64) != offset {
+	fields, ok := unseal(formPrefix, metadata)
+	in := &reader{rest: fields}
+	if !ok || in.number(math.MaxInt64) != offset {
 		return fallback, false
 	}
 	s.Mark = offset + in.number(math.MaxInt64-offset)
 	s.Open = in.number(1) == 1
+
+	if formPrefix == densePrefix {
+		s.readDense(in, offset)
+	} else {
+		s.readPlain(in, offset)
+		s.Loss = decodeLoss(metadata)
+	}
+
+	if in.hasFailed || s.Offset() != offset {
+		return fallback, false
+	}
+	return s, true
+}
+
+// readPlain reads the fields of the plain form that follow the header.
+func (s *State) readPlain(in *reader, offset int64) {
 	for end, due := offset, int64(0); len(in.rest) > 0 && !in.hasFailed; {
 		r := Run{From: end + in.number(s.Mark-end-1)}
 		flags := in.number(math.MaxInt32<<flagBits | (1<<flagBits - 1))
@@ -165,20 +226,18 @@ func Decode(offset int64, metadata string) (s State, ok bool) {
 			r.Crashes = int(in.number(math.MaxInt32))
 		}
 		if flags&hasDue != 0 {
-			zigzag := in.number(2 * maxTicks)
-			due += zigzag>>1 ^ -(zigzag & 1)
+			due += signed(in.number(2 * maxTicks))
 			r.Due = time.UnixMilli(due * tickMillis)
 			in.hasFailed = in.hasFailed || due < 1 || due > maxTicks
 		}
 		in.hasFailed = in.hasFailed || r.To <= r.From
 		s.Unsettled, end = append(s.Unsettled, r), r.To
 	}
-	if in.hasFailed || s.Offset() != offset {
-		return fallback, false
-	}
-	s.Loss = decodeLoss(metadata)
-	return s, true
 }
+
+// zigzag maps 0, -1, 1, -2 and so on to 0, 1, 2, 3, as a signed varint does. signed reverses that.
+func zigzag(n int64) int64 { return n<<1 ^ n>>63 }
+func signed(n int64) int64 { return n>>1 ^ -(n & 1) }
 
 // reader reads numbers, and remembers a failure.
 type reader struct {
@@ -195,3 +254,6 @@ func (r *reader) number(limit int64) int64 {
 	r.rest = r.rest[size:]
 	return int64(n) //nolint:gosec // it is at most limit
 }
+
+// isDone reports whether all numbers have been read without a failure.
+func (r *reader) isDone() bool { return !r.hasFailed && len(r.rest) == 0 }

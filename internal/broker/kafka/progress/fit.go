@@ -4,36 +4,135 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"sort"
-	"time"
 )
 
-// minRunBytes is the size of the shortest encoded run.
-const minRunBytes = 2
-
-// MaxRuns bounds the number of runs that metadata of this many characters can list.
-func MaxRuns(limit int) int { return base64Encoding.DecodedLen(limit) / minRunBytes }
-
-// Fit returns a state that [State.Encode] can store in limit characters without lowering its mark, if there is one. If
-// s has too many runs, Fit joins neighbours. It keeps the largest settled ranges, and the others become unsettled. A
-// lower mark would instead unsettle all later offsets, however many they are.
+// Fit returns the most exact metadata for s that fits into limit characters, and the number of settled offsets that its
+// reader would repeat. It takes the first of these that fits:
+//
+//  1. The plain form, which every release reads, with as many due times as fit.
+//  2. The dense form, with due times as exact as fit.
+//  3. The same with lower retry counts for the last runs.
+//  4. Joined neighbours. The largest settled ranges stay, and the others become unsettled. A lower mark would instead
+//     unsettle all later offsets, however many they are.
 //
 // A reader then repeats scattered records, so Fit is not for a partition whose order matters.
-func (s State) Fit(limit int) State {
-	fits := func(s State) bool {
-		_, loweredBy := s.encode(limit, 0)
-		return loweredBy == 0
+func (s State) Fit(limit int) (metadata string, repeats int64) {
+	if s.fitsPlain(limit) {
+		metadata, _ = s.Encode(limit)
+		return metadata, 0
 	}
-	if fits(s) {
+
+	if s.countGaps() < MaxDenseRuns {
+		if metadata, ok := s.encodeDense(limit, Dense); ok {
+			return metadata, 0
+		}
+		if metadata, ok := s.encodeWithLowerCounts(limit); ok {
+			return metadata, 0
+		}
+	}
+	return s.encodeJoined(limit)
+}
+
+// countGaps counts the settled ranges between the runs.
+func (s State) countGaps() (n int) {
+	for i := 1; i < len(s.Unsettled); i++ {
+		if s.Unsettled[i-1].To < s.Unsettled[i].From {
+			n++
+		}
+	}
+	return n
+}
+
+func (s State) fitsPlain(limit int) bool {
+	_, loweredBy := s.encode(limit, 0)
+	return loweredBy == 0
+}
+
+func (s State) fitsDense(limit int) bool {
+	_, ok := s.denseFields(s.ranges(), limit, Dense)
+	return ok
+}
+
+// encodeWithLowerCounts keeps as many exact retry counts as fit. The first records keep theirs, because they are
+// nearest to their last attempt.
+func (s State) encodeWithLowerCounts(limit int) (metadata string, ok bool) {
+	s.Unsettled = s.withExactCounts(MaxDenseRuns).ranges()
+	if !s.withExactCounts(0).fitsDense(limit) {
+		return "", false
+	}
+
+	exact := mostThatFit(len(s.Unsettled), func(n int) bool {
+		return s.withExactCounts(n).fitsDense(limit - dueTimeReserve)
+	})
+	return s.withExactCounts(exact).encodeDense(limit, Dense)
+}
+
+// withExactCounts returns the state with the retry counts of only its first n runs. The later runs that have been
+// retried get the lowest count among them.
+func (s State) withExactCounts(n int) State {
+	if n >= len(s.Unsettled) {
 		return s
 	}
 
-	// Join the runs that cannot fit in any case. That makes the search short.
-	s = s.joined(s.rankBorders(MaxRuns(limit)))
+	lowest := math.MaxInt
+	for _, r := range s.Unsettled[n:] {
+		if r.Retries > 0 {
+			lowest = min(lowest, r.Retries)
+		}
+	}
 
-	borders := s.rankBorders(len(s.Unsettled))
-	tooMany := sort.Search(len(borders)+1, func(n int) bool { return !fits(s.joined(borders[:n])) })
-	return s.joined(borders[:max(0, tooMany-1)])
+	s.Unsettled = slices.Clone(s.Unsettled)
+	for i := n; i < len(s.Unsettled); i++ {
+		s.Unsettled[i].Retries = min(s.Unsettled[i].Retries, lowest)
+	}
+	return s
+}
+
+// encodeJoined keeps as many borders between runs as fit.
+func (s State) encodeJoined(limit int) (metadata string, repeats int64) {
+	fits := func(s State) bool { return s.fitsDense(limit-dueTimeReserve) || s.fitsPlain(limit) }
+
+	// First join the runs that cannot fit in any case. That makes the search short. A border rarely takes less than a
+	// character.
+	stored := s
+	for n := max(1, limit); n < len(s.Unsettled); n *= 2 {
+		if candidate := s.joined(s.rankBorders(n)); !fits(candidate) {
+			stored = candidate
+			break
+		}
+	}
+
+	borders := stored.rankBorders(len(stored.Unsettled))
+	kept := mostThatFit(len(borders), func(n int) bool { return fits(stored.joined(borders[:n])) })
+	stored = stored.joined(borders[:kept])
+
+	unsettled := s.Count(0, s.Mark)
+	repeats = stored.Count(0, s.Mark) - unsettled
+	form := Dense
+	if repeats > 0 {
+		form = Joined
+	}
+	if metadata, ok := stored.encodeDense(limit, form); ok {
+		return metadata, repeats
+	}
+
+	// The broker allows so little metadata that the tables of the dense form cost more than they save.
+	metadata, loweredBy := stored.Encode(limit)
+	return metadata, stored.Count(0, s.Mark-loweredBy) + loweredBy - unsettled
+}
+
+// mostThatFit returns the largest number up to most that fits, or else 0. Each try compresses a list, so it accepts a
+// number that is 2% too low.
+func mostThatFit(most int, fits func(int) bool) int {
+	best := 0
+	for tooMany := most + 1; tooMany-best > 1+best/50; {
+		if n := (best + tooMany) / 2; fits(n) {
+			best = n
+		} else {
+			tooMany = n
+		}
+	}
+	return best
 }
 
 // MayBeJoined reports whether [State.Fit] may have added settled offsets to the run.
@@ -106,7 +205,7 @@ func worthBetween(left, right Run) int64 {
 	return worth
 }
 
-// joined returns the state without due times, and with only the given borders between its runs.
+// joined returns the state with only the given borders between its runs.
 func (s State) joined(borders []border) State {
 	isKept := make([]bool, len(s.Unsettled))
 	for _, b := range borders {
@@ -116,7 +215,6 @@ func (s State) joined(borders []border) State {
 	runs := make([]Run, 0, len(borders)+1)
 	for i, r := range s.Unsettled {
 		if i == 0 || isKept[i] {
-			r.Due = time.Time{}
 			runs = append(runs, r)
 			continue
 		}
@@ -128,6 +226,9 @@ func (s State) joined(borders []border) State {
 		}
 		last.Retries = min(last.Retries, r.Retries)
 		last.Crashes = min(last.Crashes, r.Crashes)
+		if r.Due.Before(last.Due) {
+			last.Due = r.Due
+		}
 		last.To = r.To
 	}
 

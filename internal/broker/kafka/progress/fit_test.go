@@ -2,17 +2,19 @@ package progress
 
 import (
 	"math/rand/v2"
-	"reflect"
 	"testing"
 )
 
 // stored returns what the next owner reads.
 func stored(t *testing.T, s State, limit int) State {
 	t.Helper()
-	metadata, _ := s.Fit(limit).Encode(limit)
+	metadata, reported := s.Fit(limit)
 	got, _ := Decode(s.Offset(), metadata)
 	if len(metadata) > limit {
 		t.Fatalf("%d characters exceed the limit of %d", len(metadata), limit)
+	}
+	if n := repeats(s, got); n != reported {
+		t.Fatalf("%d settled offsets are repeated, but Fit reports %d", n, reported)
 	}
 	return got
 }
@@ -20,8 +22,8 @@ func stored(t *testing.T, s State, limit int) State {
 func repeats(s, stored State) int64 { return stored.Count(0, s.Mark) - s.Count(0, s.Mark) }
 
 func TestFitLeavesASmallStateAlone(t *testing.T) {
-	if got := sample.Fit(MaxMetadata); !reflect.DeepEqual(got, sample) {
-		t.Errorf("Fit = %+v", got)
+	if got, repeats := sample.Fit(MaxMetadata); got != golden || repeats != 0 {
+		t.Errorf("Fit = %q, %d", got, repeats)
 	}
 }
 

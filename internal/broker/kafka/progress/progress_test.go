@@ -69,7 +69,7 @@ func TestUnusableMetadataSkipsNothing(t *testing.T) {
 	for _, offset := range []int64{-1, 0, 99, 101} {
 		check(offset, golden)
 	}
-	for _, foreign := range []string{"", "AgAAAYGq0Z3x", "kgo-3f1c", `{"a":1}`, "redeliver2:" + golden[len(prefix):]} {
+	for _, foreign := range []string{"", "AgAAAYGq0Z3x", "kgo-3f1c", `{"a":1}`, "redeliver3:" + golden[len(prefix):]} {
 		check(100, foreign)
 	}
 	for i := range golden {

@@ -20,7 +20,21 @@ type State struct {
 	Open bool
 	// Loss is zero unless a consumer has recently passed offsets that Kafka had deleted.
 	Loss Loss
+	// Form says how exact a decoded state is. Encoding ignores it.
+	Form Form
 }
+
+// Form is the way in which a commit stores a state.
+type Form uint8
+
+const (
+	// Plain has exact due times, as far as they fit.
+	Plain Form = iota
+	// Dense lists exactly the unsettled offsets. A due time can be early or missing, and a retry count can be too low.
+	Dense
+	// Joined is like Dense, but some runs include settled offsets.
+	Joined
+)
 
 // LossWindow is how long health and status report a loss after a consumer has found it.
 const LossWindow = 5 * time.Minute
