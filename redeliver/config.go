@@ -60,7 +60,8 @@ const (
 	// DefaultMaxWaiting is how many messages may wait in the consumer with their bodies, which may total 64 MiB.
 	DefaultMaxWaiting = 10_000
 	// DefaultMaxRetrying is how many messages may wait in all. Retries on a quorum queue or a Kafka topic need no body,
-	// because the broker delivers them again.
+	// because the broker delivers them again. A Kafka commit lists only a few thousand scattered retries of a partition,
+	// and a restart repeats acked records beyond that. Use more partitions then, or the strategy republish.
 	DefaultMaxRetrying = 100_000
 )
 

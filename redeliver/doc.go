@@ -45,8 +45,9 @@
 //   - On Kafka, the record waits in this process. The group's commits store its count and due time.
 //   - On Amazon SQS, NATS and Redis, the message waits in the broker. On a FIFO queue it waits in this process.
 //
-// By default, the consumer keeps receiving while up to 100,000 retries wait in it ([Config].MaxHeld). RabbitMQ has
-// these other strategies, and Kafka has the first:
+// By default, the consumer keeps receiving while up to 100,000 retries wait in it ([Config].MaxHeld). On Kafka, a
+// restart repeats acked records if more than a few thousand scattered retries wait in one partition. Use more
+// partitions then, or republish. RabbitMQ has these other strategies, and Kafka has the first:
 //
 //   - republish: the message waits as a copy in a hold queue. The broker confirms the copy before the message is
 //     acknowledged. The count is in a header, which consumers in other languages can read.

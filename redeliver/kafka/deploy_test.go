@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -234,7 +235,8 @@ func TestKillAmongManyRetriesRepeatsNothingCommitted(t *testing.T) {
 	var wire cable
 	old := f.start(killable, wire.option(), kgo.InstanceID("only"))
 	f.untilCommitted(0, func(s progress.State) bool {
-		return s.Count(0, busyPartition+1) == waiting && !s.Unsettled[len(s.Unsettled)-1].Due.IsZero()
+		isRunning := func(r progress.Run) bool { return r.Retries == 0 }
+		return s.Count(0, busyPartition+1) == waiting && !slices.ContainsFunc(s.Unsettled, isRunning)
 	})
 	wire.cut(true)
 	_ = old.Close() // its last commit fails
@@ -266,7 +268,9 @@ func TestDeployRepeatsOnlyRecordsAmongTooManyRetries(t *testing.T) {
 	}
 
 	unlisted := f.count(func(number int) bool { return !f.fails[number] && !stored.Settled(int64(number)) })
-	testkit.Must(t, f.start(redeliver.Config{}).Close())
+	next := f.start(redeliver.Config{})
+	conformance.WaitForStats(t, next, func(s redeliver.Stats) bool { return int(s.Acked) > unlisted })
+	testkit.Must(t, next.Close())
 	if f.repeats != unlisted || unlisted > mixed/4 {
 		t.Errorf("%d acked records ran again, and the commit lacks %d", f.repeats, unlisted)
 	}

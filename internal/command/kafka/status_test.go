@@ -58,7 +58,7 @@ func TestStatusCountsTheRetriesOfADenseCommit(t *testing.T) {
 	f.alternate(3000)
 	f.consume()
 	f.counts("@", "3000 0 0 3000 1")
-	f.run("status orders.json", 0, "no problems found")
+	f.run("status orders.json", 0, "retrying or delayed: 3,000")
 	f.Listen("orders.json").Await("/backlog/"+f.name, "^200 ")
 }
 

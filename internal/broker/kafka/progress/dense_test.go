@@ -190,6 +190,28 @@ func TestDenseGolden(t *testing.T) {
 	}
 }
 
+// stairs has rising due times, and retry counts that fall slowly.
+func stairs(step time.Duration) State {
+	var s State
+	for i := range int64(600) {
+		due := someTime.Add((time.Duration(i) * time.Second).Truncate(step))
+		s.Append(Run{3 * i, 3*i + 1, History{Retries: int(60 - i/10), Due: due}})
+	}
+	return s
+}
+
+// This stored metadata has compressed columns, relative counts and rounded due times.
+func TestCompressedGolden(t *testing.T) {
+	t.Parallel()
+	const metadata = "redeliver2:AIYOAAAAAGJgGQWjgPoAMAADAAH6wMgAA0yjrFEW1ViAAQCA6IiHQwliJAMwwxgjU8ugd" +
+		"ZkgXIswjEGQBdMiyshINAuiRxwmhJUFGAB5Eibd"
+	want := stairs(51_200 * time.Millisecond)
+	want.Form = Dense
+	if got, _ := Decode(0, metadata); !reflect.DeepEqual(got, want) {
+		t.Errorf("Decode = %+v", got)
+	}
+}
+
 // An earlier release ignores metadata without the prefix "redeliver1:", and handles all records from the committed
 // offset on. So it skips none if no unsettled record lies before that offset.
 func TestEarlierReleasesSkipNothingOfTheDenseForm(t *testing.T) {

@@ -1,6 +1,8 @@
 // Package progress records which records of a Kafka partition are settled (need no more handling), in the offset and
 // the metadata of a commit. Consumers and the cursors of dead-letter queues share this stored format. The package does
 // no I/O.
+//
+// encoding.go has the plain form of the metadata, and dense.go the form for longer lists. fit.go chooses between them.
 package progress
 
 import (
