@@ -326,6 +326,11 @@ bench-waiting: ## rate of healthy messages and memory while failing ones wait, o
 	@scripts/build-bench-network.sh
 	bin/bench-network/network -waiting -body 1 -who default,peer -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
+.PHONY: bench-deploy
+bench-deploy: ## longest wait and repeats in a rolling deploy while failing messages wait, on all brokers, in 10 minutes
+	@scripts/build-bench-network.sh
+	bin/bench-network/network -deploy -who default,peer -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
+
 .PHONY: bench-network
 bench-network: ## rate, busy workers and memory behind a delaying proxy on all brokers (Linux)
 	@scripts/build-bench-network.sh fdf4b567

@@ -24,6 +24,7 @@ measure() {
 features='^(healthy_among_failing|republish_retry_same_work|publish_concurrent|ack_.*_telemetry|duplicate_guard)'
 
 measure waiting bench-waiting -body 1,100
+measure deploy bench-deploy
 measure network bench-network -rtt 2,20 -handler 64x10 -who default,peer,unbounded
 measure rabbitmq bench -runs 5 -only ^default_settings
 measure nats bench-nats -runs 5

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -23,6 +24,8 @@ type backlog struct {
 	// url is the broker's URL, or its host and port.
 	url    string
 	remove func() error
+	// connect opens a publisher for further messages. It is nil on a topic that several runs share.
+	connect func(context.Context) (sender, error)
 	// requestsPerMessage is nil except on SQS.
 	requestsPerMessage func() float64
 	// countConsumers is nil except on RabbitMQ.
@@ -34,6 +37,44 @@ func (b backlog) address() string {
 		return u.Host
 	}
 	return b.url
+}
+
+// sender publishes single messages by their numbers.
+type sender struct {
+	send  func(ctx context.Context, number int) error
+	close func()
+}
+
+// connectWith returns a [backlog.connect] that uses the library's publisher.
+func connectWith(
+	job child.Job, open func(context.Context) (redeliver.Publisher, error), keyOf func(int) string,
+) func(context.Context) (sender, error) {
+	return func(ctx context.Context) (sender, error) {
+		p, err := open(ctx)
+		if err != nil {
+			return sender{}, err
+		}
+
+		send := func(ctx context.Context, number int) error {
+			return p.Publish(ctx, redeliver.Outgoing{Body: bodyOf(number, job.BodySize), RoutingKey: keyOf(number)})
+		}
+		return sender{send: send, close: func() { _ = p.Close() }}, nil
+	}
+}
+
+func noKey(int) string { return "" }
+
+// numbersOf returns the numbers of a job's messages in the order of the backlog, which is the same in every run.
+func numbersOf(job child.Job) []int {
+	if job.IsShuffled {
+		return rand.New(rand.NewPCG(1, 1)).Perm(job.Messages) //nolint:gosec // the order is no secret
+	}
+
+	numbers := make([]int, job.Messages)
+	for i := range numbers {
+		numbers[i] = i
+	}
+	return numbers
 }
 
 func newRunName() string { return "run-" + strings.ToLower(cryptorand.Text()) }
@@ -54,7 +95,7 @@ func bodyOf(number, size int) []byte {
 
 // publish writes a job's backlog with the library's publisher.
 func publish(ctx context.Context, job child.Job, open func(context.Context) (redeliver.Publisher, error)) error {
-	return publishWithKeys(ctx, job, open, func(int) string { return "" })
+	return publishWithKeys(ctx, job, open, noKey)
 }
 
 // publishWithKeys gives each message the routing key for its number.
@@ -73,11 +114,11 @@ func publishWithKeys(
 	group.SetLimit(2)
 
 	batchSize := 1 + batchBytes/job.BodySize
-	for from := 0; from < job.Messages; from += batchSize {
-		messages := make([]redeliver.Outgoing, min(batchSize, job.Messages-from))
-		for i := range messages {
-			messages[i].Body = bodyOf(from+i, job.BodySize)
-			messages[i].RoutingKey = keyOf(from + i)
+	for numbers := range slices.Chunk(numbersOf(job), batchSize) {
+		messages := make([]redeliver.Outgoing, len(numbers))
+		for i, number := range numbers {
+			messages[i].Body = bodyOf(number, job.BodySize)
+			messages[i].RoutingKey = keyOf(number)
 		}
 		group.Go(func() error { return p.Publish(ctx, messages...) })
 	}

@@ -94,6 +94,7 @@ func (b rabbitBroker) fill(ctx context.Context, name string, job child.Job) (bac
 	}
 
 	queue := backlog{manifest: t.Doc, url: b.url, remove: remove}
+	queue.connect = connectWith(job, t.OpenPublisher, noKey)
 	queue.countConsumers = func() (int, error) { return b.countConsumers(t.Doc.WorkQueue.Name) }
 	return queue, publish(ctx, job, t.OpenPublisher)
 }
@@ -132,7 +133,10 @@ func (b natsBroker) fill(ctx context.Context, name string, job child.Job) (backl
 		}
 		return js.DeleteStream(ctx, t.Doc.WorkQueue.JetStream.Stream)
 	}
-	return backlog{manifest: t.Doc, url: b.URL(), remove: remove}, publish(ctx, job, t.OpenPublisher)
+
+	queue := backlog{manifest: t.Doc, url: b.URL(), remove: remove}
+	queue.connect = connectWith(job, t.OpenPublisher, noKey)
+	return queue, publish(ctx, job, t.OpenPublisher)
 }
 
 type redisBroker struct{ *redistest.Server }
@@ -153,24 +157,34 @@ func (b redisBroker) fill(ctx context.Context, name string, job child.Job) (back
 	queue := backlog{manifest: t.Doc, url: b.URL(), remove: remove}
 
 	if job.IsPeer {
+		queue.connect = func(context.Context) (sender, error) { return b.taskSender(job), nil }
 		return queue, b.enqueueTasks(ctx, job)
 	}
+
+	queue.connect = connectWith(job, t.OpenPublisher, noKey)
 	return queue, publish(ctx, job, t.OpenPublisher)
 }
 
-// enqueueTasks uses asynq's client, because asynq has its own format and reads no stream.
-func (b redisBroker) enqueueTasks(ctx context.Context, job child.Job) error {
+// taskSender uses asynq's client, because asynq has its own format and reads no stream.
+func (b redisBroker) taskSender(job child.Job) sender {
 	client := b.Client()
-	defer client.Close()
 	producer := asynq.NewClientFromRedisClient(client)
+
+	send := func(ctx context.Context, number int) error {
+		_, err := producer.EnqueueContext(ctx, asynq.NewTask("bench", bodyOf(number, job.BodySize)))
+		return err
+	}
+	return sender{send: send, close: func() { _ = client.Close() }}
+}
+
+func (b redisBroker) enqueueTasks(ctx context.Context, job child.Job) error {
+	tasks := b.taskSender(job)
+	defer tasks.close()
 
 	var group errgroup.Group
 	group.SetLimit(16)
-	for i := range job.Messages {
-		group.Go(func() error {
-			_, err := producer.EnqueueContext(ctx, asynq.NewTask("bench", bodyOf(i, job.BodySize)))
-			return err
-		})
+	for _, number := range numbersOf(job) {
+		group.Go(func() error { return tasks.send(ctx, number) })
 	}
 	return group.Wait()
 }
@@ -228,7 +242,9 @@ func (b kafkaBroker) fillManaged(ctx context.Context, name string, job child.Job
 	}
 
 	keep := func() error { return nil }
-	return backlog{manifest: t.Doc, url: b.Address(), remove: keep}, b.rewind(ctx, t.Doc.WorkQueue.Kafka)
+	queue := backlog{manifest: t.Doc, url: b.Address(), remove: keep}
+	queue.connect = connectWith(job, t.OpenPublisher, strconv.Itoa)
+	return queue, b.rewind(ctx, t.Doc.WorkQueue.Kafka)
 }
 
 func (b kafkaBroker) rewind(ctx context.Context, q *topology.KafkaQueue) error {

@@ -27,6 +27,9 @@ const (
 	unbounded = "unbounded"
 )
 
+// startTimeout is how long a process may take to reach its first message.
+const startTimeout = 30 * time.Second
+
 // contender is one side of a comparison.
 type contender struct {
 	name, program string
@@ -108,20 +111,14 @@ func (c contender) run(ctx context.Context, b broker, job child.Job, roundTrip t
 
 // execute runs the contender's process on a backlog.
 func (c contender) execute(ctx context.Context, job child.Job, queue backlog) (s sample, err error) {
-	const (
-		startTimeout   = 30 * time.Second
-		timePerFailure = 2 * time.Millisecond
-		logTail        = 2000 // bytes
-	)
+	const timePerFailure = 2 * time.Millisecond
 
 	failingTime := time.Duration(job.Failing) * timePerFailure
 	ctx, cancel := context.WithTimeout(ctx, startTimeout+failingTime+job.StallTime+job.WarmUp+job.Time)
 	defer cancel()
 
 	var log bytes.Buffer
-	cmd := exec.CommandContext(ctx, c.program) //nolint:gosec // the user names the program
-	cmd.Env = []string{}                       // without GOGC or settings for AWS
-	cmd.Stderr = &log
+	cmd := c.command(ctx, &log)
 
 	input, inputErr := cmd.StdinPipe()
 	output, outputErr := cmd.StdoutPipe()
@@ -143,9 +140,21 @@ func (c contender) execute(ctx context.Context, job child.Job, queue backlog) (s
 
 	// Closing its input ends the process.
 	if err := errors.Join(err, input.Close(), cmd.Wait()); err != nil {
-		return s, fmt.Errorf("%w: %s", errors.Join(ctx.Err(), err), log.Bytes()[max(0, log.Len()-logTail):])
+		return s, fmt.Errorf("%w: %s", errors.Join(ctx.Err(), err), tailOf(&log))
 	}
 	return s, nil
+}
+
+func (c contender) command(ctx context.Context, log *bytes.Buffer) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, c.program) //nolint:gosec // the user names the program
+	cmd.Env = []string{}                       // without GOGC or settings for AWS
+	cmd.Stderr = log
+	return cmd
+}
+
+func tailOf(log *bytes.Buffer) []byte {
+	const size = 2000
+	return log.Bytes()[max(0, log.Len()-size):]
 }
 
 // countingConn counts the bytes that it reads.

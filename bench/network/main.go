@@ -2,6 +2,7 @@
 // their peak memory, on Linux. Each run is a process on a backlog of its own. scripts/build-bench-network.sh builds
 // those programs beside this one. The brokers are private, and Amazon SQS is our fake.
 // With -waiting, it measures healthy messages on loopback, while failing ones wait for their retry.
+// With -deploy, it measures a rolling deploy while they wait.
 package main
 
 import (
@@ -31,6 +32,8 @@ type options struct {
 	warmUp, time, stall time.Duration
 	backlogMB           int
 	isWaiting           bool
+	isDeploy            bool
+	patience            time.Duration
 }
 
 func main() {
@@ -47,8 +50,10 @@ func main() {
 	flag.IntVar(&o.backlogMB, "backlog", 400, "the largest backlog, in MB; -messages limits it too")
 	flag.BoolVar(&o.isWaiting, "waiting", false, "measure healthy messages behind failing ones, without -rtt and -handler")
 	flag.StringVar(&o.failing, "failing", "",
-		"with -waiting, the numbers of failing messages; a ratio needs 0 (default: those of docs/performance.md)")
-	flag.DurationVar(&o.stall, "stall", 4*time.Second, "with -waiting, the time without a call that gives a rate of 0")
+		"with -waiting or -deploy, the numbers of failing messages; a ratio needs 0 (default: as in docs/performance.md)")
+	flag.DurationVar(&o.stall, "stall", 4*time.Second, "with -waiting or -deploy, the time without a call that is a stall")
+	flag.BoolVar(&o.isDeploy, "deploy", false, "measure a rolling deploy while failing messages wait")
+	flag.DurationVar(&o.patience, "patience", 20*time.Second, "with -deploy, the longest wait that is measured")
 	harness.Main(&o.Options, o.measure)
 }
 
@@ -57,8 +62,15 @@ func (o *options) measure(ctx context.Context) (r harness.Report, _ error) {
 	if err != nil {
 		return r, err
 	}
-	if o.isWaiting {
+
+	hasUnbounded := slices.ContainsFunc(contenders, func(c contender) bool { return c.name == unbounded })
+	switch {
+	case hasUnbounded && (o.isWaiting || o.isDeploy):
+		return r, harness.UsageError("the unbounded loop has no retries: remove it from -who")
+	case o.isWaiting:
 		return o.measureWaiting(ctx, contenders)
+	case o.isDeploy:
+		return o.measureDeploys(ctx, contenders)
 	}
 
 	scenes, err := o.scenes()

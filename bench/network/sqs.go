@@ -41,7 +41,10 @@ func (sqsBroker) fill(ctx context.Context, name string, job child.Job) (backlog,
 		s.server.Close()
 		return nil
 	}
-	return backlog{manifest: t.Doc, url: s.Endpoint(), remove: remove, requestsPerMessage: s.requestsPerMessage}, nil
+
+	queue := backlog{manifest: t.Doc, url: s.Endpoint(), remove: remove, requestsPerMessage: s.requestsPerMessage}
+	queue.connect = connectWith(job, t.OpenPublisher, noKey)
+	return queue, nil
 }
 
 // fakeSQS is a [topics.Emulator].

@@ -45,10 +45,6 @@ func (s waitingScene) isLarge() bool { return s.bodyKB >= largeKB }
 
 // measureWaiting measures the healthy messages on loopback, while failing ones wait.
 func (o *options) measureWaiting(ctx context.Context, contenders []contender) (r harness.Report, failures error) {
-	if slices.ContainsFunc(contenders, func(c contender) bool { return c.name == unbounded }) {
-		return r, harness.UsageError("the unbounded loop has no retries: remove it from -who")
-	}
-
 	r.Setting = fmt.Sprintf("on loopback, a handler of %s and a delay of %s, up to %s of warm-up and %s measured",
 		waitingWork, waitingDelay, o.warmUp, o.time)
 

@@ -1,6 +1,6 @@
 // Package child has what the measured processes of the network benchmark share. Each reads a [Job] from its standard
-// input, prints a [Result], and ends when its input is closed. The package is also built in an earlier commit, so it
-// needs only the standard library.
+// input, prints a [Result], and ends when its input is closed. In a rolling deploy, it prints each call instead. The
+// package is also built in an earlier commit, so it needs only the standard library.
 package child
 
 import (
@@ -23,8 +23,10 @@ type Job struct {
 	Manifest   json.RawMessage
 	// Messages is the size of the backlog.
 	Messages, BodySize int
-	// Failing is the number of messages at the start of the backlog that always fail.
+	// Failing is the number of messages that always fail. They have the lowest numbers.
 	Failing int
+	// IsShuffled puts the backlog in a random order, instead of the order of its numbers.
+	IsShuffled bool
 	// RetryDelay is how long a failed message waits. It is 0 in a benchmark without failures.
 	RetryDelay time.Duration
 
@@ -39,6 +41,10 @@ type Job struct {
 	WarmUp, Time time.Duration
 	// StallTime ends a run whose handler is no longer called. 0 is no limit.
 	StallTime time.Duration
+
+	// Role is "" except in a rolling deploy, in which Pace replaces Work.
+	Role Role
+	Pace Pace
 }
 
 // Healthy returns the number of messages that succeed.
@@ -77,14 +83,20 @@ func (r Result) Rate() float64 {
 // BusyWorkers returns the mean number of handler calls in progress.
 func (r Result) BusyWorkers() float64 { return r.Busy.Seconds() / r.Elapsed.Seconds() }
 
-// Consumer passes each message's body to handle, and acks it, or retries it after an error. It may return while its
-// goroutines consume: they end with the process.
+// Consumer passes each message's body to handle, and acks it, or retries it after an error. It closes gracefully when
+// ctx ends, and then returns. The unbounded loops take part in no deploy, and may return while their goroutines run.
 type Consumer func(ctx context.Context, job Job, handle func(body []byte) error) error
 
 // Main measures a consumer.
 func Main(consume Consumer) {
 	var job Job
-	Check(json.NewDecoder(os.Stdin).Decode(&job))
+	input := json.NewDecoder(os.Stdin)
+	Check(input.Decode(&job))
+
+	if job.Role != "" {
+		serve(job, input, consume)
+		return
+	}
 
 	m := newMeter(job)
 	go func() { Check(consume(context.Background(), job, m.handle)) }()

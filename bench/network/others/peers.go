@@ -35,11 +35,11 @@ func (r run) withRetries() message.HandlerFunc {
 	return retry.Middleware(r.handleMessage)
 }
 
-// subscribe starts workers on one subscription of Watermill.
+// subscribe starts workers on one subscription of Watermill, which lasts until the subscriber is closed.
 func subscribe(
 	ctx context.Context, s message.Subscriber, topic string, workers int, handler message.HandlerFunc,
 ) error {
-	messages, err := s.Subscribe(ctx, topic)
+	messages, err := s.Subscribe(context.WithoutCancel(ctx), topic)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,9 @@ func (r run) watermillAMQP(ctx context.Context) error {
 	for range r.Workers {
 		go func() { child.Check(subscribe(ctx, subscriber, r.topic.WorkQueue.Name, 1, r.withRetries())) }()
 	}
-	return nil
+
+	<-ctx.Done()
+	return subscriber.Close()
 }
 
 // existingQueue declares nothing.
@@ -102,9 +104,9 @@ func (r run) watermillNATS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := js.DeleteConsumer(ctx, q.Stream, q.Consumer); err != nil {
-		return err
-	}
+
+	// The new instance of a deploy shares the old one's consumer.
+	createsConsumer := r.Role != child.NewInstance
 
 	// The window opens after the last subscription, or the first would get all of it.
 	cfg := jetstream.ConsumerConfig{
@@ -112,8 +114,13 @@ func (r run) watermillNATS(ctx context.Context) error {
 		AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1,
 		AckWait: r.RetryDelay, // a wide window must not time out in the client's buffer
 	}
-	if _, err := js.CreatePushConsumer(ctx, q.Stream, cfg); err != nil {
-		return err
+	if createsConsumer {
+		if err := js.DeleteConsumer(ctx, q.Stream, q.Consumer); err != nil {
+			return err
+		}
+		if _, err := js.CreatePushConsumer(ctx, q.Stream, cfg); err != nil {
+			return err
+		}
 	}
 
 	subscriber, err := wmnats.NewSubscriberWithNatsConn(js.Conn(), wmnats.SubscriberSubscriptionConfig{
@@ -130,10 +137,23 @@ func (r run) watermillNATS(ctx context.Context) error {
 		return err
 	}
 
-	// The server counts a delayed message as pending.
-	cfg.MaxAckPending = r.Window + r.Failing
-	_, err = js.UpdatePushConsumer(ctx, q.Stream, cfg)
-	return err
+	if createsConsumer {
+		// The server counts a delayed message as pending.
+		cfg.MaxAckPending = r.Window + r.Failing
+		if _, err := js.UpdatePushConsumer(ctx, q.Stream, cfg); err != nil {
+			return err
+		}
+	}
+
+	<-ctx.Done()
+
+	// Close only starts to drain the connection, which still has acks to send.
+	closed := js.Conn().StatusChanged(nats.CLOSED)
+	if err := subscriber.Close(); err != nil {
+		return err
+	}
+	<-closed
+	return nil
 }
 
 // watermillKafka handles one record of each partition at a time, and has no setting for more.
@@ -152,11 +172,16 @@ func (r run) watermillKafka(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return subscribe(ctx, subscriber, q.Topic, r.Workers, r.withRetries())
+	if err := subscribe(ctx, subscriber, q.Topic, r.Workers, r.withRetries()); err != nil {
+		return err
+	}
+
+	<-ctx.Done()
+	return subscriber.Close()
 }
 
 // asynq has no window: it dequeues one task whenever a worker is free.
-func (r run) asynq(context.Context) error {
+func (r run) asynq(ctx context.Context) error {
 	options, err := redis.ParseURL(r.URL)
 	if err != nil {
 		return err
@@ -166,7 +191,14 @@ func (r run) asynq(context.Context) error {
 		Concurrency:    r.Workers,
 		RetryDelayFunc: func(int, error, *asynq.Task) time.Duration { return r.RetryDelay },
 	})
-	return server.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
+	err = server.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
 		return r.try(task.Payload())
 	}))
+	if err != nil {
+		return err
+	}
+
+	<-ctx.Done()
+	server.Shutdown()
+	return nil
 }
