@@ -294,9 +294,10 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	case !a.Fate.waits():
 		a.PublishFailures++
 		delay := p.delay(f.RetryCount, f.Random)
-		if p.DeliveryLimit > 0 {
-			// The broker does not dead-letter by itself, so only this copy can save the message. Try again after 1 to
-			// 32 seconds, even if the tier's delay is longer.
+		lacksRoute := wouldDrop && errors.Is(publishErr, ErrNoQueue)
+		if p.DeliveryLimit > 0 || lacksRoute {
+			// The broker cannot dead-letter the message, so only this copy can save it. Try again after 1 to 32
+			// seconds, even if the tier's delay is longer.
 			backoff := sleep.Backoff{Initial: time.Second, Max: 32 * time.Second}
 			delay = min(delay, backoff.At(a.PublishFailures-1))
 		}

@@ -255,6 +255,20 @@ func TestDeadLetterWaitsUntilItsRouteIsConfirmed(t *testing.T) {
 	}
 }
 
+// The status command needs to see these attempts, however long the topic's delays are.
+func TestDeadLetterWithoutARouteIsPublishedAgainSoon(t *testing.T) {
+	t.Parallel()
+	p := ladder(t, topology.Republish)
+	p.DropsDeadLetters = true
+	f := Facts{RetryCount: 1}
+	a := p.Decide(f, redeliver.Reject(errBoom))
+	for range 10 {
+		if a = p.DecideUnpublished(f, a, ErrNoQueue); a.Verb != VerbPublish || a.Hold > 32*time.Second {
+			t.Fatalf("%+v", a)
+		}
+	}
+}
+
 func TestRetryCountIsClamped(t *testing.T) {
 	t.Parallel()
 	p := testPolicy()
