@@ -26,6 +26,7 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 	if c.policy().copiesReject(a) && !c.policy().PublishFinal {
 		route := topology.Route{Exchange: t.Message.Exchange, RoutingKey: t.Message.RoutingKey}
 		rmqtopology.RecordReject(msgCopy.Set, t.Message.Headers, c.queue.Name, t.Message.Expiration, route, now)
+		c.keepRouteBeforeMove(&msgCopy)
 		return msgCopy
 	}
 	h := c.policy().Headers
@@ -68,6 +69,21 @@ func (c *Consumer) copyOf(t *task, a Action, now time.Time) Copy {
 		c.probe.Copy(t.context(), a.Target.Name, msgCopy.Set)
 	}
 	return msgCopy
+}
+
+// keepRouteBeforeMove saves the first route of a dead letter that was moved back by the work queue's name. The copy's
+// x-death no longer has that route, and a replay through an exchange needs it.
+func (c *Consumer) keepRouteBeforeMove(msgCopy *Copy) {
+	m := msgCopy.Message
+	arrival := topology.Route{Exchange: m.Exchange, RoutingKey: m.RoutingKey}
+	if arrival != (topology.Route{RoutingKey: c.queue.Name}) {
+		return
+	}
+
+	origin := rmqtopology.OriginOf(m.Headers, m.Body, c.policy().Headers)
+	if origin.Queue == c.queue.Name && origin.KeyKnown && origin.Route != arrival {
+		origin.Record(msgCopy.Set)
+	}
 }
 
 // recordTimestamp saves the message's timestamp in a header, unless an earlier copy has done so.

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,8 @@ const (
 	// degradedFor is how long a failure, such as a failed publish of a copy, degrades health. A copy is a message that
 	// the consumer republishes to a hold, dead-letter or parked queue.
 	degradedFor = 5 * time.Minute
+	// maxBrokenRoutes is how many broken routes to one queue are logged. Each routing key can be a route of its own.
+	maxBrokenRoutes = 10
 )
 
 const missingHoldFix = "deploy the current manifest, or apply the topic's ladder if that manifest has the queue"
@@ -36,6 +39,8 @@ type healthState struct {
 	missingQueues map[string]time.Time
 	// failedCopies has the publish failures of each target queue.
 	failedCopies map[string]*copyFailures
+	// brokenRoutes has the routes to each target queue that were logged as broken.
+	brokenRoutes map[string]brokenRoutes
 	// fullLoggedAt is when the limit of waiting messages was last logged.
 	fullLoggedAt time.Time
 	// dependency has the failures that middleware reports. They have real times, also under a test's clock.
@@ -48,6 +53,13 @@ type copyFailures struct {
 	err    error
 }
 
+type brokenRoutes struct {
+	// errorTexts describe the routes.
+	errorTexts []string
+	// lastAt is when a copy last reached no queue.
+	lastAt time.Time
+}
+
 const (
 	phaseOpened   = "the consumer is subscribed, but Run was not called yet"
 	phaseDraining = "the consumer is shutting down"
@@ -58,6 +70,7 @@ const (
 func newHealthState() *healthState {
 	return &healthState{
 		phase: phaseNew, missingQueues: make(map[string]time.Time), failedCopies: make(map[string]*copyFailures),
+		brokenRoutes: make(map[string]brokenRoutes),
 	}
 }
 
@@ -135,6 +148,26 @@ func (v *healthState) countCopyFailure(target string, now time.Time, err error) 
 	}
 	failures.count++
 	failures.lastAt, failures.err = now, err
+}
+
+// repeatsBrokenRoute records that a copy reached no queue, and reports whether the log has said so already. It forgets
+// the routes to a target after degradedFor without such a copy.
+func (v *healthState) repeatsBrokenRoute(target string, err error, now time.Time) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	routes := v.brokenRoutes[target]
+	if now.Sub(routes.lastAt) >= degradedFor {
+		routes.errorTexts = nil
+	}
+	routes.lastAt = now
+
+	isRepeat := len(routes.errorTexts) == maxBrokenRoutes || slices.Contains(routes.errorTexts, err.Error())
+	if !isRepeat {
+		routes.errorTexts = append(routes.errorTexts, err.Error())
+	}
+	v.brokenRoutes[target] = routes
+	return isRepeat
 }
 
 // copyFailureCounts returns the number of failures for each target, or nil if there are none.

@@ -202,10 +202,13 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 		return
 	}
 	attrs := messageAttrs(t, "target", a.Target.Name, "delay", next.Hold, "error", err, "reason", a.Reason)
+	isRepeat := errors.Is(err, ErrNoQueue) && c.health.repeatsBrokenRoute(a.Target.Name, err, c.clock.Now())
 	if a.Fate.waits() && errors.Is(err, ErrNoQueue) {
 		c.counters.holdQueueMissing.Add(1)
 		c.health.markMissing(a.Target.Name, c.clock.Now())
-		c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; "+missingHoldFix, attrs...)
+		if !isRepeat {
+			c.log.Warn("a hold queue is missing or not bound: the message waits in the consumer; "+missingHoldFix, attrs...)
+		}
 		c.emitFor(t, redeliver.Event{Kind: redeliver.EventHoldQueueMissing, Delay: next.Hold, Target: a.Target.Name, Err: err})
 		return
 	}
@@ -214,7 +217,7 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 	if next.Verb == VerbDeadLetter {
 		c.log.Error("a message could not be dead-lettered or parked by publishing, so it is rejected; "+
 			"if its dead-letter queue is missing, the queue's arguments decide whether the broker keeps or drops it", attrs...)
-	} else {
+	} else if !isRepeat {
 		c.log.Error("a message's copy could not be published: the consumer will try again", attrs...)
 	}
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventSetAsideFailed, Delay: next.Hold, Target: a.Target.Name, Err: err})

@@ -198,6 +198,7 @@ func (cfg Config) newBroker(m topology.Manifest, queue topology.ManifestQueue) (
 		Dead:  deadQueue(m, queue),
 		Check: cfg.deliveryLimitCheck(m, queue), LoopQueue: loopQueue, RejectQueue: rejectQueue, Log: log,
 		RejectKeepsKey: rmqtopology.RejectsByKey(m) && m.WorkQueue.Arguments[rmqtopology.ArgDeadLetterExchange] != nil,
+		RejectFallback: rmqtopology.RejectFallback(m),
 		URL:            cfg.URL, Credentials: credentials, Addresses: cfg.Addresses, TLS: cfg.TLS, Name: name,
 		Topic: m.Topic, VHost: m.VHost, Queue: queue.Name, Headers: m.Headers,
 		Quorum: queue.Type == rmqtopology.Quorum, AckEach: cfg.Consumer.AckEach,

@@ -40,6 +40,8 @@ type Config struct {
 	// RejectKeepsKey is true, the copy keeps the message's routing key.
 	RejectQueue    string
 	RejectKeepsKey bool
+	// RejectFallback, if set, is another route to RejectQueue, for a copy that reaches no queue.
+	RejectFallback *topology.ManifestTarget
 	// Headers are the manifest's header names. The error text in these headers is truncated if a republished message
 	// would not fit a frame.
 	Headers topology.Headers

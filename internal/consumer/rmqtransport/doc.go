@@ -11,6 +11,7 @@
 //	resize.go     replacing the AMQP consumer to change its prefetch
 //	extra_conn.go further connections, for channels on which many messages wait
 //	publisher.go  copies: mandatory, persistent, confirmed, on a second connection
+//	reject.go     copies that take the place of a reject
 //	message.go    AMQP deliveries to messages, and messages to copies
 //	errors.go     what a broker's refusal means, and what to do about it
 //

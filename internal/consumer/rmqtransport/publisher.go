@@ -37,6 +37,9 @@ type Publisher struct {
 	// rejectForbidden says that the broker has refused a copy in place of a reject since the last Check.
 	rejectForbidden atomic.Bool
 	warnOfForbidden sync.Once
+	// fallbackRefusedAt is when the broker last refused a copy by Config.RejectFallback, in nanoseconds since 1970.
+	fallbackRefusedAt atomic.Int64
+	warnOfFallback    sync.Once
 }
 
 // NewPublisher makes a publisher. It connects when it is first used.
@@ -81,36 +84,6 @@ func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
 		return
 	}
 	p.publish(p.out.Publish, c.Target, copyOf(c), done)
-}
-
-// publishAsReject publishes a copy by the route that a reject would take.
-func (p *Publisher) publishAsReject(c consumer.Copy, done func(error)) {
-	cfg, target := &p.broker.cfg, *c.Target
-	if cfg.RejectKeepsKey {
-		target.RoutingKey = c.Message.RoutingKey
-	}
-	// Publish no copy if the message has a CC header: the broker also routes a reject by those keys, and a copy does
-	// not have them.
-	hasCC := cfg.RejectKeepsKey && c.Message.Headers[topology.HeaderCC] != nil
-	// While an alarm blocks publishing, reject a dead letter instead of waiting to copy it. The alarm ends only if
-	// consumers keep draining their queues.
-	_, blocked := p.out.Blocked()
-	if p.rejectForbidden.Load() || hasCC || blocked && cfg.LoopQueue == "" {
-		go done(consumer.ErrNoRejectCopy)
-		return
-	}
-	p.publish(p.out.PublishAnyKey, &target, copyOf(c), func(err error) {
-		if errors.Is(err, amqp.ErrForbidden) {
-			p.rejectForbidden.Store(true)
-			p.warnOfForbidden.Do(func() {
-				cfg.Log.Warn("the consumer may not publish by the dead-letter route, so it cannot record a message's error "+
-					"or confirm that the message arrives; grant write permission with the role confirming_consumer, and "+
-					"restart the consumer", "queue", target.Name, "error", err)
-			})
-			err = consumer.ErrNoRejectCopy
-		}
-		done(err)
-	})
 }
 
 type sendFunc func(exchange, key string, msg amqp091.Publishing, done func(error))

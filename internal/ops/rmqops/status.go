@@ -133,6 +133,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 		q.Due = countDue(m, *q)
 	}
 	reportFlow(queues, histories)
+	reportUnroutable(ctx, view, m, &queues[0])
 	keptNotes, err := reportKeptQueues(ctx, client, m.VHost, queues)
 	if err != nil {
 		return ops.Status{}, err

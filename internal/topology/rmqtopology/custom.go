@@ -140,6 +140,21 @@ func RejectTarget(m topology.Manifest) *topology.ManifestTarget {
 	return &target
 }
 
+// RejectFallback returns the manifest's own route to the dead-letter queue, if [RejectTarget] takes another. Otherwise
+// it returns nil. A retry of dead_letter_loop has no such route: the hold queue may need its key to send it back.
+func RejectFallback(m topology.Manifest) *topology.ManifestTarget {
+	target := RejectTarget(m)
+	if target == nil || m.Retry.Strategy == topology.DeadLetterLoop {
+		return nil
+	}
+
+	isSameRoute := target.Exchange == m.DeadLetter.Exchange && target.RoutingKey == m.DeadLetter.RoutingKey
+	if isSameRoute && !RejectsByKey(m) {
+		return nil
+	}
+	return m.DeadLetter
+}
+
 // RejectsByKey reports whether a rejected message may be routed by the key that it was published with.
 func RejectsByKey(m topology.Manifest) bool {
 	return m.Convention == topology.Custom && RejectsTo(m) != "" && m.WorkQueue.Arguments[ArgDeadLetterKey] == nil

@@ -59,3 +59,24 @@ func (v *View) ReplaysSafely(ctx context.Context, topic topology.Manifest) bool 
 	routing, settings, err := v.Follow(ctx, topic.VHost)
 	return err == nil && len(routing.ReplayBreaks(topic, settings)) == 0
 }
+
+// BrokenRejectRoutes returns the breaks in a topic's dead-letter route, if its exchange has returned messages in the
+// last minute. A break alone shows no fault, because no message may have the key that lacks a binding.
+func (v *View) BrokenRejectRoutes(
+	ctx context.Context, topic topology.Manifest, exchange string,
+) ([]routes.Break, error) {
+	if returns, err := v.c.returnsMessages(ctx, topic.VHost, exchange); !returns {
+		return nil, err
+	}
+
+	routing, settings, err := v.c.FreshView().Follow(ctx, topic.VHost)
+	if err != nil {
+		return nil, err
+	}
+
+	// Begin with the key of a message that was moved back. Under a wildcard, the other check names no key.
+	if breaks := routing.ReplayBreaks(topic, settings); len(breaks) > 0 {
+		return breaks, nil
+	}
+	return routing.Follow(settings, nil, topic.WorkQueue.Name, rmqtopology.RejectsTo(topic)), nil
+}

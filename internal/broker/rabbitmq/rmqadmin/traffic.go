@@ -12,6 +12,7 @@ import (
 
 // By default, RabbitMQ keeps a sample for every 5 s of the last ten minutes, and for every minute of the last hour.
 func tenMinutes() url.Values { return query("msg_rates_age", "600", "msg_rates_incr", "5") }
+func oneMinute() url.Values  { return query("msg_rates_age", "60", "msg_rates_incr", "5") }
 func oneHour() url.Values    { return query("msg_rates_age", "3600", "msg_rates_incr", "60") }
 
 // counters has the samples of a queue's or an exchange's counters.
@@ -57,6 +58,21 @@ func (c *Client) PublishedTo(ctx context.Context, vhost, queue string) (Publishe
 func (c *Client) GetsMessages(ctx context.Context, vhost, queue string) (bool, error) {
 	response, err := c.readCounters(ctx, tenMinutes(), "queues", vhost, queue)
 	return response.Stats.ToQueue.Samples.isFlowing(), err
+}
+
+// returnsMessages reports whether clients published messages to an exchange in the last minute that reached no queue.
+func (c *Client) returnsMessages(ctx context.Context, vhost, exchange string) (bool, error) {
+	response, err := c.readCounters(ctx, oneMinute(), "exchanges", vhost, exchange)
+	in := response.Stats.ToExchange.Samples
+	out := sum(make(Series, len(in)), response.Stats.FromExchange.Samples)
+
+	// Compare each interval, because a message that reaches two queues makes up for one that reaches none.
+	for i := 1; i < len(in); i++ {
+		if in[i-1:i+1].Increase() > out[i-1:i+1].Increase() {
+			return true, nil
+		}
+	}
+	return false, err
 }
 
 func (c *Client) published(ctx context.Context, kind, vhost, name string) (p Published, err error) {
